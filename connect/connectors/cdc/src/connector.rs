@@ -30,9 +30,8 @@ impl Connector for CdcConnector {
             if settings.server.files_mut().any(|file| file.is_relative()) {
                 return Ok(());
             }
-            let checking =
-                async || with_timeout(RESPONSE_TIMEOUT / 2, check_server(&settings)).await;
-            let checked = connect_databases::block_on(checking).map_err(CdcError::from);
+            let check = async || with_timeout(RESPONSE_TIMEOUT / 2, check_server(&settings)).await;
+            let checked = connect_databases::block_on(check).map_err(CdcError::from);
             checked.flatten().map_err(|error| ConfigProblem::invalid(keys::HOST, error))
         }))
     }
@@ -80,13 +79,13 @@ impl SourceConnector for CdcConnector {
     ) -> Result<(), ConnectError> {
         for (partition, offset) in offsets {
             let Some(offset) = offset else { continue };
-            let own = Settings::new(self.0, config)?.partition();
+            let expected = Settings::new(self.0, config)?.partition();
             let mut partition = partition.clone();
             let table = partition.remove(TABLE);
-            if partition != *own {
+            if partition != *expected {
                 return Err(ConnectError::fatal(format!(
                     "the partition of this connector is {}",
-                    connect_api::canonical(&own)
+                    connect_api::canonical(&expected)
                 )));
             }
             if table.is_none() {
@@ -94,7 +93,7 @@ impl SourceConnector for CdcConnector {
             } else if postgres::key::read(offset).is_none() {
                 return Err(ConnectError::fatal(format!(
                     "the partition of a table has only its key; the log position is in the partition {}",
-                    connect_api::canonical(&own)
+                    connect_api::canonical(&expected)
                 )));
             }
         }

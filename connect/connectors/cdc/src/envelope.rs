@@ -13,7 +13,7 @@ use crate::{mysql, postgres};
 /// Debezium release whose record format is implemented.
 const VERSION: &str = "3.6.0.Final";
 
-const SNAPSHOT_MARKS: &str =
+const SNAPSHOT_MARKERS: &str =
     "true,first,first_in_data_collection,last_in_data_collection,last,false,incremental";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -50,8 +50,8 @@ impl Source {
     /// The table's name is empty for a change to a whole database.
     pub(crate) fn new(settings: &Settings, table: &TableName) -> Source {
         let connector = settings.database_kind.name();
-        let mark =
-            enumeration("Enum", SNAPSHOT_MARKS).optional().default_value(Value::string("false"));
+        let snapshot_marker =
+            enumeration("Enum", SNAPSHOT_MARKERS).optional().default_value(Value::string("false"));
         let source = SchemaBuilder::structure()
             .name(format!("io.debezium.connector.{connector}.Source"))
             .version(1)
@@ -59,7 +59,7 @@ impl Source {
             .field("connector", Schema::string())
             .field("name", Schema::string())
             .field("ts_ms", Schema::int64())
-            .field("snapshot", mark.build())
+            .field("snapshot", snapshot_marker.build())
             .field("db", Schema::string())
             .field("sequence", Schema::optional_string())
             .field("ts_us", Schema::optional_int64())
@@ -86,7 +86,7 @@ impl Source {
 
     pub(crate) fn value(&self, origin: &Origin<'_>) -> Result<Value, DataError> {
         let text = |text: &'static str| Value::String(text.into());
-        let [ms, us, ns] = times(origin.time_us);
+        let [ms, us, ns] = timestamps(origin.time_us);
         let mut source = Vec::with_capacity(self.schema.fields().len());
         source.extend([
             text(VERSION),
@@ -134,7 +134,7 @@ impl Envelope {
             Operation::Delete => "d",
             Operation::Truncate => "t",
         };
-        let [ms, us, ns] = times(now_us());
+        let [ms, us, ns] = timestamps(now_us());
         build_struct(
             &self.schema,
             vec![before, after, source, transaction, Value::String(code.into()), ms, us, ns],
@@ -180,12 +180,12 @@ pub(crate) fn named_struct(name: impl Into<String>) -> SchemaBuilder {
 
 /// Returns the headers that identify this run of the task, if they are enabled.
 pub(crate) fn context_headers(settings: &Settings) -> Vec<Header> {
-    let run = connect_databases::uuid(&fastrand::u128(..).to_be_bytes());
+    let run_id = connect_databases::uuid(&fastrand::u128(..).to_be_bytes());
     let headers = [
         ("connectorLogicalName", &*settings.prefix),
         ("taskId", "0"),
         ("connectorName", settings.database_kind.name()),
-        ("runId", &run),
+        ("runId", &run_id),
     ];
     let header = |(name, value)| {
         Header::new(format!("__debezium.context.{name}"), Schema::string(), Value::string(value))
@@ -193,7 +193,7 @@ pub(crate) fn context_headers(settings: &Settings) -> Vec<Header> {
     headers.into_iter().filter(|_| settings.has_context_headers).map(header).collect()
 }
 
-fn times(us: i64) -> [Value; 3] {
+fn timestamps(us: i64) -> [Value; 3] {
     [us.div_euclid(1000), us, us.saturating_mul(1000)].map(Value::Int64)
 }
 

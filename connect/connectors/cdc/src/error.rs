@@ -52,12 +52,15 @@ impl From<connect_api::DataError> for CdcError {
 }
 
 pub(crate) async fn with_timeout<T, E: Into<CdcError>>(
-    time: Duration,
+    timeout: Duration,
     call: impl Future<Output = Result<T, E>>,
 ) -> Result<T, CdcError> {
-    tokio::time::timeout(time, call).await.map_err(|_| timeout_error(time))?.map_err(Into::into)
+    tokio::time::timeout(timeout, call)
+        .await
+        .map_err(|_| timeout_error(timeout))?
+        .map_err(Into::into)
 }
 
-pub(crate) fn timeout_error(time: Duration) -> CdcError {
-    CdcError::Retriable(format!("the server did not respond within {time:?}"))
+pub(crate) fn timeout_error(timeout: Duration) -> CdcError {
+    CdcError::Retriable(format!("the server did not respond within {timeout:?}"))
 }

@@ -46,7 +46,7 @@ pub(crate) fn required(name: &str, doc: &str) -> ConfigKey {
 }
 
 /// The keys `<what>.include.list` and `<what>.exclude.list`.
-fn lists(what: &str, form: &str) -> [ConfigKey; 2] {
+fn filter_keys(what: &str, form: &str) -> [ConfigKey; 2] {
     [("include", "captured"), ("exclude", "left out")].map(|(verb, effect)| {
         let doc =
             format!("Comma-separated regular expressions for `{form}`. Matches are {effect}.");
@@ -55,7 +55,7 @@ fn lists(what: &str, form: &str) -> [ConfigKey; 2] {
 }
 
 pub(crate) fn def(database_kind: DatabaseKind) -> ConfigDef {
-    let (port, times, own) = match database_kind {
+    let (port, time_mode, database_keys) = match database_kind {
         DatabaseKind::Postgres => (5432, "adaptive", postgres::keys()),
         _ => (3306, "adaptive_time_microseconds", mysql::keys()),
     };
@@ -138,7 +138,7 @@ pub(crate) fn def(database_kind: DatabaseKind) -> ConfigDef {
         text(DECIMALS, "precise", "`precise`, `double` or `string`."),
         text(
             TIMES,
-            times,
+            time_mode,
             "`adaptive`, `adaptive_time_microseconds`, `connect`, `isostring` or `microseconds`.",
         ),
         text(BINARY, "bytes", "`bytes`, `base64`, `base64-url-safe` or `hex`."),
@@ -176,15 +176,15 @@ pub(crate) fn def(database_kind: DatabaseKind) -> ConfigDef {
             "The maximum number of changes per poll. A poll also ends at about 4 MiB.",
         ),
     ];
-    let def = (connection.into_iter().chain(own))
+    let def = (connection.into_iter().chain(database_keys))
         .chain(
             postgres::certificate::keys()
                 .into_iter()
                 .filter(|_| database_kind == DatabaseKind::Postgres),
         )
-        .chain(lists(namespace, namespace))
-        .chain(lists("table", &format!("{namespace}.table")))
-        .chain(lists("column", &format!("{namespace}.table.column")))
+        .chain(filter_keys(namespace, namespace))
+        .chain(filter_keys("table", &format!("{namespace}.table")))
+        .chain(filter_keys("column", &format!("{namespace}.table.column")))
         .chain(records)
         .chain(rules::keys())
         .chain(signal::keys())

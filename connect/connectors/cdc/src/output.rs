@@ -102,8 +102,8 @@ impl Output {
     }
 
     pub(crate) fn needs_snapshot(&self) -> bool {
-        let at_first = self.shared.settings.snapshot.reads_rows();
-        self.position.as_ref().map_or(at_first, |position| position.in_snapshot)
+        let default = self.shared.settings.snapshot.reads_rows();
+        self.position.as_ref().map_or(default, |position| position.in_snapshot)
     }
 
     /// Sets the initial position.
@@ -197,8 +197,8 @@ impl Output {
             return;
         }
         // The task is gone, so the reader is about to be aborted.
-        let Ok(capacity) = self.sender.reserve().await else { return std::future::pending().await };
-        capacity.send(self.batch.take());
+        let Ok(permit) = self.sender.reserve().await else { return std::future::pending().await };
+        permit.send(self.batch.take());
         self.bytes = 0;
     }
 
@@ -207,7 +207,7 @@ impl Output {
     pub(crate) fn heartbeat(&mut self) -> Result<(), CdcError> {
         self.last_heartbeat = Instant::now();
         let settings = &self.shared.settings;
-        let record = settings.heartbeat.map(|_| record(settings)).transpose()?;
+        let record = settings.heartbeat.map(|_| heartbeat_record(settings)).transpose()?;
         self.push(record.unwrap_or_default());
         Ok(())
     }
@@ -215,7 +215,7 @@ impl Output {
     pub(crate) fn heartbeat_if_due(&mut self, now: Instant) -> Result<(), CdcError> {
         let is_due = match self.shared.settings.heartbeat {
             Some(interval) => now >= self.last_heartbeat + interval,
-            None => self.ahead_since.is_some_and(|since| now >= since + MAX_IDLE_TIME),
+            None => self.ahead_since.is_some_and(|ahead_since| now >= ahead_since + MAX_IDLE_TIME),
         };
         if is_due && !self.is_full() { self.heartbeat() } else { Ok(()) }
     }
@@ -224,7 +224,7 @@ impl Output {
     pub(crate) fn ticks(&self) -> tokio::time::Interval {
         let second = Duration::from_secs(1);
         let mut ticks = tokio::time::interval(
-            self.shared.settings.heartbeat.map_or(second, |time| second.min(time)),
+            self.shared.settings.heartbeat.map_or(second, |interval| second.min(interval)),
         );
         ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         ticks
@@ -243,9 +243,9 @@ impl Output {
     }
 
     fn is_position_stored(&self) -> bool {
-        let both = self.shared.stored().ok().flatten().zip(self.position());
-        both.is_some_and(|(stored, own)| {
-            stored.log_position == own.log_position && stored.tables == own.tables
+        let positions = self.shared.stored().ok().flatten().zip(self.position());
+        positions.is_some_and(|(stored, current)| {
+            stored.log_position == current.log_position && stored.tables == current.tables
         })
     }
 
@@ -269,16 +269,26 @@ impl Output {
     }
 }
 
-fn record(settings: &Settings) -> Result<ConnectRecord, DataError> {
-    let one = |name: &str, field: &str, schema, value| {
+fn heartbeat_record(settings: &Settings) -> Result<ConnectRecord, DataError> {
+    let single_field_struct = |name: &str, field: &str, schema, value| {
         let name = format!("io.debezium.connector.common.{name}");
         build_struct(&named_struct(name).field(field, schema).build(), vec![value])
     };
     Ok(ConnectRecord {
         topic: (&settings.heartbeat_topic).into(),
         kafka_partition: Some(0),
-        key: one("ServerNameKey", "serverName", Schema::string(), Value::string(&settings.prefix))?,
-        value: one("Heartbeat", "ts_ms", Schema::int64(), Value::Int64(now_us() / 1000))?,
+        key: single_field_struct(
+            "ServerNameKey",
+            "serverName",
+            Schema::string(),
+            Value::string(&settings.prefix),
+        )?,
+        value: single_field_struct(
+            "Heartbeat",
+            "ts_ms",
+            Schema::int64(),
+            Value::Int64(now_us() / 1000),
+        )?,
         ..ConnectRecord::default()
     })
 }

@@ -42,23 +42,23 @@ async fn run_on(
 }
 
 async fn run_heartbeat_query<B: Backend>(backend: &B, shared: &Shared) -> Infallible {
-    let (settings, mut idle) = (&shared.settings, None);
+    let (settings, mut idle_session) = (&shared.settings, None);
     let (Some(interval), Some(sql)) = (settings.heartbeat, &settings.heartbeat_query) else {
         return std::future::pending().await;
     };
     loop {
         tokio::time::sleep(interval).await;
-        let running = async {
-            let mut session = match idle.take() {
+        let run_query = async {
+            let mut session = match idle_session.take() {
                 Some(session) => session,
                 None => backend.connect(settings).await?,
             };
             B::execute(&mut session, sql).await?;
-            idle = Some(session);
+            idle_session = Some(session);
             Ok::<_, CdcError>(())
         };
         let warning =
-            running.await.err().map(|error| format!("heartbeat.action.query failed: {error}"));
+            run_query.await.err().map(|error| format!("heartbeat.action.query failed: {error}"));
         shared.set_warning(WarningKind::HeartbeatQuery, warning);
     }
 }

@@ -57,9 +57,9 @@ impl Patterns {
     }
 
     pub(crate) fn matches(&self, name: &str) -> Result<bool, CdcError> {
-        self.items.iter().try_fold(false, |found, (_, regex)| {
-            let failed = |error| CdcError::Fatal(format!("failed to match {name}: {error}"));
-            Ok(found || regex.matches(name).map_err(failed)?)
+        self.items.iter().try_fold(false, |is_match, (_, regex)| {
+            let match_error = |error| CdcError::Fatal(format!("failed to match {name}: {error}"));
+            Ok(is_match || regex.matches(name).map_err(match_error)?)
         })
     }
 }
@@ -67,7 +67,7 @@ impl Patterns {
 #[derive(Debug)]
 struct Filter {
     patterns: Patterns,
-    includes: bool,
+    is_include_list: bool,
 }
 
 impl Filter {
@@ -79,17 +79,17 @@ impl Filter {
                 format!("it cannot be given together with {include}"),
             )),
             (Some(list), None) => {
-                Ok(Filter { patterns: Patterns::new(&include, list)?, includes: true })
+                Ok(Filter { patterns: Patterns::new(&include, list)?, is_include_list: true })
             }
             (None, list) => Ok(Filter {
                 patterns: Patterns::new(&exclude, list.unwrap_or(""))?,
-                includes: false,
+                is_include_list: false,
             }),
         }
     }
 
     fn accepts(&self, name: &str) -> Result<bool, CdcError> {
-        Ok(self.patterns.matches(name)? == self.includes)
+        Ok(self.patterns.matches(name)? == self.is_include_list)
     }
 }
 
@@ -163,21 +163,21 @@ impl Selection {
         let names: Vec<_> = tables.iter().map(ToString::to_string).collect();
         let what =
             format!("captured table (names have the form {}.table)", database_kind.namespace());
-        let lists = (self.tables.includes.then_some(&self.tables.patterns).into_iter())
+        let lists = (self.tables.is_include_list.then_some(&self.tables.patterns).into_iter())
             .chain([&self.snapshot])
             .chain(self.keys.iter().map(|(tables, _)| tables));
-        let mut found: Vec<_> = lists.flat_map(|list| list.unmatched(&names, &what)).collect();
-        if self.namespaces.includes {
+        let mut warnings: Vec<_> = lists.flat_map(|list| list.unmatched(&names, &what)).collect();
+        if self.namespaces.is_include_list {
             let names: Vec<_> = tables.iter().map(|table| table.namespace.clone()).collect();
             let what = format!("{} with a captured table", database_kind.namespace());
-            found.extend(self.namespaces.patterns.unmatched(&names, &what));
+            warnings.extend(self.namespaces.patterns.unmatched(&names, &what));
         }
         if let Some(name) = &self.signal_table
             && !tables.iter().any(|table| self.is_signal_table(table))
         {
-            found.push(format!("the table {name} of {} does not exist", signal::TABLE));
+            warnings.push(format!("the table {name} of {} does not exist", signal::TABLE));
         }
-        found
+        warnings
     }
 
     pub(crate) fn is_in_snapshot(&self, table: &TableName) -> Result<bool, CdcError> {

@@ -209,8 +209,11 @@ impl Server {
 
     /// Returns the paths of the TLS files.
     pub(crate) fn files_mut(&mut self) -> impl Iterator<Item = &mut PathBuf> {
-        let own = self.certificate.iter_mut().flat_map(|own| [&mut own.chain, &mut own.key]);
-        self.tls.authority.iter_mut().chain(own)
+        let certificate = self
+            .certificate
+            .iter_mut()
+            .flat_map(|certificate| [&mut certificate.chain, &mut certificate.key]);
+        self.tls.authority.iter_mut().chain(certificate)
     }
 }
 
@@ -227,7 +230,7 @@ fn topic_part(values: &Values, key: &str) -> Result<String, ConfigProblem> {
 
 fn skipped(values: &Values) -> Result<Vec<Operation>, ConfigProblem> {
     use Operation::{Create, Delete, Truncate, Update};
-    let words = [
+    let choices = [
         ("c", Some(Create)),
         ("u", Some(Update)),
         ("d", Some(Delete)),
@@ -237,7 +240,7 @@ fn skipped(values: &Values) -> Result<Vec<Operation>, ConfigProblem> {
     values
         .list(keys::SKIPPED)
         .iter()
-        .filter_map(|word| choose(keys::SKIPPED, word, &words).transpose())
+        .filter_map(|word| choose(keys::SKIPPED, word, &choices).transpose())
         .collect()
 }
 

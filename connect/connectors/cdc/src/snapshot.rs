@@ -16,7 +16,7 @@ pub(crate) struct Snapshot<'a> {
     sequence: Value,
     details: Vec<Value>,
     /// The held row and the marker to use if it is not a last row.
-    held: Option<(Arc<Table>, Vec<Value>, &'static str)>,
+    pending: Option<(Arc<Table>, Vec<Value>, &'static str)>,
 }
 
 impl<'a> Snapshot<'a> {
@@ -27,7 +27,7 @@ impl<'a> Snapshot<'a> {
         details: Vec<Value>,
     ) -> Snapshot<'a> {
         output.shared().set_note(None);
-        Snapshot { output, time_us: now_us(), sequence, details, held: None }
+        Snapshot { output, time_us: now_us(), sequence, details, pending: None }
     }
 
     pub(crate) fn output(&mut self) -> &mut Output {
@@ -41,13 +41,17 @@ impl<'a> Snapshot<'a> {
         row: Vec<Value>,
         bytes: usize,
     ) -> Result<(), CdcError> {
-        let mark = match &self.held {
+        let marker = match &self.pending {
             None => "first",
-            Some((held, ..)) if Arc::ptr_eq(held, table) || held.name() == table.name() => "true",
+            Some((pending, ..))
+                if Arc::ptr_eq(pending, table) || pending.name() == table.name() =>
+            {
+                "true"
+            }
             Some(_) => "first_in_data_collection",
         };
-        self.release((mark != "true").then_some("last_in_data_collection"))?;
-        self.held = Some((Arc::clone(table), row, mark));
+        self.emit_pending((marker != "true").then_some("last_in_data_collection"))?;
+        self.pending = Some((Arc::clone(table), row, marker));
         self.output.count_bytes(bytes);
         self.output.send_batch_if_full().await;
         Ok(())
@@ -56,19 +60,19 @@ impl<'a> Snapshot<'a> {
     /// Emits the last record, whose offset marks the snapshot as complete.
     pub(crate) async fn finish(mut self) -> Result<(), CdcError> {
         self.output.end_snapshot();
-        match self.held {
-            Some(_) => self.release(Some("last"))?,
+        match self.pending {
+            Some(_) => self.emit_pending(Some("last"))?,
             None => self.output.heartbeat()?,
         }
         self.output.send_batch().await;
         Ok(())
     }
 
-    fn release(&mut self, last: Option<&'static str>) -> Result<(), CdcError> {
-        if let Some((table, row, mark)) = self.held.take() {
+    fn emit_pending(&mut self, last: Option<&'static str>) -> Result<(), CdcError> {
+        if let Some((table, row, marker)) = self.pending.take() {
             let origin = Origin {
                 time_us: self.time_us,
-                snapshot: last.unwrap_or(mark),
+                snapshot: last.unwrap_or(marker),
                 sequence: &self.sequence,
                 details: &self.details,
             };

@@ -10,7 +10,7 @@ use connect_api::{
 use protocol::Str;
 
 pub(crate) use self::definition::{Column, Definition, SourceType};
-use self::definition::{adjusted, check_names, key_columns};
+use self::definition::{adjust_name, check_names, key_columns};
 use self::rules::Rewrite;
 use crate::envelope::{Envelope, Operation, Origin, build_struct};
 use crate::error::CdcError;
@@ -29,7 +29,7 @@ pub(crate) struct Table {
     row_schema: Schema,
     envelope: Envelope,
     /// Required columns made optional after a null was seen.
-    relaxed: Vec<usize>,
+    made_optional: Vec<usize>,
     /// Keyed by the index in `row_schema`.
     rewrites: Vec<(usize, Rewrite)>,
     /// The columns that identify a row: the primary key if it is decoded, or else the record key.
@@ -45,13 +45,16 @@ impl Table {
         let Definition { name, columns, .. } = &definition;
         let parts = [&*settings.prefix, &name.namespace, &name.name];
         let topic = parts.join(&settings.delimiter).replace(|c| !is_valid_topic_char(c), "_");
-        let named = |last: &str| {
-            let whole = format!("{}.{last}", parts.join("."));
-            let parts = whole.split('.').map(|part| adjusted(part, settings.avro_schema_names));
+        let schema_name = |last: &str| {
+            let full_name = format!("{}.{last}", parts.join("."));
+            let parts =
+                full_name.split('.').map(|part| adjust_name(part, settings.avro_schema_names));
             parts.collect::<Vec<_>>().join(".")
         };
-        let with = |fields: SchemaBuilder, column: &Column| match column.field_schema() {
-            Some(schema) => fields.field(adjusted(&column.name, settings.avro_field_names), schema),
+        let add_field = |fields: SchemaBuilder, column: &Column| match column.field_schema() {
+            Some(schema) => {
+                fields.field(adjust_name(&column.name, settings.avro_field_names), schema)
+            }
             None => fields,
         };
         let key = key_columns(settings, &definition)?;
@@ -60,21 +63,23 @@ impl Table {
             // MySQL keys have never had defaults. Adding one would change the serialized keys,
             // and so their partitions.
             column.default.take_if(|_| settings.database_kind != DatabaseKind::Postgres);
-            with(fields, &column)
+            add_field(fields, &column)
         });
         let is_included = columns.iter().map(|column| {
             Ok(column.schema.is_some() && settings.selection.has_column(name, &column.name)?)
         });
         let is_included = is_included.collect::<Result<Vec<bool>, CdcError>>()?;
-        let displayed =
-            columns.iter().zip(&is_included).filter_map(|(column, is)| is.then_some(column));
+        let included = columns
+            .iter()
+            .zip(&is_included)
+            .filter_map(|(column, is_kept)| is_kept.then_some(column));
         let (mut fields, mut rewrites) = (SchemaBuilder::structure(), Vec::new());
-        for (index, mut column) in displayed.cloned().enumerate() {
+        for (index, mut column) in included.cloned().enumerate() {
             rewrites
                 .extend(rules::apply(settings, name, &mut column)?.map(|rewrite| (index, rewrite)));
-            fields = with(fields, &column);
+            fields = add_field(fields, &column);
         }
-        let row_schema = fields.name(named("Value")).optional().build();
+        let row_schema = fields.name(schema_name("Value")).optional().build();
         if row_schema.fields().is_empty()
             && !columns.is_empty()
             && settings.selection.has_table(name)?
@@ -83,8 +88,8 @@ impl Table {
         }
         check_names(name, &row_schema)?;
         let (key_schema, envelope) = (
-            key_schema.name(named("Key")).build(),
-            Envelope::new(settings, name, named("Envelope"), &row_schema),
+            key_schema.name(schema_name("Key")).build(),
+            Envelope::new(settings, name, schema_name("Envelope"), &row_schema),
         );
         let is_decoded = |index: &usize| is_included[*index] || key.contains(index);
         let identity = definition.primary_key().filter(|primary| primary.iter().all(is_decoded));
@@ -105,7 +110,7 @@ impl Table {
             is_included,
             row_schema,
             envelope,
-            relaxed: Vec::new(),
+            made_optional: Vec::new(),
         })
     }
 
@@ -164,8 +169,8 @@ impl Table {
         ))
     }
 
-    pub(crate) fn has_same_key(&self, one: &[Value], other: &[Value]) -> bool {
-        self.key.iter().all(|index| one[*index] == other[*index])
+    pub(crate) fn has_same_key(&self, a: &[Value], b: &[Value]) -> bool {
+        self.key.iter().all(|index| a[*index] == b[*index])
     }
 
     pub(crate) fn record(

@@ -97,7 +97,7 @@ impl Shared {
         let note = self.note.lock().clone();
         note.into_iter()
             .chain(self.warnings.lock().values().cloned())
-            .reduce(|all, next| format!("{all}; {next}"))
+            .reduce(|joined, next| format!("{joined}; {next}"))
     }
 
     pub(crate) fn has_note(&self) -> bool {
@@ -144,7 +144,8 @@ impl SourceTask for CdcTask {
                 ));
             }
             let offset = shared.stored_offset(&shared.settings.partition());
-            if offset.is_some_and(|item| item.contains_key("incremental_snapshot_collections")) {
+            if offset.is_some_and(|offset| offset.contains_key("incremental_snapshot_collections"))
+            {
                 let warning =
                     "Debezium's incremental snapshot is unfinished; send its signal again";
                 shared.set_warning(WarningKind::Signal, Some(warning.to_owned()));
@@ -170,11 +171,11 @@ impl SourceTask for CdcTask {
             match (tokio::time::timeout(POLL, running.batches.recv()).await, &mut running.reader) {
                 (Ok(Some(batch)), _) => return Ok(batch),
                 (Ok(None), Some(reader)) => {
-                    let ended = reader
+                    let result = reader
                         .await
                         .map_err(|error| CdcError::Fatal(format!("the reader failed: {error}")));
                     running.reader = None;
-                    ended.flatten().map_err(|failure| ConnectError::fatal(failure.to_string()))?;
+                    result.flatten().map_err(|failure| ConnectError::fatal(failure.to_string()))?;
                 }
                 (Ok(None), None) => tokio::time::sleep(POLL).await,
                 (Err(_), _) => {}

@@ -67,7 +67,7 @@ impl Selector {
 struct Converter {
     zone: TimeZone,
     selectors: Vec<Selector>,
-    includes: bool,
+    is_include_list: bool,
 }
 
 impl Converter {
@@ -85,7 +85,7 @@ impl Converter {
         }
         let selectors =
             included.iter().chain(&excluded).map(|entry| Selector::parse(entry)).collect();
-        Ok(Converter { zone, selectors, includes: !included.is_empty() })
+        Ok(Converter { zone, selectors, is_include_list: !included.is_empty() })
     }
 
     /// Returns `None` for other types, and for values such as `infinity`.
@@ -144,14 +144,14 @@ impl Transformation for Converter {
         let mut parts = envelope.values().to_vec();
         for (Field { name: part, .. }, value) in envelope.schema().fields().iter().zip(&mut parts) {
             if let Value::Struct(row) = value
-                && (self.includes || part != "source")
+                && (self.is_include_list || part != "source")
             {
                 let values =
                     row.schema().fields().iter().zip(row.values()).map(|(field, value)| {
                         let is_listed =
-                            selectors.iter().any(|one| one.has_field(part, &field.name));
-                        let converted =
-                            (is_listed == self.includes).then(|| self.convert(part, field, value));
+                            selectors.iter().any(|selector| selector.has_field(part, &field.name));
+                        let converted = (is_listed == self.is_include_list)
+                            .then(|| self.convert(part, field, value));
                         converted.flatten().unwrap_or_else(|| value.clone())
                     });
                 *row = Struct::new(row.schema().clone(), values.collect())?;

@@ -45,24 +45,25 @@ fn for_database(database_kind: DatabaseKind) -> impl Iterator<Item = &'static Un
 }
 
 pub(crate) fn keys(database_kind: DatabaseKind) -> impl Iterator<Item = ConfigKey> {
-    for_database(database_kind).map(|(key, _, instead)| {
+    for_database(database_kind).map(|(key, _, alternative)| {
         ConfigKey::optional(*key, ConfigType::String)
-            .doc(Importance::Low, format!("Missing: {instead}."))
+            .doc(Importance::Low, format!("Missing: {alternative}."))
     })
 }
 
 /// Detects JDBC driver TLS options. Ignoring one would send the password to an unverified server.
 fn has_driver_tls_options(database_kind: DatabaseKind, key: &str, value: &str) -> bool {
-    let own = if database_kind == DatabaseKind::Postgres {
+    let supported_key = if database_kind == DatabaseKind::Postgres {
         "database.sslmode"
     } else {
         "database.ssl.mode"
     };
-    let is_one_of =
-        |word: &str, words: &[&str]| words.iter().any(|one| one.eq_ignore_ascii_case(word));
+    let is_one_of = |word: &str, words: &[&str]| {
+        words.iter().any(|candidate| candidate.eq_ignore_ascii_case(word))
+    };
     let name =
         key.strip_prefix("database.").or_else(|| key.strip_prefix("driver.")).unwrap_or_default();
-    key != own
+    key != supported_key
         && is_one_of(name, &["ssl", "sslMode", "ssl.mode", "requireSSL", "verifyServerCertificate"])
         && !is_one_of(
             value.trim(),
@@ -72,11 +73,12 @@ fn has_driver_tls_options(database_kind: DatabaseKind, key: &str, value: &str) -
 
 pub(crate) fn check(database_kind: DatabaseKind, config: &Config) -> Result<(), ConfigProblem> {
     for (key, value) in config.iter().filter(|(_, value)| !value.trim().is_empty()) {
-        let is_set = |(name, harmless, _): &&UnsupportedKey| {
-            name == key && !harmless.iter().any(|one| value.trim().eq_ignore_ascii_case(one))
+        let is_set = |(name, no_op_values, _): &&UnsupportedKey| {
+            name == key
+                && !no_op_values.iter().any(|no_op| value.trim().eq_ignore_ascii_case(no_op))
         };
-        let instead = match for_database(database_kind).find(is_set) {
-            Some((_, _, instead)) => instead,
+        let alternative = match for_database(database_kind).find(is_set) {
+            Some((_, _, alternative)) => alternative,
             None if has_driver_tls_options(database_kind, key, value) => {
                 "ask for TLS with database.sslmode (PostgreSQL) or database.ssl.mode (MySQL, MariaDB)"
             }
@@ -84,7 +86,7 @@ pub(crate) fn check(database_kind: DatabaseKind, config: &Config) -> Result<(), 
         };
         return Err(ConfigProblem::invalid(
             key,
-            format!("this is not supported, so remove the key; {instead}"),
+            format!("this is not supported, so remove the key; {alternative}"),
         ));
     }
     Ok(())

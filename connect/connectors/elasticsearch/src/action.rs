@@ -57,9 +57,14 @@ impl<'a> Action<'a> {
     }
 
     pub(crate) fn item(&self) -> Item {
-        let is_by_offset =
+        let is_offset_versioned =
             self.version.is_some() && self.settings.writing.version == Version::Offset;
-        Item::new(Origin::from_record(self.record), self.operation, self.document(), is_by_offset)
+        Item::new(
+            Origin::from_record(self.record),
+            self.operation,
+            self.document(),
+            is_offset_versioned,
+        )
     }
 
     /// Returns a hash that identifies the document, or `None` if its id is unique to the record.
@@ -73,14 +78,14 @@ impl<'a> Action<'a> {
 
     pub(crate) fn write(&self, body: &mut Vec<u8>) -> Result<(), InvalidRecord> {
         self.write_head(body);
-        let (before, after): (&[u8], &[u8]) = match self.operation {
+        let (prefix, suffix): (&[u8], &[u8]) = match self.operation {
             Operation::Delete => return Ok(()),
             Operation::Update => (br#"{"doc_as_upsert":true,"doc":"#, b"}\n"),
             Operation::Index | Operation::Create => (b"", b"\n"),
         };
-        body.extend_from_slice(before);
+        body.extend_from_slice(prefix);
         self.write_document(body)?;
-        body.extend_from_slice(after);
+        body.extend_from_slice(suffix);
         Ok(())
     }
 

@@ -13,19 +13,19 @@ use serde_json::{Map, Value as Json};
 const MAX_DEPTH: usize = 20;
 
 /// Returns whether both documents have the same content.
-pub(crate) fn is_same(own: &Json, stored: &Json) -> bool {
-    own == stored || equals(&normalize(own, 0), &normalize(stored, 0))
+pub(crate) fn is_same(sent: &Json, stored: &Json) -> bool {
+    sent == stored || equals(&normalize(sent, 0), &normalize(stored, 0))
 }
 
 /// Returns whether the stored document came from a different record. An ingest pipeline, or the
 /// mapping's `_source`, may have added and removed fields at any depth.
-pub(crate) fn is_different_record(own: &Json, stored: &Json) -> bool {
-    let (own, stored) = (&normalize(own, 0), &normalize(stored, 0));
-    let has_fields = own.as_object().is_some_and(|own| !own.is_empty());
+pub(crate) fn is_different_record(sent: &Json, stored: &Json) -> bool {
+    let (sent, stored) = (&normalize(sent, 0), &normalize(stored, 0));
+    let has_fields = sent.as_object().is_some_and(|sent| !sent.is_empty());
     has_fields
         && stored.is_object()
-        && !equals(own, stored)
-        && compare_common_fields(own, stored) != Some(true)
+        && !equals(sent, stored)
+        && compare_common_fields(sent, stored) != Some(true)
 }
 
 fn normalize(json: &Json, depth: usize) -> Json {
@@ -48,66 +48,67 @@ fn insert(object: &mut Map<String, Json>, name: &str, value: &Json, depth: usize
         return insert(outer, inner, value, depth + 1);
     }
     match (object.entry(name).or_insert(Json::Null), value) {
-        (Json::Object(known), Json::Object(members)) => {
-            members.iter().for_each(|(name, member)| insert(known, name, member, depth + 1));
+        (Json::Object(existing), Json::Object(members)) => {
+            members.iter().for_each(|(name, member)| insert(existing, name, member, depth + 1));
         }
         (unset @ Json::Null, _) => *unset = normalize(value, depth + 1),
-        (known, _) => *known = vec![known.take(), normalize(value, depth + 1)].into(),
+        (existing, _) => *existing = vec![existing.take(), normalize(value, depth + 1)].into(),
     }
 }
 
-fn equals(own: &Json, stored: &Json) -> bool {
-    match (own, stored) {
-        (Json::Object(own), Json::Object(members)) => {
-            members.keys().all(|name| own.contains_key(name))
-                && own.iter().all(|(name, own)| equals(own, &stored[name]))
+fn equals(sent: &Json, stored: &Json) -> bool {
+    match (sent, stored) {
+        (Json::Object(sent), Json::Object(members)) => {
+            members.keys().all(|name| sent.contains_key(name))
+                && sent.iter().all(|(name, sent)| equals(sent, &stored[name]))
         }
-        (Json::Array(own), Json::Array(stored)) => {
-            own.len() == stored.len() && own.iter().zip(stored).all(|(own, item)| equals(own, item))
+        (Json::Array(sent), Json::Array(stored)) => {
+            sent.len() == stored.len()
+                && sent.iter().zip(stored).all(|(sent, item)| equals(sent, item))
         }
-        (Json::Object(own), Json::Null) => own.values().all(|own| equals(own, stored)),
-        (Json::Array(own), Json::Null) => own.is_empty(),
-        _ => own == stored || is_reformatted(own, stored),
+        (Json::Object(sent), Json::Null) => sent.values().all(|sent| equals(sent, stored)),
+        (Json::Array(sent), Json::Null) => sent.is_empty(),
+        _ => sent == stored || is_reformatted(sent, stored),
     }
 }
 
 /// Compares the values present in both documents; `None` if there are none.
-fn compare_common_fields(own: &Json, stored: &Json) -> Option<bool> {
-    let both = |one, other| one && other;
-    match (own, stored) {
-        (Json::Object(own), Json::Object(stored)) => own
+fn compare_common_fields(sent: &Json, stored: &Json) -> Option<bool> {
+    let and = |a, b| a && b;
+    match (sent, stored) {
+        (Json::Object(sent), Json::Object(stored)) => sent
             .iter()
-            .filter_map(|(name, own)| compare_common_fields(own, stored.get(name)?))
-            .reduce(both),
-        (Json::Array(own), Json::Array(stored)) if own.len() == stored.len() => own
+            .filter_map(|(name, sent)| compare_common_fields(sent, stored.get(name)?))
+            .reduce(and),
+        (Json::Array(sent), Json::Array(stored)) if sent.len() == stored.len() => sent
             .iter()
             .zip(stored)
-            .filter_map(|(own, stored)| compare_common_fields(own, stored))
-            .reduce(both),
-        _ => Some(equals(own, stored)),
+            .filter_map(|(sent, stored)| compare_common_fields(sent, stored))
+            .reduce(and),
+        _ => Some(equals(sent, stored)),
     }
 }
 
-/// Returns whether `stored` is how a numeric, boolean, keyword or date field returns `own`.
-fn is_reformatted(own: &Json, stored: &Json) -> bool {
+/// Returns whether `stored` is how a numeric, boolean, keyword or date field returns `sent`.
+fn is_reformatted(sent: &Json, stored: &Json) -> bool {
     let text = |json: &Json| json.as_str().map_or_else(|| json.to_string(), str::to_owned);
-    let is_float = own.is_f64() || stored.is_f64();
-    let own = text(own);
-    own == text(stored)
+    let is_float = sent.is_f64() || stored.is_f64();
+    let sent = text(sent);
+    sent == text(stored)
         || match stored {
-            Json::Number(stored) if is_float => own.parse().is_ok_and(|own: f64| {
-                let single = (own as f32).to_string().parse().ok().filter(|_| stored.is_f64());
-                [Some(own), single].contains(&stored.as_f64())
+            Json::Number(stored) if is_float => sent.parse().is_ok_and(|sent: f64| {
+                let single = (sent as f32).to_string().parse().ok().filter(|_| stored.is_f64());
+                [Some(sent), single].contains(&stored.as_f64())
             }),
-            Json::String(stored) => instant(&own)
-                .is_some_and(|own| [format!("{own:.3}"), format!("{own}")].contains(stored)),
+            Json::String(stored) => parse_timestamp(&sent)
+                .is_some_and(|sent| [format!("{sent:.3}"), format!("{sent}")].contains(stored)),
             _ => false,
         }
 }
 
 /// Parses the default date formats: epoch milliseconds, and ISO 8601 with an optional time and
 /// zone.
-fn instant(text: &str) -> Option<Timestamp> {
+fn parse_timestamp(text: &str) -> Option<Timestamp> {
     if let Ok(ms) = text.parse() {
         return Timestamp::from_millisecond(ms).ok();
     }

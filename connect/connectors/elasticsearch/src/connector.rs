@@ -70,16 +70,16 @@ impl SinkConnector for SearchSinkConnector {
 
 /// Uses a dedicated thread and runtime, so any thread can call it.
 fn check_live(settings: &Settings) -> Result<(), ConfigProblem> {
-    let failed = |error: std::io::Error| ConfigProblem::invalid(URL, error);
+    let to_problem = |error: std::io::Error| ConfigProblem::invalid(URL, error);
     let run = || {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-        runtime.map_err(failed)?.block_on(async {
-            let late = |_| ConfigProblem::invalid(URL, "no server answers");
-            tokio::time::timeout(LIVE_TIMEOUT, check_access(settings)).await.map_err(late)?
+        runtime.map_err(to_problem)?.block_on(async {
+            let timed_out = |_| ConfigProblem::invalid(URL, "no server answers");
+            tokio::time::timeout(LIVE_TIMEOUT, check_access(settings)).await.map_err(timed_out)?
         })
     };
     std::thread::scope(|scope| {
-        let thread = std::thread::Builder::new().spawn_scoped(scope, run).map_err(failed)?;
+        let thread = std::thread::Builder::new().spawn_scoped(scope, run).map_err(to_problem)?;
         thread.join().unwrap_or_else(|_| Err(ConfigProblem::invalid(URL, "the check panicked")))
     })
 }

@@ -53,13 +53,15 @@ impl NewPartitions {
         for records in records.chunk_by(same_topic) {
             let index = indexes.get(settings, &records[0].record.topic).as_ref();
             let Some(index) = index.ok().filter(|index| index.id == Id::Position) else { continue };
-            let partitions = records.chunk_by(|one, other| one.original == other.original);
-            let new = partitions.filter(|records| self.unchecked.contains(&records[0].original));
-            let sample: Vec<_> =
-                new.flat_map(|records| records.iter().filter(has_value).take(SAMPLE)).collect();
+            let partitions = records.chunk_by(|a, b| a.original == b.original);
+            let unchecked =
+                partitions.filter(|records| self.unchecked.contains(&records[0].original));
+            let sample: Vec<_> = unchecked
+                .flat_map(|records| records.iter().filter(has_value).take(SAMPLE))
+                .collect();
             for records in sample.chunks(REQUEST_RECORDS) {
-                let taken = find_colliding_id(settings, servers, index, records).await;
-                if let Some(id) = taken? {
+                let collision = find_colliding_id(settings, servers, index, records).await;
+                if let Some(id) = collision? {
                     handle_collision(settings, &index.name, &id)?;
                 }
             }
@@ -108,26 +110,26 @@ async fn find_colliding_id(
     index: &Index,
     records: &[&SinkRecord],
 ) -> Result<Option<String>, RequestError> {
-    let (mut own, mut id) = (HashMap::<String, Vec<u8>>::new(), Vec::new());
+    let (mut documents, mut id) = (HashMap::<String, Vec<u8>>::new(), Vec::new());
     for record in records {
         let mut document = Vec::new();
         if let Ok(Some(action)) = Action::new(settings, index, record, &mut id)
             && action.write_document(&mut document).is_ok()
         {
-            own.extend(serde_json::from_slice(&id).ok().map(|id| (id, document)));
+            documents.extend(serde_json::from_slice(&id).ok().map(|id| (id, document)));
         }
     }
-    let ids: Vec<_> = own.keys().collect();
+    let ids: Vec<_> = documents.keys().collect();
     let query = json!({ "size": ids.len(), "query": { "ids": { "values": ids } } });
-    let bytes = own.values().map(Vec::len).sum();
-    let answer = servers.read(&[&index.name, "_search"], &query, bytes).await?;
-    if is_retriable(&answer, &index.name) {
-        return Err(RequestError::Search { name: index.name.clone(), response: answer });
+    let bytes = documents.values().map(Vec::len).sum();
+    let response = servers.read(&[&index.name, "_search"], &query, bytes).await?;
+    if is_retriable(&response, &index.name) {
+        return Err(RequestError::Search { name: index.name.clone(), response });
     }
-    let found: Json = serde_json::from_slice(&answer.body).unwrap_or_default();
+    let found: Json = serde_json::from_slice(&response.body).unwrap_or_default();
     Ok(found["hits"]["hits"].as_array().into_iter().flatten().find_map(|hit| {
         let id = hit["_id"].as_str()?;
-        let own = serde_json::from_slice(own.get(id)?).ok()?;
-        is_different_record(&own, &hit["_source"]).then(|| id.to_owned())
+        let sent = serde_json::from_slice(documents.get(id)?).ok()?;
+        is_different_record(&sent, &hit["_source"]).then(|| id.to_owned())
     }))
 }

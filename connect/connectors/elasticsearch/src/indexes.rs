@@ -42,8 +42,8 @@ impl Index {
 #[derive(Debug, Default)]
 pub(crate) struct Indexes(HashMap<Str, Result<Index, NameError>>);
 
-pub(crate) fn same_topic(one: &SinkRecord, other: &SinkRecord) -> bool {
-    one.record.topic == other.record.topic
+pub(crate) fn same_topic(a: &SinkRecord, b: &SinkRecord) -> bool {
+    a.record.topic == b.record.topic
 }
 
 impl Indexes {

@@ -35,11 +35,11 @@ pub(crate) async fn prepare(
     template: &Template,
     stream: &str,
 ) -> Result<(), RequestError> {
-    let own = format!("{stream}-connector-data-stream-template");
-    let path = ["_index_template", template.name.as_ref().unwrap_or(&own)];
+    let default_name = format!("{stream}-connector-data-stream-template");
+    let path = ["_index_template", template.name.as_ref().unwrap_or(&default_name)];
     let body = match servers.request(Method::GET, &path, None).await? {
         Response { status: 404, .. } => Some(new(template, stream)),
-        response => extended(&error_for_status(response)?.body, stream),
+        response => add_index_pattern(&error_for_status(response)?.body, stream),
     };
     let Some(body) = body else { return Ok(()) };
     error_for_status(servers.request(Method::PUT, &path, Some(&body)).await?).map(drop)
@@ -55,12 +55,12 @@ fn new(template: &Template, stream: &str) -> Json {
 }
 
 /// Returns `None` if the template must not change.
-fn extended(response: &[u8], stream: &str) -> Option<Json> {
+fn add_index_pattern(response: &[u8], stream: &str) -> Option<Json> {
     let mut response: Json = serde_json::from_slice(response).ok()?;
     let mut template = response.pointer_mut("/index_templates/0/index_template")?.take();
-    let is_own = template["_meta"]["created_by"] == CREATOR;
+    let is_managed = template["_meta"]["created_by"] == CREATOR;
     let patterns = template.get_mut("index_patterns")?.as_array_mut()?;
-    if !is_own || patterns.iter().any(|pattern| pattern == stream) {
+    if !is_managed || patterns.iter().any(|pattern| pattern == stream) {
         return None;
     }
     patterns.push(stream.into());

@@ -48,17 +48,17 @@ impl SinkWriter {
         self.settings.stream.is_some()
     }
 
-    /// Processes requests until `is_enough` holds. Returns `false` on timeout.
-    async fn work(
+    /// Processes requests until `condition` holds. Returns `false` on timeout.
+    async fn poll_until(
         &mut self,
-        time: Duration,
-        is_enough: impl Fn(&Bulk) -> bool,
+        timeout: Duration,
+        condition: impl Fn(&Bulk) -> bool,
     ) -> Result<bool, ConnectError> {
-        let deadline = Instant::now() + time;
+        let deadline = Instant::now() + timeout;
         loop {
             self.bulk.collect()?;
             self.reporter.report_all(&mut self.bulk.unwritten.rejected).await?;
-            if is_enough(&self.bulk) {
+            if condition(&self.bulk) {
                 return Ok(true);
             }
             self.bulk.send(false);
@@ -74,7 +74,7 @@ impl SinkWriter {
         let is_ready = |bulk: &Bulk| {
             bulk.has_capacity(records.len()) && bulk.persistent_error(MAX_WAIT).is_none()
         };
-        if !self.work(MAX_WAIT, is_ready).await? {
+        if !self.poll_until(MAX_WAIT, is_ready).await? {
             let reason = self
                 .bulk
                 .persistent_error(Duration::ZERO)
@@ -118,8 +118,8 @@ impl SinkWriter {
 
     pub(crate) async fn flush(&mut self, put: &SinkOffsets) -> Result<SinkOffsets, ConnectError> {
         self.bulk.send(false);
-        let is_over = |bulk: &Bulk| bulk.is_empty() || bulk.persistent_error(MAX_WAIT).is_some();
-        self.work(self.settings.flush_timeout, is_over).await?;
+        let is_done = |bulk: &Bulk| bulk.is_empty() || bulk.persistent_error(MAX_WAIT).is_some();
+        self.poll_until(self.settings.flush_timeout, is_done).await?;
         self.new_partitions.wants_commit = false;
         let completed = self.bulk.completed_offsets(put);
         let unwritten = &mut self.bulk.unwritten;

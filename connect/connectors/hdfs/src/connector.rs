@@ -24,11 +24,11 @@ impl Connector for HdfsSinkConnector {
     }
 
     fn validate(&self, config: &Config) -> Vec<(String, String)> {
-        pairs(settings(config).err().unwrap_or_default())
+        to_key_messages(settings(config).err().unwrap_or_default())
     }
 
     fn validate_live(&self, config: &Config) -> Vec<(String, String)> {
-        pairs(
+        to_key_messages(
             settings(config).map_or_else(|problems| problems, |settings| check_blocking(&settings)),
         )
     }
@@ -56,7 +56,7 @@ fn settings(config: &Config) -> Result<Settings, Vec<ConfigProblem>> {
     Settings::new(config, |path| PathBuf::from(path))
 }
 
-pub(crate) fn pairs(problems: Vec<ConfigProblem>) -> Vec<(String, String)> {
+pub(crate) fn to_key_messages(problems: Vec<ConfigProblem>) -> Vec<(String, String)> {
     problems.into_iter().map(|problem| (problem.key, problem.message)).collect()
 }
 
@@ -102,8 +102,8 @@ async fn with_timeout(
     key: &str,
     check: impl Future<Output = Result<(), ConfigProblem>>,
 ) -> Option<ConfigProblem> {
-    let late = |_| {
+    let timed_out = |_| {
         Err(ConfigProblem::invalid(key, format!("no answer within {} s", CHECK_TIMEOUT.as_secs())))
     };
-    tokio::time::timeout(CHECK_TIMEOUT, check).await.unwrap_or_else(late).err()
+    tokio::time::timeout(CHECK_TIMEOUT, check).await.unwrap_or_else(timed_out).err()
 }

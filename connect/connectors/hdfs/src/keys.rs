@@ -27,10 +27,10 @@ pub(crate) const STORAGE: &str = "storage.class";
 
 pub(crate) fn def() -> ConfigDef {
     let formats = FileFormat::config_def(Some("io.confluent.connect.hdfs.avro.AvroFormat"));
-    own().extend(formats).extend(Layout::config_def())
+    hdfs_keys().extend(formats).extend(Layout::config_def())
 }
 
-pub(crate) fn own() -> ConfigDef {
+pub(crate) fn hdfs_keys() -> ConfigDef {
     use Importance::{High, Low, Medium};
     let text = |name| ConfigKey::optional(name, ConfigType::String);
     let text_or = |name, default| ConfigKey::with_default(name, ConfigType::String, default);

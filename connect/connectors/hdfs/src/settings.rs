@@ -31,7 +31,7 @@ impl Settings {
         config: &Config,
         file: impl Fn(&str) -> PathBuf,
     ) -> Result<Settings, Vec<ConfigProblem>> {
-        let (parsed, problems) = keys::own().parse(config);
+        let (parsed, problems) = keys::hdfs_keys().parse(config);
         if !problems.is_empty() {
             return Err(problems);
         }
@@ -99,7 +99,7 @@ fn cluster(
     if address.host.is_empty() && conf_dir.is_none() {
         return Err(invalid("it needs a host, or hadoop.conf.dir with fs.defaultFS"));
     }
-    let needed = |key| {
+    let required = |key| {
         let missing = || {
             ConfigProblem::invalid(key, format!("it must be given with {}=true", keys::KERBEROS))
         };
@@ -107,8 +107,8 @@ fn cluster(
     };
     let login = || {
         Ok(Kerberos {
-            principal: with_host(needed(keys::PRINCIPAL)?),
-            keytab: file(needed(keys::KEYTAB)?),
+            principal: with_host(required(keys::PRINCIPAL)?),
+            keytab: file(required(keys::KEYTAB)?),
         })
     };
     let kerberos = parsed.is_true(keys::KERBEROS).then(login).transpose()?;

@@ -35,8 +35,8 @@ impl TopicDirs {
             .transpose()
             .map_err(|error| ConfigProblem::invalid(keys::TOPIC_GROUPS, error))?;
         let sample = vec!["x"; groups.as_ref().map_or(0, Regex::captures_len)];
-        let checked = |key, dir: &str| match fill(dir, "x", &sample) {
-            Ok(filled) if filled.contains("${") => {
+        let validate = |key, dir: &str| match expand(dir, "x", &sample) {
+            Ok(expanded) if expanded.contains("${") => {
                 let reason = format!(
                     "only ${{topic}} and the groups of {} may be used in it",
                     keys::TOPIC_GROUPS
@@ -46,34 +46,34 @@ impl TopicDirs {
             Ok(_) => Ok(format!("{base}/{dir}")),
             Err(reason) => Err(ConfigProblem::invalid(key, reason)),
         };
-        let logs = checked(keys::LOGS_DIR, parsed.text(keys::LOGS_DIR).unwrap_or_default())?;
-        Ok(TopicDirs { files: checked(keys::TOPICS_DIR, topics_dir)?, logs, groups })
+        let logs = validate(keys::LOGS_DIR, parsed.text(keys::LOGS_DIR).unwrap_or_default())?;
+        Ok(TopicDirs { files: validate(keys::TOPICS_DIR, topics_dir)?, logs, groups })
     }
 
     pub(crate) fn files(&self, topic: &str) -> Result<String, TopicError> {
-        self.below(&self.files, topic)
+        self.resolve(&self.files, topic)
     }
 
     pub(crate) fn logs(&self, topic: &str) -> Result<String, TopicError> {
-        self.below(&self.logs, topic)
+        self.resolve(&self.logs, topic)
     }
 
-    fn below(&self, dir: &str, topic: &str) -> Result<String, TopicError> {
+    fn resolve(&self, dir: &str, topic: &str) -> Result<String, TopicError> {
         let groups: Vec<&str> = match self.groups.as_ref().map(|groups| groups.captures(topic)) {
             None => Vec::new(),
-            Some(Some(found)) => {
-                found.iter().map(|group| group.map_or("", |group| group.as_str())).collect()
+            Some(Some(captures)) => {
+                captures.iter().map(|group| group.map_or("", |group| group.as_str())).collect()
             }
             Some(None) => {
                 return Err(TopicError::NoMatch { topic: topic.to_owned() });
             }
         };
-        fill(dir, topic, &groups)
+        expand(dir, topic, &groups)
             .map_err(|error| TopicError::InvalidPath { topic: topic.to_owned(), error })
     }
 }
 
-fn fill(dir: &str, topic: &str, groups: &[&str]) -> Result<String, AddressError> {
+fn expand(dir: &str, topic: &str, groups: &[&str]) -> Result<String, AddressError> {
     let mut dir = dir.replace("${topic}", topic);
     for (number, text) in groups.iter().enumerate() {
         dir = dir.replace(&format!("${{{number}}}"), text);

@@ -88,9 +88,10 @@ impl Database {
 }
 
 pub(crate) async fn with_timeout<T>(
-    time: Duration,
+    timeout: Duration,
     call: impl Future<Output = Result<T, DbError>>,
 ) -> Result<T, DbError> {
-    let late = |_| DbError::Retriable(format!("the server did not respond within {time:?}"));
-    tokio::time::timeout(time, call).await.map_err(late)?
+    let timed_out =
+        |_| DbError::Retriable(format!("the server did not respond within {timeout:?}"));
+    tokio::time::timeout(timeout, call).await.map_err(timed_out)?
 }

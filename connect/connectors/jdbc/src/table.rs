@@ -50,8 +50,8 @@ impl TableName {
         self.0.last().map_or("", String::as_str)
     }
 
-    pub(crate) fn map(&self, change: impl Fn(&str) -> String) -> TableName {
-        TableName(self.0.iter().map(|part| change(part)).collect())
+    pub(crate) fn map(&self, f: impl Fn(&str) -> String) -> TableName {
+        TableName(self.0.iter().map(|part| f(part)).collect())
     }
 
     /// The parts as `write` makes them, with dots between.
@@ -60,8 +60,8 @@ impl TableName {
     }
 
     /// Whether the two agree in as many parts as the shorter has, counted from the end.
-    pub(crate) fn matches_suffix(&self, other: &TableName, same: fn(&str, &str) -> bool) -> bool {
-        self.0.iter().rev().zip(other.0.iter().rev()).all(|(a, b)| same(a, b))
+    pub(crate) fn matches_suffix(&self, other: &TableName, eq: fn(&str, &str) -> bool) -> bool {
+        self.0.iter().rev().zip(other.0.iter().rev()).all(|(a, b)| eq(a, b))
     }
 }
 

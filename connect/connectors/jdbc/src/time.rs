@@ -44,7 +44,7 @@ impl Zone {
             return instant_us;
         }
         let Ok(instant) = Timestamp::from_microsecond(instant_us) else { return instant_us };
-        instant_us + in_us(self.rules.to_offset(instant))
+        instant_us + offset_us(self.rules.to_offset(instant))
     }
 
     /// Returns the earliest matching instant, so that resuming from it skips no row.
@@ -58,7 +58,7 @@ impl Zone {
                 before.max(after)
             }
         };
-        wall_clock_us - in_us(offset)
+        wall_clock_us - offset_us(offset)
     }
 
     /// The instant of a timestamp of either kind.
@@ -84,7 +84,7 @@ impl Zone {
     pub(crate) fn monotonic_bound(&self, wall_clock_us: i64) -> i64 {
         match self.offsets(wall_clock_us) {
             AmbiguousOffset::Fold { before, after } => {
-                wall_clock_us - (in_us(before) - in_us(after))
+                wall_clock_us - (offset_us(before) - offset_us(after))
             }
             _ => wall_clock_us,
         }
@@ -97,7 +97,7 @@ impl Zone {
     }
 }
 
-fn in_us(offset: Offset) -> i64 {
+fn offset_us(offset: Offset) -> i64 {
     i64::from(offset.seconds()) * SECOND_US
 }
 

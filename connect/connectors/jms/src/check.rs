@@ -47,8 +47,8 @@ impl Broker {
         // The caller's thread may belong to another runtime.
         let checked = std::thread::scope(|scope| {
             let thread = std::thread::Builder::new().spawn_scoped(scope, run);
-            let ended = thread.map_err(JmsError::context("start a thread"))?.join();
-            ended.unwrap_or_else(|_| Err(JmsError::Retriable("the check panicked".to_owned())))
+            let result = thread.map_err(JmsError::context("start a thread"))?.join();
+            result.unwrap_or_else(|_| Err(JmsError::Retriable("the check panicked".to_owned())))
         });
         checked.map_err(|error| ConfigProblem::invalid(self.names.url, error))
     }

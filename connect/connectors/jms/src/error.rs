@@ -39,9 +39,12 @@ impl From<JmsError> for ConnectError {
 
 /// Gives a call to the broker a deadline.
 pub(crate) async fn with_timeout<T>(
-    time: Duration,
+    timeout: Duration,
     call: impl Future<Output = Result<T, JmsError>>,
 ) -> Result<T, JmsError> {
-    let late = || format!("the JMS broker has not answered within {} s", time.as_secs());
-    tokio::time::timeout(time, call).await.unwrap_or_else(|_| Err(JmsError::Retriable(late())))
+    let timeout_message =
+        || format!("the JMS broker has not answered within {} s", timeout.as_secs());
+    tokio::time::timeout(timeout, call)
+        .await
+        .unwrap_or_else(|_| Err(JmsError::Retriable(timeout_message())))
 }

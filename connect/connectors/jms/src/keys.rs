@@ -69,8 +69,8 @@ pub(crate) fn flag(name: &str, doc: &str) -> ConfigKey {
 }
 
 /// A switch of Confluent's that is not built: it must be off.
-pub(crate) fn unsupported_flag(name: &str, instead: &str) -> ConfigKey {
-    flag(name, &format!("Missing: {instead}")).check(Validator::Custom(|text| {
+pub(crate) fn unsupported_flag(name: &str, alternative: &str) -> ConfigKey {
+    flag(name, &format!("Missing: {alternative}")).check(Validator::Custom(|text| {
         let is_off = text.eq_ignore_ascii_case("false");
         if is_off { Ok(()) } else { Err("This key is not supported; remove it".to_owned()) }
     }))

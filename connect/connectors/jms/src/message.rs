@@ -32,8 +32,8 @@ pub(crate) struct Destination {
 
 impl Destination {
     /// Reads an address as brokers write it. One that does not say what it is, is of the kind
-    /// `otherwise`.
-    pub(crate) fn from_address(address: &str, otherwise: Kind) -> Destination {
+    /// `default_kind`.
+    pub(crate) fn from_address(address: &str, default_kind: Kind) -> Destination {
         let prefixes = [
             ("queue://", Kind::Queue),
             ("topic://", Kind::Topic),
@@ -42,7 +42,7 @@ impl Destination {
         ];
         let found =
             prefixes.iter().find_map(|(prefix, kind)| Some((address.strip_prefix(prefix)?, *kind)));
-        let (name, kind) = found.unwrap_or((address, otherwise));
+        let (name, kind) = found.unwrap_or((address, default_kind));
         Destination { kind, name: name.to_owned() }
     }
 }

@@ -9,14 +9,15 @@ use crate::{amqp, stomp};
 /// Reads the bytes as an AMQP message, as frames of AMQP and of STOMP, and as a URL. Returns how
 /// many things they were.
 pub fn parse(bytes: &[u8]) -> usize {
-    let messages = all(amqp::Frames::default(), bytes).filter_map(|frame| frame.message?.1.ok());
+    let messages =
+        decode_all(amqp::Frames::default(), bytes).filter_map(|frame| frame.message?.1.ok());
     let messages = messages.chain([Bytes::copy_from_slice(bytes)]);
     messages.filter(|message| amqp::message(message).is_ok()).count()
-        + all(stomp::Codec::default(), bytes).count()
+        + decode_all(stomp::Codec::default(), bytes).count()
         + usize::from(Url::parse(&String::from_utf8_lossy(bytes)).is_ok())
 }
 
-fn all<D: Decoder>(mut decoder: D, bytes: &[u8]) -> impl Iterator<Item = D::Item> {
+fn decode_all<D: Decoder>(mut decoder: D, bytes: &[u8]) -> impl Iterator<Item = D::Item> {
     let mut buffer = BytesMut::from(bytes);
     std::iter::from_fn(move || decoder.decode(&mut buffer).ok()?)
 }

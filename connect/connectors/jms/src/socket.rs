@@ -63,8 +63,8 @@ pub(crate) struct Socket {
 
 impl Socket {
     /// From now on a read fails when no byte has come for so long.
-    pub(crate) fn set_read_timeout(&mut self, longest: Duration) {
-        self.read_timeout = Some((longest, Box::pin(sleep(longest))));
+    pub(crate) fn set_read_timeout(&mut self, timeout: Duration) {
+        self.read_timeout = Some((timeout, Box::pin(sleep(timeout))));
     }
 }
 
@@ -79,8 +79,8 @@ impl AsyncRead for Socket {
             ready!(timer.as_mut().poll(context));
             return Poll::Ready(Err(io::Error::other("its heart-beats have stopped")));
         }
-        if let Some((longest, timer)) = &mut self.read_timeout {
-            timer.as_mut().reset(Instant::now() + *longest);
+        if let Some((timeout, timer)) = &mut self.read_timeout {
+            timer.as_mut().reset(Instant::now() + *timeout);
         }
         Poll::Ready(Ok(()))
     }

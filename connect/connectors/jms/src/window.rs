@@ -21,51 +21,51 @@ pub(crate) fn too_large(what: &str, limit: usize) -> JmsError {
 
 /// The reader must count each complete message before it reads more.
 #[derive(Debug, Default)]
-pub(crate) struct Window(Mutex<Held>);
+pub(crate) struct Window(Mutex<WindowState>);
 
 #[derive(Debug, Default)]
-struct Held {
+struct WindowState {
     /// Of the messages that are not acknowledged, the oldest first.
     sizes: VecDeque<usize>,
     bytes: usize,
-    is_removed: bool,
+    is_unlimited: bool,
     reader: Option<Waker>,
 }
 
 impl Window {
     pub(crate) fn poll_space(&self, context: &Context<'_>) -> Poll<()> {
-        let mut held = self.0.lock();
-        if held.is_removed || held.bytes < MAX_HELD_BYTES {
+        let mut state = self.0.lock();
+        if state.is_unlimited || state.bytes < MAX_HELD_BYTES {
             return Poll::Ready(());
         }
-        held.reader = Some(context.waker().clone());
+        state.reader = Some(context.waker().clone());
         Poll::Pending
     }
 
     pub(crate) fn hold(&self, size: usize) {
-        let mut held = self.0.lock();
-        held.sizes.push_back(size);
-        held.bytes += size;
+        let mut state = self.0.lock();
+        state.sizes.push_back(size);
+        state.bytes += size;
     }
 
     /// The oldest messages are acknowledged.
     pub(crate) fn release(&self, count: usize) {
-        self.change(|held| {
-            let count = count.min(held.sizes.len());
-            held.bytes -= held.sizes.drain(..count).sum::<usize>();
+        self.update(|state| {
+            let count = count.min(state.sizes.len());
+            state.bytes -= state.sizes.drain(..count).sum::<usize>();
         });
     }
 
     /// For a connection that closes: the broker's answer comes behind the messages that it has sent
     /// meanwhile.
     pub(crate) fn remove_limit(&self) {
-        self.change(|held| held.is_removed = true);
+        self.update(|state| state.is_unlimited = true);
     }
 
-    fn change(&self, change: impl FnOnce(&mut Held)) {
-        let mut held = self.0.lock();
-        change(&mut held);
-        if let Some(reader) = held.reader.take() {
+    fn update(&self, update: impl FnOnce(&mut WindowState)) {
+        let mut state = self.0.lock();
+        update(&mut state);
+        if let Some(reader) = state.reader.take() {
             reader.wake();
         }
     }

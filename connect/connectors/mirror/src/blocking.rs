@@ -11,17 +11,17 @@ pub(crate) fn runtime() -> std::io::Result<tokio::runtime::Runtime> {
 /// Uses a dedicated thread, since the caller may or may not be inside a runtime.
 pub(crate) fn block_on(
     action: &str,
-    limit: Duration,
-    work: impl Future<Output = Result<(), ClusterError>> + Send,
+    timeout: Duration,
+    future: impl Future<Output = Result<(), ClusterError>> + Send,
 ) -> Result<(), ClusterError> {
-    let late = || Err(ClusterError::Timeout(action.to_owned()));
+    let timed_out = || Err(ClusterError::Timeout(action.to_owned()));
     let run = || {
         let runtime = runtime()?;
-        let result = runtime.block_on(async { tokio::time::timeout(limit, work).await });
+        let result = runtime.block_on(async { tokio::time::timeout(timeout, future).await });
         runtime.shutdown_background();
-        result.unwrap_or_else(|_| late())
+        result.unwrap_or_else(|_| timed_out())
     };
     std::thread::scope(|scope| {
-        std::thread::Builder::new().spawn_scoped(scope, run)?.join().unwrap_or_else(|_| late())
+        std::thread::Builder::new().spawn_scoped(scope, run)?.join().unwrap_or_else(|_| timed_out())
     })
 }

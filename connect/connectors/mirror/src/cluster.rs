@@ -25,29 +25,31 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    /// `need` explains why the cluster is required.
+    /// `requirement` explains why the cluster is required.
     pub(crate) fn new(
         config: &Config,
         prefixes: Prefixes,
-        need: &str,
+        requirement: &str,
     ) -> Result<Cluster, ConfigProblem> {
-        let (prefix, mut own) = (prefixes.cluster, with_prefix(config, prefixes.cluster));
+        let (prefix, mut properties) = (prefixes.cluster, with_prefix(config, prefixes.cluster));
         let key = format!("{prefix}{BOOTSTRAP}");
-        let Some(bootstrap) = own.get(BOOTSTRAP).filter(|item| !item.trim().is_empty()) else {
-            return Err(ConfigProblem { message: format!("{key} is missing: {need}"), key });
+        let Some(bootstrap) =
+            properties.get(BOOTSTRAP).filter(|servers| !servers.trim().is_empty())
+        else {
+            return Err(ConfigProblem { message: format!("{key} is missing: {requirement}"), key });
         };
         let mut client = ClientConfig::new(bootstrap).with_client_id("vltava-mirror");
         client.retry_timeout_ms = RETRY_TIMEOUT_MS;
         client.validate().map_err(|error| ConfigProblem::invalid(&key, error))?;
-        if let Some(id) = own.get("client.id") {
+        if let Some(id) = properties.get("client.id") {
             client.client_id = id.trim().to_owned();
         }
-        check_single_principal(config, prefixes, &own)?;
-        own.retain(|key, value| {
+        check_single_principal(config, prefixes, &properties)?;
+        properties.retain(|key, value| {
             ClientSecurity::is_key(key) && !(key.ends_with(".location") && value.trim().is_empty())
         });
-        check_files(prefix, &own)?;
-        Ok(Cluster { prefix, config: client, security: own })
+        check_files(prefix, &properties)?;
+        Ok(Cluster { prefix, config: client, security: properties })
     }
 
     /// Reads the files of the `ssl.*` keys.
@@ -63,7 +65,7 @@ impl Cluster {
     }
 
     fn is_file_key(&self, key: &str) -> bool {
-        FILE_KEYS.iter().any(|known| known.strip_prefix(self.prefix) == Some(key))
+        FILE_KEYS.iter().any(|file_key| file_key.strip_prefix(self.prefix) == Some(key))
     }
 
     /// Checks connectivity and credentials, unless paths are relative to the worker's directory.
@@ -86,12 +88,14 @@ impl Cluster {
 fn check_single_principal(
     config: &Config,
     prefixes: Prefixes,
-    own: &Config,
+    properties: &Config,
 ) -> Result<(), ConfigProblem> {
     for prefix in prefixes.consumer.iter().chain(prefixes.others) {
         for (key, value) in with_prefix(config, prefix) {
             let is_login = key == BOOTSTRAP || ClientSecurity::is_key(&key);
-            if is_login && own.get(&key).map(|own| own.trim()) != Some(value.trim()) {
+            if is_login
+                && properties.get(&key).map(|expected| expected.trim()) != Some(value.trim())
+            {
                 let reason = format!(
                     "all clients of a cluster have one login; set {}{key}",
                     prefixes.cluster

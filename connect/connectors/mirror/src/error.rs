@@ -45,14 +45,14 @@ impl<T> ErrorContext<T> for Result<T, ClientError> {
 }
 
 /// A note for a task's status, of the first few of many sentences.
-pub(crate) fn summary<S: AsRef<str>>(sentences: impl IntoIterator<Item = S>) -> Option<String> {
+pub(crate) fn summary<S: AsRef<str>>(messages: impl IntoIterator<Item = S>) -> Option<String> {
     const MAX_LISTED: usize = 3;
-    let mut sentences = sentences.into_iter();
-    let mut displayed: Vec<String> =
-        sentences.by_ref().take(MAX_LISTED).map(|item| item.as_ref().to_owned()).collect();
-    match sentences.count() {
+    let mut messages = messages.into_iter();
+    let mut listed: Vec<String> =
+        messages.by_ref().take(MAX_LISTED).map(|message| message.as_ref().to_owned()).collect();
+    match messages.count() {
         0 => {}
-        more => displayed.push(format!("{more} more are in the worker's log")),
+        more => listed.push(format!("{more} more are in the worker's log")),
     }
-    (!displayed.is_empty()).then(|| displayed.join("; "))
+    (!listed.is_empty()).then(|| listed.join("; "))
 }

@@ -33,7 +33,7 @@ impl NameSet {
         NameSet::matching(&key, parsed.list(&key))
     }
 
-    pub(crate) fn has(&self, name: &str) -> bool {
+    pub(crate) fn matches(&self, name: &str) -> bool {
         let matches = |pattern: &Regex| {
             let warn = |error: &_| tracing::warn!(name, %error, "the name counts as no match");
             pattern.matches(name).inspect_err(warn).unwrap_or(false)
@@ -56,6 +56,6 @@ impl Filter {
     }
 
     pub(crate) fn accepts(&self, name: &str) -> bool {
-        self.included.has(name) && !self.excluded.has(name)
+        self.included.matches(name) && !self.excluded.matches(name)
     }
 }

@@ -68,9 +68,9 @@ impl Flow {
     /// Returns whether the name shows that the topic originated on the target, over any hops.
     pub(crate) fn is_from_target(&self, topic: &str) -> bool {
         let prefix = format!("{}{}", self.target_alias, self.separator);
-        let is_inside =
+        let is_nested =
             !self.separator.is_empty() && topic.contains(&format!("{}{prefix}", self.separator));
-        !self.keeps_name(topic) && !prefix.is_empty() && (topic.starts_with(&prefix) || is_inside)
+        !self.keeps_name(topic) && !prefix.is_empty() && (topic.starts_with(&prefix) || is_nested)
     }
 
     pub(crate) fn is_heartbeats(&self, topic: &str) -> bool {

@@ -28,11 +28,11 @@ struct Settings {
 impl Settings {
     fn new(config: &Config) -> Result<Settings, ConfigProblem> {
         let parsed = keys::parse(&mirror::heartbeat(), config)?;
-        let need =
+        let requirement =
             "name the worker's own cluster, where the connector creates the topic of heartbeats";
         Ok(Settings {
             flow: Flow::new(&parsed),
-            target: Cluster::new(config, TARGET, need)?,
+            target: Cluster::new(config, TARGET, requirement)?,
             interval: keys::interval(&parsed, "emit.heartbeats")
                 .filter(|_| parsed.is_true(mirror::ENABLED)),
             replicas: keys::replicas(&parsed, "heartbeats.topic.replication.factor"),
@@ -77,12 +77,12 @@ impl Connector for HeartbeatConnector {
 
 impl SourceConnector for HeartbeatConnector {
     fn task(&self) -> Box<dyn SourceTask> {
-        Box::new(HeartbeatTask { beats: None, next: Instant::now() })
+        Box::new(HeartbeatTask { schedule: None, next: Instant::now() })
     }
 }
 
 struct HeartbeatTask {
-    beats: Option<(Flow, Duration)>,
+    schedule: Option<(Flow, Duration)>,
     next: Instant,
 }
 
@@ -94,7 +94,7 @@ impl SourceTask for HeartbeatTask {
     ) -> BoxFuture<'a, Result<(), ConnectError>> {
         Box::pin(async {
             let Settings { flow, interval, .. } = Settings::new(config)?;
-            self.beats = interval.map(|interval| (flow, interval));
+            self.schedule = interval.map(|interval| (flow, interval));
             Ok(())
         })
     }
@@ -102,7 +102,8 @@ impl SourceTask for HeartbeatTask {
     fn poll(&mut self) -> BoxFuture<'_, Result<Vec<SourceRecord>, ConnectError>> {
         Box::pin(async {
             let latest = Instant::now() + POLL_WAIT;
-            let Some((flow, interval)) = self.beats.as_ref().filter(|_| self.next <= latest) else {
+            let Some((flow, interval)) = self.schedule.as_ref().filter(|_| self.next <= latest)
+            else {
                 sleep_until(latest).await;
                 return Ok(Vec::new());
             };

@@ -15,7 +15,11 @@ pub(crate) async fn create_internal(
 ) -> Result<(), ClusterError> {
     let creating = async {
         let admin = client.admin();
-        if admin.describe_topics(&[name.to_owned()]).await?.iter().all(|item| item.error.is_none())
+        if admin
+            .describe_topics(&[name.to_owned()])
+            .await?
+            .iter()
+            .all(|topic| topic.error.is_none())
         {
             return Ok(());
         }

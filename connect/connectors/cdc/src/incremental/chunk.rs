@@ -48,23 +48,23 @@ pub(crate) async fn serve<B: Backend>(
     shared: &Shared,
     mut jobs: mpsc::Receiver<Job>,
 ) -> Infallible {
-    let mut idle = None;
+    let mut idle_session = None;
     while let Some(Job { request, cursor, streamed, mut reply }) = jobs.recv().await {
         // The reader may be waiting for capacity in the channel.
         shared.wake.notify_one();
-        let reading = async {
-            let session = match idle.take() {
+        let read_chunk = async {
+            let session = match idle_session.take() {
                 Some(session) => session,
                 None => backend.connect(&shared.settings).await?,
             };
             let mut reader = ChunkReader { backend, shared, session, request };
             let chunk = reader.read(cursor, &streamed).await?;
-            idle = chunk.next.is_some().then_some(reader.session);
+            idle_session = chunk.next.is_some().then_some(reader.session);
             Ok::<_, CdcError>(chunk)
         };
         let result = tokio::select! {
             () = reply.closed() => continue,
-            result = reading => result,
+            result = read_chunk => result,
         };
         match result {
             Ok(chunk) => {
@@ -156,7 +156,7 @@ impl<B: Backend> ChunkReader<'_, B> {
             return finished;
         };
         let (keyset, session) = (scan.keyset(&key), &mut self.session);
-        let all = match self.request.filter(name) {
+        let from_clause = match self.request.filter(name) {
             Some(query) if self.request.filters_are_queries => {
                 format!("{} WHERE true", subquery(query))
             }
@@ -164,11 +164,11 @@ impl<B: Backend> ChunkReader<'_, B> {
         };
         let (unread, last) = match remaining {
             Remaining::Range { columns, after, last } if columns == keyset.columns => {
-                (format!("{all} AND {}", keyset.compare(">", &after)), last)
+                (format!("{from_clause} AND {}", keyset.compare(">", &after)), last)
             }
             // The table also restarts if its key has changed.
-            _ => match B::Scan::value(session, &keyset.bound(&all, "DESC", 0)).await? {
-                Some(last) => (all, last),
+            _ => match B::Scan::value(session, &keyset.bound(&from_clause, "DESC", 0)).await? {
+                Some(last) => (from_clause, last),
                 None => return finished,
             },
         };

@@ -29,7 +29,7 @@ impl PartialRow {
     }
 
     /// Fills the remaining columns from the chunk's row. They were constant during the window.
-    pub(super) fn complete(self, table: &Table, read: &[Value]) -> Option<Vec<Value>> {
-        Some(self.merge(PartialRow::new(table, read, Vec::new()))?.values)
+    pub(super) fn complete(self, table: &Table, chunk_row: &[Value]) -> Option<Vec<Value>> {
+        Some(self.merge(PartialRow::new(table, chunk_row, Vec::new()))?.values)
     }
 }

@@ -60,7 +60,7 @@ impl Window {
     }
 
     fn record(&mut self, identity: String, partial: Option<PartialRow>) {
-        if self.chunk.as_ref().is_some_and(|(_, read)| !read.contains(&identity)) {
+        if self.chunk.as_ref().is_some_and(|(_, chunk_keys)| !chunk_keys.contains(&identity)) {
             return;
         }
         match (partial, self.partial.remove(&identity)) {
@@ -68,8 +68,8 @@ impl Window {
                 self.partial.insert(identity, earlier.and_then(|earlier| row.merge(earlier)));
             }
             (Some(row), None) if !self.changed.contains(&identity) => {
-                let fits = self.chunk.is_some() || self.partial.len() < MAX_PARTIAL;
-                self.partial.insert(identity.clone(), fits.then_some(row));
+                let has_capacity = self.chunk.is_some() || self.partial.len() < MAX_PARTIAL;
+                self.partial.insert(identity.clone(), has_capacity.then_some(row));
                 self.changed.insert(identity);
             }
             _ => _ = self.changed.insert(identity),
@@ -85,8 +85,8 @@ impl Window {
         if let Some((table, _)) = chunk.rows.first() {
             self.check_columns(table);
         }
-        let read = chunk.rows.iter().map(|(table, row)| identify(table, row)).collect();
-        self.chunk = Some((chunk, read));
+        let chunk_keys = chunk.rows.iter().map(|(table, row)| identify(table, row)).collect();
+        self.chunk = Some((chunk, chunk_keys));
     }
 
     /// Returns the position at which the window closes, once it has its chunk.

@@ -38,10 +38,13 @@ impl DecimalMode {
             (DecimalMode::Double, _) => (SchemaBuilder::new(Type::Float64), Decimal::Double),
             (DecimalMode::Text, _) => (SchemaBuilder::new(Type::String), Decimal::Text),
             (DecimalMode::Precise, Some(scale)) => {
-                let with = |schema: SchemaBuilder, digits: i32| {
+                let with_precision = |schema: SchemaBuilder, digits: i32| {
                     schema.parameter("connect.decimal.precision", digits.to_string())
                 };
-                (precision.into_iter().fold(logical::decimal(scale), with), Decimal::Scaled(scale))
+                (
+                    precision.into_iter().fold(logical::decimal(scale), with_precision),
+                    Decimal::Scaled(scale),
+                )
             }
             (DecimalMode::Precise, None) => {
                 let schema = SchemaBuilder::structure()
@@ -87,17 +90,17 @@ fn parse_scale(text: &str) -> Option<i32> {
 
 /// Returns the unscaled value in Java's minimal encoding.
 fn unscaled(text: &str, scale: i32) -> Option<Bytes> {
-    let shortest = |bytes: &[u8]| {
+    let strip_padding = |bytes: &[u8]| {
         let is_padding = |pair: &&[u8]| matches!(pair, [0, 0..0x80] | [0xff, 0x80..=0xff]);
         Bytes::copy_from_slice(&bytes[bytes.windows(2).take_while(is_padding).count()..])
     };
     match parse_small(text, scale) {
-        Some(number) => Some(shortest(&number.to_be_bytes())),
+        Some(number) => Some(strip_padding(&number.to_be_bytes())),
         None if parse_scale(text)? == scale && text.len() <= MAX_TEXT_BYTES => {
             let number: BigInt = text.replacen('.', "", 1).parse().ok()?;
             Some(number.to_signed_bytes_be().into())
         }
-        None => Some(shortest(&logical::decimal_from_str(text, scale)?)),
+        None => Some(strip_padding(&logical::decimal_from_str(text, scale)?)),
     }
 }
 
@@ -107,8 +110,8 @@ fn parse_small(text: &str, scale: i32) -> Option<i64> {
     if digits.is_empty() || parse_scale(text)? != scale {
         return None;
     }
-    let mut all = digits.chars().filter(|c| *c != '.');
-    let number = all
+    let mut digit_chars = digits.chars().filter(|c| *c != '.');
+    let number = digit_chars
         .try_fold(0i64, |number, c| number.checked_mul(10)?.checked_add(c.to_digit(10)?.into()))?;
     Some(if digits.len() < text.len() { -number } else { number })
 }

@@ -109,15 +109,15 @@ fn parse_triple(text: &str, separator: u8) -> Option<[i64; 3]> {
 
 /// Reads `2024-02-29` and `0044-03-15 BC` as days.
 pub(crate) fn read_date(text: &str) -> Option<i64> {
-    let (date, is_bc) = era(text);
-    date_in(date, is_bc)
+    let (date, is_bc) = split_era(text);
+    parse_date_in_era(date, is_bc)
 }
 
-fn era(text: &str) -> (&str, bool) {
+fn split_era(text: &str) -> (&str, bool) {
     text.strip_suffix(" BC").map_or((text, false), |text| (text, true))
 }
 
-fn date_in(text: &str, is_bc: bool) -> Option<i64> {
+fn parse_date_in_era(text: &str, is_bc: bool) -> Option<i64> {
     let [year, month, day] = parse_triple(text, b'-')?;
     days(if is_bc { 1 - year } else { year }, month, day)
 }
@@ -134,9 +134,9 @@ pub(crate) fn read_time(text: &str) -> Option<i64> {
 
 /// Reads `2024-02-29 12:00:00.5` as microseconds. `+00` and ` BC` may follow.
 pub(crate) fn read_timestamp(text: &str) -> Option<i64> {
-    let (text, is_bc) = era(text);
+    let (text, is_bc) = split_era(text);
     let (date, time) = text.strip_suffix("+00").unwrap_or(text).split_once(' ')?;
-    Some(date_in(date, is_bc)?.saturating_mul(DAY_US).saturating_add(read_time(time)?))
+    Some(parse_date_in_era(date, is_bc)?.saturating_mul(DAY_US).saturating_add(read_time(time)?))
 }
 
 /// Writes `2024-02-29T12:00:00.500Z`. None beyond the years -9999 to 9999.

@@ -44,8 +44,8 @@ pub(super) async fn read(
                 output.heartbeat_if_due(Instant::now().into_std())?;
             }
             event = events.next() => {
-                let event = event.ok_or_else(file::ended)??;
-                transactions.take(&event, output).await?;
+                let event = event.ok_or_else(file::stream_ended_error)??;
+                transactions.handle_event(&event, output).await?;
                 output.count_bytes(event.data().len());
                 output.send_batch_if_full().await;
                 last_read = Instant::now();

@@ -22,7 +22,7 @@ pub(super) async fn tables(session: &mut Session, type_: &str) -> Result<Vec<Tab
 }
 
 /// Returns the SQL condition that selects the table in `information_schema`.
-pub(super) fn is_table(table: &TableName) -> String {
+pub(super) fn table_condition(table: &TableName) -> String {
     let [namespace, name] = [&table.namespace, &table.name].map(hex::encode);
     format!("TABLE_SCHEMA = _utf8mb4 x'{namespace}' AND TABLE_NAME = _utf8mb4 x'{name}'")
 }

@@ -77,21 +77,20 @@ pub(super) fn value(field: &Field, form: &Representation, mut cell: Cursor) -> O
             .and_then(|date| field.time(form, days(date >> 9, date >> 5 & 15, date & 31))),
         Kind::Time(_) => {
             let signed = cell.read_uint(length)?.wrapping_sub(1 << (8 * length - 1)) as i64;
-            let (clock, us) = split(signed.unsigned_abs(), length - 3)?;
+            let (clock, us) = split_fraction(signed.unsigned_abs(), length - 3)?;
             field.time(form, Some(signed.signum() * (clock_us(clock) + us)))
         }
         Kind::DateTime(_) => {
-            let (read_length_encoded_int, us) =
-                split(cell.read_uint(length)? ^ 1 << (8 * length - 1), length - 5)?;
-            let [year, month, day] = date(read_length_encoded_int);
+            let (packed, us) =
+                split_fraction(cell.read_uint(length)? ^ 1 << (8 * length - 1), length - 5)?;
+            let [year, month, day] = date(packed);
             field.time(
                 form,
-                days(year, month, day)
-                    .map(|days| days * DAY_US + clock_us(read_length_encoded_int & 0x1ffff) + us),
+                days(year, month, day).map(|days| days * DAY_US + clock_us(packed & 0x1ffff) + us),
             )
         }
         Kind::Timestamp(_) => {
-            let (seconds, us) = split(cell.read_uint(length)?, length - 4)?;
+            let (seconds, us) = split_fraction(cell.read_uint(length)?, length - 4)?;
             field.time(form, (seconds > 0).then(|| seconds * SECOND_US + us))
         }
         // Index 0 represents an invalid value.
@@ -101,9 +100,9 @@ pub(super) fn value(field: &Field, form: &Representation, mut cell: Cursor) -> O
                 .map_or(Some(""), |index| labels.get(index).map(|label| &**label))?,
         )),
         Kind::Set(labels) => {
-            let chosen = labels.iter().enumerate().filter(|(index, _)| has_bit(&cell.0, *index));
+            let members = labels.iter().enumerate().filter(|(index, _)| has_bit(&cell.0, *index));
             Some(Value::String(
-                chosen.map(|(_, label)| &**label).collect::<Vec<_>>().join(",").into(),
+                members.map(|(_, label)| &**label).collect::<Vec<_>>().join(",").into(),
             ))
         }
         Kind::Json => jsonb::text(cell.0).map(|text| Value::String(text.into())),
@@ -112,25 +111,19 @@ pub(super) fn value(field: &Field, form: &Representation, mut cell: Cursor) -> O
 }
 
 /// Splits a packed time into its integer part and microseconds.
-fn split(number: u64, fraction_bytes: usize) -> Option<(i64, i64)> {
+fn split_fraction(number: u64, fraction_bytes: usize) -> Option<(i64, i64)> {
     let unit = [0, 10_000, 100, 1].get(fraction_bytes)?;
     let whole = number >> (8 * fraction_bytes);
     Some((whole as i64, (number - (whole << (8 * fraction_bytes))) as i64 * unit))
 }
 
 /// The year, month and day of a `DATETIME` without its fraction.
-pub(super) fn date(read_length_encoded_int: i64) -> [i64; 3] {
-    [
-        (read_length_encoded_int >> 22) / 13,
-        (read_length_encoded_int >> 22) % 13,
-        read_length_encoded_int >> 17 & 31,
-    ]
+pub(super) fn date(packed: i64) -> [i64; 3] {
+    [(packed >> 22) / 13, (packed >> 22) % 13, packed >> 17 & 31]
 }
 
-fn clock_us(read_length_encoded_int: i64) -> i64 {
-    (((read_length_encoded_int >> 12) * 60 + (read_length_encoded_int >> 6 & 63)) * 60
-        + (read_length_encoded_int & 63))
-        * SECOND_US
+fn clock_us(packed: i64) -> i64 {
+    (((packed >> 12) * 60 + (packed >> 6 & 63)) * 60 + (packed & 63)) * SECOND_US
 }
 
 #[cfg(test)]

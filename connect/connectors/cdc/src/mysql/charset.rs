@@ -87,8 +87,8 @@ impl CodePage {
             return Ok(());
         }
         let mut table = CodeTable { single: [None; 256], multiple: HashMap::new() };
-        for shape in self.shapes() {
-            for [code, text] in session.rows(&self.query(shape)).await? {
+        for pattern in self.byte_patterns() {
+            for [code, text] in session.rows(&self.query(pattern)).await? {
                 match (u32::from_str_radix(&code, 16), text.chars().next()) {
                     (Ok(byte @ ..256), c) => table.single[byte as usize] = c,
                     (Ok(code), Some(c)) => drop(table.multiple.insert(code, c)),
@@ -101,7 +101,7 @@ impl CodePage {
     }
 
     /// Returns the candidate sequences, as the possible values of each hexadecimal digit.
-    fn shapes(&self) -> &'static [&'static [&'static str]] {
+    fn byte_patterns(&self) -> &'static [&'static [&'static str]] {
         const ANY: &str = "0123456789ABCDEF";
         const HIGH: &str = "89ABCDEF";
         const DECIMAL: &str = "0123456789";
@@ -117,13 +117,13 @@ impl CodePage {
         }
     }
 
-    fn query(&self, shape: &[&str]) -> String {
+    fn query(&self, pattern: &[&str]) -> String {
         let digit = |(index, digits): (usize, &&str)| {
             let rows: Vec<_> =
                 digits.chars().map(|digit| format!("SELECT '{digit}' AS d")).collect();
             (format!("t{index}.d"), format!("({}) t{index}", rows.join(" UNION ALL ")))
         };
-        let (digits, tables): (Vec<_>, Vec<_>) = shape.iter().enumerate().map(digit).unzip();
+        let (digits, tables): (Vec<_>, Vec<_>) = pattern.iter().enumerate().map(digit).unzip();
         let (digits, tables) = (digits.join(", "), tables.join(", "));
         let text = format!("CONVERT(UNHEX(code) USING {})", quote(&self.name));
         format!(
@@ -164,9 +164,10 @@ pub(super) async fn by_collation(
     session: &mut Session,
 ) -> Result<HashMap<usize, Charset>, CdcError> {
     // Newer MariaDB versions give a collation one id per character set.
-    let is_split =
+    let has_id_per_charset =
         session.is_mariadb() && session.connection.conn()?.server_version() >= (10, 10, 0);
-    let table = if is_split { "COLLATION_CHARACTER_SET_APPLICABILITY" } else { "COLLATIONS" };
+    let table =
+        if has_id_per_charset { "COLLATION_CHARACTER_SET_APPLICABILITY" } else { "COLLATIONS" };
     let sql = format!(
         "SELECT ID, CHARACTER_SET_NAME, MAXLEN FROM information_schema.{table}
          JOIN information_schema.CHARACTER_SETS USING (CHARACTER_SET_NAME)"

@@ -35,18 +35,18 @@ pub(super) async fn wait_until_visible(
         }
         return Ok(());
     }
-    let (mut waiting, mut polls) = (in_progress(session).await?, 0);
-    while !waiting.is_empty() {
+    let (mut pending, mut polls) = (in_progress(session).await?, 0);
+    while !pending.is_empty() {
         // The count of anonymous transactions may never drop to zero.
         if let Some(table) = &settings.signals.writable_table
             && polls >= POLLS_BEFORE_WRITE
-            && waiting == [""]
+            && pending == [""]
         {
             return write_watermark(session, table).await;
         }
         tokio::time::sleep(POLL_INTERVAL).await;
-        let now = in_progress(session).await?;
-        waiting.retain(|id| now.contains(id));
+        let current = in_progress(session).await?;
+        pending.retain(|id| current.contains(id));
         polls += 1;
     }
     Ok(())

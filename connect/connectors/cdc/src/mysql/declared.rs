@@ -1,6 +1,6 @@
 //! Columns as the catalog declares them. The binlog has no defaults or type names.
 
-use super::catalog::{is_table, labels};
+use super::catalog::{labels, table_condition};
 use super::session::Session;
 use crate::error::CdcError;
 use crate::selection::TableName;
@@ -58,7 +58,7 @@ pub(super) async fn columns(
     let sql = format!(
         "SELECT COLUMN_NAME, IS_NULLABLE, COLUMN_KEY, DATA_TYPE, COLUMN_TYPE, CHARACTER_SET_NAME, CONCAT('=', COLUMN_DEFAULT), EXTRA
          FROM information_schema.COLUMNS WHERE {} ORDER BY ORDINAL_POSITION",
-        is_table(table)
+        table_condition(table)
     );
     let mut columns = Vec::new();
     for [name, nullable, key, type_, declaration, charset, default, extra] in

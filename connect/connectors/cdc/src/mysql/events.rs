@@ -41,7 +41,7 @@ pub(super) enum Event {
     Rows {
         table: u64,
         operation: Operation,
-        is_whole: bool,
+        is_full_image: bool,
         rows: Cursor,
     },
     /// An unsupported event, with its table if known.
@@ -156,12 +156,12 @@ fn rows(kind: u8, has_extra: bool, mut input: Cursor) -> Option<Event> {
         let length = input.read_u16_le()?.checked_sub(2)?;
         input.skip(length as usize)?;
     }
-    let (columns, mut is_whole) = (input.read_length_encoded_int()?, true);
+    let (columns, mut is_full_image) = (input.read_length_encoded_int()?, true);
     for _image in 0..if operation == Operation::Update { 2 } else { 1 } {
         let present = input.take(columns.div_ceil(8))?;
-        is_whole &= columns > 0 && (0..columns).all(|index| has_bit(&present, index));
+        is_full_image &= columns > 0 && (0..columns).all(|index| has_bit(&present, index));
     }
-    Some(Event::Rows { table, operation, is_whole, rows: input })
+    Some(Event::Rows { table, operation, is_full_image, rows: input })
 }
 
 #[cfg(test)]

@@ -120,8 +120,8 @@ impl Field {
     fn map(&self, modes: Modes, options: &Options) -> (SchemaBuilder, Representation) {
         let plain = |type_| (SchemaBuilder::new(type_), Representation::Plain(type_));
         let named = |type_, name| (semantic(type_, name), Representation::Plain(type_));
-        let timed = |(schema, unit)| (schema, Representation::Time(unit));
-        let listed = |name, labels: &[String]| {
+        let temporal = |(schema, unit)| (schema, Representation::Time(unit));
+        let enum_type = |name, labels: &[String]| {
             let labels: Vec<String> =
                 labels.iter().map(|label| label.replace(',', "\\,")).collect();
             (enumeration(name, &labels.join(",")), Representation::Plain(Type::String))
@@ -150,16 +150,18 @@ impl Field {
             Kind::Bit(1) => plain(Type::Boolean),
             Kind::Bit(length) => (bits(*length as i32), Representation::Plain(Type::Bytes)),
             Kind::Year => named(Type::Int32, "time.Year"),
-            Kind::Date if modes.time == TimeMode::Iso => timed((modes.time.date(), Unit::IsoDate)),
+            Kind::Date if modes.time == TimeMode::Iso => {
+                temporal((modes.time.date(), Unit::IsoDate))
+            }
             Kind::Date => (modes.time.date(), Representation::Plain(Type::Int32)),
-            Kind::Time(digits) => timed(modes.time.time(*digits)),
-            Kind::DateTime(digits) => timed(modes.time.timestamp(*digits)),
+            Kind::Time(digits) => temporal(modes.time.time(*digits)),
+            Kind::DateTime(digits) => temporal(modes.time.timestamp(*digits)),
             Kind::Timestamp(_) => named(Type::String, "time.ZonedTimestamp"),
             Kind::Text => plain(Type::String),
             Kind::Binary { .. } => (modes.binary.schema(), Representation::Binary(modes.binary)),
             Kind::Json => named(Type::String, "data.Json"),
-            Kind::Enum(labels) => listed("Enum", labels),
-            Kind::Set(labels) => listed("EnumSet", labels),
+            Kind::Enum(labels) => enum_type("Enum", labels),
+            Kind::Set(labels) => enum_type("EnumSet", labels),
             Kind::Geometry => {
                 let schema = semantic(Type::Struct, "data.geometry.Geometry")
                     .doc("Geometry")

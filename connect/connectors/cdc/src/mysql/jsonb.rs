@@ -32,11 +32,11 @@ pub(super) fn text(bytes: Bytes) -> Option<String> {
 
 /// Formats a number as the server does, with an exponent only if it would need many zeros.
 fn double(number: f64) -> String {
-    let (size, is_whole) = (number.abs(), number.fract() == 0.0);
-    if (size >= 1e15 && is_whole) || (size < 1e-15 && size != 0.0) {
+    let (size, is_integer) = (number.abs(), number.fract() == 0.0);
+    if (size >= 1e15 && is_integer) || (size < 1e-15 && size != 0.0) {
         format!("{number:e}")
     } else {
-        format!("{number}{}", if is_whole { ".0" } else { "" })
+        format!("{number}{}", if is_integer { ".0" } else { "" })
     }
 }
 
@@ -87,28 +87,30 @@ impl Writer {
         &mut self,
         is_object: bool,
         width: usize,
-        whole: &Cursor,
+        container: &Cursor,
         depth: usize,
     ) -> Option<()> {
-        let at = |offset: u64| {
-            let mut rest = whole.clone();
+        let cursor_at = |offset: u64| {
+            let mut rest = container.clone();
             rest.skip(offset as usize).map(|()| rest)
         };
-        let mut entries = whole.clone();
+        let mut entries = container.clone();
         let (count, _size) = (entries.read_uint_le(width)? as usize, entries.read_uint_le(width)?);
         let mut keys = Cursor(entries.take(if is_object { count * (width + 2) } else { 0 })?);
         self.put(if is_object { '{' } else { '[' })?;
         for index in 0..count {
             self.put(if index > 0 { ", " } else { "" })?;
             if is_object {
-                self.string(&at(keys.read_uint_le(width)?)?.take(keys.read_u16_le()? as usize)?)?;
+                self.string(
+                    &cursor_at(keys.read_uint_le(width)?)?.take(keys.read_u16_le()? as usize)?,
+                )?;
                 self.put(": ")?;
             }
             let (kind, mut entry) = (entries.read_u8()?, Cursor(entries.take(width)?));
             let is_inline = matches!((kind, width), (4..=6, _) | (7 | 8, 4));
             self.value(
                 kind,
-                if is_inline { entry } else { at(entry.read_uint_le(width)?)? },
+                if is_inline { entry } else { cursor_at(entry.read_uint_le(width)?)? },
                 depth + 1,
             )?;
         }
@@ -127,25 +129,19 @@ impl Writer {
                 .string(format!("base64:type{column_type}:{}", lines.join("\n")).as_bytes());
         }
         let signed = data.read_u64_le()? as i64;
-        let (read_length_encoded_int, us) =
-            (signed.checked_abs()? >> 24, signed.checked_abs()? & 0xff_ffff);
-        let [year, month, day] = cells::date(read_length_encoded_int);
+        let (packed, us) = (signed.checked_abs()? >> 24, signed.checked_abs()? & 0xff_ffff);
+        let [year, month, day] = cells::date(packed);
         let date = format!("{year:04}-{month:02}-{day:02}");
-        let time = |hours: i64| {
-            format!(
-                "{hours:02}:{:02}:{:02}.{us:06}",
-                read_length_encoded_int >> 6 & 63,
-                read_length_encoded_int & 63
-            )
-        };
+        let time =
+            |hours: i64| format!("{hours:02}:{:02}:{:02}.{us:06}", packed >> 6 & 63, packed & 63);
         match column_type {
             10 => self.put(format_args!("\"{date}\"")),
             11 => self.put(format_args!(
                 "\"{}{}\"",
                 if signed < 0 { "-" } else { "" },
-                time(read_length_encoded_int >> 12)
+                time(packed >> 12)
             )),
-            _ => self.put(format_args!("\"{date} {}\"", time(read_length_encoded_int >> 12 & 31))),
+            _ => self.put(format_args!("\"{date} {}\"", time(packed >> 12 & 31))),
         }
     }
 }

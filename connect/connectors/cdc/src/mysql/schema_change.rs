@@ -116,14 +116,14 @@ pub(super) async fn record(
             build_struct(&CHANGE, vec![Value::string(type_), Value::string(&id), table])?.value,
         );
     }
-    let named = |part| {
+    let schema_builder = |part| {
         named_struct(format!(
             "io.debezium.connector.{}.SchemaChange{part}",
             settings.database_kind.name()
         ))
     };
     let (source, database) = (Source::new(settings, target), Value::string(&target.namespace));
-    let schema = named("Value")
+    let schema = schema_builder("Value")
         .field("source", source.schema.clone())
         .field("ts_ms", Schema::int64())
         .field("databaseName", Schema::optional_string())
@@ -142,7 +142,7 @@ pub(super) async fn record(
         topic: (&settings.prefix).into(),
         kafka_partition: Some(0),
         key: build_struct(
-            &named("Key").field("databaseName", Schema::string()).build(),
+            &schema_builder("Key").field("databaseName", Schema::string()).build(),
             vec![database],
         )?,
         value: build_struct(&schema.build(), values)?,
@@ -157,7 +157,7 @@ async fn table(session: &mut Session, name: &TableName) -> Result<Value, CdcErro
     show_create(session, name).await.ok();
     let sql = format!(
         "SELECT SUBSTRING_INDEX(TABLE_COLLATION, '_', 1) FROM information_schema.TABLES WHERE {}",
-        catalog::is_table(name)
+        catalog::table_condition(name)
     );
     let Some([charset]) = session.rows(&sql).await?.pop() else { return Ok(Value::Null) };
     let table = catalog::describe(session, name.clone()).await?;

@@ -83,18 +83,18 @@ impl Session {
     }
 
     pub(super) fn check_settings(&self) -> Result<(), CdcError> {
-        for (name, needed, is_everywhere) in REQUIRED {
-            let has = match self.variables.get(name) {
-                Some(value) if !value.eq_ignore_ascii_case(needed) => {
+        for (name, required, is_always_defined) in REQUIRED {
+            let problem = match self.variables.get(name) {
+                Some(value) if !value.eq_ignore_ascii_case(required) => {
                     format!("the server has {name}={value}")
                 }
-                None if is_everywhere => format!(
+                None if is_always_defined => format!(
                     "the server is older than MySQL 8.0 and MariaDB 10.5, and has no {name}"
                 ),
                 _ => continue,
             };
             return Err(CdcError::Fatal(format!(
-                "{has}; change data capture needs {name}='{needed}'"
+                "{problem}; change data capture needs {name}='{required}'"
             )));
         }
         Ok(())

@@ -68,7 +68,7 @@ async fn find_initial_position(
         session.run(BEGIN).await?;
     }
     output.start_at(file::check(settings, options, log_position).await?);
-    output.set_xa_unknown(xa.are_unknown());
+    output.set_xa_unknown(xa.is_prepared_unknown());
     Ok(())
 }
 
@@ -77,8 +77,11 @@ async fn has_usable_log(session: &mut Session) -> bool {
     session.check_settings().is_ok() && end_of_log(session).await.is_ok()
 }
 
-fn log_position(session: &Session, found: Option<[String; 2]>) -> Result<LogPosition, CdcError> {
-    let log_position = found.and_then(|[file, pos]| {
+fn log_position(
+    session: &Session,
+    file_and_pos: Option<[String; 2]>,
+) -> Result<LogPosition, CdcError> {
+    let log_position = file_and_pos.and_then(|[file, pos]| {
         Some(LogPosition::Binlog {
             server: session.server_id(),
             file,
@@ -91,8 +94,9 @@ fn log_position(session: &Session, found: Option<[String; 2]>) -> Result<LogPosi
 
 /// The last file, its end, `binlog_do_db` and `binlog_ignore_db`.
 pub(super) async fn log_status(session: &mut Session) -> Result<Option<[String; 4]>, CdcError> {
-    let is_new = !session.is_mariadb() && session.connection.conn()?.server_version() >= (8, 2, 0);
-    let sql = if is_new { "SHOW BINARY LOG STATUS" } else { "SHOW MASTER STATUS" };
+    let has_new_syntax =
+        !session.is_mariadb() && session.connection.conn()?.server_version() >= (8, 2, 0);
+    let sql = if has_new_syntax { "SHOW BINARY LOG STATUS" } else { "SHOW MASTER STATUS" };
     Ok(session.rows(sql).await?.pop())
 }
 

@@ -35,18 +35,18 @@ pub(super) fn describe(
     input: Cursor,
     dialect: &Dialect,
 ) -> Result<Description, CdcError> {
-    let unknown = || {
+    let unsupported = || {
         CdcError::Fatal(format!(
             "the log has a column of {name} in a form that is not supported, such as a compressed one or a time from before MySQL 5.6"
         ))
     };
-    let (mut fields, parts) = fields_and_parts(input, dialect).ok_or_else(unknown)?;
+    let (mut fields, parts) = fields_and_parts(input, dialect).ok_or_else(unsupported)?;
     if !parts.0.contains_key(&part::NAMES) {
         return Err(CdcError::Fatal(format!(
             "the log has a change of {name} that was written without binlog_row_metadata=FULL; reset the connector's offsets to take a new snapshot"
         )));
     }
-    let key = complete(&mut fields, &parts).ok_or_else(unknown)?;
+    let key = apply_optional_metadata(&mut fields, &parts).ok_or_else(unsupported)?;
     Ok(Description { name, fields, key, declared: Vec::new() })
 }
 
@@ -93,8 +93,9 @@ fn fields(input: &mut Cursor) -> Option<Vec<Field>> {
 fn kind(type_: u8, details: &mut Cursor) -> Option<(Kind, usize)> {
     let mut next = || details.read_u8().map(usize::from);
     let integer = |bytes| (Kind::Integer { bytes, is_unsigned: false }, 0);
-    let string =
-        |padded_to, longest: usize| (Kind::Binary { padded_to }, if longest > 255 { 2 } else { 1 });
+    let string = |padded_to, max_length: usize| {
+        (Kind::Binary { padded_to }, if max_length > 255 { 2 } else { 1 })
+    };
     Some(match type_ {
         1 => integer(1),
         2 => integer(2),
@@ -125,7 +126,7 @@ fn kind(type_: u8, details: &mut Cursor) -> Option<(Kind, usize)> {
 }
 
 /// Applies the optional metadata, whose parts list only the relevant columns. Returns the key.
-fn complete(fields: &mut [Field], parts: &Parts) -> Option<Vec<String>> {
+fn apply_optional_metadata(fields: &mut [Field], parts: &Parts) -> Option<Vec<String>> {
     let [signs, mut names, mut enums, mut sets] =
         [part::SIGNS, part::NAMES, part::ENUMS, part::SETS].map(|part| parts.get(part));
     let mut signs =

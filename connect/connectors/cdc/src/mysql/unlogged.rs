@@ -12,14 +12,14 @@ pub(super) async fn check(settings: &Settings, session: &mut Session) -> Result<
             "the server is a replica that does not log the changes of its source; start it with log_slave_updates=ON, or connect to the source".to_owned(),
         ));
     }
-    let [_, _, only, ignored] = start::log_status(session).await?.unwrap_or_default();
-    if only.is_empty() && ignored.is_empty() {
+    let [_, _, included, ignored] = start::log_status(session).await?.unwrap_or_default();
+    if included.is_empty() && ignored.is_empty() {
         return Ok(());
     }
-    let [only, ignored] = [only, ignored]
+    let [included, ignored] = [included, ignored]
         .map(|list| if session.has_lower_case_names() { list.to_lowercase() } else { list });
     for table in catalog::tables(session, "BASE TABLE").await? {
-        if !is_logged(&table.namespace, &only, &ignored)
+        if !is_logged(&table.namespace, &included, &ignored)
             && settings.selection.reads_table(&table)?
         {
             return Err(CdcError::Fatal(format!(
@@ -35,15 +35,15 @@ async fn is_replica(session: &mut Session) -> Result<bool, CdcError> {
         let running = session.rows("SHOW GLOBAL STATUS LIKE 'Slaves_running'").await?;
         return Ok(running.iter().any(|[_, count]| count != "0"));
     }
-    let is_new = session.connection.conn()?.server_version() >= (8, 0, 22);
-    let sql = if is_new { "SHOW REPLICA STATUS" } else { "SHOW SLAVE STATUS" };
+    let has_new_syntax = session.connection.conn()?.server_version() >= (8, 0, 22);
+    let sql = if has_new_syntax { "SHOW REPLICA STATUS" } else { "SHOW SLAVE STATUS" };
     Ok(!session.rows::<0>(sql).await?.is_empty())
 }
 
-/// Applies the comma-separated filters. `ignored` applies only if `only` is empty.
-fn is_logged(database: &str, only: &str, ignored: &str) -> bool {
+/// Applies the comma-separated filters. `ignored` applies only if `included` is empty.
+fn is_logged(database: &str, included: &str, ignored: &str) -> bool {
     let is_in = |list: &str| format!(",{list},").contains(&format!(",{database},"));
-    if only.is_empty() { !is_in(ignored) } else { is_in(only) }
+    if included.is_empty() { !is_in(ignored) } else { is_in(included) }
 }
 
 #[cfg(test)]

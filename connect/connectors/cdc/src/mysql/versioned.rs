@@ -50,7 +50,7 @@ pub(super) async fn check_logged(
         && table.declared.iter().all(|column| column.name != HIDDEN_END);
     let sql = format!(
         "SELECT TABLE_TYPE FROM information_schema.TABLES WHERE {}",
-        catalog::is_table(&table.name)
+        catalog::table_condition(&table.name)
     );
     if has_hidden_end || session.rows(&sql).await?.iter().any(|[type_]| type_ == "SYSTEM VERSIONED")
     {

@@ -26,7 +26,7 @@ impl Transactions {
         Ok(Transactions { prepared: prepared(session).await?, commits })
     }
 
-    pub(super) fn are_unknown(&self) -> bool {
+    pub(super) fn is_prepared_unknown(&self) -> bool {
         self.prepared.is_none()
     }
 
@@ -35,22 +35,22 @@ impl Transactions {
     pub(super) async fn wait_for_prepared(
         &self,
         session: &mut Session,
-        task: &Shared,
+        shared: &Shared,
     ) -> Result<bool, CdcError> {
-        let mut waiting = prepared(session).await?.unwrap_or_default();
-        let were_none = self.prepared.as_ref().is_none_or(Vec::is_empty)
-            && waiting.is_empty()
+        let mut pending = prepared(session).await?.unwrap_or_default();
+        let is_idle = self.prepared.as_ref().is_none_or(Vec::is_empty)
+            && pending.is_empty()
             && count_commits(session).await? == self.commits;
         with_timeout(LONG_OPERATION_TIMEOUT, async {
-            while !waiting.is_empty() {
+            while !pending.is_empty() {
                 let note = "waits for the prepared transactions that XA RECOVER lists to end";
-                task.set_note(Some(note.to_owned()));
+                shared.set_note(Some(note.to_owned()));
                 tokio::time::sleep(CHECK_INTERVAL).await;
-                let now = prepared(session).await?.unwrap_or_default();
-                waiting.retain(|id| now.contains(id));
+                let current = prepared(session).await?.unwrap_or_default();
+                pending.retain(|id| current.contains(id));
             }
-            task.set_note(None);
-            Ok::<_, CdcError>(!were_none)
+            shared.set_note(None);
+            Ok::<_, CdcError>(!is_idle)
         })
         .await
     }
@@ -69,8 +69,8 @@ async fn prepared(session: &mut Session) -> Result<Option<Vec<Id>>, CdcError> {
             if message.contains("XAER_RMERR") || message.contains("XA_RECOVER_ADMIN") => {}
         prepared => return prepared.map(Some),
     }
-    let begun = session.rows("SHOW GLOBAL STATUS LIKE 'Com_xa_start'").await?;
-    if begun.iter().all(|[_, count]| count == "0") {
+    let start_counts = session.rows("SHOW GLOBAL STATUS LIKE 'Com_xa_start'").await?;
+    if start_counts.iter().all(|[_, count]| count == "0") {
         return Ok(None);
     }
     Err(CdcError::Fatal(

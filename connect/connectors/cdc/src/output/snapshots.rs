@@ -120,7 +120,7 @@ impl Output {
         }
         let position = self.position.as_ref();
         let has_reached = |log_position: &LogPosition| {
-            position.is_some_and(|own| own.log_position.has_reached(log_position))
+            position.is_some_and(|current| current.log_position.has_reached(log_position))
                 || has_read(log_position)
         };
         if let Some(Chunk { rows, watermark, next }) = self.snapshots.take_chunk(has_reached) {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use connect_api::Value;
 
-use super::connect::{self, Purpose, USER_SEARCH_PATH};
+use super::connect::{self, ConnectionKind, USER_SEARCH_PATH};
 use super::scan::Scan;
 use super::wire::Connection;
 use super::{Options, publication, slot};
@@ -28,7 +28,7 @@ impl Backend for Options {
     }
 
     async fn connect(&self, settings: &Settings) -> Result<Connection, CdcError> {
-        connect::connect(&settings.server, self, Purpose::Queries).await
+        connect::connect(&settings.server, self, ConnectionKind::Queries).await
     }
 
     async fn execute(session: &mut Connection, sql: &str) -> Result<(), CdcError> {

@@ -95,14 +95,14 @@ pub(super) async fn details(
     );
     let mut details = types(session, relation).await?;
     let rows = session.rows::<6>(&sql).await?;
-    let columns = rows.iter().map(|[name, log_position, type_id, ..]| {
-        Ok((name.clone(), number(log_position)?, number(type_id)?))
-    });
+    let columns = rows
+        .iter()
+        .map(|[name, attnum, type_id, ..]| Ok((name.clone(), number(attnum)?, number(type_id)?)));
     let columns: Vec<Column> = columns.collect::<Result<_, CdcError>>()?;
-    for ([name, _, _, is_required, default, place_in_key], column) in rows.into_iter().zip(&columns)
+    for ([name, _, _, is_required, default, key_position], column) in rows.into_iter().zip(&columns)
     {
         let name = logged_name(relation, &columns, column).unwrap_or(name);
-        details.primary_key.extend((!place_in_key.is_empty()).then(|| name.clone()));
+        details.primary_key.extend((!key_position.is_empty()).then(|| name.clone()));
         details.constraints.insert(name, Constraints { is_required: is_required == "t", default });
     }
     if !details.constraints.keys().all(|name| relation.has_column(name)) {
@@ -138,14 +138,14 @@ type Column = (String, usize, u32);
 /// dropped.
 fn logged_name(
     relation: &Relation,
-    all: &[Column],
-    (name, log_position, type_id): &Column,
+    columns: &[Column],
+    (name, attnum, type_id): &Column,
 ) -> Option<String> {
-    let logged = relation.columns.get(log_position.checked_sub(1)?)?;
+    let logged = relation.columns.get(attnum.checked_sub(1)?)?;
     let is_renamed = logged.type_id == *type_id
-        && all.iter().all(|(name, ..)| *name != logged.name)
+        && columns.iter().all(|(name, ..)| *name != logged.name)
         && !relation.has_column(name)
-        && all.iter().filter(|(_, other, _)| other <= log_position).count() == *log_position;
+        && columns.iter().filter(|(_, other, _)| other <= attnum).count() == *attnum;
     is_renamed.then(|| logged.name.clone())
 }
 

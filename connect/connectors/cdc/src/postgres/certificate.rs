@@ -61,8 +61,8 @@ fn read<T>(
     expected: &str,
     parse: impl FnOnce(&[u8]) -> Option<T>,
 ) -> io::Result<T> {
-    let failed =
+    let read_error =
         |reason| io::Error::other(format!("failed to read {key} {}: {reason}", file.display()));
-    let bytes = std::fs::read(file).map_err(|error| failed(error.to_string()))?;
-    parse(&bytes).ok_or_else(|| failed(format!("expected {expected}")))
+    let bytes = std::fs::read(file).map_err(|error| read_error(error.to_string()))?;
+    parse(&bytes).ok_or_else(|| read_error(format!("expected {expected}")))
 }

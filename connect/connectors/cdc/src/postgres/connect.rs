@@ -35,7 +35,7 @@ const SAVE_SEARCH_PATH: &str = "SELECT pg_catalog.set_config('vltava.search_path
 pub(super) const USER_SEARCH_PATH: &str = "SELECT FROM pg_catalog.set_config('search_path', pg_catalog.current_setting('vltava.search_path'), false) OFFSET 1";
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Purpose {
+pub(super) enum ConnectionKind {
     Queries,
     Replication,
 }
@@ -43,7 +43,7 @@ pub(super) enum Purpose {
 pub(super) async fn connect(
     server: &Server,
     options: &Options,
-    purpose: Purpose,
+    kind: ConnectionKind,
 ) -> Result<Connection, CdcError> {
     let mut parameters = vec![
         ("user", &*server.user),
@@ -51,13 +51,13 @@ pub(super) async fn connect(
         ("application_name", "vltava-cdc"),
         ("client_encoding", "UTF8"),
     ];
-    parameters.extend((purpose == Purpose::Replication).then_some(("replication", "database")));
+    parameters.extend((kind == ConnectionKind::Replication).then_some(("replication", "database")));
     with_timeout(CONNECT_TIMEOUT, async {
         let mut connection = Connection::new(open(server).await?);
         connection.send(|out| frontend::startup_message(parameters, out)).await?;
         authenticate(&mut connection, server).await?;
         while connection.next_row(RESPONSE_TIMEOUT).await?.is_some() {}
-        if purpose == Purpose::Queries {
+        if kind == ConnectionKind::Queries {
             for sql in &server.initial_statements {
                 connection.run(sql).await?;
             }

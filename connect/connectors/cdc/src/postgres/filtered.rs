@@ -96,10 +96,10 @@ impl PublishedTables {
              AND ARRAY[relation, pg_partition_root(relation)::oid] && '{{{}}}'::oid[]",
             ids.join(",")
         );
-        let mut waiting = session.rows::<1>(&sql).await?;
-        waiting.push([String::new()]);
+        let mut open_writers = session.rows::<1>(&sql).await?;
+        open_writers.push([String::new()]);
         with_timeout(LONG_OPERATION_TIMEOUT, async {
-            while session.rows(&sql).await?.iter().any(|writer| waiting.contains(writer)) {
+            while session.rows(&sql).await?.iter().any(|writer| open_writers.contains(writer)) {
                 let note =
                     "waits for the open transactions that write to the tables of its snapshot";
                 output.shared().set_note(Some(note.to_owned()));

@@ -35,9 +35,9 @@ pub(super) fn choose_and_store(
         let default = details.constraints.get(name).map(|column| column.default.clone());
         (name.clone(), default.unwrap_or_default())
     };
-    let chosen: StoredKey = key.iter().map(with_default).collect();
-    if chosen != stored {
-        let offset = OffsetMap::from_iter([(KEY.to_owned(), json!(chosen).to_string().into())]);
+    let current: StoredKey = key.iter().map(with_default).collect();
+    if current != stored {
+        let offset = OffsetMap::from_iter([(KEY.to_owned(), json!(current).to_string().into())]);
         output.set_table_offset(&relation.name, offset);
     }
     Ok(key)
@@ -73,19 +73,19 @@ fn choose(relation: &Relation, details: &mut TableDetails, stored: &StoredKey) -
         let mut columns = relation.columns.iter();
         columns.any(|column| column.name == *name && (column.is_identity || identity.is_empty()))
     };
-    let is_whole = |key: &[String]| !key.is_empty() && key.iter().all(is_logged);
-    if is_whole(&details.primary_key) {
+    let is_fully_logged = |key: &[String]| !key.is_empty() && key.iter().all(is_logged);
+    if is_fully_logged(&details.primary_key) {
         return details.primary_key.clone();
     }
-    let earlier: Vec<String> = stored.iter().map(|(name, _)| name.clone()).collect();
+    let stored_names: Vec<String> = stored.iter().map(|(name, _)| name.clone()).collect();
     let is_key_dropped = details.primary_key.is_empty()
-        && earlier.iter().all(|name| details.constraints.contains_key(name));
-    let fits_identity = relation.has_full_identity || earlier.len() == identity.len();
-    if is_whole(&earlier) && fits_identity && !is_key_dropped {
+        && stored_names.iter().all(|name| details.constraints.contains_key(name));
+    let matches_identity = relation.has_full_identity || stored_names.len() == identity.len();
+    if is_fully_logged(&stored_names) && matches_identity && !is_key_dropped {
         for (name, default) in stored.iter().cloned() {
             details.constraints.entry(name).or_insert(Constraints { is_required: true, default });
         }
-        return earlier;
+        return stored_names;
     }
     if relation.has_full_identity { Vec::new() } else { identity }
 }

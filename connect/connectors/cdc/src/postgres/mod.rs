@@ -31,7 +31,7 @@ mod wire;
 
 use connect_api::{Schema, SchemaBuilder, Value};
 
-use self::connect::Purpose;
+use self::connect::ConnectionKind;
 use self::filtered::PublishedTables;
 pub(crate) use self::options::{Options, keys, tls_mode};
 use self::wire::Connection;
@@ -45,10 +45,10 @@ use crate::settings::{Settings, SnapshotMode};
 const EPOCH_US: i64 = 946_684_800_000_000;
 
 pub(crate) async fn check(settings: &Settings, options: &Options) -> Result<(), CdcError> {
-    let mut session = connect::connect(&settings.server, options, Purpose::Queries).await?;
+    let mut session = connect::connect(&settings.server, options, ConnectionKind::Queries).await?;
     if settings.snapshot != SnapshotMode::InitialOnly {
         check_wal_level(&mut session).await?;
-        connect::connect(&settings.server, options, Purpose::Replication).await?;
+        connect::connect(&settings.server, options, ConnectionKind::Replication).await?;
     }
     Ok(())
 }
@@ -63,7 +63,7 @@ async fn check_wal_level(session: &mut Connection) -> Result<(), CdcError> {
 }
 
 async fn read(settings: &Settings, options: &Options, output: &mut Output) -> Result<(), CdcError> {
-    let mut session = connect::connect(&settings.server, options, Purpose::Queries).await?;
+    let mut session = connect::connect(&settings.server, options, ConnectionKind::Queries).await?;
     if settings.snapshot == SnapshotMode::InitialOnly {
         coverage::check(options, &mut session, &output.shared()).await?;
         // An unconsumed slot would fill the server's disk.
@@ -79,7 +79,8 @@ async fn read(settings: &Settings, options: &Options, output: &mut Output) -> Re
     }
     identity::warn_blocked_writes(options, &mut session).await?;
     coverage::check(options, &mut session, &output.shared()).await?;
-    let mut replication = connect::connect(&settings.server, options, Purpose::Replication).await?;
+    let mut replication =
+        connect::connect(&settings.server, options, ConnectionKind::Replication).await?;
     // A standby can change its timeline while it streams, so its timeline is not stored.
     let is_primary = !session.is_standby().await?;
     let timeline = timeline::check(&mut replication, output.position()).await?;

@@ -117,14 +117,16 @@ impl Options {
         let flush_modes = [("connector", true), ("connector_and_driver", true), ("manual", false)];
         let text = |key| values.text(key).unwrap_or_default().to_owned();
         let (slot, publication, placeholder) = (text(SLOT), text(PUBLICATION), text(PLACEHOLDER));
-        let is_name = |name: &str| (1..=MAX_NAME_BYTES).contains(&name.len());
-        if !is_name(&slot) || !slot.bytes().all(|c| matches!(c, b'a'..=b'z' | b'0'..=b'9' | b'_')) {
+        let is_valid_length = |name: &str| (1..=MAX_NAME_BYTES).contains(&name.len());
+        if !is_valid_length(&slot)
+            || !slot.bytes().all(|c| matches!(c, b'a'..=b'z' | b'0'..=b'9' | b'_'))
+        {
             return Err(ConfigProblem::invalid(
                 SLOT,
                 "use up to 63 lower-case letters, digits and '_'",
             ));
         }
-        if !is_name(&publication) {
+        if !is_valid_length(&publication) {
             return Err(ConfigProblem::invalid(PUBLICATION, "give a name of up to 63 bytes"));
         }
         let placeholder = match placeholder.strip_prefix("hex:") {
@@ -165,7 +167,7 @@ impl Options {
 
 pub(crate) fn tls_mode(values: &Values) -> Result<TlsMode, ConfigProblem> {
     use TlsMode::{Disable, Prefer, Require, VerifyAuthority, VerifyHost};
-    let words = [
+    let choices = [
         ("disable", Disable),
         ("allow", Prefer),
         ("prefer", Prefer),
@@ -173,5 +175,5 @@ pub(crate) fn tls_mode(values: &Values) -> Result<TlsMode, ConfigProblem> {
         ("verify-ca", VerifyAuthority),
         ("verify-full", VerifyHost),
     ];
-    values.choice(TLS, &words)
+    values.choice(TLS, &choices)
 }

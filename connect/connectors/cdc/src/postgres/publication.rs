@@ -53,7 +53,7 @@ pub(super) async fn published(
         "{TABLES} JOIN pg_publication_tables t ON (t.schemaname, t.tablename) = (n.nspname, c.relname), to_jsonb(t) p WHERE t.pubname = {}",
         escape_literal(&options.publication)
     );
-    captured(settings, session, sql).await
+    query_captured(settings, session, sql).await
 }
 
 /// Lists all captured tables. With `via_root`, lists partitioned tables instead of their
@@ -68,7 +68,7 @@ pub(super) async fn all(
     } else {
         "c.relkind = 'r'"
     };
-    captured(
+    query_captured(
         settings,
         session,
         format!("{TABLES}, to_jsonb(0) p WHERE c.relpersistence = 'p' AND {kinds}"),
@@ -100,8 +100,9 @@ pub(super) async fn selected(
     let sql = "SELECT c.oid, nspname, relname, relkind, relpersistence, (SELECT string_agg(relid::oid::text, ' ') FROM pg_partition_ancestors(c.oid))
         FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace WHERE relkind IN ('r', 'p') AND relpersistence <> 't'";
     let rows = session.rows::<6>(sql).await?;
-    let read = rows.iter().filter(|[id, ..]| readable.contains(id));
-    let parents: HashSet<&str> = read.flat_map(|[.., ancestors]| ancestors.split(' ')).collect();
+    let readable_rows = rows.iter().filter(|[id, ..]| readable.contains(id));
+    let parents: HashSet<&str> =
+        readable_rows.flat_map(|[.., ancestors]| ancestors.split(' ')).collect();
     let (publication, mut tables) = (&options.publication, Vec::new());
     for [id, namespace, name, kind, persistence, ancestors] in &rows {
         let name = TableName { namespace: namespace.clone(), name: name.clone() };
@@ -123,11 +124,11 @@ pub(super) async fn selected(
         };
         tables.push(SelectedTable { name, skip_reason });
     }
-    tables.sort_by(|one, other| one.name.cmp(&other.name));
+    tables.sort_by(|a, b| a.name.cmp(&b.name));
     Ok(tables)
 }
 
-async fn captured(
+async fn query_captured(
     settings: &Settings,
     session: &mut Connection,
     sql: String,
@@ -145,7 +146,7 @@ async fn captured(
             });
         }
     }
-    tables.sort_by(|one, other| one.name.cmp(&other.name));
+    tables.sort_by(|a, b| a.name.cmp(&b.name));
     Ok(tables)
 }
 
@@ -159,9 +160,9 @@ pub(super) async fn ensure(
     let (name, quoted) = (&options.publication, escape_identifier(&options.publication));
     let sql =
         format!("SELECT puballtables FROM pg_publication WHERE pubname = {}", escape_literal(name));
-    let is_for_all = session.value(&sql).await?;
-    let is_filtered = options.autocreate == Autocreate::Filtered && is_for_all != "t";
-    let contents = match (options.autocreate, &*is_for_all) {
+    let all_tables = session.value(&sql).await?;
+    let is_filtered = options.autocreate == Autocreate::Filtered && all_tables != "t";
+    let contents = match (options.autocreate, &*all_tables) {
         (_, "t" | "f") => return Ok(is_filtered),
         (Autocreate::Disabled, _) => {
             return Err(CdcError::Fatal(format!(
@@ -184,12 +185,12 @@ pub(super) async fn ensure(
     if session.version().await? >= 18 {
         parameters.push("publish_generated_columns = stored");
     }
-    let with = if parameters.is_empty() {
+    let with_clause = if parameters.is_empty() {
         String::new()
     } else {
         format!("WITH ({})", parameters.join(", "))
     };
-    let sql = format!("CREATE PUBLICATION {quoted} {contents} {with}");
+    let sql = format!("CREATE PUBLICATION {quoted} {contents} {with_clause}");
     identity::run_unless_blocking(options, session, &sql).await?;
     Ok(is_filtered)
 }

@@ -30,7 +30,7 @@ struct Reader {
     blank: Option<Value>,
     placeholder: Value,
     /// The name of a column without a placeholder, until that has been logged.
-    unreported: Option<String>,
+    pending_warning: Option<String>,
 }
 
 impl CapturedTable {
@@ -43,7 +43,7 @@ impl CapturedTable {
     ) -> Result<CapturedTable, CdcError> {
         let mapper = Mapper { modes: settings.modes, options, types: &details.types };
         let (mut columns, mut readers) = (Vec::new(), Vec::new());
-        let forms = Placeholder::new(&options.placeholder);
+        let placeholders = Placeholder::new(&options.placeholder);
         let key_names = settings.selection.key(&relation.name)?.unwrap_or(&key);
         for attribute in &relation.columns {
             let constraints = details.constraints.get(&attribute.name);
@@ -83,9 +83,9 @@ impl CapturedTable {
                 }
                 let blank = (!attribute.is_identity)
                     .then(|| column.default.clone().unwrap_or_else(|| zero(&schema)));
-                let placeholder = decoder.placeholder(&forms);
-                let unreported = placeholder.is_null().then(|| attribute.name.clone());
-                Reader { decoder, blank, placeholder, unreported }
+                let placeholder = decoder.placeholder(&placeholders);
+                let pending_warning = placeholder.is_null().then(|| attribute.name.clone());
+                Reader { decoder, blank, placeholder, pending_warning }
             }));
             columns.push(column);
         }
@@ -140,7 +140,7 @@ impl CapturedTable {
 
     fn report_nulls(&mut self, unsent: &[usize]) {
         for column in
-            unsent.iter().filter_map(|index| self.readers[*index].as_mut()?.unreported.take())
+            unsent.iter().filter_map(|index| self.readers[*index].as_mut()?.pending_warning.take())
         {
             tracing::warn!(table = %self.table.name(), column,
                 "an unchanged large value is written as null, because its type has no placeholder; \

@@ -43,10 +43,10 @@ async fn find(options: &Options, session: &mut Connection) -> Result<Option<Slot
         "SELECT confirmed_flush_lsn, active, plugin = 'pgoutput' AND database = current_database(), to_jsonb(s) ->> 'wal_status'
          FROM pg_replication_slots s WHERE slot_name = '{name}'"
     );
-    let Some([confirmed, active, fits, status]) = session.rows(&sql).await?.pop() else {
+    let Some([confirmed, active, is_compatible, status]) = session.rows(&sql).await?.pop() else {
         return Ok(None);
     };
-    if fits != "t" {
+    if is_compatible != "t" {
         return Err(CdcError::Fatal(format!(
             "the slot {name} is for another database or plugin; choose another slot.name"
         )));
@@ -67,7 +67,7 @@ pub(super) async fn find_or_create(
     options: &Options,
     session: &mut Connection,
     replication: &mut Connection,
-    task: &Shared,
+    shared: &Shared,
 ) -> Result<Start, CdcError> {
     let name = &options.slot;
     match find(options, session).await? {
@@ -82,7 +82,7 @@ pub(super) async fn find_or_create(
         Some(slot) => return Ok(Start { lsn: slot.confirmed, snapshot: None }),
         None => {}
     }
-    task.set_note(Some(format!(
+    shared.set_note(Some(format!(
         "waits for the database's open transactions to end, to create the slot {name}"
     )));
     let mut arguments = "EXPORT_SNAPSHOT";

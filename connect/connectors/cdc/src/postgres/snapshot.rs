@@ -27,10 +27,10 @@ pub(super) async fn read(
     if let Some(name) = exported {
         session.run(&format!("SET TRANSACTION SNAPSHOT {}", escape_literal(name))).await?;
     }
-    let only = output.position().map(|position| position.tables.clone()).unwrap_or_default();
+    let table_ids = output.position().map(|position| position.tables.clone()).unwrap_or_default();
     let mut tables = Vec::new();
     for table in publication::readable(settings, options, session).await? {
-        if (only.is_empty() || only.contains(&table.id))
+        if (table_ids.is_empty() || table_ids.contains(&table.id))
             && settings.selection.is_in_snapshot(&table.name)?
         {
             tables.push(table);

@@ -81,20 +81,20 @@ async fn idle_timeout(session: &mut Connection) -> Result<Duration, CdcError> {
 
 impl Stream<'_> {
     async fn run(mut self, idle_timeout: Duration, output: &mut Output) -> Result<(), CdcError> {
-        let (mut ticks, mut last_read, mut lingers) = (output.ticks(), Instant::now(), false);
+        let (mut ticks, mut last_read, mut should_linger) = (output.ticks(), Instant::now(), false);
         let shared = output.shared();
         loop {
             output.advance_snapshots(|_| false)?;
             while !output.is_full()
                 && let Some((tag, body)) = self.replication.buffered()?
             {
-                self.take(tag, body, output).await?;
+                self.handle_message(tag, body, output).await?;
             }
             // Repeated because a batch can fill before or after the watermark arrives.
             output.advance_snapshots(|_| false)?;
             let (is_full, replication) = (output.is_full(), &mut self.replication);
-            let reading = async move {
-                if lingers {
+            let read = async move {
+                if should_linger {
                     sleep_until(last_read + LINGER).await;
                 }
                 replication.fill().await
@@ -113,14 +113,14 @@ impl Stream<'_> {
                         return Ok(());
                     }
                 }
-                length = reading, if !is_full => (last_read, lingers) = (Instant::now(), length? < SMALL_READ),
+                length = read, if !is_full => (last_read, should_linger) = (Instant::now(), length? < SMALL_READ),
                 () = output.send_batch(), if output.has_records() => {}
                 () = shared.wake.notified() => {}
             }
         }
     }
 
-    async fn take(
+    async fn handle_message(
         &mut self,
         tag: u8,
         mut body: Cursor,
@@ -140,7 +140,7 @@ impl Stream<'_> {
         if kind == Some(b'w') {
             let message =
                 body.skip(16).and_then(|()| pgoutput::parse(body)).ok_or_else(malformed)?;
-            self.transactions.take(message, lsn, output).await?;
+            self.transactions.handle_message(message, lsn, output).await?;
         } else {
             self.transactions.advance_to(lsn, output);
             if body.0.last() == Some(&1) {

@@ -27,7 +27,9 @@ pub(super) async fn check(
             [_, history] = replication.rows(&sql).await?.pop().unwrap_or_default();
         }
         // A partly delivered transaction has its commit record at `lsn`.
-        if fork(&history, stored).is_none_or(|fork| fork < lsn || (fork == lsn && step > 0)) {
+        if switch_point(&history, stored)
+            .is_none_or(|switch_lsn| switch_lsn < lsn || (switch_lsn == lsn && step > 0))
+        {
             return Err(CdcError::LogGap(format!(
                 "after a failover or restore, the server's timeline {current} does not include the connector's offset {} on timeline {stored}",
                 write_lsn(lsn)
@@ -38,7 +40,7 @@ pub(super) async fn check(
 }
 
 /// Returns the position at which a history file leaves `timeline`.
-fn fork(history: &str, timeline: u64) -> Option<u64> {
+fn switch_point(history: &str, timeline: u64) -> Option<u64> {
     history.lines().find_map(|line| {
         let mut words = line.split_whitespace();
         words.next().filter(|id| id.parse() == Ok(timeline))?;

@@ -30,16 +30,18 @@ impl Mapper<'_> {
     /// Maps a type. Returns `None` if it is omitted.
     pub(super) fn map(&self, id: u32, modifier: i32, is_required: bool) -> Option<MappedType> {
         let unknown = || (self.modes.binary.schema(), Decoder::Unknown(self.modes.binary));
-        self.known(id, modifier, is_required)
+        self.map_known(id, modifier, is_required)
             .or_else(|| self.options.includes_unknown.then(unknown))
     }
 
-    fn known(&self, id: u32, modifier: i32, is_required: bool) -> Option<MappedType> {
+    fn map_known(&self, id: u32, modifier: i32, is_required: bool) -> Option<MappedType> {
         match self.types.get(&id) {
             Some(TypeEntry::Base(name)) => self.base(name, modifier, is_required),
-            Some(TypeEntry::Domain { base, modifier }) => self.known(*base, *modifier, is_required),
+            Some(TypeEntry::Domain { base, modifier }) => {
+                self.map_known(*base, *modifier, is_required)
+            }
             Some(TypeEntry::Array(element)) => {
-                let (items, decoder) = self.known(*element, modifier, false)?;
+                let (items, decoder) = self.map_known(*element, modifier, false)?;
                 Some((
                     SchemaBuilder::array(items.optional().build()),
                     Decoder::Array(Box::new(decoder)),
@@ -68,9 +70,11 @@ impl Mapper<'_> {
             "float8" => plain(Type::Float64, Decoder::Float64),
             "numeric" => {
                 // The precision, and below it eleven bits of a scale that may be negative.
-                let both = (modifier >= 4).then(|| modifier - 4);
-                let (schema, decimal) =
-                    decimal(both.map(|both| both >> 16), both.map(|both| both << 21 >> 21));
+                let packed = (modifier >= 4).then(|| modifier - 4);
+                let (schema, decimal) = decimal(
+                    packed.map(|packed| packed >> 16),
+                    packed.map(|packed| packed << 21 >> 21),
+                );
                 (schema, Decoder::Decimal(decimal))
             }
             "money" => {

@@ -80,24 +80,25 @@ impl Options {
 }
 
 fn security(config: &Config) -> Result<ClientSecurity, ConfigProblem> {
-    let (mut keys, full) = (with_prefix(config, CONSUMER), |key: &str| format!("{CONSUMER}{key}"));
+    let (mut keys, prefixed) =
+        (with_prefix(config, CONSUMER), |key: &str| format!("{CONSUMER}{key}"));
     keys.retain(|key, _| ClientSecurity::is_key(key));
     let supported = SECURITY.map(|(key, _)| key);
     if let Some(key) =
         keys.keys().find(|key| !key.ends_with(".type") && !supported.contains(&key.as_str()))
     {
         return Err(ConfigProblem::invalid(
-            &full(key),
+            &prefixed(key),
             format!("this is not supported; use {}", supported.join(", ")),
         ));
     }
     let value = |key: &str| keys.get(key).map_or("", |value| value.trim());
     if value("security.protocol").to_ascii_uppercase().starts_with("SASL") {
         let mechanisms = [("PLAIN", ()), ("SCRAM-SHA-256", ()), ("SCRAM-SHA-512", ())];
-        choose(&full("sasl.mechanism"), value("sasl.mechanism"), &mechanisms)?;
+        choose(&prefixed("sasl.mechanism"), value("sasl.mechanism"), &mechanisms)?;
     }
     ClientSecurity::from_properties(&keys)
-        .map_err(|error| ConfigProblem::invalid(&full(error.key()), error.reason()))
+        .map_err(|error| ConfigProblem::invalid(&prefixed(error.key()), error.reason()))
 }
 
 /// A new position in the topic.
@@ -155,9 +156,11 @@ impl TopicReader<'_> {
         }
         while client.topic(topic).await?.partitions.len() == count {
             for record in consumer.poll(POLL_TIMEOUT).await? {
-                let applies = record.key.as_deref() == Some(self.shared.settings.prefix.as_bytes());
+                let is_for_connector =
+                    record.key.as_deref() == Some(self.shared.settings.prefix.as_bytes());
                 let id = format!("{topic}-{}@{}", record.partition, record.offset);
-                let signal = record.value.filter(|_| applies).map(|value| (id, parse(&value)));
+                let signal =
+                    record.value.filter(|_| is_for_connector).map(|value| (id, parse(&value)));
                 self.send(ConsumedSignal {
                     partition: record.partition,
                     next_offset: record.offset + 1,

@@ -45,8 +45,8 @@ impl Definition {
 
     /// Finds a column that has a known type, preferring an exact match of its name.
     pub(super) fn column(&self, name: &str) -> Option<usize> {
-        let find = |same: fn(&str, &str) -> bool| {
-            self.columns.iter().position(|column| same(&column.name, name))
+        let find = |eq: fn(&str, &str) -> bool| {
+            self.columns.iter().position(|column| eq(&column.name, name))
         };
         let found = find(|a, b| a == b).or_else(|| find(str::eq_ignore_ascii_case));
         found.filter(|index| self.columns[*index].schema.is_some())
@@ -104,12 +104,12 @@ pub(super) fn check_names(table: &TableName, row: &Schema) -> Result<(), CdcErro
     }
 }
 
-pub(super) fn adjusted(name: &str, for_avro: bool) -> String {
+pub(super) fn adjust_name(name: &str, for_avro: bool) -> String {
     if !for_avro {
         return name.to_owned();
     }
-    let lead = if name.starts_with(|c: char| c.is_ascii_digit()) { "_" } else { "" };
-    format!("{lead}{}", name.replace(|c: char| !c.is_ascii_alphanumeric(), "_"))
+    let prefix = if name.starts_with(|c: char| c.is_ascii_digit()) { "_" } else { "" };
+    format!("{prefix}{}", name.replace(|c: char| !c.is_ascii_alphanumeric(), "_"))
 }
 
 #[cfg(test)]
@@ -120,7 +120,8 @@ mod tests {
     fn rejects_colliding_column_names() {
         let table = TableName { namespace: "shop".into(), name: "t".into() };
         let row = |names: [&str; 2]| {
-            let with = |row: SchemaBuilder, name| row.field(adjusted(name, true), Schema::string());
+            let with =
+                |row: SchemaBuilder, name| row.field(adjust_name(name, true), Schema::string());
             names.into_iter().fold(SchemaBuilder::structure(), with).build()
         };
         assert_eq!(check_names(&table, &row(["čas", "pas"])), Ok(()));

@@ -20,15 +20,15 @@ impl Table {
             rows.iter().flat_map(|row| row.iter().enumerate()).filter(|(_, value)| value.is_null());
         let is_required =
             |index: &usize| table.definition.columns[*index].is_required && table.needs(*index);
-        let missing: Vec<usize> = nulls.map(|(index, _)| index).filter(is_required).collect();
-        if !missing.is_empty() {
+        let null_columns: Vec<usize> = nulls.map(|(index, _)| index).filter(is_required).collect();
+        if !null_columns.is_empty() {
             let mut definition = table.definition.clone();
-            missing.iter().for_each(|index| definition.columns[*index].is_required = false);
-            let relaxed = [&table.relaxed[..], &missing].concat();
-            *table = Arc::new(Table { relaxed, ..Table::new(settings, definition)? });
+            null_columns.iter().for_each(|index| definition.columns[*index].is_required = false);
+            let made_optional = [&table.made_optional[..], &null_columns].concat();
+            *table = Arc::new(Table { made_optional, ..Table::new(settings, definition)? });
         }
         // A struct carries its schema, which has become optional too.
-        for index in &table.relaxed {
+        for index in &table.made_optional {
             for value in rows.iter_mut().filter_map(|row| row.get_mut(*index)) {
                 if let Value::Struct(inner) = value
                     && let Some(schema) = table.definition.columns[*index].field_schema()

@@ -186,7 +186,9 @@ impl Rewrite {
         };
         *value = match (mask, &*value) {
             (Mask::Asterisks(length), _) => Value::String("*".repeat((*length).into()).into()),
-            (_, value) if placeholder.is_some_and(|forms| forms.matches(value)) => return Ok(()),
+            (_, value) if placeholder.is_some_and(|placeholders| placeholders.matches(value)) => {
+                return Ok(());
+            }
             (Mask::Truncate(length), Value::Bytes(bytes)) => {
                 Value::Bytes(bytes.slice(..bytes.len().min(*length)))
             }

@@ -6,7 +6,7 @@ use connect_api::{DataError, Schema, SchemaBuilder, Struct, Value};
 pub(super) struct AddedField {
     pub(super) name: String,
     /// The struct of the envelope that has the field; none for the envelope itself.
-    within: Option<String>,
+    parent: Option<String>,
     field: String,
 }
 
@@ -14,26 +14,26 @@ impl AddedField {
     /// Reads `op`, `table`, `source.ts_ms` or `lsn:position`.
     pub(super) fn new(prefix: &str, entry: &str) -> AddedField {
         let (path, name) = entry.split_once(':').unwrap_or((entry, entry));
-        let (within, field) = match path.trim() {
+        let (parent, field) = match path.trim() {
             field @ ("op" | "ts_ms" | "ts_us" | "ts_ns") => (None, field),
             field @ ("id" | "total_order" | "data_collection_order") => {
                 (Some("transaction"), field)
             }
             path => path
                 .split_once('.')
-                .map_or((Some("source"), path), |(within, field)| (Some(within), field)),
+                .map_or((Some("source"), path), |(parent, field)| (Some(parent), field)),
         };
         let name =
             if entry.contains(':') { name.trim().to_owned() } else { name.replace('.', "_") };
         AddedField {
             name: format!("{prefix}{name}"),
-            within: within.map(str::to_owned),
+            parent: parent.map(str::to_owned),
             field: field.to_owned(),
         }
     }
 
     pub(super) fn is_operation(&self) -> bool {
-        self.within.is_none() && self.field == "op"
+        self.parent.is_none() && self.field == "op"
     }
 
     pub(super) fn find<'a>(&self, envelope: &'a Struct) -> Result<(&'a Schema, Value), DataError> {
@@ -43,10 +43,10 @@ impl AddedField {
                 self.field, self.name
             ))
         };
-        let (schema, values) = match &self.within {
+        let (schema, values) = match &self.parent {
             None => (envelope.schema(), envelope.values()),
-            Some(within) => {
-                let (index, schema) = envelope.schema().field(within).ok_or_else(missing)?;
+            Some(parent) => {
+                let (index, schema) = envelope.schema().field(parent).ok_or_else(missing)?;
                 (
                     schema,
                     if let Value::Struct(inner) = &envelope.values()[index] {

@@ -44,9 +44,9 @@ pub(super) fn def() -> ConfigDef {
 
 pub(super) fn read(config: &Config) -> Result<Unwrap, ConfigProblem> {
     let values = Values::read(&def(), config)?;
-    let is_given = |key: &str| config.get(key).is_some_and(|value| !value.trim().is_empty());
+    let is_set = |key: &str| config.get(key).is_some_and(|value| !value.trim().is_empty());
     if let Some(key) =
-        [DROP_FIELDS, "add.source.fields", "operation.header"].into_iter().find(|key| is_given(key))
+        [DROP_FIELDS, "add.source.fields", "operation.header"].into_iter().find(|key| is_set(key))
     {
         return Err(ConfigProblem::invalid(
             key,
@@ -65,9 +65,9 @@ pub(super) fn read(config: &Config) -> Result<Unwrap, ConfigProblem> {
         ("none", DeleteMode::Tombstone),
         ("rewrite", DeleteMode::Rewrite),
     ];
-    let keeps_tombstones = is_given(DROP_TOMBSTONES) && !values.is_true(DROP_TOMBSTONES);
+    let keeps_tombstones = is_set(DROP_TOMBSTONES) && !values.is_true(DROP_TOMBSTONES);
     let (deletes, keeps_tombstones) =
-        match (is_given(MODE), is_given(OLD_MODE), is_given(DROP_TOMBSTONES)) {
+        match (is_set(MODE), is_set(OLD_MODE), is_set(DROP_TOMBSTONES)) {
             (true, ..) => values.choice(MODE, &modes)?,
             (_, true, _) => (values.choice(OLD_MODE, &old_modes)?, keeps_tombstones),
             (.., true) => (DeleteMode::Drop, keeps_tombstones),

@@ -157,7 +157,8 @@ impl Unwrap {
     fn schema(&self, envelope: &Struct, row: &Schema) -> Result<Schema, DataError> {
         let (name, mut schemas) =
             (envelope.schema().name().unwrap_or_default(), self.schemas.lock());
-        if let Some((_, flat)) = schemas.get(name).filter(|(known, _)| known == envelope.schema()) {
+        if let Some((_, flat)) = schemas.get(name).filter(|(cached, _)| cached == envelope.schema())
+        {
             return Ok(flat.clone());
         }
         let mut flat = row.name().into_iter().fold(SchemaBuilder::structure(), SchemaBuilder::name);

@@ -13,7 +13,7 @@ pub(crate) struct Item {
     /// A hash of index and id; none where no other record has this id.
     pub(super) document: Option<u64>,
     /// Whether its version is its offset.
-    pub(super) is_by_offset: bool,
+    pub(super) is_offset_versioned: bool,
     /// Length of its lines in the body.
     pub(super) length: usize,
 }
@@ -23,9 +23,9 @@ impl Item {
         origin: Origin,
         operation: Operation,
         document: Option<u64>,
-        is_by_offset: bool,
+        is_offset_versioned: bool,
     ) -> Item {
-        Item { origin: Some(origin), operation, document, is_by_offset, length: 0 }
+        Item { origin: Some(origin), operation, document, is_offset_versioned, length: 0 }
     }
 }
 
@@ -71,10 +71,10 @@ impl<Body: AsRef<[u8]>> Batch<Body> {
 impl Batch {
     /// Retains, in order, the items that have an origin and that `keep` returns. `None` if empty.
     pub(super) fn filter(self, mut keep: impl FnMut(Item) -> Option<Item>) -> Option<Batch> {
-        let (mut kept, mut at) = (Batch::<Vec<u8>>::default(), 0);
+        let (mut kept, mut position) = (Batch::<Vec<u8>>::default(), 0);
         for item in self.items {
-            let lines = &self.body[at..at + item.length];
-            at += item.length;
+            let lines = &self.body[position..position + item.length];
+            position += item.length;
             if let Some(item) = keep(item).filter(|item| item.origin.is_some()) {
                 kept.body.extend_from_slice(lines);
                 kept.push(item);

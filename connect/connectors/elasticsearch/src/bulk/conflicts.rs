@@ -46,8 +46,10 @@ impl Conflicts {
     /// Holds a conflict. Returns the record if the memory limit is reached.
     pub(super) fn hold(&mut self, origin: Origin, document: u64, version: i64) -> Option<Origin> {
         // Otherwise a constantly updated key would never get an end offset to compare with.
-        let before = self.held.get(&origin.partition).and_then(|held| held.get(&document));
-        let end = before.filter(|before| before.version == version).and_then(|before| before.end);
+        let previous = self.held.get(&origin.partition).and_then(|held| held.get(&document));
+        let end = previous
+            .filter(|previous| previous.version == version)
+            .and_then(|previous| previous.end);
         self.forget(&origin.partition, document);
         if self.bytes >= self.max_bytes {
             let first = self.unchecked.entry(origin.partition.clone()).or_insert(origin.offset);
@@ -70,8 +72,10 @@ impl Conflicts {
     }
 
     pub(crate) fn missing_end_offsets(&self) -> Vec<TopicPartition> {
-        let missing =
-            self.held.iter().filter(|(_, held)| held.values().any(|one| one.end.is_none()));
+        let missing = self
+            .held
+            .iter()
+            .filter(|(_, held)| held.values().any(|conflict| conflict.end.is_none()));
         missing.map(|(partition, _)| partition.clone()).collect()
     }
 
@@ -119,7 +123,9 @@ impl Conflicts {
     fn take(&mut self, is_taken: impl Fn(&Conflict) -> bool) -> Vec<Conflict> {
         let mut taken = Vec::new();
         self.held.retain(|_, held| {
-            taken.extend(held.extract_if(|_, conflict| is_taken(conflict)).map(|(_, one)| one));
+            taken.extend(
+                held.extract_if(|_, conflict| is_taken(conflict)).map(|(_, conflict)| conflict),
+            );
             !held.is_empty()
         });
         self.bytes -= taken.iter().map(Conflict::bytes).sum::<usize>();

@@ -50,7 +50,7 @@ impl Cause {
                 | "validation_exception"
                 | "routing_missing_exception"
                 | "document_source_missing_exception"
-        ) || prefixes.iter().any(|words| reason.starts_with(words))
+        ) || prefixes.iter().any(|prefix| reason.starts_with(prefix))
             || (reason.starts_with("Validation Failed") && reason.contains("shards open"))
             || self.rejects_ids()
     }
@@ -63,7 +63,7 @@ impl ItemResponse {
     }
 
     /// Parses the current version from a conflict message, where it follows the id.
-    pub(super) fn version_of_document(&self) -> Option<i64> {
+    pub(super) fn current_version(&self) -> Option<i64> {
         let (_, rest) = self.error.as_ref()?.reason.as_ref()?.rsplit_once("current version [")?;
         rest.split_once(']')?.0.parse().ok()
     }

@@ -79,19 +79,18 @@ impl Bulk {
 
     pub(crate) fn send(&mut self, may_linger: bool) {
         let now = Instant::now();
-        for (number, lane) in self.lanes.iter_mut().enumerate() {
+        for (index, lane) in self.lanes.iter_mut().enumerate() {
             let Some(request) = lane.next_request(now, may_linger) else { continue };
             let servers = Arc::clone(&self.servers);
-            self.in_flight
-                .spawn(async move { (number, redelivery::send(&servers, request).await) });
+            self.in_flight.spawn(async move { (index, redelivery::send(&servers, request).await) });
         }
     }
 
     /// Handles the responses that have arrived.
     pub(crate) fn collect(&mut self) -> Result<(), ConnectError> {
         self.polled_at = Instant::now();
-        while let Some(ended) = self.in_flight.try_join_next() {
-            self.handle_response(ended)?;
+        while let Some(result) = self.in_flight.try_join_next() {
+            self.handle_response(result)?;
         }
         Ok(())
     }
@@ -102,16 +101,16 @@ impl Bulk {
         let until =
             self.lanes.iter().filter_map(|lane| lane.due(now, false)).fold(deadline, Instant::min);
         tokio::select! {
-            Some(ended) = self.in_flight.join_next() => self.handle_response(ended),
+            Some(result) = self.in_flight.join_next() => self.handle_response(result),
             () = tokio::time::sleep_until(until.into()) => Ok(()),
         }
     }
 
     fn handle_response(
         &mut self,
-        ended: Result<(usize, Outcome), JoinError>,
+        result: Result<(usize, Outcome), JoinError>,
     ) -> Result<(), ConnectError> {
-        let (lane, outcome) = ended
+        let (lane, outcome) = result
             .map_err(|error| ConnectError::fatal(format!("a request was aborted: {error}")))?;
         self.lanes[lane].handle_response(outcome, Instant::now(), &mut self.unwritten);
         Ok(())
@@ -124,30 +123,30 @@ impl Bulk {
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.lanes.iter().all(|lane| lane.held().0 == 0)
+        self.lanes.iter().all(|lane| lane.buffered().0 == 0)
     }
 
-    /// Returns whether `more` records fit. The byte limit is two requests per lane.
-    pub(crate) fn has_capacity(&self, more: usize) -> bool {
-        let held = self.lanes.iter().map(Lane::held);
-        let (records, bytes) = held.fold((0, 0), |sum, lane| (sum.0 + lane.0, sum.1 + lane.1));
+    /// Returns whether `additional` records fit. The byte limit is two requests per lane.
+    pub(crate) fn has_capacity(&self, additional: usize) -> bool {
+        let buffered = self.lanes.iter().map(Lane::buffered);
+        let (records, bytes) = buffered.fold((0, 0), |sum, lane| (sum.0 + lane.0, sum.1 + lane.1));
         let Limits { lanes, request_bytes, buffered_records, .. } = self.limits;
-        more == 0
+        additional == 0
             || records == 0
-            || (records + more <= buffered_records && bytes < 2 * lanes * request_bytes)
+            || (records + additional <= buffered_records && bytes < 2 * lanes * request_bytes)
     }
 
-    /// Returns the error of a lane that has been failing for at least `lasting`.
-    pub(crate) fn persistent_error(&self, lasting: Duration) -> Option<&str> {
+    /// Returns the error of a lane that has been failing for at least `min_duration`.
+    pub(crate) fn persistent_error(&self, min_duration: Duration) -> Option<&str> {
         let mut failures = self.lanes.iter().filter_map(|lane| lane.retry_state.as_ref());
         failures
-            .find(|retry_state| retry_state.since.elapsed() >= lasting)
+            .find(|retry_state| retry_state.since.elapsed() >= min_duration)
             .map(|retry_state| &*retry_state.reason)
     }
 
     /// Caps each offset in `put` at the partition's first pending record.
     pub(crate) fn completed_offsets(&self, put: &SinkOffsets) -> SinkOffsets {
-        unwritten::before(put, self.lanes.iter().flat_map(Lane::unwritten))
+        unwritten::cap_offsets(put, self.lanes.iter().flat_map(Lane::unwritten))
     }
 
     pub(crate) fn drop_partitions(&mut self, partitions: &[TopicPartition]) {

@@ -54,7 +54,8 @@ pub(super) async fn send(servers: &SearchClient, request: Request) -> Outcome {
         && responses.iter().any(|response| response.status == 409)
     {
         let lookups = lookups(&body, responses);
-        let query = json!({ "docs": lookups.iter().map(|one| &one.address).collect::<Vec<_>>() });
+        let query =
+            json!({ "docs": lookups.iter().map(|lookup| &lookup.address).collect::<Vec<_>>() });
         if !lookups.is_empty()
             && let Ok(found) = servers.read(&["_mget"], &query, body.len()).await
         {
@@ -92,12 +93,12 @@ pub(super) fn find_redelivered(lookups: &[Lookup], response: &[u8]) -> Vec<usize
     let found = serde_json::from_slice(response).ok();
     let found = found.filter(|found: &Found| found.docs.len() == lookups.len());
     let pairs = lookups.iter().zip(found.into_iter().flat_map(|found| found.docs));
-    let same = pairs.filter(|(lookups, stored)| match lookups.document {
+    let matching = pairs.filter(|(lookup, stored)| match lookup.document {
         Some(line) => stored.source.as_ref().is_some_and(|Text(stored)| {
             let documents = [line, stored.as_bytes()].map(serde_json::from_slice);
-            matches!(documents, [Ok(own), Ok(stored)] if is_same(&own, &stored))
+            matches!(documents, [Ok(sent), Ok(stored)] if is_same(&sent, &stored))
         }),
         None => stored.found == Some(false),
     });
-    same.map(|(lookups, _)| lookups.item_index).collect()
+    matching.map(|(lookup, _)| lookup.item_index).collect()
 }

@@ -96,8 +96,8 @@ impl fmt::Display for Cause {
         f.write_str(&self.type_)?;
         let causes = [Some(self), self.caused_by.as_deref()].into_iter().flatten();
         causes.filter_map(|cause| cause.reason.as_deref()).try_for_each(|reason| {
-            let displayed = &reason[..reason.floor_char_boundary(MAX_REASON_BYTES)];
-            write!(f, ": {}", displayed.replace(char::is_control, " "))
+            let truncated = &reason[..reason.floor_char_boundary(MAX_REASON_BYTES)];
+            write!(f, ": {}", truncated.replace(char::is_control, " "))
         })
     }
 }

@@ -20,7 +20,7 @@ pub(super) fn select_retries(
     let last_written = last_written(&batch.items, &responses);
     let mut responses = responses.into_iter().enumerate();
     let (mut deferred, mut first_reason) = (HashSet::new(), None);
-    let again = batch.filter(|item| {
+    let retries = batch.filter(|item| {
         let (index, response) = responses.next()?;
         let partition = &item.origin.as_ref()?.partition;
         let document = item.document;
@@ -44,12 +44,12 @@ pub(super) fn select_retries(
             ItemOutcome::Written => unwritten.conflicts.forget(partition, document?),
             ItemOutcome::Conflict => {
                 let is_replaced = document.and_then(|document| last_written.get(&document));
-                conflict(item, &response, is_replaced > Some(&index), unwritten);
+                handle_conflict(item, &response, is_replaced > Some(&index), unwritten);
             }
         }
         None
     });
-    again.zip(first_reason)
+    retries.zip(first_reason)
 }
 
 /// Returns the index of each document's last successful write. Needed only for conflicts.
@@ -57,18 +57,23 @@ fn last_written(items: &[Item], responses: &[ItemResponse]) -> HashMap<u64, usiz
     if responses.iter().all(|response| response.status != 409) {
         return HashMap::new();
     }
-    let places = items.iter().zip(responses).enumerate();
-    let written = places
+    let results = items.iter().zip(responses).enumerate();
+    let written = results
         .filter(|(_, (item, response))| response.outcome(item.operation) == ItemOutcome::Written);
     written.filter_map(|(index, (item, _))| Some((item.document?, index))).collect()
 }
 
-fn conflict(item: Item, response: &ItemResponse, is_replaced: bool, unwritten: &mut Unwritten) {
+fn handle_conflict(
+    item: Item,
+    response: &ItemResponse,
+    is_replaced: bool,
+    unwritten: &mut Unwritten,
+) {
     let Some(origin) = item.origin else { return };
     let (origin, kind) = match (item.operation, item.document) {
         (Operation::Create, Some(_)) => (Some(origin), Kind::SameKey),
         (Operation::Create, None) => (Some(origin), Kind::SamePosition),
-        (_, Some(document)) if item.is_by_offset => match response.version_of_document() {
+        (_, Some(document)) if item.is_offset_versioned => match response.current_version() {
             Some(version) => (unwritten.conflicts.hold(origin, document, version), Kind::Unchecked),
             None => (Some(origin), Kind::Unchecked),
         },

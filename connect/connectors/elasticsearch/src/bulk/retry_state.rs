@@ -19,14 +19,15 @@ pub(super) struct RetryState {
 impl RetryState {
     /// Records another failure. The delay starts at `backoff` and doubles.
     pub(super) fn after(
-        old: Option<RetryState>,
+        previous: Option<RetryState>,
         reason: String,
         now: Instant,
         backoff: Duration,
     ) -> RetryState {
-        let (since, before) = old.map_or((now, 0), |old| (old.since, old.failures));
-        let first = backoff.max(MIN_BACKOFF);
-        let wait = Backoff::new(first, MAX_BACKOFF.max(first)).delay(before);
-        RetryState { since, reason, failures: before.saturating_add(1), retry_at: now + wait }
+        let (since, failures) =
+            previous.map_or((now, 0), |previous| (previous.since, previous.failures));
+        let initial = backoff.max(MIN_BACKOFF);
+        let wait = Backoff::new(initial, MAX_BACKOFF.max(initial)).delay(failures);
+        RetryState { since, reason, failures: failures.saturating_add(1), retry_at: now + wait }
     }
 }

@@ -35,7 +35,7 @@ impl Unwritten {
     /// Returns the offsets that are safe to commit.
     pub(crate) fn safe_offsets(&self, completed: &SinkOffsets) -> SinkOffsets {
         let rejected = self.rejected.iter().map(|rejected| &rejected.origin);
-        before(completed, rejected.chain(self.conflicts.origins()))
+        cap_offsets(completed, rejected.chain(self.conflicts.origins()))
     }
 
     pub(super) fn drop_partitions(&mut self, is_dropped: impl Fn(&TopicPartition) -> bool) {
@@ -45,7 +45,7 @@ impl Unwritten {
 }
 
 /// Caps each offset at the partition's first record among these.
-pub(super) fn before<'a>(
+pub(super) fn cap_offsets<'a>(
     offsets: &SinkOffsets,
     origins: impl Iterator<Item = &'a Origin>,
 ) -> SinkOffsets {

@@ -79,8 +79,8 @@ impl Document<'_> {
         match time {
             None => self.object(members),
             Some((_, time, schema)) => {
-                let others = members.filter(|(name, ..)| *name != TIMESTAMP);
-                self.object(others.chain([(TIMESTAMP, time, schema)]))
+                let other_members = members.filter(|(name, ..)| *name != TIMESTAMP);
+                self.object(other_members.chain([(TIMESTAMP, time, schema)]))
             }
         }
     }
@@ -148,10 +148,10 @@ impl Document<'_> {
     }
 
     fn is_object(&self, pairs: &[(Value, Value)], schema: Option<&Schema>) -> bool {
-        let allows = |keys: &Schema| {
+        let has_object_keys = |keys: &Schema| {
             keys.type_() == Type::String && (self.compact_maps || !self.uses_schema)
         };
-        schema.and_then(Schema::key_schema).is_none_or(allows)
+        schema.and_then(Schema::key_schema).is_none_or(has_object_keys)
             && pairs.iter().all(|(key, _)| matches!(key, Value::String(_)))
     }
 

@@ -24,15 +24,15 @@ pub(super) async fn gzip(body: Bytes) -> Result<Vec<u8>, RequestError> {
 pub(super) async fn exchange(
     request: RequestBuilder,
     url: &Url,
-    max: usize,
+    max_bytes: usize,
 ) -> Result<Response, RequestError> {
     let server = || url.origin().ascii_serialization();
-    let failed = |error| RequestError::Transport { server: server(), error };
-    let mut response = request.send().await.map_err(failed)?;
+    let transport_error = |error| RequestError::Transport { server: server(), error };
+    let mut response = request.send().await.map_err(transport_error)?;
     let mut body = Vec::new();
-    while let Some(chunk) = response.chunk().await.map_err(failed)? {
-        if body.len() + chunk.len() > max {
-            return Err(RequestError::TooLong { server: server(), max_bytes: max });
+    while let Some(chunk) = response.chunk().await.map_err(transport_error)? {
+        if body.len() + chunk.len() > max_bytes {
+            return Err(RequestError::TooLong { server: server(), max_bytes });
         }
         body.extend_from_slice(&chunk);
     }

@@ -92,7 +92,7 @@ impl SearchClient {
         method: Method,
         path: &[&str],
         body: Option<&Json>,
-        max: usize,
+        max_bytes: usize,
     ) -> Result<Response, RequestError> {
         let mut untried = self.urls.len();
         loop {
@@ -102,7 +102,7 @@ impl SearchClient {
             if let Some(body) = body {
                 request = request.json(body);
             }
-            let response = exchange(request, &url, max).await;
+            let response = exchange(request, &url, max_bytes).await;
             untried -= 1;
             if untried == 0 || response.as_ref().is_ok_and(|response| response.status < 500) {
                 return response;
@@ -114,7 +114,7 @@ impl SearchClient {
     pub(crate) async fn bulk(&self, bulk: Request) -> Result<Response, RequestError> {
         let mut url = self.url(bulk.server, &["_bulk"]);
         url.set_query(Some(BULK_QUERY));
-        let max =
+        let max_bytes =
             MAX_RESPONSE_BYTES + bulk.records * RESPONSE_BYTES_PER_RECORD + 4 * bulk.body.len();
         // With a fixed timeout, a slow server would receive the same request indefinitely.
         let timeout = self.timeout * (1 << bulk.failures.min(MAX_TIMEOUT_DOUBLINGS));
@@ -124,7 +124,7 @@ impl SearchClient {
             true => request.header(CONTENT_ENCODING, "gzip").body(gzip(bulk.body).await?),
             false => request.body(bulk.body),
         };
-        exchange(request, &url, max).await
+        exchange(request, &url, max_bytes).await
     }
 }
 

@@ -76,7 +76,7 @@ impl Vendor {
     }
 
     pub(crate) fn def(self) -> ConfigDef {
-        let (on_null, own) = match self {
+        let (on_null, vendor_keys) = match self {
             Vendor::Confluent => ("fail", confluent::keys()),
             Vendor::Aiven => ("ignore", aiven::keys()),
         };
@@ -84,8 +84,13 @@ impl Vendor {
             let doc = format!("As a Kafka client's `{key}`, for `https` URLs.");
             optional(&format!("{}{key}", self.tls_prefix()), type_, &doc)
         });
-        let all =
-            [common::connection(), common::documents(on_null), own, common::requests(), tls.into()];
+        let all = [
+            common::connection(),
+            common::documents(on_null),
+            vendor_keys,
+            common::requests(),
+            tls.into(),
+        ];
         all.into_iter().flatten().fold(ConfigDef::new(), ConfigDef::define)
     }
 }

@@ -29,17 +29,17 @@ pub(crate) struct Connection {
 
 impl Connection {
     pub(super) fn read(vendor: Vendor, values: &Values) -> Result<Connection, ConfigProblem> {
-        let urls = values.list(URL).into_iter().zip(1..).map(|(text, place)| {
+        let urls = values.list(URL).into_iter().zip(1..).map(|(text, position)| {
             url(&text)
-                .map_err(|reason| ConfigProblem::invalid(URL, format!("URL {place} {reason}")))
+                .map_err(|reason| ConfigProblem::invalid(URL, format!("URL {position} {reason}")))
         });
         let urls = urls.collect::<Result<Vec<_>, _>>()?;
         if urls.is_empty() {
             return Err(ConfigProblem::invalid(URL, "give a URL such as http://localhost:9200"));
         }
-        let wants_tls = vendor == Vendor::Confluent
+        let requires_tls = vendor == Vendor::Confluent
             && values.choice(confluent::PROTOCOL, &[("plaintext", false), ("ssl", true)])?;
-        if wants_tls && urls.iter().any(|url| url.scheme() != "https") {
+        if requires_tls && urls.iter().any(|url| url.scheme() != "https") {
             return Err(ConfigProblem::invalid(confluent::PROTOCOL, "`ssl` needs https URLs"));
         }
         let tls_prefix = vendor.tls_prefix();

@@ -36,7 +36,7 @@ fn read_confluent(values: &Values) -> Result<(Naming, Option<Stream>), ConfigPro
         match (values.choice(RESOURCE_TYPE, &kinds)?, type_, values.text(STREAM_DATASET)) {
             (Some(is_stream), ..) => (listed(values, RESOURCES)?, is_stream),
             (None, ..) if !values.list(RESOURCES).is_empty() => {
-                return Err(needs(RESOURCES, RESOURCE_TYPE));
+                return Err(requires_key_error(RESOURCES, RESOURCE_TYPE));
             }
             (None, None, None) => (
                 Naming::Topic {
@@ -57,8 +57,8 @@ fn read_confluent(values: &Values) -> Result<(Naming, Option<Stream>), ConfigPro
                     .map_err(|reason| ConfigProblem::invalid(STREAM_DATASET, reason))?;
                 (naming, true)
             }
-            (None, Some(_), None) => return Err(needs(STREAM_TYPE, STREAM_DATASET)),
-            (None, None, Some(_)) => return Err(needs(STREAM_DATASET, STREAM_TYPE)),
+            (None, Some(_), None) => return Err(requires_key_error(STREAM_TYPE, STREAM_DATASET)),
+            (None, None, Some(_)) => return Err(requires_key_error(STREAM_DATASET, STREAM_TYPE)),
         };
     let fields = values.list(TIMESTAMP_FIELD);
     let timestamp = if fields.is_empty() { Timestamp::Record } else { Timestamp::Fields(fields) };
@@ -75,7 +75,9 @@ fn read_aiven(values: &Values) -> Result<(Naming, Option<Stream>), ConfigProblem
     ];
     let (naming, is_stream) = match values.choice(RESOURCE_TYPE, &kinds)? {
         Some(is_stream) => (listed(values, RESOURCES)?, is_stream),
-        None if !values.list(RESOURCES).is_empty() => return Err(needs(RESOURCES, RESOURCE_TYPE)),
+        None if !values.list(RESOURCES).is_empty() => {
+            return Err(requires_key_error(RESOURCES, RESOURCE_TYPE));
+        }
         None => {
             let prefix = values.text(STREAM_PREFIX).filter(|_| values.is_true(STREAMS));
             let prefix = prefix.map(|prefix| prefix.to_lowercase() + "-").unwrap_or_default();
@@ -93,7 +95,7 @@ fn read_aiven(values: &Values) -> Result<(Naming, Option<Stream>), ConfigProblem
     Ok((naming, is_stream.then_some(Stream { timestamp, template })))
 }
 
-fn needs(key: &str, other: &str) -> ConfigProblem {
+fn requires_key_error(key: &str, other: &str) -> ConfigProblem {
     ConfigProblem::invalid(key, format!("it needs {other}"))
 }
 

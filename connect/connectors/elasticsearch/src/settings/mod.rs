@@ -70,15 +70,15 @@ fn limits(values: &Values, error_actions: ErrorActions) -> Limits {
 
 fn error_actions(values: &Values, config: &Config) -> Result<ErrorActions, ConfigProblem> {
     use ErrorAction::{Fail, Ignore, Warn};
-    let words = [("ignore", Ignore), ("warn", Warn), ("fail", Fail), ("report", Fail)];
+    let choices = [("ignore", Ignore), ("warn", Warn), ("fail", Fail), ("report", Fail)];
     let tolerance = config.get("errors.tolerance");
     let conflict = values
         .text(keys::ON_CONFLICT)
-        .map(|_| values.choice(keys::ON_CONFLICT, &words))
+        .map(|_| values.choice(keys::ON_CONFLICT, &choices))
         .transpose()?;
     Ok(ErrorActions {
         invalid: if values.is_true(keys::DROP_INVALID) { Warn } else { Fail },
-        malformed: values.choice(keys::ON_MALFORMED, &words)?,
+        malformed: values.choice(keys::ON_MALFORMED, &choices)?,
         definite_conflict: conflict.unwrap_or(Fail),
         other_conflict: conflict.unwrap_or(Warn),
         worker_tolerates: tolerance.is_some_and(|word| word.trim().eq_ignore_ascii_case("all")),

@@ -75,12 +75,12 @@ fn truncate(text: &str, bytes: usize) -> &str {
 }
 
 fn index_name(topic: &str, vendor: Vendor) -> String {
-    let (name, dropped) = match vendor {
+    let (name, invalid_prefixes) = match vendor {
         Vendor::Confluent => (topic.to_lowercase(), &['-', '_'][..]),
         Vendor::Aiven => (topic.to_lowercase().replace(':', "_"), &['-', '_', '+'][..]),
     };
     let name = truncate(&name, MAX_NAME_BYTES);
-    match name.strip_prefix(dropped).unwrap_or(name) {
+    match name.strip_prefix(invalid_prefixes).unwrap_or(name) {
         dots @ ("." | "..") => dots.replace('.', "dot"),
         name => name.to_owned(),
     }

@@ -41,13 +41,13 @@ pub(crate) struct WriteSettings {
 
 #[derive(Debug)]
 struct Topics {
-    all: bool,
-    some: Vec<String>,
+    matches_all: bool,
+    names: Vec<String>,
 }
 
 impl Topics {
-    fn has(&self, topic: &str) -> bool {
-        self.all || self.some.iter().any(|name| name == topic)
+    fn contains(&self, topic: &str) -> bool {
+        self.matches_all || self.names.iter().any(|name| name == topic)
     }
 }
 
@@ -62,14 +62,14 @@ impl WriteSettings {
             Vendor::Aiven => aiven::WRITE_METHOD,
         };
         let upserts = values.choice(method, &[("insert", false), ("upsert", true)])?;
-        let generates = values.is_true(confluent::GENERATED_IDS) && !upserts;
+        let generates_ids = values.is_true(confluent::GENERATED_IDS) && !upserts;
         let ids = [
             ("topic.partition.offset", Id::Position),
             ("record.key", Id::Key),
             ("none", Id::Generated),
         ];
         let id_without_key = match vendor {
-            Vendor::Confluent if generates => Id::Generated,
+            Vendor::Confluent if generates_ids => Id::Generated,
             Vendor::Confluent => Id::Position,
             Vendor::Aiven => values.choice(aiven::ID_STRATEGY, &ids)?,
         };
@@ -98,21 +98,21 @@ impl WriteSettings {
             compact_maps: values.is_true(keys::COMPACT_MAPS),
             id_without_key,
             ignore_key: Topics {
-                all: values.is_true(keys::IGNORE_KEY) || generates,
-                some: values.list(keys::IGNORE_KEY_TOPICS),
+                matches_all: values.is_true(keys::IGNORE_KEY) || generates_ids,
+                names: values.list(keys::IGNORE_KEY_TOPICS),
             },
             ignore_schema: Topics {
-                all: values.is_true(keys::IGNORE_SCHEMA),
-                some: values.list(keys::IGNORE_SCHEMA_TOPICS),
+                matches_all: values.is_true(keys::IGNORE_SCHEMA),
+                names: values.list(keys::IGNORE_SCHEMA_TOPICS),
             },
         })
     }
 
     pub(crate) fn id(&self, topic: &str) -> Id {
-        if self.ignore_key.has(topic) { self.id_without_key } else { Id::Key }
+        if self.ignore_key.contains(topic) { self.id_without_key } else { Id::Key }
     }
 
     pub(crate) fn uses_schema(&self, topic: &str) -> bool {
-        !self.ignore_schema.has(topic)
+        !self.ignore_schema.contains(topic)
     }
 }

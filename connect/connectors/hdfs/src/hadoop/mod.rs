@@ -207,21 +207,21 @@ impl Hdfs {
             .await
     }
 
-    /// Visits the relative paths of the files under a directory whose segments `wants` accepts.
+    /// Visits the relative paths of the files under a directory whose segments `filter` accepts.
     pub(crate) async fn walk(
         &self,
         root: &str,
-        wants: fn(&str) -> bool,
+        filter: fn(&str) -> bool,
         mut visit: impl FnMut(&str) + Send,
     ) -> Result<(), SinkError> {
         let mut dirs = vec![String::new()];
         while let Some(dir) = dirs.pop() {
-            let sort = |name: &str, is_dir| match (wants(name), is_dir) {
+            let on_entry = |name: &str, is_dir| match (filter(name), is_dir) {
                 (true, true) => dirs.push(format!("{dir}{name}/")),
                 (true, false) => visit(&format!("{dir}{name}")),
                 (false, _) => {}
             };
-            self.list(format!("{root}/{dir}").trim_end_matches('/'), sort).await?;
+            self.list(format!("{root}/{dir}").trim_end_matches('/'), on_entry).await?;
         }
         Ok(())
     }
@@ -232,19 +232,19 @@ impl Hdfs {
         dir: &str,
         mut visit: impl FnMut(&str, bool) + Send,
     ) -> Result<(), SinkError> {
-        let mut rest = None;
+        let mut remaining = None;
         loop {
-            let reading = self.call(("list", dir), NAME_NODE_TIMEOUT, |client, dir| {
-                read_page(rest.unwrap_or_else(|| client.list_status_iter(&dir, false)))
+            let next_page = self.call(("list", dir), NAME_NODE_TIMEOUT, |client, dir| {
+                read_page(remaining.unwrap_or_else(|| client.list_status_iter(&dir, false)))
             });
-            let (page, listing) = reading.await?;
+            let (page, listing) = next_page.await?;
             for status in &page {
                 visit(status.path.rsplit('/').next().unwrap_or_default(), status.isdir);
             }
             if page.len() < PAGE {
                 return Ok(());
             }
-            rest = Some(listing);
+            remaining = Some(listing);
         }
     }
 }

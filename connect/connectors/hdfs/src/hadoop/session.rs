@@ -44,12 +44,12 @@ impl Session {
         F: Future<Output = Result<T, HdfsError>> + Send + 'static,
     {
         let shared = Arc::clone(&self.client);
-        let running = self.handle.spawn(async move {
+        let task = self.handle.spawn(async move {
             let (cluster, client) = &*shared;
             call(client.get_or_try_init(|| async { build(cluster) }).await?.clone()).await
         });
-        let ended = AbortOnDropHandle::new(running).await;
-        ended.unwrap_or_else(|error| Err(HdfsError::OperationFailed(error.to_string())))
+        let result = AbortOnDropHandle::new(task).await;
+        result.unwrap_or_else(|error| Err(HdfsError::OperationFailed(error.to_string())))
     }
 }
 

@@ -20,8 +20,8 @@ pub(super) struct ColumnBackups {
 }
 
 impl ColumnBackups {
-    pub(super) async fn read(hdfs: &Hdfs, topic_folder: &str) -> Result<ColumnBackups, SinkError> {
-        let (dir, mut paths) = (format!("{topic_folder}/{DIR}"), Vec::new());
+    pub(super) async fn read(hdfs: &Hdfs, topic_dir: &str) -> Result<ColumnBackups, SinkError> {
+        let (dir, mut paths) = (format!("{topic_dir}/{DIR}"), Vec::new());
         hdfs.visible_files(&dir, |name| paths.push(format!("{dir}/{name}"))).await?;
         let mut columns = Vec::new();
         for path in &paths {
@@ -31,7 +31,7 @@ impl ColumnBackups {
         Ok(ColumnBackups { dir, paths, columns })
     }
 
-    pub(super) fn contain(&self, columns: &Columns) -> bool {
+    pub(super) fn contains(&self, columns: &Columns) -> bool {
         let text = columns.text();
         self.columns.iter().any(|copy| copy.text() == text)
     }

@@ -40,7 +40,8 @@ impl Columns {
 
     /// As JSON, without the comments.
     pub(super) fn text(&self) -> String {
-        let list: Vec<_> = self.list.iter().map(|one| [one.text(NAME), one.text(TYPE)]).collect();
+        let list: Vec<_> =
+            self.list.iter().map(|column| [column.text(NAME), column.text(TYPE)]).collect();
         json!([list, self.avro]).to_string()
     }
 
@@ -51,27 +52,28 @@ impl Columns {
 
     /// Appends these columns to `storage`, leaving the rest unchanged.
     pub(super) fn added_to(&self, storage: Struct, partition_columns: &[String]) -> Struct {
-        let mut all = storage.children(COLUMNS);
+        let mut columns = storage.children(COLUMNS);
         for new in &self.list {
-            match all.iter_mut().find(|known| known.text(NAME) == new.text(NAME)) {
-                Some(known) => {
-                    let merged = types::merge(known.text(TYPE), new.text(TYPE));
-                    *known = known.clone().with(TYPE, &*merged);
+            match columns.iter_mut().find(|existing| existing.text(NAME) == new.text(NAME)) {
+                Some(existing) => {
+                    let merged = types::merge(existing.text(TYPE), new.text(TYPE));
+                    *existing = existing.clone().with(TYPE, &*merged);
                 }
                 None if partition_columns.iter().any(|name| name == new.text(NAME)) => {}
-                None => all.push(new.clone()),
+                None => columns.push(new.clone()),
             }
         }
-        storage.with(COLUMNS, all)
+        storage.with(COLUMNS, columns)
     }
 
     /// Describes a field of `file` that these columns cannot read.
     pub(super) fn conflict(&self, file: &Columns) -> Option<String> {
         let by_type = file.list.iter().find_map(|field| {
             let (name, type_) = (field.text(NAME), field.text(TYPE));
-            let known = self.list.iter().find(|known| known.text(NAME) == name)?.text(TYPE);
-            (!types::reads(known, type_)).then(|| {
-                format!("has the column {name} as {known}, and a record has it as {type_}")
+            let existing =
+                self.list.iter().find(|existing| existing.text(NAME) == name)?.text(TYPE);
+            (!types::can_read(existing, type_)).then(|| {
+                format!("has the column {name} as {existing}, and a record has it as {type_}")
             })
         });
         by_type.or_else(|| {

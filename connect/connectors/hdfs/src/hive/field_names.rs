@@ -7,16 +7,17 @@ use connect_api::Schema;
 /// Explains why a field of `schema` cannot be a column. `reserved` lists partition columns that are
 /// not derived from a field.
 pub(super) fn problem(schema: &Schema, reserved: &[String]) -> Option<String> {
-    let hidden = schema.fields().iter().find(|field| reserved.contains(&field.name.to_lowercase()));
-    match hidden {
+    let shadowed =
+        schema.fields().iter().find(|field| reserved.contains(&field.name.to_lowercase()));
+    match shadowed {
         Some(field) => {
             Some(format!("the field \"{}\" has the name of a partition column", field.name))
         }
-        None => problem_within(schema, false),
+        None => find_invalid_name(schema, false),
     }
 }
 
-fn problem_within(schema: &Schema, is_nested: bool) -> Option<String> {
+fn find_invalid_name(schema: &Schema, is_nested: bool) -> Option<String> {
     // The name of a nested field is a part of its column's type, which has no quotes.
     let is_allowed = |c: char| !is_nested || c.is_alphanumeric() || "_. $".contains(c);
     let mut seen = HashSet::new();
@@ -31,7 +32,7 @@ fn problem_within(schema: &Schema, is_nested: bool) -> Option<String> {
     }
     let fields = schema.fields().iter().map(|field| &field.schema);
     let mut parts = fields.chain(schema.key_schema()).chain(schema.value_schema());
-    parts.find_map(|part| problem_within(part, true))
+    parts.find_map(|part| find_invalid_name(part, true))
 }
 
 #[cfg(test)]

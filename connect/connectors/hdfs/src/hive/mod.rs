@@ -75,7 +75,7 @@ impl Hive {
         hdfs: &Hdfs,
         files: Vec<(&str, &Schema, &str)>,
     ) -> Result<(), SinkError> {
-        self.topics.retain(|_, known| known.since.is_some_and(|time| time.elapsed() < CACHE_TTL));
+        self.topics.retain(|_, cached| cached.since.is_some_and(|time| time.elapsed() < CACHE_TTL));
         let mut result = Ok(());
         for file in files {
             result = self.prepare_one(settings, hdfs, file).await;
@@ -103,20 +103,20 @@ impl Hive {
             is_avro: settings.format.kind() == FormatKind::Avro,
         };
         let mut update = Update { table, metastore: &mut self.metastore, hdfs };
-        let known = self.topics.entry(topic.to_owned()).or_default();
-        if !known.schemas.contains(schema) {
+        let cached = self.topics.entry(topic.to_owned()).or_default();
+        if !cached.schemas.contains(schema) {
             let columns = columns(settings, &self.settings, &update.table, (topic, schema))?;
-            known.table = update.columns(&columns).await?;
-            known.since.get_or_insert_with(Instant::now);
-            known.schemas.insert(0, schema.clone());
-            known.schemas.truncate(MAX_SCHEMAS);
+            cached.table = update.columns(&columns).await?;
+            cached.since.get_or_insert_with(Instant::now);
+            cached.schemas.insert(0, schema.clone());
+            cached.schemas.truncate(MAX_SCHEMAS);
         }
-        if !known.dirs.contains(dir) {
-            update.partition(&known.table, dir).await?;
-            if known.dirs.len() >= MAX_DIRS {
-                known.dirs.clear();
+        if !cached.dirs.contains(dir) {
+            update.partition(&cached.table, dir).await?;
+            if cached.dirs.len() >= MAX_DIRS {
+                cached.dirs.clear();
             }
-            known.dirs.insert(dir.to_owned());
+            cached.dirs.insert(dir.to_owned());
         }
         Ok(())
     }
@@ -145,7 +145,7 @@ pub(crate) fn parse_any(bytes: &[u8]) {
     drop((thrift::read_reply(bytes), Columns::parse(bytes)));
     let text = String::from_utf8_lossy(bytes);
     let (old, new) = text.split_once('\n').unwrap_or((&text, &text));
-    types::reads(&types::merge(old, new), new);
+    types::can_read(&types::merge(old, new), new);
     if let Some(merged) = avro::merged(Some(old), new, |_| false) {
         avro::unreadable_field(&merged.to_string(), new);
     }

@@ -32,18 +32,19 @@ impl HiveSettings {
         if !parsed.is_true(keys::HIVE) {
             return Ok(None);
         }
-        let needs =
+        let requires =
             |key, what| ConfigProblem::invalid(key, format!("{}=true needs {what}", keys::HIVE));
         if !matches!(format.kind(), FormatKind::Avro | FormatKind::Parquet) {
-            return Err(needs(keys::FORMAT, "Avro or Parquet"));
+            return Err(requires(keys::FORMAT, "Avro or Parquet"));
         }
         let columns = layout.partition_columns();
-        let columns = columns
-            .ok_or_else(|| needs(keys::PARTITIONER, "directories with names such as year=2026"))?;
+        let columns = columns.ok_or_else(|| {
+            requires(keys::PARTITIONER, "directories with names such as year=2026")
+        })?;
         let urls = parsed.list(keys::METASTORE).iter().filter(|url| !url.is_empty());
         let servers = urls.map(|url| server(url)).collect::<Result<Vec<_>, _>>()?;
         if servers.is_empty() {
-            return Err(needs(keys::METASTORE, "at least one server"));
+            return Err(requires(keys::METASTORE, "at least one server"));
         }
         let settings = HiveSettings {
             servers,

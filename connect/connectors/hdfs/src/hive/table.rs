@@ -79,10 +79,11 @@ impl Table<'_> {
 
     /// Returns a table with only partition columns.
     pub(super) fn empty(&self) -> Struct {
-        let [input, output, rows] = self.classes();
-        let (none, location) = (Value::string_map(&[]), format!("{}{}", self.server, self.dir));
-        let rows = Struct::default()
-            .with(2, &*rows)
+        let [input, output, serde] = self.classes();
+        let (empty_map, location) =
+            (Value::string_map(&[]), format!("{}{}", self.server, self.dir));
+        let serde = Struct::default()
+            .with(2, &*serde)
             .with(3, Value::string_map(&[("serialization.format", "1")]));
         let storage = Struct::default()
             .with(LOCATION, &*location)
@@ -91,10 +92,10 @@ impl Table<'_> {
             .with(5, false);
         let storage = storage
             .with(6, -1)
-            .with(7, rows)
+            .with(7, serde)
             .with(8, Value::strings(&[]))
             .with(9, Vec::new())
-            .with(10, none);
+            .with(10, empty_map);
         let keys: Vec<_> =
             self.partition_columns.iter().map(|name| column(name, "string")).collect();
         let table =
@@ -130,10 +131,10 @@ impl Table<'_> {
     pub(super) fn evolved(
         &self,
         mut table: Struct,
-        earlier: &[Columns],
+        previous: &[Columns],
         file: &Columns,
     ) -> Result<Struct, EvolveError> {
-        for columns in earlier.iter().chain([file]) {
+        for columns in previous.iter().chain([file]) {
             let storage = columns.added_to(table.child(STORAGE), self.partition_columns);
             table = table.with(STORAGE, storage);
             if let Some(schema) = columns.avro.as_ref().filter(|_| self.is_avro) {

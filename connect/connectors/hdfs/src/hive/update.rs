@@ -45,7 +45,7 @@ impl Update<'_> {
             } else if is_new {
                 self.add_old_dirs(&stored).await?;
                 has_old_dirs = true;
-            } else if !backups.contain(&columns) {
+            } else if !backups.contains(&columns) {
                 backups.replace(self.hdfs, &columns).await?;
             } else {
                 return Ok(stored);
@@ -78,9 +78,9 @@ impl Update<'_> {
     async fn stored(&mut self) -> Result<Option<Struct>, SinkError> {
         let stored = self.metastore.table(self.table.database, &self.table.name).await?;
         match stored.as_ref().and_then(|stored| self.table.difference(stored)) {
-            Some(how) => Err(self
+            Some(difference) => Err(self
                 .table
-                .failure(&format!("{how}; drop it, or choose another hive.table.name"))),
+                .failure(&format!("{difference}; drop it, or choose another hive.table.name"))),
             None => Ok(stored),
         }
     }
@@ -103,8 +103,9 @@ impl Update<'_> {
 
     async fn add_old_dirs(&mut self, stored: &Struct) -> Result<(), SinkError> {
         let mut dirs = BTreeSet::new();
-        let note = |path: &str| dirs.extend(path.rsplit_once('/').map(|(dir, _)| dir.to_owned()));
-        self.hdfs.visible_files(&self.table.dir, note).await?;
+        let add_parent =
+            |path: &str| dirs.extend(path.rsplit_once('/').map(|(dir, _)| dir.to_owned()));
+        self.hdfs.visible_files(&self.table.dir, add_parent).await?;
         for partition in dirs.iter().filter_map(|dir| self.table.partition(stored, dir)) {
             self.metastore.add_partition(partition).await?;
         }

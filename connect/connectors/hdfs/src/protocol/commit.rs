@@ -37,21 +37,21 @@ impl Ownership {
     pub(crate) fn commit(&mut self, mut files: Vec<(String, String)>, last: LastRecord) -> Commit {
         self.batches += 1;
         let batch = format!("{}-{}", self.token.owner, self.batches);
-        let mut moves = RenameQueue::default();
+        let mut renames = RenameQueue::default();
         files.sort_by(|a, b| a.1.cmp(&b.1));
-        for (temporary, place) in &files {
-            let in_batch = self.dirs.path(format!("{batch}/{place}"));
-            moves.make_dir_for(&in_batch);
-            moves.rename_as_owner(temporary.clone(), in_batch);
+        for (temporary, destination) in &files {
+            let batch_path = self.dirs.path(format!("{batch}/{destination}"));
+            renames.make_dir_for(&batch_path);
+            renames.rename_as_owner(temporary.clone(), batch_path);
         }
-        let before = self.dirs.token(&self.token);
+        let old_token = self.dirs.token(&self.token);
         (self.token.batch, self.token.last) = (Some(batch.clone()), Some(last));
-        moves.rename_as_owner(before, self.dirs.token(&self.token));
-        for (_, place) in &files {
-            moves.publish(&self.dirs, &batch, place);
+        renames.rename_as_owner(old_token, self.dirs.token(&self.token));
+        for (_, destination) in &files {
+            renames.publish(&self.dirs, &batch, destination);
         }
-        moves.remove(self.dirs.path(batch));
-        Commit(moves)
+        renames.remove(self.dirs.path(batch));
+        Commit(renames)
     }
 }
 

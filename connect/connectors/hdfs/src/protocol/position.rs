@@ -28,7 +28,7 @@ impl Position {
     }
 
     /// Returns the offset to read until the first record arrives. Nothing is committed before.
-    pub(crate) fn unconfirmed(&self) -> Option<i64> {
+    pub(crate) fn unconfirmed_offset(&self) -> Option<i64> {
         self.expected.map(|last| last.offset)
     }
 
@@ -42,12 +42,12 @@ impl Position {
         if let Some(previous) = self.previous.filter(|previous| offset <= *previous) {
             return Err(SinkError::Restart(format!("offset {offset} has come after {previous}")));
         }
-        let seen = match self.expected {
+        let status = match self.expected {
             Some(last) => self.compare(last, offset, fingerprint, dir)?,
             None => RecordStatus::New,
         };
         (self.expected, self.previous) = (None, Some(offset));
-        Ok(seen)
+        Ok(status)
     }
 
     fn compare(
@@ -58,16 +58,16 @@ impl Position {
         dir: &str,
     ) -> Result<RecordStatus, SinkError> {
         let end = last.offset;
-        let is_other = offset < end
-            || (offset == end && last.fingerprint.is_some_and(|known| known != fingerprint));
-        let is_same = offset == end && last.fingerprint == Some(fingerprint);
-        if is_other {
+        let is_mismatch = offset < end
+            || (offset == end && last.fingerprint.is_some_and(|stored| stored != fingerprint));
+        let is_match = offset == end && last.fingerprint == Some(fingerprint);
+        if is_mismatch {
             Err(SinkError::Fatal(format!(
                 "the files in {dir} end with a record at offset {end} that the topic does not \
                  have, so the topic was created again or has lost records; move that directory \
                  away or choose another topics.dir, and restart the task"
             )))
-        } else if is_same || self.has_group_offset {
+        } else if is_match || self.has_group_offset {
             Ok(if offset == end { RecordStatus::Written } else { RecordStatus::New })
         } else {
             Err(SinkError::Fatal(format!(

@@ -40,13 +40,13 @@ impl Takeover {
         Takeover { dirs, random, attempts: 0, state: State::Reading }
     }
 
-    /// Whether it has no request until [`Takeover::scanned`] is called.
+    /// Whether it has no request until [`Takeover::finish_scan`] is called.
     pub(crate) fn needs_scan(&self) -> bool {
         matches!(self.state, State::NeedsScan)
     }
 
     /// `last` is the highest offset in the names of the partition's files.
-    pub(crate) fn scanned(&mut self, last: Option<i64>) {
+    pub(crate) fn finish_scan(&mut self, last: Option<i64>) {
         let last = last.map(|offset| LastRecord { offset, fingerprint: None });
         self.state = State::Preparing(Token { owner: self.owner(1), batch: None, last });
     }
@@ -85,20 +85,20 @@ impl Takeover {
     }
 
     fn leftovers(&self, token: &Token, names: &[String]) -> RenameQueue {
-        let mut moves = RenameQueue::default();
+        let mut renames = RenameQueue::default();
         let is_old =
             |name: &&String| parse_epoch(name).is_some_and(|epoch| epoch < token.owner.epoch);
-        names.iter().filter(is_old).for_each(|name| moves.remove(self.dirs.path(name)));
-        moves
+        names.iter().filter(is_old).for_each(|name| renames.remove(self.dirs.path(name)));
+        renames
     }
 
     /// Leaves a state whose renames are all done.
     fn advance_if_renames_done(&mut self) {
         self.state = match &self.state {
-            State::Publishing(token, moves) if moves.request().is_none() => {
+            State::Publishing(token, renames) if renames.request().is_none() => {
                 State::ReadingLeftovers(token.clone())
             }
-            State::Removing(token, moves) if moves.request().is_none() => {
+            State::Removing(token, renames) if renames.request().is_none() => {
                 State::Owned(token.clone())
             }
             _ => return,
@@ -108,24 +108,24 @@ impl Takeover {
 
 impl Steps for Takeover {
     fn request(&self) -> Option<Request> {
-        let (dirs, aside) = (&self.dirs, || self.dirs.path(self.owner(0)));
+        let (dirs, staging_dir) = (&self.dirs, || self.dirs.path(self.owner(0)));
         Some(match &self.state {
             State::Reading => Request::List(dirs.state()),
-            State::Preparing(token) => Request::MakeDir(format!("{}/{token}", aside())),
-            State::Installing(_) => Request::Rename { from: aside(), to: dirs.state() },
+            State::Preparing(token) => Request::MakeDir(format!("{}/{token}", staging_dir())),
+            State::Installing(_) => Request::Rename { from: staging_dir(), to: dirs.state() },
             State::Claiming { old, new } => {
                 Request::Rename { from: dirs.token(old), to: dirs.token(new) }
             }
             State::ReadingBatch(_, batch) => Request::ListFiles(dirs.path(batch)),
             State::ReadingLeftovers(_) => Request::List(dirs.commits.clone()),
-            State::Publishing(_, moves) | State::Removing(_, moves) => moves.request()?,
+            State::Publishing(_, renames) | State::Removing(_, renames) => renames.request()?,
             State::NeedsScan | State::Owned(_) => return None,
         })
     }
 
     fn handle_response(&mut self, response: Response) -> Result<(), SinkError> {
-        if let State::Publishing(_, moves) | State::Removing(_, moves) = &mut self.state {
-            moves.handle_response(response)?;
+        if let State::Publishing(_, renames) | State::Removing(_, renames) = &mut self.state {
+            renames.handle_response(response)?;
             self.advance_if_renames_done();
             return Ok(());
         }
@@ -138,14 +138,16 @@ impl Steps for Takeover {
                     None => State::ReadingLeftovers(token),
                 }
             }
-            (State::ReadingBatch(token, batch), Response::Names(places)) => {
-                let mut moves = RenameQueue::default();
-                places.iter().for_each(|place| moves.publish(&self.dirs, &batch, place));
-                State::Publishing(token, moves)
+            (State::ReadingBatch(token, batch), Response::Names(destinations)) => {
+                let mut renames = RenameQueue::default();
+                destinations
+                    .iter()
+                    .for_each(|destination| renames.publish(&self.dirs, &batch, destination));
+                State::Publishing(token, renames)
             }
             (State::ReadingLeftovers(token), Response::Names(names)) => {
-                let moves = self.leftovers(&token, &names);
-                State::Removing(token, moves)
+                let renames = self.leftovers(&token, &names);
+                State::Removing(token, renames)
             }
             _ => self.reread()?,
         };

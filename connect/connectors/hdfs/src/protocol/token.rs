@@ -15,9 +15,9 @@ pub(crate) struct PartitionDirs {
 }
 
 impl PartitionDirs {
-    pub(crate) fn new(topic_folder: &str, partition: i32) -> PartitionDirs {
-        let commits = format!("{topic_folder}/{COMMITS}/{partition}");
-        PartitionDirs { topic: topic_folder.to_owned(), commits }
+    pub(crate) fn new(topic_dir: &str, partition: i32) -> PartitionDirs {
+        let commits = format!("{topic_dir}/{COMMITS}/{partition}");
+        PartitionDirs { topic: topic_dir.to_owned(), commits }
     }
 
     pub(super) fn path(&self, name: impl fmt::Display) -> String {

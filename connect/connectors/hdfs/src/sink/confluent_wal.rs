@@ -11,7 +11,7 @@ use crate::error::SinkError;
 use crate::hadoop::Hdfs;
 
 /// Tail sizes to search for a commit's start. The last covers more files than a JVM can open.
-const READS: [usize; 2] = [1 << 20, 64 << 20];
+const TAIL_SIZES: [usize; 2] = [1 << 20, 64 << 20];
 /// An entry: its length, that of its key, and then key and value as Hadoop's `Text`.
 const BEGIN: &[u8] = b"\0\0\0\x07\0\0\0\x06\x05BEGIN\0";
 /// In place of an entry's length. [`SYNC_LENGTH`] bytes follow.
@@ -26,14 +26,14 @@ pub(super) async fn finish(hdfs: &Hdfs, log: String, dir: &str) -> Result<(), Si
             "HDFS is still closing {log}, which Confluent's connector has left open"
         )));
     }
-    let mut end = Bytes::new();
-    for max in READS {
-        end = hdfs.read_tail(&log, max).await?;
-        if end.len() < max || last_begin(&end).is_some() {
+    let mut tail = Bytes::new();
+    for max in TAIL_SIZES {
+        tail = hdfs.read_tail(&log, max).await?;
+        if tail.len() < max || last_begin(&tail).is_some() {
             break;
         }
     }
-    for (from, to) in last_commit(&end).unwrap_or_default() {
+    for (from, to) in last_commit(&tail).unwrap_or_default() {
         let parent = to.rsplit_once('/').map_or("", |(parent, _)| parent);
         if to.starts_with(&format!("{dir}/")) && hdfs.length(&from).await?.is_some() {
             hdfs.make_dir(parent).await?;

@@ -61,7 +61,7 @@ impl Files {
             None => Fit::Same,
         };
         if fit == Fit::NewFile || self.rotation.ends_before(&place, now_ms) {
-            self.end()?;
+            self.close()?;
         }
         let value = if let Fit::Projected(projected) = &fit { projected } else { value };
         let written = self.add(settings, &place, (record.offset, value), now_ms);
@@ -70,7 +70,7 @@ impl Files {
                 Some(LastRecord { offset: record.offset, fingerprint: Some(fingerprint) });
         }
         if self.rotation.is_full() {
-            self.end()?;
+            self.close()?;
         }
         Ok(written)
     }
@@ -100,7 +100,7 @@ impl Files {
         Ok(memory + FILE_COST)
     }
 
-    pub(super) fn end(&mut self) -> Result<(), SinkError> {
+    pub(super) fn close(&mut self) -> Result<(), SinkError> {
         for OpenFile { mut file, writer } in std::mem::take(&mut self.open).into_values() {
             file.temporary.add(writer.finish()?);
             self.closed.push(file);

@@ -17,28 +17,28 @@ pub(super) fn reduce(
     mut partitions: Vec<&mut Files>,
     target_bytes: usize,
 ) -> Result<usize, SinkError> {
-    let mut held: usize = partitions.iter().map(|files| files.memory()).sum();
+    let mut buffered: usize = partitions.iter().map(|files| files.memory()).sum();
     let mut open: Vec<_> =
         partitions.iter_mut().flat_map(|files| files.open.values_mut()).collect();
     open.sort_by_cached_key(|open| Reverse(open.writer.memory()));
     for open in open {
         let before = open.writer.memory();
-        if held <= target_bytes || before < MIN_FLUSH_BYTES {
+        if buffered <= target_bytes || before < MIN_FLUSH_BYTES {
             break;
         }
         // Blocks that are complete go first: a flush makes a small row group.
         let is_mostly_ready = open.writer.ready() > before / 2;
         let bytes = if is_mostly_ready { open.writer.take()? } else { open.writer.flush()? };
         open.file.temporary.add(bytes);
-        held = held - before + open.writer.memory();
+        buffered = buffered - before + open.writer.memory();
     }
     partitions.sort_by_cached_key(|files| Reverse(files.memory()));
     for files in partitions {
-        if held <= target_bytes {
+        if buffered <= target_bytes {
             break;
         }
-        held -= files.memory();
-        files.end()?;
+        buffered -= files.memory();
+        files.close()?;
     }
-    Ok(held)
+    Ok(buffered)
 }

@@ -60,9 +60,12 @@ impl Partition {
 
     /// Returns the committable offset, given all records before `put`.
     pub(super) fn safe_offset(&self, put: i64) -> Option<i64> {
-        let held =
+        let first_uncommitted =
             self.commit.as_ref().map(|(_, first)| *first).or_else(|| self.files.first_offset());
-        self.position.unconfirmed().is_none().then(|| held.map_or(put, |first| first.min(put)))
+        self.position
+            .unconfirmed_offset()
+            .is_none()
+            .then(|| first_uncommitted.map_or(put, |first| first.min(put)))
     }
 
     /// Commits closed and uploaded files. Can be retried after a transient failure.

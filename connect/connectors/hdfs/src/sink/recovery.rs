@@ -20,23 +20,23 @@ pub(super) async fn open(
     hdfs: &Hdfs,
     partitions: &[OpenedPartition],
 ) -> Result<Vec<(TopicPartition, Partition)>, SinkError> {
-    let mut all: Vec<Recovery<'_>> = Vec::new();
+    let mut recoveries: Vec<Recovery<'_>> = Vec::new();
     for opened in partitions {
         let TopicPartition { topic, partition } = &opened.partition;
         let dirs = PartitionDirs::new(&settings.topic_dir(topic)?, *partition);
-        all.push((opened, Takeover::new(dirs, fastrand::u64(..))));
+        recoveries.push((opened, Takeover::new(dirs, fastrand::u64(..))));
     }
-    run(hdfs, &mut all).await?;
-    while let Some((opened, _)) = all.iter().find(|(_, takeover)| takeover.needs_scan()) {
+    run(hdfs, &mut recoveries).await?;
+    while let Some((opened, _)) = recoveries.iter().find(|(_, takeover)| takeover.needs_scan()) {
         let topic = opened.partition.topic.clone();
-        let new = all
+        let unscanned = recoveries
             .iter_mut()
             .filter(|(opened, takeover)| opened.partition.topic == topic && takeover.needs_scan());
-        let new: Vec<_> = new.collect();
-        scan(settings, hdfs, &topic, new).await?;
-        run(hdfs, &mut all).await?;
+        let unscanned: Vec<_> = unscanned.collect();
+        scan(settings, hdfs, &topic, unscanned).await?;
+        run(hdfs, &mut recoveries).await?;
     }
-    let owned = all.iter().map(|(OpenedPartition { partition, committed }, takeover)| {
+    let owned = recoveries.iter().map(|(OpenedPartition { partition, committed }, takeover)| {
         let ownership = takeover.ownership();
         let ownership = ownership
             .ok_or_else(|| SinkError::Restart(format!("{partition} is not taken over")))?;
@@ -45,8 +45,8 @@ pub(super) async fn open(
     owned.collect()
 }
 
-async fn run(hdfs: &Hdfs, all: &mut [Recovery<'_>]) -> Result<(), SinkError> {
-    let runs: Vec<_> = all.iter_mut().map(|(_, takeover)| hdfs.run(takeover)).collect();
+async fn run(hdfs: &Hdfs, recoveries: &mut [Recovery<'_>]) -> Result<(), SinkError> {
+    let runs: Vec<_> = recoveries.iter_mut().map(|(_, takeover)| hdfs.run(takeover)).collect();
     run_concurrently(runs).await
 }
 
@@ -60,14 +60,14 @@ async fn scan(
     let (dir, logs) = (settings.topic_dir(topic)?, settings.logs_dir(topic)?);
     if hdfs.length(&logs).await?.is_some() {
         let log = |(opened, _): &Recovery<'_>| format!("{logs}/{}/log", opened.partition.partition);
-        let finishing =
-            partitions.iter().map(|opening| confluent_wal::finish(hdfs, log(opening), &dir));
-        let finishing: Vec<_> = finishing.collect();
-        run_concurrently(finishing).await?;
+        let wal_commits =
+            partitions.iter().map(|recovery| confluent_wal::finish(hdfs, log(recovery), &dir));
+        let wal_commits: Vec<_> = wal_commits.collect();
+        run_concurrently(wal_commits).await?;
     }
     let mut ends: HashMap<i32, Option<i64>> =
         partitions.iter().map(|(opened, _)| (opened.partition.partition, None)).collect();
-    let note = |path: &str| {
+    let record_last_offset = |path: &str| {
         let name = settings.layout.parse_file_name(topic, path.rsplit('/').next().unwrap_or(path));
         if let Some(name) = name
             && let Some(end) = ends.get_mut(&name.partition)
@@ -75,13 +75,13 @@ async fn scan(
             *end = name.last.max(*end);
         }
     };
-    hdfs.visible_files(&dir, note).await?;
+    hdfs.visible_files(&dir, record_last_offset).await?;
     for (OpenedPartition { partition, .. }, takeover) in partitions {
         let end = ends.get(&partition.partition).copied().flatten();
         if let Some(offset) = end {
             tracing::info!(%partition, offset, dir, "the directory has files up to this offset; the task resumes after them");
         }
-        takeover.scanned(end);
+        takeover.finish_scan(end);
     }
     Ok(())
 }

@@ -111,10 +111,10 @@ impl RunningTask {
             Err(error) => return Err(self.fatal_error.insert(error).clone()),
         }
         self.has_new_offsets = false;
-        let safe = |(name, put): (&TopicPartition, &i64)| {
+        let committable = |(name, put): (&TopicPartition, &i64)| {
             Some((name.clone(), self.writer.partitions.get(name)?.safe_offset(*put)?))
         };
-        Ok(offsets.iter().filter_map(safe).collect())
+        Ok(offsets.iter().filter_map(committable).collect())
     }
 
     /// Commits the open files if it can: their topic may have been deleted. If the partitions have
@@ -122,9 +122,9 @@ impl RunningTask {
     pub(super) async fn close(&mut self, names: &[TopicPartition]) {
         if self.fatal_error.is_none() {
             let finished = tokio::time::timeout(CLOSE_TIMEOUT, self.writer.finish(names)).await;
-            let late =
+            let timed_out =
                 |_| Err(SinkError::Retriable(format!("it takes more than {CLOSE_TIMEOUT:?}")));
-            if let Err(error) = finished.unwrap_or_else(late) {
+            if let Err(error) = finished.unwrap_or_else(timed_out) {
                 tracing::warn!(%error, "the last files are not committed; the next owner reads their records from Kafka");
                 self.fatal_error =
                     Some(error).filter(|error| !matches!(error, SinkError::Retriable(_)));

@@ -39,8 +39,8 @@ impl TemporaryFile {
     pub(super) async fn send(&mut self, hdfs: &Hdfs, dir: &str) -> Result<(), SinkError> {
         match self.path.clone() {
             Some(path) if self.stored > 0 => self.append(hdfs, &path).await?,
-            failed => {
-                if let Some(path) = failed {
+            failed_path => {
+                if let Some(path) = failed_path {
                     hdfs.remove(&path).await?;
                 }
                 // A new name, so that a late request of an earlier try cannot touch the file.
@@ -73,13 +73,13 @@ impl TemporaryFile {
             return Err(SinkError::Retriable(format!("HDFS is still closing {path}")));
         }
         let length = hdfs.length(path).await?.unwrap_or(0);
-        let arrived = length.checked_sub(self.stored).filter(|arrived| *arrived <= self.unsent());
-        let mut arrived = arrived.ok_or_else(lost)?;
+        let written = length.checked_sub(self.stored).filter(|written| *written <= self.unsent());
+        let mut written = written.ok_or_else(lost)?;
         self.stored = length;
         for chunk in &mut self.unsent {
-            let count = arrived.min(chunk.len());
+            let count = written.min(chunk.len());
             chunk.advance(count);
-            arrived -= count;
+            written -= count;
         }
         Ok(())
     }

@@ -36,7 +36,9 @@ impl Writer {
     ) -> Result<SinkOffsets, SinkError> {
         let mut starts = SinkOffsets::new();
         for (name, partition) in recovery::open(&self.settings, &self.hdfs, partitions).await? {
-            starts.extend(partition.position.unconfirmed().map(|offset| (name.clone(), offset)));
+            starts.extend(
+                partition.position.unconfirmed_offset().map(|offset| (name.clone(), offset)),
+            );
             self.partitions.insert(name, partition);
         }
         Ok(starts)
@@ -51,7 +53,7 @@ impl Writer {
         let partition = self.partitions.get_mut(&record.original);
         let partition = partition
             .ok_or_else(|| SinkError::Restart(format!("{} is not open", record.original)))?;
-        Ok(partition.write(&self.settings, record, now_ms)?.map(|grown| self.memory += grown).err())
+        Ok(partition.write(&self.settings, record, now_ms)?.map(|added| self.memory += added).err())
     }
 
     pub(super) fn is_over_budget(&self) -> bool {
@@ -60,9 +62,9 @@ impl Writer {
 
     pub(super) async fn free_memory(&mut self) -> Result<(), SinkError> {
         let files = self.partitions.values_mut().map(|partition| &mut partition.files);
-        let held = memory::reduce(files.collect(), BUDGET / 2)?;
+        let buffered = memory::reduce(files.collect(), BUDGET / 2)?;
         self.send().await?;
-        self.memory = held;
+        self.memory = buffered;
         Ok(())
     }
 
@@ -70,18 +72,18 @@ impl Writer {
         let files = self.partitions.values_mut().map(|partition| &mut partition.files);
         files
             .filter(|files| files.due_ms().is_some_and(|due| due <= now_ms))
-            .try_for_each(|files| files.end())
+            .try_for_each(|files| files.close())
     }
 
     /// Uploads flushed bytes.
     pub(super) async fn send(&mut self) -> Result<(), SinkError> {
-        let mut sending = Vec::new();
+        let mut uploads = Vec::new();
         for Partition { files, temporary_dir, .. } in self.partitions.values_mut() {
             for file in files.unsent() {
-                sending.push(file.send(&self.hdfs, temporary_dir));
+                uploads.push(file.send(&self.hdfs, temporary_dir));
             }
         }
-        run_concurrently(sending).await
+        run_concurrently(uploads).await
     }
 
     pub(super) async fn commit(&mut self) -> Result<(), SinkError> {
@@ -113,7 +115,7 @@ impl Writer {
         let mut dirs = Vec::new();
         for name in names {
             if let Some(partition) = self.partitions.get_mut(name) {
-                partition.files.end()?;
+                partition.files.close()?;
                 dirs.push(partition.temporary_dir.clone());
             }
         }

@@ -16,7 +16,7 @@ use connect_api::{
 
 use self::offset::FileOffset;
 use self::settings::{SourceSettings, TASK, TASKS};
-use crate::connector::{HdfsSinkConnector, check_blocking, pairs};
+use crate::connector::{HdfsSinkConnector, check_blocking, to_key_messages};
 
 /// Distributes the files among its tasks by their Kafka partition.
 pub(crate) struct HdfsSourceConnector;
@@ -31,11 +31,14 @@ impl Connector for HdfsSourceConnector {
     }
 
     fn validate(&self, config: &Config) -> Vec<(String, String)> {
-        pairs(parse(config).err().unwrap_or_default())
+        to_key_messages(parse(config).err().unwrap_or_default())
     }
 
     fn validate_live(&self, config: &Config) -> Vec<(String, String)> {
-        pairs(parse(config).map_or_else(|problems| problems, |item| check_blocking(&item.files)))
+        to_key_messages(
+            parse(config)
+                .map_or_else(|problems| problems, |settings| check_blocking(&settings.files)),
+        )
     }
 
     fn file_keys(&self) -> &'static [&'static str] {
@@ -44,9 +47,9 @@ impl Connector for HdfsSourceConnector {
 
     fn task_configs(&self, config: &Config, max_tasks: u32) -> Result<Vec<Config>, ConnectError> {
         let task_config = |task| {
-            let own = [(TASK, task), (TASKS, max_tasks)];
+            let task_keys = [(TASK, task), (TASKS, max_tasks)];
             let mut config = config.clone();
-            config.extend(own.map(|(key, number)| (key.to_owned(), number.to_string())));
+            config.extend(task_keys.map(|(key, number)| (key.to_owned(), number.to_string())));
             config
         };
         Ok((0..max_tasks).map(task_config).collect())
@@ -71,7 +74,8 @@ impl SourceConnector for HdfsSourceConnector {
         _: &Config,
         offsets: &[(OffsetMap, Option<OffsetMap>)],
     ) -> Result<(), ConnectError> {
-        let mut set = offsets.iter().filter_map(|(file, offset)| Some((file, offset.as_ref()?)));
-        Ok(set.try_for_each(|(file, offset)| FileOffset::decode(file, offset).map(drop))?)
+        let mut updates =
+            offsets.iter().filter_map(|(file, offset)| Some((file, offset.as_ref()?)));
+        Ok(updates.try_for_each(|(file, offset)| FileOffset::decode(file, offset).map(drop))?)
     }
 }

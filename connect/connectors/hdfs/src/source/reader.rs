@@ -54,7 +54,8 @@ impl Reader {
     }
 
     async fn read_new_files(&mut self) -> Result<(), SinkError> {
-        self.sent.retain(|path, _| !stored(&*self.stored, path).is_ok_and(|item| item.is_complete));
+        self.sent
+            .retain(|path, _| !stored(&*self.stored, path).is_ok_and(|offset| offset.is_complete));
         let (mut queue, mut has_files, root) = (BTreeSet::new(), false, &self.settings.root);
         let visit = |path: &str| {
             let Some(file) = self.settings.select(path) else { return };

@@ -43,26 +43,29 @@ impl Catalog {
         action: Action,
     ) -> Result<ResolvedLayout, DbError> {
         let ConnectRecord { topic, key, value, .. } = record;
-        let found = self.0.iter().rposition(|known| {
-            known.topic == *topic
-                && known.action == action
-                && known.value == value.schema
-                && known.key == key.schema
+        let position = self.0.iter().rposition(|cached| {
+            cached.topic == *topic
+                && cached.action == action
+                && cached.value == value.schema
+                && cached.key == key.schema
         });
-        let known = match found {
+        let cached = match position {
             Some(index) if index + 1 == self.0.len() => return Ok(self.0[index].resolved.clone()),
             Some(index) => self.0.remove(index),
             None => {
                 let resolved = match Layout::new(settings, record, action) {
                     Ok(layout) => {
                         // Boxed to keep the per-record future small.
-                        Box::pin(with_timeout(settings.timeout(), fit(settings, session, layout)))
-                            .await?
+                        Box::pin(with_timeout(
+                            settings.timeout(),
+                            reconcile(settings, session, layout),
+                        ))
+                        .await?
                     }
                     Err(error) => Err(error),
                 };
                 // A table may now exist for deletes that were skipped.
-                self.0.retain(|known| !matches!(known.resolved, Ok(None)));
+                self.0.retain(|cached| !matches!(cached.resolved, Ok(None)));
                 CachedLayout {
                     topic: topic.clone(),
                     key: key.schema.clone(),
@@ -75,8 +78,8 @@ impl Catalog {
         if self.0.len() >= MAX_LAYOUTS {
             self.0.remove(0);
         }
-        let resolved = known.resolved.clone();
-        self.0.push(known);
+        let resolved = cached.resolved.clone();
+        self.0.push(cached);
         Ok(resolved)
     }
 }
@@ -97,7 +100,7 @@ pub(super) async fn columns(
     }
 }
 
-async fn fit(
+async fn reconcile(
     settings: &Settings,
     session: &mut dyn Session,
     mut layout: Layout,
@@ -112,24 +115,25 @@ async fn fit(
             return Ok(Ok(None));
         }
         Err(DbError::NoTable(_)) if settings.auto_create => {
-            change(settings, session, table, create(settings, &layout)).await?
+            run_ddl(settings, session, table, create_table_sql(settings, &layout)).await?
         }
         columns => columns?,
     };
     let is_missing = |field: &&Field| find_column(&existing, &field.name).is_none();
     let missing: Vec<&Field> = layout.fields[layout.keys..].iter().filter(is_missing).collect();
     if settings.auto_evolve && !missing.is_empty() {
-        existing = change(settings, session, table, evolve(settings, table, &missing)).await?;
+        existing =
+            run_ddl(settings, session, table, add_columns_sql(settings, table, &missing)).await?;
     }
     for (index, field) in layout.fields.iter_mut().enumerate() {
         let Some(column) = find_column(&existing, &field.name).map(|index| &existing[index]) else {
-            let or = if index < layout.keys {
+            let hint = if index < layout.keys {
                 String::new()
             } else {
                 format!(", or set {}", settings.enabling_setting(EVOLVE))
             };
             return Ok(Err(DataError::new(format!(
-                "the table {table} has no column {}; add it{or}",
+                "the table {table} has no column {}; add it{hint}",
                 field.name
             ))));
         };
@@ -140,7 +144,7 @@ async fn fit(
 }
 
 /// Returns the new columns. A concurrent identical change can make it fail and be retried.
-async fn change(
+async fn run_ddl(
     settings: &Settings,
     session: &mut dyn Session,
     table: &TableName,
@@ -162,7 +166,7 @@ fn definition(settings: &Settings, field: &Field, is_key: bool) -> String {
     format!("{} {type_}", dialect.quote(&field.name))
 }
 
-fn create(settings: &Settings, layout: &Layout) -> String {
+fn create_table_sql(settings: &Settings, layout: &Layout) -> String {
     let dialect = settings.database.dialect;
     let column = |(index, field): (usize, &Field)| {
         let is_key = index < layout.keys;
@@ -178,7 +182,7 @@ fn create(settings: &Settings, layout: &Layout) -> String {
     format!("CREATE TABLE IF NOT EXISTS {} ({})", dialect.table(&layout.table), parts.join(", "))
 }
 
-fn evolve(settings: &Settings, table: &TableName, fields: &[&Field]) -> String {
+fn add_columns_sql(settings: &Settings, table: &TableName, fields: &[&Field]) -> String {
     let added: Vec<String> = fields
         .iter()
         .map(|field| format!("ADD COLUMN {}", definition(settings, field, false)))

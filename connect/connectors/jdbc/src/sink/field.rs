@@ -68,7 +68,7 @@ impl Field {
         let element = schema.value_schema().filter(|_| is_array).unwrap_or(schema);
         let is_listed = settings.timestamp_fields.iter().any(|listed| listed == name)
             && matches!(sql_type(element), Some(SqlType::Int64 | SqlType::Text));
-        let (semantic, created) = if is_listed {
+        let (semantic, column_semantic) = if is_listed {
             let unit = settings.timestamp_unit;
             (Some(Semantic::Instant(unit)), Some(Semantic::WallClock(unit)))
         } else {
@@ -90,8 +90,9 @@ impl Field {
             is_array,
             is_optional: schema.is_optional() || schema.default_value().is_some(),
             target: type_.into(),
-            semantic_type: created
-                .and_then(|created| settings.database.dialect.semantic_type(created)),
+            semantic_type: column_semantic.and_then(|column_semantic| {
+                settings.database.dialect.semantic_type(column_semantic)
+            }),
             semantic,
             source,
             default: schema.default_value().filter(|_| settings.fills_defaults).cloned(),
@@ -105,8 +106,8 @@ impl Field {
             FieldSource::Offset => return Ok(Cell::Int(record.offset)),
             FieldSource::WholeKey => &record.record.key.value,
             FieldSource::WholeValue => &record.record.value.value,
-            FieldSource::InKey(at) => member(&record.record.key.value, at),
-            FieldSource::InValue(at) => member(&record.record.value.value, at),
+            FieldSource::InKey(index) => member(&record.record.key.value, index),
+            FieldSource::InValue(index) => member(&record.record.value.value, index),
         };
         let value = self.default.as_ref().filter(|_| value.is_null()).unwrap_or(value);
         self.convert(settings, value).map_err(|reason| {
@@ -183,9 +184,9 @@ impl Field {
     }
 }
 
-fn member(value: &Value, at: usize) -> &Value {
+fn member(value: &Value, index: usize) -> &Value {
     match value {
-        Value::Struct(members) => members.values().get(at).unwrap_or(&Value::Null),
+        Value::Struct(members) => members.values().get(index).unwrap_or(&Value::Null),
         _ => &Value::Null,
     }
 }

@@ -45,7 +45,7 @@ impl Layout {
             fields.push(Field::new(settings, column, schema, FieldSource::WholeValue)?);
         } else if !is_delete {
             for (index, field) in
-                build_struct("value", record.value.schema.as_ref())?.fields().iter().enumerate()
+                require_struct("value", record.value.schema.as_ref())?.fields().iter().enumerate()
             {
                 let is_selected =
                     settings.whitelist.is_empty() || settings.whitelist.contains(&field.name);
@@ -129,27 +129,27 @@ fn key_fields(settings: &Settings, record: &ConnectRecord) -> Result<Vec<Field>,
             ))),
         },
         (KeyMode::RecordKey, schema) => {
-            members(settings, "key", schema.as_ref(), FieldSource::InKey)
+            struct_key_fields(settings, "key", schema.as_ref(), FieldSource::InKey)
         }
         (KeyMode::RecordValue, _) => {
-            members(settings, "value", record.value.schema.as_ref(), FieldSource::InValue)
+            struct_key_fields(settings, "value", record.value.schema.as_ref(), FieldSource::InValue)
         }
     }
 }
 
 /// The fields of the key or value that make the primary key.
-fn members(
+fn struct_key_fields(
     settings: &Settings,
     part: &str,
     schema: Option<&Schema>,
     source: fn(usize) -> FieldSource,
 ) -> Result<Vec<Field>, DataError> {
-    let schema = build_struct(part, schema)?;
-    let all = || schema.fields().iter().map(|field| field.name.clone()).collect();
+    let schema = require_struct(part, schema)?;
+    let all_names = || schema.fields().iter().map(|field| field.name.clone()).collect();
     let names: Vec<String> =
-        if settings.key_fields.is_empty() { all() } else { settings.key_fields.clone() };
+        if settings.key_fields.is_empty() { all_names() } else { settings.key_fields.clone() };
     let member = |name: &String| match schema.field(name) {
-        Some((at, schema)) => Field::new(settings, name, schema, source(at)),
+        Some((index, schema)) => Field::new(settings, name, schema, source(index)),
         None => Err(DataError::new(format!(
             "the {part} has no field {name}; see {} and {}",
             settings.key(PK_MODE),
@@ -159,7 +159,7 @@ fn members(
     names.iter().map(member).collect()
 }
 
-fn build_struct<'a>(part: &str, schema: Option<&'a Schema>) -> Result<&'a Schema, DataError> {
+fn require_struct<'a>(part: &str, schema: Option<&'a Schema>) -> Result<&'a Schema, DataError> {
     schema
         .filter(|schema| schema.type_() == Type::Struct && !schema.fields().is_empty())
         .ok_or_else(|| {

@@ -52,13 +52,13 @@ fn batchable_count(layout: &Arc<Layout>, changes: &[Change]) -> usize {
         MAX_ROWS.min(MAX_PARAMETERS / layout.fields.len())
     };
     let (mut bytes, mut keys) = (0, HashSet::with_hasher(RandomState::default()));
-    let fits = |change: &&Change| {
+    let can_batch = |change: &&Change| {
         bytes += change.row.iter().map(Cell::size).sum::<usize>();
         Arc::ptr_eq(&change.layout, layout) && bytes <= MAX_BYTES
     };
-    let similar = changes.iter().take(max).take_while(fits);
+    let batchable = changes.iter().take(max).take_while(can_batch);
     // PostgreSQL cannot change a row twice in one statement.
-    similar
+    batchable
         .take_while(|change| {
             layout.action != Action::Upsert || keys.insert(&change.row[..layout.keys])
         })
@@ -70,41 +70,50 @@ fn sql(dialect: &dyn Dialect, layout: &Layout, rows: usize) -> String {
     let names: Vec<String> = layout.fields.iter().map(|field| dialect.quote(&field.name)).collect();
     let (keys, non_keys) = names.split_at(layout.keys);
     let mut count = 0;
-    // `times` groups of one placeholder for each name, each after `name=` if `equals`.
-    let mut groups =
-        |names: &[String], equals: bool, with_timeout: &str, times: usize, between: &str| {
-            let mut sql = String::new();
-            for group in 0..times {
-                for (index, name) in names.iter().enumerate() {
-                    match (group, index) {
-                        (0, 0) => {}
-                        (_, 0) => sql.push_str(between),
-                        _ => sql.push_str(with_timeout),
-                    }
-                    if equals {
-                        sql.extend([name, "="]);
-                    }
-                    count += 1;
-                    dialect.placeholder(&mut sql, count);
+    // `group_count` groups of one placeholder for each name, each after `name=` if `is_assignment`.
+    let mut placeholders = |names: &[String],
+                            is_assignment: bool,
+                            separator: &str,
+                            group_count: usize,
+                            group_separator: &str| {
+        let mut sql = String::new();
+        for group in 0..group_count {
+            for (index, name) in names.iter().enumerate() {
+                match (group, index) {
+                    (0, 0) => {}
+                    (_, 0) => sql.push_str(group_separator),
+                    _ => sql.push_str(separator),
                 }
+                if is_assignment {
+                    sql.extend([name, "="]);
+                }
+                count += 1;
+                dialect.placeholder(&mut sql, count);
             }
-            sql
-        };
+        }
+        sql
+    };
     match (layout.action, keys) {
         // MySQL would commit the transaction before a TRUNCATE.
         (Action::Truncate, _) => format!("DELETE FROM {table}"),
         (Action::Update, _) => {
             format!(
                 "UPDATE {table} SET {} WHERE {}",
-                groups(non_keys, true, ",", 1, ""),
-                groups(keys, true, " AND ", 1, "")
+                placeholders(non_keys, true, ",", 1, ""),
+                placeholders(keys, true, " AND ", 1, "")
             )
         }
         (Action::Delete, [key]) => {
-            format!("DELETE FROM {table} WHERE {key} IN ({})", groups(keys, false, "", rows, ","))
+            format!(
+                "DELETE FROM {table} WHERE {key} IN ({})",
+                placeholders(keys, false, "", rows, ",")
+            )
         }
         (Action::Delete, _) => {
-            format!("DELETE FROM {table} WHERE ({})", groups(keys, true, " AND ", rows, ") OR ("))
+            format!(
+                "DELETE FROM {table} WHERE ({})",
+                placeholders(keys, true, " AND ", rows, ") OR (")
+            )
         }
         (Action::Insert | Action::Upsert, _) => {
             let upsert = if layout.action == Action::Upsert {
@@ -115,7 +124,7 @@ fn sql(dialect: &dyn Dialect, layout: &Layout, rows: usize) -> String {
             format!(
                 "INSERT INTO {table} ({}) VALUES ({}) {upsert}",
                 names.join(","),
-                groups(&names, false, ",", rows, "),(")
+                placeholders(&names, false, ",", rows, "),(")
             )
         }
     }

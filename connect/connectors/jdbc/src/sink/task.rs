@@ -42,7 +42,7 @@ struct Running {
 
 #[derive(Default)]
 struct RetryState {
-    done: SinkOffsets,
+    completed_offsets: SinkOffsets,
     failed_writes: usize,
     /// The last failure, and when to try again.
     pause: Option<(DbError, Instant)>,
@@ -71,19 +71,19 @@ impl Running {
         let mut job = Job {
             settings: &self.settings,
             errant: &*self.errant,
-            done: &mut self.retry_state.done,
+            completed_offsets: &mut self.retry_state.completed_offsets,
         };
         match writer.write(&mut job, records).await {
             Ok(()) => {
                 (self.writer, self.retry_state) = (Some(writer), RetryState::default());
                 Ok(())
             }
-            Err(WriteError::Database(failure)) => Err(self.write_failed(failure)),
+            Err(WriteError::Database(failure)) => Err(self.handle_write_error(failure)),
             Err(WriteError::NotTolerated(error)) => Err(error),
         }
     }
 
-    fn write_failed(&mut self, error: DbError) -> ConnectError {
+    fn handle_write_error(&mut self, error: DbError) -> ConnectError {
         self.retry_state.failed_writes += 1;
         if self.retry_state.failed_writes > self.settings.retries {
             return ConnectError::fatal(format!(
@@ -95,9 +95,9 @@ impl Running {
         self.pause(error, self.settings.retry_backoff)
     }
 
-    fn pause(&mut self, failure: DbError, time: Duration) -> ConnectError {
+    fn pause(&mut self, failure: DbError, backoff: Duration) -> ConnectError {
         let error = ConnectError::retriable(failure.to_string());
-        self.retry_state.pause = Some((failure, Instant::now() + time));
+        self.retry_state.pause = Some((failure, Instant::now() + backoff));
         error
     }
 }
@@ -143,7 +143,10 @@ impl SinkTask for JdbcSinkTask {
         partitions: &'a [TopicPartition],
     ) -> BoxFuture<'a, Result<(), ConnectError>> {
         if let Some(running) = &mut self.running {
-            running.retry_state.done.retain(|partition, _| !partitions.contains(partition));
+            running
+                .retry_state
+                .completed_offsets
+                .retain(|partition, _| !partitions.contains(partition));
         }
         Box::pin(std::future::ready(Ok(())))
     }

@@ -32,13 +32,14 @@ pub(super) struct Job<'a> {
     pub(super) errant: &'a dyn ErrantRecordReporter,
     /// The offset after the records that are committed or reported, so that another try does not
     /// write them again.
-    pub(super) done: &'a mut SinkOffsets,
+    pub(super) completed_offsets: &'a mut SinkOffsets,
 }
 
 impl Job<'_> {
     fn finish(&mut self, records: &[&SinkRecord]) {
-        for same in records.chunk_by(|a, b| a.original == b.original) {
-            self.done.extend(same.last().map(|last| (last.original.clone(), last.offset + 1)));
+        for run in records.chunk_by(|a, b| a.original == b.original) {
+            self.completed_offsets
+                .extend(run.last().map(|last| (last.original.clone(), last.offset + 1)));
         }
     }
 
@@ -63,7 +64,8 @@ impl Writer {
         let mut catalog = Catalog::default();
         let (mut batch, mut changes) = (Vec::new(), Vec::new());
         for record in records {
-            if job.done.get(&record.original).is_some_and(|next| record.offset < *next) {
+            if job.completed_offsets.get(&record.original).is_some_and(|next| record.offset < *next)
+            {
                 continue;
             }
             let change = self.change(job.settings, &mut catalog, record).await?;
@@ -116,12 +118,15 @@ impl Writer {
         records: &[&SinkRecord],
         changes: &[Change],
     ) -> Result<(), WriteError> {
-        let limit = job.settings.timeout();
+        let timeout = job.settings.timeout();
         let (mut index, mut size) = (0, changes.len());
         while index < changes.len() {
             size = size.min(changes.len() - index);
-            match with_timeout(limit, self.transaction(job.settings, &changes[index..index + size]))
-                .await
+            match with_timeout(
+                timeout,
+                self.transaction(job.settings, &changes[index..index + size]),
+            )
+            .await
             {
                 Ok(()) => {
                     job.finish(&records[index..index + size]);
@@ -130,7 +135,7 @@ impl Writer {
                 }
                 Err(failure) => {
                     let error = failure.into_data_error()?;
-                    with_timeout(limit, self.session.run("ROLLBACK")).await?;
+                    with_timeout(timeout, self.session.run("ROLLBACK")).await?;
                     if size > 1 {
                         size /= 2;
                     } else {

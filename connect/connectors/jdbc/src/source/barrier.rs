@@ -30,17 +30,19 @@ impl CommitBarrier {
     }
 
     /// Takes a list that was made after the bound was observed, and after the list before.
-    pub(super) fn check(&mut self, open: &Activity) {
-        let earlier = self.awaited.take();
-        let running = open.running.iter().filter(|(name, started)| {
+    pub(super) fn check(&mut self, activity: &Activity) {
+        let previous = self.awaited.take();
+        let running = activity.running.iter().filter(|(name, started)| {
             started.is_none_or(|started| started <= self.observed)
-                && earlier.as_ref().is_none_or(|earlier| earlier.running.contains(*name))
+                && previous.as_ref().is_none_or(|previous| previous.running.contains(*name))
         });
         let running = running.map(|(name, _)| name.clone()).collect();
-        let uncommitted = match earlier {
-            Some(earlier) if earlier.running.is_empty() => &earlier.uncommitted & &open.uncommitted,
+        let uncommitted = match previous {
+            Some(previous) if previous.running.is_empty() => {
+                &previous.uncommitted & &activity.uncommitted
+            }
             // A running statement may have become any of these.
-            _ => open.uncommitted.clone(),
+            _ => activity.uncommitted.clone(),
         };
         self.awaited = Some(Awaited { running, uncommitted });
     }

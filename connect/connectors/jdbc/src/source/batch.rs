@@ -21,12 +21,12 @@ pub(super) struct Batcher {
     bytes: usize,
     /// The last position of which all rows have come.
     complete: Position,
-    held: Option<(SchemaAndValue, Position)>,
+    pending: Option<(SchemaAndValue, Position)>,
 }
 
 impl Batcher {
     pub(super) fn new(start: Position, max_rows: usize) -> Batcher {
-        Batcher { max_rows, batch: Vec::new(), bytes: 0, complete: start, held: None }
+        Batcher { max_rows, batch: Vec::new(), bytes: 0, complete: start, pending: None }
     }
 
     /// Takes the next row, and gives a batch when one is full.
@@ -36,8 +36,8 @@ impl Batcher {
         position: Position,
         bytes: usize,
     ) -> Option<Batch> {
-        self.release(Some(&position));
-        self.held = Some((value, position));
+        self.flush_pending(Some(&position));
+        self.pending = Some((value, position));
         self.bytes += bytes;
         let is_full = self.batch.len() >= self.max_rows || self.bytes >= MAX_BATCH_BYTES;
         (is_full && !self.batch.is_empty()).then(|| {
@@ -49,12 +49,12 @@ impl Batcher {
 
     /// The rest, after the last row of a reading that has not failed.
     pub(super) fn finish(mut self) -> Batch {
-        self.release(None);
+        self.flush_pending(None);
         self.batch
     }
 
-    fn release(&mut self, next: Option<&Position>) {
-        let Some((value, position)) = self.held.take() else { return };
+    fn flush_pending(&mut self, next: Option<&Position>) {
+        let Some((value, position)) = self.pending.take() else { return };
         if next != Some(&position) {
             self.complete = position;
         }

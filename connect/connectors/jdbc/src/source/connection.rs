@@ -18,7 +18,7 @@ pub(super) struct Queries {
 }
 
 impl Queries {
-    pub(super) fn succeeded(&self) {
+    pub(super) fn record_success(&self) {
         self.is_pending.store(false, Relaxed);
         self.has_succeeded.store(true, Relaxed);
     }

@@ -28,11 +28,11 @@ impl Cursor {
         if settings.mode.incrementing {
             cursor.number = Some(number(settings.incrementing.for_table(table).first(), columns)?);
         }
-        for places in [&cursor.timestamps[..], cursor.number.as_slice()] {
-            if let Some(first) = places.first()
+        for indexes in [&cursor.timestamps[..], cursor.number.as_slice()] {
+            if let Some(first) = indexes.first()
                 && settings.non_null
                 && table.is_some()
-                && places.iter().all(|index| columns[*index].nullable)
+                && indexes.iter().all(|index| columns[*index].nullable)
             {
                 return Err(DbError::Config(format!(
                     "the column {} may be null, and such rows would never be read; make it NOT NULL, or set {NON_NULL} to false",
@@ -44,15 +44,15 @@ impl Cursor {
     }
 
     pub(super) fn position(&self, row: &[Cell]) -> Position {
-        let mut timestamps = self.timestamps.iter().filter_map(|at| row.get(*at));
+        let mut timestamps = self.timestamps.iter().filter_map(|index| row.get(*index));
         Position {
             timestamp: timestamps.find(|cell| **cell != Cell::Null).cloned(),
-            number: self.number.and_then(|at| row.get(at)?.number()),
+            number: self.number.and_then(|index| row.get(index)?.number()),
         }
     }
 }
 
-fn named(key: &str, name: &str, columns: &[Column]) -> Result<usize, DbError> {
+fn column_index(key: &str, name: &str, columns: &[Column]) -> Result<usize, DbError> {
     // With a query, users may qualify the column: `o.id`.
     let bare = name.rsplit('.').next().unwrap_or(name).trim_matches(['"', '`']);
     let found = find_column(columns, name).or_else(|| find_column(columns, bare));
@@ -60,20 +60,22 @@ fn named(key: &str, name: &str, columns: &[Column]) -> Result<usize, DbError> {
 }
 
 fn timestamps(names: &[String], columns: &[Column]) -> Result<Vec<usize>, DbError> {
-    let places: Vec<usize> =
-        names.iter().map(|name| named(TIMESTAMP, name, columns)).collect::<Result<_, _>>()?;
-    let all_are = |type_| places.iter().all(|index| columns[*index].type_ == type_);
-    if places.is_empty() || !(all_are(SqlType::WallClock) || all_are(SqlType::Instant)) {
+    let indexes: Vec<usize> = names
+        .iter()
+        .map(|name| column_index(TIMESTAMP, name, columns))
+        .collect::<Result<_, _>>()?;
+    let all_are = |type_| indexes.iter().all(|index| columns[*index].type_ == type_);
+    if indexes.is_empty() || !(all_are(SqlType::WallClock) || all_are(SqlType::Instant)) {
         let message =
             format!("{TIMESTAMP} must name timestamp columns, all with a time zone or all without");
         return Err(DbError::Config(message));
     }
-    Ok(places)
+    Ok(indexes)
 }
 
 fn number(name: Option<&String>, columns: &[Column]) -> Result<usize, DbError> {
     let index = match name {
-        Some(name) => named(INCREMENTING, name, columns)?,
+        Some(name) => column_index(INCREMENTING, name, columns)?,
         None => columns.iter().position(|column| column.is_generated).ok_or_else(|| {
             DbError::Config(format!(
                 "there is no auto-increment column; name one with {INCREMENTING}"

@@ -157,8 +157,8 @@ impl Mapping {
                 if as_text { Value::String(count.to_string().into()) } else { Value::Int64(count) }
             }
             (Representation::Iso { digits }, cell) => {
-                let at = time::civil(self.zone.fit(cell, SqlType::WallClock).number()?)?;
-                Value::String(format!("{at:.digits$}").into())
+                let time = time::civil(self.zone.fit(cell, SqlType::WallClock).number()?)?;
+                Value::String(format!("{time:.digits$}").into())
             }
             _ => return None,
         })

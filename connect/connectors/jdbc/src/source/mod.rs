@@ -58,9 +58,12 @@ impl Connector for JdbcSourceConnector {
     fn uses(&self, config: &Config) -> Uses {
         let topics_written = match Settings::new(config) {
             Ok(settings) if settings.query.is_some() => vec![settings.topic(None)],
-            Ok(settings) => {
-                settings.selection.named().iter().map(|table| settings.topic(Some(table))).collect()
-            }
+            Ok(settings) => settings
+                .selection
+                .explicit_tables()
+                .iter()
+                .map(|table| settings.topic(Some(table)))
+                .collect(),
             Err(_) => Vec::new(),
         };
         Uses { topics_written, ..Uses::default() }

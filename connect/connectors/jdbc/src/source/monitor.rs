@@ -12,7 +12,7 @@ use crate::error::DbError;
 use crate::table::TableName;
 
 #[derive(Debug, Default)]
-struct CachedLayout {
+struct TableList {
     tables: Vec<TableName>,
     /// Whether tasks have been made of an earlier list.
     is_assigned: bool,
@@ -21,7 +21,7 @@ struct CachedLayout {
 /// A thread, because connectors are called outside a runtime. It ends when this is dropped.
 #[derive(Debug)]
 pub(super) struct Monitor {
-    known: Arc<Mutex<CachedLayout>>,
+    table_list: Arc<Mutex<TableList>>,
     _running: mpsc::Sender<()>,
 }
 
@@ -32,10 +32,11 @@ impl Monitor {
         settings: Settings,
         context: ConnectorContext,
     ) -> Result<Monitor, ConnectError> {
-        let known = Arc::new(Mutex::new(CachedLayout::default()));
-        let ((running, stopped), (looked, first_check)) = (mpsc::channel(), mpsc::sync_channel(1));
-        let (shared, limit) = (Arc::clone(&known), settings.startup_limit);
-        let follow = move || {
+        let table_list = Arc::new(Mutex::new(TableList::default()));
+        let ((running, stopped), (result_sender, first_check)) =
+            (mpsc::channel(), mpsc::sync_channel(1));
+        let (shared, timeout) = (Arc::clone(&table_list), settings.startup_limit);
+        let poll_tables = move || {
             loop {
                 let result = check(&settings, &shared, &context);
                 let mut wait = settings.table_poll_interval;
@@ -43,40 +44,41 @@ impl Monitor {
                     tracing::warn!(connector = %context.name, %error, "the tables are not known; trying again");
                     wait = wait.min(settings.database.backoff);
                 }
-                let _ = looked.try_send(result);
+                let _ = result_sender.try_send(result);
                 if stopped.recv_timeout(wait) != Err(RecvTimeoutError::Timeout) {
                     return;
                 }
             }
         };
-        let thread = std::thread::Builder::new().name("jdbc-tables".to_owned()).spawn(follow);
+        let thread = std::thread::Builder::new().name("jdbc-tables".to_owned()).spawn(poll_tables);
         thread
             .map_err(|error| ConnectError::fatal(format!("failed to start a thread: {error}")))?;
-        let late = |_| Err(DbError::Retriable(format!("no response within {STARTUP_LIMIT}")));
-        first_check.recv_timeout(limit).unwrap_or_else(late).map_err(|failure| {
+        let timed_out = |_| Err(DbError::Retriable(format!("no response within {STARTUP_LIMIT}")));
+        first_check.recv_timeout(timeout).unwrap_or_else(timed_out).map_err(|failure| {
             ConnectError::retriable(failure.context("list the tables").to_string())
         })?;
-        Ok(Monitor { known, _running: running })
+        Ok(Monitor { table_list, _running: running })
     }
 
     pub(super) fn tables(&self) -> Vec<TableName> {
-        let mut known = self.known.lock();
-        known.is_assigned = true;
-        known.tables.clone()
+        let mut table_list = self.table_list.lock();
+        table_list.is_assigned = true;
+        table_list.tables.clone()
     }
 }
 
 fn check(
     settings: &Settings,
-    known: &Mutex<CachedLayout>,
+    table_list: &Mutex<TableList>,
     context: &ConnectorContext,
 ) -> Result<(), DbError> {
     let Settings { database, selection, .. } = settings;
     let tables =
         database.query_once(async |session| selection.list(database.dialect, session).await)?;
     let is_outdated = {
-        let mut known = known.lock();
-        std::mem::replace(&mut known.tables, tables) != known.tables && known.is_assigned
+        let mut table_list = table_list.lock();
+        std::mem::replace(&mut table_list.tables, tables) != table_list.tables
+            && table_list.is_assigned
     };
     if is_outdated {
         context.request_tasks();

@@ -28,12 +28,13 @@ pub(super) struct Query {
 }
 
 impl<'a> Plan<'a> {
-    /// `earlier` is used again if nothing has changed, so that converters know it by its address.
+    /// `previous_schema` is used again if nothing has changed, so that converters know it by its
+    /// address.
     pub(super) fn new(
         settings: &'a Settings,
         origin: &'a RowSource,
         columns: Vec<Column>,
-        earlier: Option<&Schema>,
+        previous_schema: Option<&Schema>,
     ) -> Result<Plan<'a>, DbError> {
         let cursor = Cursor::find(settings, origin.table.as_ref(), &columns)?;
         let forms: Vec<Representation> =
@@ -47,7 +48,10 @@ impl<'a> Plan<'a> {
             schema = schema.field(&column.name, field.build());
         }
         let schema = schema.build();
-        let schema = earlier.filter(|earlier| **earlier == schema).cloned().unwrap_or(schema);
+        let schema = previous_schema
+            .filter(|previous_schema| **previous_schema == schema)
+            .cloned()
+            .unwrap_or(schema);
         Ok(Plan { settings, origin, columns, forms, schema, cursor })
     }
 
@@ -58,7 +62,7 @@ impl<'a> Plan<'a> {
 
     /// Asks for the highest timestamp, or else number, after `position` and below `limit`; none in
     /// mode `bulk`.
-    pub(super) fn highest(&self, position: &Position, limit: Option<Cell>) -> Option<Query> {
+    pub(super) fn max_query(&self, position: &Position, limit: Option<Cell>) -> Option<Query> {
         let first = self.cursor.timestamps.first().or(self.cursor.number.as_ref())?;
         let highest = format!("MAX({})", self.order().first()?);
         let highest =
@@ -92,7 +96,8 @@ impl<'a> Plan<'a> {
             database.dialect.placeholder(&mut sql, parameters.len());
             sql
         };
-        let (timestamp, number) = (self.timestamp(), self.cursor.number.map(|at| self.column(at)));
+        let (timestamp, number) =
+            (self.timestamp(), self.cursor.number.map(|index| self.column(index)));
         let mut conditions: Vec<String> =
             number.iter().map(|number| format!("{number} IS NOT NULL")).collect();
         let after_time = timestamp.as_ref().zip(position.timestamp.clone());
@@ -136,7 +141,7 @@ impl<'a> Plan<'a> {
 
     fn timestamp(&self) -> Option<String> {
         let nullable =
-            |at: &usize| self.settings.database.dialect.null_if_zero_date(self.column(*at));
+            |index: &usize| self.settings.database.dialect.null_if_zero_date(self.column(*index));
         match &self.cursor.timestamps[..] {
             [] => None,
             // As it is, so that the database can use an index.
@@ -149,7 +154,10 @@ impl<'a> Plan<'a> {
     }
 
     fn order(&self) -> Vec<String> {
-        self.timestamp().into_iter().chain(self.cursor.number.map(|at| self.column(at))).collect()
+        self.timestamp()
+            .into_iter()
+            .chain(self.cursor.number.map(|index| self.column(index)))
+            .collect()
     }
 
     /// Rejects a number that an offset cannot hold, since omitting it would restart the table.

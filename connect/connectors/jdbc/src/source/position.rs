@@ -23,7 +23,7 @@ pub(super) struct Position {
 
 impl Position {
     fn read(offset: &OffsetMap) -> Result<Position, ConnectError> {
-        let whole = |key: &str| match offset.get(key) {
+        let integer = |key: &str| match offset.get(key) {
             None | Some(Json::Null) => Ok(None),
             Some(value) => {
                 value.as_i64().or_else(|| value.as_str()?.trim().parse().ok()).map(Some).ok_or_else(
@@ -35,7 +35,7 @@ impl Position {
                 )
             }
         };
-        let nanos = whole(NANOS)?.filter(|nanos| (0..1_000_000_000).contains(nanos));
+        let nanos = integer(NANOS)?.filter(|nanos| (0..1_000_000_000).contains(nanos));
         let us = |ms: i64| match nanos {
             Some(nanos) => {
                 ms.div_euclid(1000).saturating_mul(SECOND_US).saturating_add(nanos / 1000)
@@ -43,8 +43,8 @@ impl Position {
             None => ms.saturating_mul(1000),
         };
         Ok(Position {
-            timestamp: whole(TIMESTAMP_MS)?.map(us).map(Cell::Instant),
-            number: whole(INCREMENTING)?,
+            timestamp: integer(TIMESTAMP_MS)?.map(us).map(Cell::Instant),
+            number: integer(INCREMENTING)?,
         })
     }
 
@@ -69,16 +69,23 @@ pub(super) fn stored(
     database: Option<&str>,
     offsets: &dyn OffsetReader,
 ) -> Result<(OffsetMap, Position), ConnectError> {
-    let named = |name: &str| partition(&[("protocol", "1"), ("table", name)]);
-    let own =
-        table.map_or_else(|| partition(&[("query", "query")]), |table| named(&table.to_string()));
+    let table_partition = |name: &str| partition(&[("protocol", "1"), ("table", name)]);
+    let source_partition = table.map_or_else(
+        || partition(&[("query", "query")]),
+        |table| table_partition(&table.to_string()),
+    );
     // With some drivers for PostgreSQL the name begins with the database.
-    let longer = table.zip(database).map(|(table, database)| named(&format!("{database}.{table}")));
-    let own = longer.filter(|longer| offsets.offset(longer).is_some()).unwrap_or(own);
+    let qualified = table
+        .zip(database)
+        .map(|(table, database)| table_partition(&format!("{database}.{table}")));
+    let source_partition = qualified
+        .filter(|qualified| offsets.offset(qualified).is_some())
+        .unwrap_or(source_partition);
     // Early versions of Confluent's connector knew a table by its last name alone.
-    let offset =
-        offsets.offset(&own).or_else(|| offsets.offset(&partition(&[("table", table?.name())])));
-    Ok((own, Position::read(&offset.unwrap_or_default())?))
+    let offset = offsets
+        .offset(&source_partition)
+        .or_else(|| offsets.offset(&partition(&[("table", table?.name())])));
+    Ok((source_partition, Position::read(&offset.unwrap_or_default())?))
 }
 
 /// Validates a user-supplied offset.

@@ -85,7 +85,7 @@ impl TableQuerier {
             }
             limit = Some(safe_timestamp(settings, now, type_)?);
         }
-        let Some(query) = plan.highest(position, limit) else { return Ok(NewRows::Rows(None)) };
+        let Some(query) = plan.max_query(position, limit) else { return Ok(NewRows::Rows(None)) };
         Ok(match session.value(&query.sql, &query.parameters).await? {
             Cell::Null => NewRows::Nothing,
             // MySQL compares a number with text as floating point.
@@ -146,11 +146,11 @@ impl Progress {
 /// second, because a column may round.
 fn safe_timestamp(settings: &Settings, now: Cell, type_: SqlType) -> Result<Cell, DbError> {
     let zone = &settings.database.zone;
-    let earlier =
+    let round_down =
         |us: i64| (us - UNLISTED_US - settings.delay_ms * 1000).div_euclid(SECOND_US) * SECOND_US;
     match zone.fit(now, type_) {
-        Cell::Instant(us) => Ok(Cell::Instant(earlier(us))),
-        Cell::WallClock(us) => Ok(Cell::WallClock(zone.monotonic_bound(earlier(us)))),
+        Cell::Instant(us) => Ok(Cell::Instant(round_down(us))),
+        Cell::WallClock(us) => Ok(Cell::WallClock(zone.monotonic_bound(round_down(us)))),
         _ => Err(DbError::Retriable("the server does not return the time".to_owned())),
     }
 }

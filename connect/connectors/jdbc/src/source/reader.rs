@@ -58,9 +58,11 @@ impl Reader {
             let session = self.connection.session(&self.settings.database).await;
             schedule.begin(Instant::now());
             let found = querier.observe(&self.settings, session).await;
-            match found.inspect(|_| self.connection.queries.succeeded()) {
-                Ok(NewRows::Nothing) => schedule.done(&self.settings, Instant::now()),
-                Ok(NewRows::Rows(bound)) => schedule.found(&self.settings, bound, Instant::now()),
+            match found.inspect(|_| self.connection.queries.record_success()) {
+                Ok(NewRows::Nothing) => schedule.complete(&self.settings, Instant::now()),
+                Ok(NewRows::Rows(bound)) => {
+                    schedule.set_bound(&self.settings, bound, Instant::now())
+                }
                 Err(error) => self.fail(index, self.settings.mask(error))?,
             }
         }
@@ -76,7 +78,7 @@ impl Reader {
         };
         let open =
             activity(self.connection.session(&self.settings.database).await, cursor_kind).await;
-        let open = open.inspect(|_| self.connection.queries.succeeded());
+        let open = open.inspect(|_| self.connection.queries.record_success());
         for index in waiting {
             match &open {
                 Ok(open) => self.queriers[index].1.check(open),
@@ -92,8 +94,8 @@ impl Reader {
             let Some(bound) = schedule.ready().cloned() else { continue };
             let session = self.connection.session(&self.settings.database).await;
             let read = querier.read(&self.settings, session, bound, &self.out).await;
-            match read.inspect(|()| self.connection.queries.succeeded()) {
-                Ok(()) => schedule.done(&self.settings, Instant::now()),
+            match read.inspect(|()| self.connection.queries.record_success()) {
+                Ok(()) => schedule.complete(&self.settings, Instant::now()),
                 Err(error) => self.fail(index, self.settings.mask(error))?,
             }
         }

@@ -36,10 +36,10 @@ impl RowSource {
         &'a self,
         settings: &'a Settings,
         session: &mut dyn Session,
-        earlier: Option<&Schema>,
+        previous_schema: Option<&Schema>,
     ) -> Result<Plan<'a>, DbError> {
         let columns = session.columns(&self.from.0, self.table.is_some()).await?;
-        Plan::new(settings, self, columns, earlier)
+        Plan::new(settings, self, columns, previous_schema)
     }
 }
 

@@ -27,7 +27,7 @@ enum Phase {
 pub(super) struct Schedule {
     phase: Phase,
     /// The last failure, and how many have come in a row.
-    failed: Option<(DbError, usize)>,
+    last_failure: Option<(DbError, usize)>,
     /// From when on a bound covers all rows that were there at the task's start; none once the
     /// search for such a bound has begun.
     covered_from: Option<Instant>,
@@ -36,7 +36,7 @@ pub(super) struct Schedule {
 impl Schedule {
     pub(super) fn new(settings: &Settings, now: Instant) -> Schedule {
         let lag = if settings.mode.timestamp { MAX_LAG } else { Duration::ZERO };
-        Schedule { phase: Phase::Idle(now), failed: None, covered_from: Some(now + lag) }
+        Schedule { phase: Phase::Idle(now), last_failure: None, covered_from: Some(now + lag) }
     }
 
     pub(super) fn begin(&mut self, now: Instant) {
@@ -45,7 +45,7 @@ impl Schedule {
 
     /// Whether the rows that were there at the start have been read, and no newer ones are known.
     pub(super) fn is_at_end(&self) -> bool {
-        matches!(self, Schedule { phase: Phase::Idle(_), failed: None, covered_from: None })
+        matches!(self, Schedule { phase: Phase::Idle(_), last_failure: None, covered_from: None })
     }
 
     pub(super) fn is_due(&self, now: Instant) -> bool {
@@ -57,7 +57,7 @@ impl Schedule {
     }
 
     /// There are rows up to this bound.
-    pub(super) fn found(&mut self, settings: &Settings, bound: Option<Cell>, now: Instant) {
+    pub(super) fn set_bound(&mut self, settings: &Settings, bound: Option<Cell>, now: Instant) {
         self.phase = match settings.commit_barrier {
             Some(_) => Phase::Waiting(bound, CommitBarrier::new(now)),
             None => Phase::Ready(bound),
@@ -79,10 +79,10 @@ impl Schedule {
     }
 
     /// Everything that was found has been read.
-    pub(super) fn done(&mut self, settings: &Settings, now: Instant) {
+    pub(super) fn complete(&mut self, settings: &Settings, now: Instant) {
         let next = now + settings.poll_interval;
         self.phase = Phase::Idle(self.covered_from.map_or(next, |from| from.min(next)));
-        self.failed = None;
+        self.last_failure = None;
     }
 
     /// Returns the failure if it is fatal.
@@ -92,23 +92,23 @@ impl Schedule {
         error: DbError,
         now: Instant,
     ) -> Result<(), DbError> {
-        let (before, count) = self.failed.take().unzip();
+        let (previous, count) = self.last_failure.take().unzip();
         let count = count.unwrap_or(0) + 1;
-        let is_final = match error {
+        let is_fatal = match error {
             // The first time, the table may have been altered or dropped between two queries.
-            DbError::Config(_) => matches!(before, Some(DbError::Config(_))),
+            DbError::Config(_) => matches!(previous, Some(DbError::Config(_))),
             DbError::Row(_) | DbError::Value { .. } => {
-                matches!(before, Some(DbError::Row(_) | DbError::Value { .. }))
+                matches!(previous, Some(DbError::Row(_) | DbError::Value { .. }))
             }
             // The connector takes a dropped table away from the task.
             DbError::NoTable(_) if settings.query.is_none() => false,
             _ => settings.retries.is_some_and(|retries| count > retries),
         };
-        if is_final {
+        if is_fatal {
             return Err(error);
         }
         self.phase = Phase::Idle(now + settings.poll_interval.min(settings.database.backoff));
-        self.failed = Some((error, count));
+        self.last_failure = Some((error, count));
         Ok(())
     }
 
@@ -121,14 +121,16 @@ impl Schedule {
 
     /// Returns the querier's status message.
     pub(super) fn note(&self, name: &impl std::fmt::Display, now: Instant) -> Option<String> {
-        match (&self.phase, &self.failed) {
+        match (&self.phase, &self.last_failure) {
             (Phase::Waiting(_, barrier), _) if now >= barrier.observed() + REPORTED_WAIT => {
                 Some(format!(
                     "{name} waits for the end of {}, which may still commit earlier rows",
                     barrier.blocker()?
                 ))
             }
-            (_, failed) => failed.as_ref().map(|(error, _)| format!("{error}; trying again")),
+            (_, last_failure) => {
+                last_failure.as_ref().map(|(error, _)| format!("{error}; trying again"))
+            }
         }
     }
 }

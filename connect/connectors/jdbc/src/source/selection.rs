@@ -73,7 +73,7 @@ impl Selection {
     }
 
     /// The tables that the configuration names one by one.
-    pub(super) fn named(&self) -> &[TableName] {
+    pub(super) fn explicit_tables(&self) -> &[TableName] {
         &self.whitelist
     }
 
@@ -90,24 +90,25 @@ impl Selection {
 
     fn candidate(&self, row: &[Cell]) -> Option<TableName> {
         let [catalog, schema, name, kind] = row else { return None };
-        let fits =
+        let is_match =
             |pattern: &Option<Regex>, text| pattern.as_ref().is_none_or(|like| like.is_match(text));
         let (schema, name) = (schema.text()?, name.text()?);
-        (fits(&self.catalog, catalog.text()?)
-            && fits(&self.schema, schema)
+        (is_match(&self.catalog, catalog.text()?)
+            && is_match(&self.schema, schema)
             && self.kinds.contains(&kind.text()?))
         .then(|| TableName::new(schema, name))
     }
 
     fn choose(&self, all: &[TableName]) -> Vec<TableName> {
-        let mut chosen: Vec<&TableName> = if self.whitelist.is_empty() {
+        let mut selected: Vec<&TableName> = if self.whitelist.is_empty() {
             let excluded: Vec<_> =
                 self.blacklist.iter().flat_map(|name| self.resolve_name(name, all)).collect();
-            let any =
+            let matches_any =
                 |expressions: &[Regex], name: &str| expressions.iter().any(|e| e.is_match(name));
             let is_selected = |table: &&TableName| {
                 let name = table.to_string();
-                (self.include.is_empty() || any(&self.include, &name)) && !any(&self.exclude, &name)
+                (self.include.is_empty() || matches_any(&self.include, &name))
+                    && !matches_any(&self.exclude, &name)
             };
             all.iter()
                 .filter(|table| self.is_default_database(table) && !excluded.contains(table))
@@ -116,18 +117,18 @@ impl Selection {
         } else {
             self.whitelist.iter().flat_map(|name| self.resolve_name(name, all)).collect()
         };
-        chosen.sort();
-        chosen.dedup();
-        chosen.into_iter().cloned().collect()
+        selected.sort();
+        selected.dedup();
+        selected.into_iter().cloned().collect()
     }
 
     /// The tables of this name, or else those whose name differs in letter case alone.
     fn resolve_name<'a>(&self, name: &TableName, all: &'a [TableName]) -> Vec<&'a TableName> {
-        let find = |same: fn(&str, &str) -> bool| -> Vec<&TableName> {
-            let is_in_reach =
+        let find = |eq: fn(&str, &str) -> bool| -> Vec<&TableName> {
+            let is_in_scope =
                 |table: &TableName| name.parts().len() > 1 || self.is_default_database(table);
             all.iter()
-                .filter(|table| name.matches_suffix(table, same) && is_in_reach(table))
+                .filter(|table| name.matches_suffix(table, eq) && is_in_scope(table))
                 .collect()
         };
         let exact = find(|a, b| a == b);

@@ -73,12 +73,12 @@ impl Settings {
         } else {
             incrementing.then_some(CursorKind::Incrementing)
         };
-        let is_generated = values.text(INCREMENTING).map(str::to_owned).into_iter().collect();
+        let default_columns = values.text(INCREMENTING).map(str::to_owned).into_iter().collect();
         Ok(Settings {
             mode: Mode { timestamp, incrementing },
             query: query(&values)?,
             selection: Selection::new(&values, &database.url)?,
-            incrementing: ColumnNames::new(is_generated, &values, INCREMENTING_MAP)?,
+            incrementing: ColumnNames::new(default_columns, &values, INCREMENTING_MAP)?,
             timestamps: ColumnNames::new(values.list(TIMESTAMP), &values, TIMESTAMP_MAP)?,
             initial_ms: values.int(INITIAL),
             delay_ms: values.int(DELAY).unwrap_or_default(),
@@ -116,8 +116,8 @@ impl Settings {
 
 fn query(values: &Values) -> Result<Option<Secret>, ConfigProblem> {
     let Some(query) = values.text(QUERY).or(values.text(MASKED_QUERY)) else { return Ok(None) };
-    let mut others = [WHITELIST, BLACKLIST, INCLUDE, EXCLUDE].into_iter();
-    let other = others.find(|key| !values.list(key).is_empty());
+    let mut table_keys = [WHITELIST, BLACKLIST, INCLUDE, EXCLUDE].into_iter();
+    let other = table_keys.find(|key| !values.list(key).is_empty());
     if let Some(other) =
         other.or(values.text(QUERY).and(values.text(MASKED_QUERY)).map(|_| MASKED_QUERY))
     {
@@ -134,11 +134,11 @@ fn query(values: &Values) -> Result<Option<Secret>, ConfigProblem> {
 #[derive(Debug)]
 pub(super) struct ColumnNames {
     by_table: Vec<(Regex, Vec<String>)>,
-    others: Vec<String>,
+    default: Vec<String>,
 }
 
 impl ColumnNames {
-    fn new(others: Vec<String>, values: &Values, key: &str) -> Result<ColumnNames, ConfigProblem> {
+    fn new(default: Vec<String>, values: &Values, key: &str) -> Result<ColumnNames, ConfigProblem> {
         let entry = |item: &String| {
             let invalid = || {
                 ConfigProblem::invalid(
@@ -155,13 +155,13 @@ impl ColumnNames {
         };
         Ok(ColumnNames {
             by_table: values.list(key).iter().map(entry).collect::<Result<_, ConfigProblem>>()?,
-            others,
+            default,
         })
     }
 
     pub(super) fn for_table(&self, table: Option<&TableName>) -> &[String] {
         let name = table.map(TableName::to_string).unwrap_or_default();
         let found = self.by_table.iter().find(|(tables, _)| tables.is_match(&name));
-        found.map_or(&self.others, |(_, names)| names)
+        found.map_or(&self.default, |(_, names)| names)
     }
 }

@@ -78,13 +78,13 @@ impl SourceTask for JdbcSourceTask {
                     Schedule::new(&settings, Instant::now()),
                 ));
             }
-            let ((out, batches), (noted, note)) =
+            let ((out, batches), (note_sender, note)) =
                 (mpsc::channel(MAX_BATCHES_AHEAD), watch::channel(None));
             // Connect here, because a retriable poll error would not restart the task.
-            let connection = ReconnectingSession::open(&settings.database, noted).await?;
-            let (reached, is_at_end) = watch::channel(false);
+            let connection = ReconnectingSession::open(&settings.database, note_sender).await?;
+            let (at_end_sender, is_at_end) = watch::channel(false);
             let queries = Arc::clone(&connection.queries);
-            let reader = Reader { settings, connection, queriers, is_at_end: reached, out };
+            let reader = Reader { settings, connection, queriers, is_at_end: at_end_sender, out };
             self.0 = Some(Running {
                 batches,
                 note,
@@ -111,9 +111,9 @@ impl SourceTask for JdbcSourceTask {
                 }
                 Ok(Some(batch)) => Ok(vec![batch]),
                 Ok(None) => {
-                    let ended = Pin::new(&mut running.reader).take_output();
+                    let output = Pin::new(&mut running.reader).take_output();
                     self.0 = None;
-                    let Err(error) = ended.ok_or_else(not_running)?;
+                    let Err(error) = output.ok_or_else(not_running)?;
                     Err(error)
                 }
             }

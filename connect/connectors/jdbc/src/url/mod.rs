@@ -108,8 +108,8 @@ fn host_and_port(server: &str, default_port: u16) -> Option<(&str, u16)> {
         None => server.split_at(server.find(':').unwrap_or(server.len())),
     };
     let port = if port.is_empty() { default_port } else { port.strip_prefix(':')?.parse().ok()? };
-    let is_name = host.chars().all(|c| c.is_ascii_alphanumeric() || "-._:".contains(c));
-    (is_name && !host.is_empty()).then_some((host, port))
+    let is_valid_host = host.chars().all(|c| c.is_ascii_alphanumeric() || "-._:".contains(c));
+    (is_valid_host && !host.is_empty()).then_some((host, port))
 }
 
 /// None for empty text.

@@ -47,13 +47,13 @@ impl Consumer {
                     .to_owned(),
             ));
         }
-        let attaching = Receiver::builder()
+        let attach = Receiver::builder()
             .name(link_name(subscription))
             .source(source(&connection.destination, subscription))
             .sender_settle_mode(SenderSettleMode::Unsettled)
             .credit_mode(CreditMode::Manual)
             .attach(&mut connection.session);
-        let receiver = Box::pin(attaching).await.map_err(JmsError::context("subscribe"))?;
+        let receiver = Box::pin(attach).await.map_err(JmsError::context("subscribe"))?;
         let max_pending = subscription.max_pending;
         let mut consumer = Consumer { connection, receiver, pending: VecDeque::new(), max_pending };
         consumer.grant_credit().await?;
@@ -124,9 +124,9 @@ impl link::Consumer for Consumer {
 
     fn acknowledge(&mut self, count: usize) -> BoxFuture<'_, Result<(), JmsError>> {
         Box::pin(async move {
-            let done: Vec<_> = self.pending.drain(..count.min(self.pending.len())).collect();
+            let deliveries: Vec<_> = self.pending.drain(..count.min(self.pending.len())).collect();
             self.receiver
-                .accept_all(done)
+                .accept_all(deliveries)
                 .await
                 .map_err(JmsError::context("acknowledge messages"))?;
             self.grant_credit().await

@@ -49,7 +49,7 @@ pub(super) fn encode(
             to: Some(destination.name.clone()),
             correlation_id: message.correlation_id.map(MessageId::String),
             content_type,
-            absolute_expiry_time: message.expiry.map(|(_, at)| at.into()),
+            absolute_expiry_time: message.expiry.map(|(_, expires_at)| expires_at.into()),
             creation_time: message.timestamp.map(Into::into),
             ..Properties::default()
         }),

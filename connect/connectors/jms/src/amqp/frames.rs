@@ -24,7 +24,7 @@ const HEADER_BYTES: usize = 8;
 const MORE: usize = 5;
 const ABORTED: usize = 9;
 /// The beginning of a body that is a `ulong`.
-const NUMBER_BODY: &[u8] = &[0, 0x53, 0x77, 0x80];
+const ULONG_BODY_PREFIX: &[u8] = &[0, 0x53, 0x77, 0x80];
 
 /// For a connection with one link.
 #[derive(Debug, Default)]
@@ -64,8 +64,8 @@ impl Frames {
             }
             _ => return Ok(Frame { bytes, message: None }),
         };
-        let is_set = |at| fields.get(at).is_some_and(Amqp::is_true);
-        let mut passed = bytes[..bytes.len() - reader.rest.len()].to_vec();
+        let is_set = |index| fields.get(index).is_some_and(Amqp::is_true);
+        let mut forwarded = bytes[..bytes.len() - reader.rest.len()].to_vec();
         self.size = self.size.saturating_add(reader.rest.len());
         self.parts.push(bytes.slice_ref(reader.rest));
         if self.size > MAX_MESSAGE_BYTES {
@@ -76,12 +76,12 @@ impl Frames {
             (self.parts, self.size) = (Vec::new(), 0);
         } else if !is_set(MORE) {
             self.messages += 1;
-            passed.extend(NUMBER_BODY.iter().chain(&self.messages.to_be_bytes()));
+            forwarded.extend(ULONG_BODY_PREFIX.iter().chain(&self.messages.to_be_bytes()));
             message = Some((self.messages, self.take_message()));
         }
-        let size = passed.len() as u32;
-        passed[..4].copy_from_slice(&size.to_be_bytes());
-        Ok(Frame { bytes: passed.into(), message })
+        let size = forwarded.len() as u32;
+        forwarded[..4].copy_from_slice(&size.to_be_bytes());
+        Ok(Frame { bytes: forwarded.into(), message })
     }
 
     /// A copy, so that a small message does not keep a large buffer.

@@ -86,7 +86,7 @@ impl Connection {
         let session =
             fe2o3_amqp::Session::builder().buffer_size(SESSION_FRAMES).begin(&mut connection).await;
         let mut destination = broker.destination.clone();
-        if let Some(prefix) = peer.get().and_then(|item| item.missing_prefix(&destination)) {
+        if let Some(prefix) = peer.get().and_then(|peer| peer.missing_prefix(&destination)) {
             destination.name.insert_str(0, prefix);
         }
         Ok(Connection {
@@ -95,16 +95,16 @@ impl Connection {
             connection,
             messages,
             destination,
-            has_shared_subscriptions: peer.get().is_some_and(|item| item.has_shared_subscriptions),
+            has_shared_subscriptions: peer.get().is_some_and(|peer| peer.has_shared_subscriptions),
         })
     }
 
-    /// Anything that `detaching` owns or returns lives until the socket is closed.
-    pub(crate) async fn close<T>(self, detaching: impl Future<Output = T>) {
+    /// Anything that `detach` owns or returns lives until the socket is closed.
+    pub(crate) async fn close<T>(self, detach: impl Future<Output = T>) {
         let Connection { shutdown, mut session, mut connection, messages, .. } = self;
         drop(messages);
         let closing = pin!(async {
-            let link = detaching.await;
+            let link = detach.await;
             // The connection ends either way.
             session.end().await.ok();
             connection.close().await.ok();

@@ -32,17 +32,17 @@ impl Peer {
             None => &[],
         };
         let has_shared_subscriptions =
-            capabilities.iter().any(|item| item.text() == Some("SHARED-SUBS"));
+            capabilities.iter().any(|capability| capability.text() == Some("SHARED-SUBS"));
         Peer { queue_prefix, topic_prefix, has_shared_subscriptions }
     }
 
     /// Returns the prefix for a destination, unless its name already has one.
     pub(super) fn missing_prefix(&self, destination: &Destination) -> Option<&str> {
-        let has = |prefix: &str| !prefix.is_empty() && destination.name.starts_with(prefix);
+        let has_prefix = |prefix: &str| !prefix.is_empty() && destination.name.starts_with(prefix);
         let prefix = match destination.kind {
             Kind::Queue => &self.queue_prefix,
             Kind::Topic => &self.topic_prefix,
         };
-        (!has(&self.queue_prefix) && !has(&self.topic_prefix)).then_some(prefix)
+        (!has_prefix(&self.queue_prefix) && !has_prefix(&self.topic_prefix)).then_some(prefix)
     }
 }

@@ -41,13 +41,12 @@ impl Producer {
         let target = Target::builder()
             .address(destination.name.as_str())
             .capabilities(vec![Symbol::from(destination.kind.name())]);
-        let attaching = Sender::builder()
+        let attach = Sender::builder()
             .name(unique_name())
             .target(target.build())
             .sender_settle_mode(SenderSettleMode::Unsettled)
             .attach(&mut connection.session);
-        let sender =
-            Box::pin(attaching).await.map_err(JmsError::context("open the destination"))?;
+        let sender = Box::pin(attach).await.map_err(JmsError::context("open the destination"))?;
         Ok(Producer { connection, sender, sent: 0, outcomes: VecDeque::new() })
     }
 }

@@ -18,7 +18,7 @@ pub(super) enum Amqp {
 impl Amqp {
     /// A descriptor is a code or a name.
     pub(super) fn is_descriptor(&self, code: u64, name: &str) -> bool {
-        matches!(self, Amqp::Ulong(own) if *own == code) || self.text() == Some(name)
+        matches!(self, Amqp::Ulong(actual) if *actual == code) || self.text() == Some(name)
     }
 
     pub(super) fn text(&self) -> Option<&str> {

@@ -34,8 +34,8 @@ pub(super) struct Layout {
     pub(super) avro: Vec<(Option<Schema>, Box<dyn Encoder>)>,
 }
 
-fn text(of: &SchemaAndValue) -> Option<String> {
-    json::text(of.schema.as_ref(), &of.value)
+fn text(data: &SchemaAndValue) -> Option<String> {
+    json::text(data.schema.as_ref(), &data.value)
 }
 
 impl Layout {
@@ -69,13 +69,13 @@ impl Layout {
         properties.into_iter().map(|(name, value)| (name.to_owned(), value)).collect()
     }
 
-    fn payload(&mut self, of: &SchemaAndValue) -> Result<Payload, JmsError> {
-        Ok(match (self.format, &of.value) {
+    fn payload(&mut self, data: &SchemaAndValue) -> Result<Payload, JmsError> {
+        Ok(match (self.format, &data.value) {
             (Format::String | Format::Json, Value::Null) => Payload::Text(None),
             (Format::Bytes | Format::Avro, Value::Null) => Payload::Bytes(bytes::Bytes::new()),
-            (Format::String, _) => Payload::Text(text(of)),
+            (Format::String, _) => Payload::Text(text(data)),
             (Format::Json, value) => {
-                Payload::Text(Some(json::to_json(of.schema.as_ref(), value).to_string()))
+                Payload::Text(Some(json::to_json(data.schema.as_ref(), value).to_string()))
             }
             (Format::Bytes, Value::Bytes(bytes)) => Payload::Bytes(bytes.clone()),
             (Format::Bytes, _) => {
@@ -84,7 +84,7 @@ impl Layout {
                 )));
             }
             (Format::Avro, _) => {
-                let bytes = self.avro(of).map_err(|error| {
+                let bytes = self.avro(data).map_err(|error| {
                     JmsError::Message(format!("the value cannot be Avro: {error}"))
                 })?;
                 Payload::Bytes(bytes.into())
@@ -92,16 +92,16 @@ impl Layout {
         })
     }
 
-    fn avro(&mut self, of: &SchemaAndValue) -> Result<Vec<u8>, FormatError> {
+    fn avro(&mut self, data: &SchemaAndValue) -> Result<Vec<u8>, FormatError> {
         let mut bytes = Vec::new();
-        if let Some((_, encoder)) = self.avro.iter().find(|(schema, _)| *schema == of.schema) {
-            return encoder.encode(&of.value, &mut bytes).map(|()| bytes);
+        if let Some((_, encoder)) = self.avro.iter().find(|(schema, _)| *schema == data.schema) {
+            return encoder.encode(&data.value, &mut bytes).map(|()| bytes);
         }
-        let (avro, schema) = (Avro::default(), of.schema.as_ref());
+        let (avro, schema) = (Avro::default(), data.schema.as_ref());
         let encoder = avro.encoder(schema, &Definition::new(avro.describe(schema)?), Fit::Own)?;
-        encoder.encode(&of.value, &mut bytes)?;
+        encoder.encode(&data.value, &mut bytes)?;
         self.avro.truncate(MAX_ENCODERS - 1);
-        self.avro.insert(0, (of.schema.clone(), encoder));
+        self.avro.insert(0, (data.schema.clone(), encoder));
         Ok(bytes)
     }
 }

@@ -16,10 +16,11 @@ pub(super) struct Progress {
 impl Progress {
     /// Returns whether these records are a retry, and resets otherwise.
     pub(super) fn begin(&mut self, records: &[SinkRecord]) -> bool {
-        let identity = |of: &SinkRecord| {
-            (of.original.clone(), of.offset, of.record.timestamp_ms, of.raw.clone())
+        let identity = |record: &SinkRecord| {
+            (record.original.clone(), record.offset, record.record.timestamp_ms, record.raw.clone())
         };
-        let records = (records.len(), [records.first(), records.last()].map(|of| of.map(identity)));
+        let records =
+            (records.len(), [records.first(), records.last()].map(|record| record.map(identity)));
         let is_retry = self.records == records;
         if !is_retry {
             *self = Progress { records, done: 0 };

@@ -39,20 +39,21 @@ impl SinkWriter {
         };
         let (mut in_flight, mut bytes) = (VecDeque::new(), 0);
         // Send the failed message alone, or each retry would duplicate its successors.
-        let mut max = if self.progress.begin(records) { 1 } else { MAX_MESSAGES_IN_FLIGHT };
+        let mut max_in_flight =
+            if self.progress.begin(records) { 1 } else { MAX_MESSAGES_IN_FLIGHT };
         for record in records.iter().skip(self.progress.done) {
             let sent = self.send(&mut *producer, record).await;
             bytes += sent.as_ref().unwrap_or(&0);
-            let is_lost = matches!(sent, Err(JmsError::Retriable(_)));
+            let is_disconnected = matches!(sent, Err(JmsError::Retriable(_)));
             in_flight.push_back((record, sent));
-            if is_lost {
+            if is_disconnected {
                 break;
             }
-            while (bytes > MAX_BYTES_IN_FLIGHT || in_flight.len() >= max)
+            while (bytes > MAX_BYTES_IN_FLIGHT || in_flight.len() >= max_in_flight)
                 && let Some(oldest) = in_flight.pop_front()
             {
                 bytes -= self.finish(&mut *producer, oldest).await?;
-                max = MAX_MESSAGES_IN_FLIGHT;
+                max_in_flight = MAX_MESSAGES_IN_FLIGHT;
             }
         }
         for oldest in in_flight {

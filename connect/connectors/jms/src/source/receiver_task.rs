@@ -29,8 +29,8 @@ pub(super) struct ReceiverTask {
 impl ReceiverTask {
     /// Connects after `wait`.
     pub(super) fn start(settings: Arc<Settings>, wait: Duration) -> ReceiverTask {
-        let (deliver, deliveries) = unbounded_channel();
-        let (acknowledgements, mut counts) = unbounded_channel();
+        let (sender, deliveries) = unbounded_channel();
+        let (acknowledgements, mut ack_counts) = unbounded_channel();
         let has_subscribed = Arc::new(AtomicBool::new(false));
         let subscribed = Arc::clone(&has_subscribed);
         let task = tokio::spawn(async move {
@@ -41,12 +41,12 @@ impl ReceiverTask {
             let connected = tokio::select! {
                 connected = connecting => connected,
                 // Nothing is delivered yet, so this is the end of the task.
-                _ = counts.recv() => return,
+                _ = ack_counts.recv() => return,
             };
             subscribed.store(connected.is_ok(), Ordering::Relaxed);
-            let running = async { connected?.run(&deliver, counts).await };
+            let running = async { connected?.run(&sender, ack_counts).await };
             if let Err(error) = running.await {
-                deliver.send(Err(error)).ok();
+                sender.send(Err(error)).ok();
             }
         });
         ReceiverTask {
@@ -101,18 +101,18 @@ impl Reader {
 
     async fn run(
         mut self,
-        deliver: &UnboundedSender<Delivery>,
-        mut counts: UnboundedReceiver<usize>,
+        sender: &UnboundedSender<Delivery>,
+        mut ack_counts: UnboundedReceiver<usize>,
     ) -> Result<(), JmsError> {
         loop {
             tokio::select! {
                 biased;
-                count = counts.recv() => match count {
+                count = ack_counts.recv() => match count {
                     Some(count) => self.acknowledge(count).await?,
                     None => break,
                 },
                 received = self.consumer.receive(), if self.pending < self.max_pending => {
-                    deliver.send(self.hold(received)?).ok();
+                    sender.send(self.track_delivery(received)?).ok();
                 }
             }
         }
@@ -122,7 +122,7 @@ impl Reader {
     }
 
     /// Fails if the connection is lost.
-    fn hold(&mut self, received: Delivery) -> Result<Delivery, JmsError> {
+    fn track_delivery(&mut self, received: Delivery) -> Result<Delivery, JmsError> {
         match &received {
             Ok(_) => self.pending += 1,
             // Nothing more is received, but the messages before this one are still acknowledged.

@@ -26,7 +26,7 @@ const PROPERTY_FIELDS: [(&str, Type); 9] = [
 pub(super) struct RecordBuilder {
     topic: Str,
     /// For messages that name none.
-    read_from: Destination,
+    default_destination: Destination,
     partition: Arc<OffsetMap>,
     key: Schema,
     value: Schema,
@@ -43,7 +43,7 @@ fn optional_text(text: Option<String>) -> Value {
 }
 
 impl RecordBuilder {
-    pub(super) fn new(topic: Str, read_from: Destination) -> RecordBuilder {
+    pub(super) fn new(topic: Str, default_destination: Destination) -> RecordBuilder {
         let destination = struct_schema("Destination")
             .field("destinationType", Schema::string())
             .field("name", Schema::string());
@@ -74,7 +74,7 @@ impl RecordBuilder {
         let key = struct_schema("Key").field("messageID", Schema::string()).build();
         RecordBuilder {
             topic,
-            read_from,
+            default_destination,
             partition: Arc::default(),
             key,
             value,
@@ -100,7 +100,7 @@ impl RecordBuilder {
             Value::Int32(if message.is_persistent { 2 } else { 1 }),
             optional_text(message.correlation_id),
             message.reply_to.map_or(Ok(Value::Null), |to| self.destination(&to))?,
-            self.destination(message.destination.as_ref().unwrap_or(&self.read_from))?,
+            self.destination(message.destination.as_ref().unwrap_or(&self.default_destination))?,
             Value::Boolean(message.is_redelivered),
             optional_text(message.type_),
             Value::Int64(message.expiration),
@@ -112,8 +112,8 @@ impl RecordBuilder {
         ];
         let record = ConnectRecord {
             topic: self.topic.clone(),
-            key: SchemaAndValue::new(self.key.clone(), filled(&self.key, vec![id])?),
-            value: SchemaAndValue::new(self.value.clone(), filled(&self.value, fields)?),
+            key: SchemaAndValue::new(self.key.clone(), struct_value(&self.key, vec![id])?),
+            value: SchemaAndValue::new(self.value.clone(), struct_value(&self.value, fields)?),
             timestamp_ms: Some(message.timestamp).filter(|timestamp| *timestamp > 0),
             ..ConnectRecord::default()
         };
@@ -124,10 +124,10 @@ impl RecordBuilder {
         })
     }
 
-    fn destination(&self, to: &Destination) -> Result<Value, DataError> {
-        filled(
+    fn destination(&self, destination: &Destination) -> Result<Value, DataError> {
+        struct_value(
             &self.destination,
-            vec![Value::String(to.kind.name().into()), Value::string(&to.name)],
+            vec![Value::String(destination.kind.name().into()), Value::string(&destination.name)],
         )
     }
 
@@ -141,12 +141,12 @@ impl RecordBuilder {
                 (fields[0], fields[1 + index]) =
                     (Value::String(PROPERTY_FIELDS[index].0.into()), value);
             }
-            Ok((Value::String(name.into()), filled(&self.property, fields)?))
+            Ok((Value::String(name.into()), struct_value(&self.property, fields)?))
         });
         entries.collect::<Result<_, _>>().map(Value::Map)
     }
 }
 
-fn filled(schema: &Schema, fields: Vec<Value>) -> Result<Value, DataError> {
+fn struct_value(schema: &Schema, fields: Vec<Value>) -> Result<Value, DataError> {
     Struct::new(schema.clone(), fields).map(Value::Struct)
 }

@@ -75,7 +75,7 @@ impl Running {
             return self.failure.take().map_or(Ok(records), |error| Err(self.recover(error)));
         }
         self.backoff.reset();
-        self.ack_tracker.polled(records.len());
+        self.ack_tracker.record_polled(records.len());
         Ok(records)
     }
 
@@ -85,7 +85,7 @@ impl Running {
                 "{reason}; remove it from the JMS broker, and restart the task"
             )),
             JmsError::Retriable(reason) => {
-                self.ack_tracker.connection_lost();
+                self.ack_tracker.mark_stale();
                 self.receiver_task =
                     ReceiverTask::start(Arc::clone(&self.settings), self.backoff.next_delay());
                 self.reason = Some(reason.clone());
@@ -141,7 +141,7 @@ impl SourceTask for JmsSourceTask {
 
     fn acknowledged(&mut self, offsets: &[Option<i64>]) {
         if let Some(running) = &mut self.running {
-            running.receiver_task.acknowledge(running.ack_tracker.acknowledged(offsets.len()));
+            running.receiver_task.acknowledge(running.ack_tracker.acknowledge(offsets.len()));
         }
     }
 

@@ -39,7 +39,7 @@ impl Connection {
         client_id: Option<&str>,
     ) -> Result<Connection, JmsError> {
         let Connected { host, mut socket, shutdown, window } = connected;
-        let hello = Frame::new("CONNECT")
+        let connect = Frame::new("CONNECT")
             .with("accept-version", "1.2")
             .with("host", broker.url.virtual_host.as_ref().unwrap_or(&host))
             .with("heart-beat", format!("{0},{0}", HEARTBEAT_INTERVAL.as_millis()))
@@ -47,12 +47,12 @@ impl Connection {
             .with_optional("passcode", broker.login.as_ref().map(|(_, password)| password))
             .with_optional("client-id", client_id);
         socket
-            .write_all(&hello.encode().map_err(|error| JmsError::Retriable(error.to_string()))?)
+            .write_all(&connect.encode().map_err(|error| JmsError::Retriable(error.to_string()))?)
             .await?;
         socket.flush().await?;
         let mut reader = FramedRead::new(&mut socket, Codec::default());
         let response =
-            checked(reader.next().await).map_err(JmsError::context("log in by STOMP"))?;
+            check_frame(reader.next().await).map_err(JmsError::context("log in by STOMP"))?;
         if response.command != "CONNECTED" || response.header("version") != Some("1.2") {
             return Err(JmsError::Retriable("the broker does not speak STOMP 1.2".to_owned()));
         }
@@ -109,7 +109,7 @@ impl Connection {
 
     /// Cancel safe.
     pub(super) async fn receive(&mut self) -> Result<Frame, JmsError> {
-        checked(self.incoming.recv().await)
+        check_frame(self.incoming.recv().await)
     }
 
     pub(crate) async fn close(mut self) {
@@ -119,7 +119,7 @@ impl Connection {
     }
 }
 
-fn checked(read: Option<Result<Frame, JmsError>>) -> Result<Frame, JmsError> {
+fn check_frame(read: Option<Result<Frame, JmsError>>) -> Result<Frame, JmsError> {
     let frame = read.ok_or_else(|| {
         JmsError::Retriable("the JMS broker has closed the connection".to_owned())
     })??;

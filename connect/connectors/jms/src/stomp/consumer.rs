@@ -71,7 +71,7 @@ impl Consumer {
             id = id.rsplit(',').next().unwrap_or(id);
         }
         let mut seen = HashSet::new();
-        let own = frame.headers.iter().filter(|(name, _)| {
+        let properties = frame.headers.iter().filter(|(name, _)| {
             (name == "content-type" || !is_reserved(name)) && seen.insert(name)
         });
         Incoming {
@@ -90,7 +90,9 @@ impl Consumer {
             destination: frame
                 .header("destination")
                 .map(|to| Destination::from_address(to, self.kind)),
-            properties: own.map(|(name, value)| (name.clone(), Value::string(value))).collect(),
+            properties: properties
+                .map(|(name, value)| (name.clone(), Value::string(value)))
+                .collect(),
             body: body(&frame, self.connection.is_artemis),
         }
     }
@@ -99,9 +101,9 @@ impl Consumer {
 /// JMS brokers give a length to bytes, and none to text. Artemis gives one to text too, but only
 /// after the message's own headers.
 fn body(frame: &Frame, is_artemis: bool) -> Body {
-    let mut early =
+    let mut leading_headers =
         frame.headers.iter().take_while(|(name, _)| !is_artemis || name != "message-id");
-    let is_text = early.all(|(name, _)| name != CONTENT_LENGTH)
+    let is_text = leading_headers.all(|(name, _)| name != CONTENT_LENGTH)
         || frame
             .header("content-type")
             .is_some_and(|type_| type_.to_ascii_lowercase().starts_with("text/"));

@@ -63,7 +63,7 @@ impl Producer {
 fn encode(start: Frame, message: Outgoing) -> Frame {
     let mut frame = start
         .with("persistent", message.is_persistent)
-        .with_optional("expires", message.expiry.map(|(_, at)| at))
+        .with_optional("expires", message.expiry.map(|(_, expires_at)| expires_at))
         .with_optional("correlation-id", message.correlation_id);
     for (name, value) in message.properties {
         let name = if is_reserved(&name) { format!("kafka_{name}") } else { name };

@@ -29,10 +29,10 @@ pub(super) fn read_endpoint(authority: &str, default_port: u16) -> Result<Endpoi
     };
     let port = port.filter(|port| *port > 0).ok_or(UrlError::InvalidPort)?;
     let inner = host.strip_prefix('[').and_then(|host| host.strip_suffix(']'));
-    let is_name = |c: char| c.is_ascii_alphanumeric() || "-._".contains(c);
+    let is_host_char = |c: char| c.is_ascii_alphanumeric() || "-._".contains(c);
     match inner {
         Some(host) if host.parse::<std::net::Ipv6Addr>().is_ok() => Ok(host),
-        None if !host.is_empty() && host.chars().all(is_name) => Ok(host),
+        None if !host.is_empty() && host.chars().all(is_host_char) => Ok(host),
         _ => Err(UrlError::InvalidHost),
     }
     .map(|host| Endpoint { host: host.to_owned(), port })

@@ -26,8 +26,8 @@ impl Group {
         for (partition, position) in outcome.translation.positions {
             let last = self.positions.get(&partition).filter(|last| !position.replaces(**last));
             // The syncs may have forgotten the run by which the same offset was translated before.
-            let same = last.filter(|last| last.source_offset == position.source_offset);
-            self.repeated = self.repeated.saturating_add(same.unwrap_or(&position).repeated);
+            let unchanged = last.filter(|last| last.source_offset == position.source_offset);
+            self.repeated = self.repeated.saturating_add(unchanged.unwrap_or(&position).repeated);
             if last.is_none() {
                 self.positions.insert(partition.clone(), position);
                 let GroupPosition { source_offset, target_offset, .. } = position;
@@ -46,7 +46,8 @@ impl Group {
         let help =
             "Time at which a group's current offsets on the target were read from the source";
         let as_of = self.committed_as_of.map(|ms| ms as f64 / 1000.0);
-        let synced = as_of.map(|item| gauge("mirror_group_synced_timestamp_seconds", help, item));
+        let synced =
+            as_of.map(|seconds| gauge("mirror_group_synced_timestamp_seconds", help, seconds));
         [repeated].into_iter().chain(synced)
     }
 }

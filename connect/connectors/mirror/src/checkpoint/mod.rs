@@ -46,11 +46,11 @@ impl Settings {
             keys::interval(parsed, "emit.checkpoints"),
             keys::interval(parsed, "sync.group.offsets"),
         );
-        let need = "name the worker's own cluster, where the connector looks for the copies of topics and commits offsets";
+        let requirement = "name the worker's own cluster, where the connector looks for the copies of topics and commits offsets";
         Ok(Settings {
             flow: Flow::new(parsed),
             source: Cluster::new(config, SOURCE, "name the cluster that has the groups")?,
-            target: Cluster::new(config, TARGET, need)?,
+            target: Cluster::new(config, TARGET, requirement)?,
             topics: Filter::new(parsed, "topics")?,
             groups: Filter::new(parsed, "groups")?,
             replicas: keys::replicas(parsed, "checkpoints.topic.replication.factor"),
@@ -79,8 +79,9 @@ impl Connector for CheckpointConnector {
 
     fn validate_live(&self, config: &Config) -> Vec<(String, String)> {
         ConfigProblem::list(
-            Settings::new(config)
-                .and_then(|item| item.source.check().and_then(|()| item.target.check())),
+            Settings::new(config).and_then(|settings| {
+                settings.source.check().and_then(|()| settings.target.check())
+            }),
         )
     }
 

@@ -23,7 +23,12 @@ pub(super) async fn topics(admin: &Admin) -> Result<Topics, ClientError> {
 }
 
 /// The copies that still have records of other producers, and the offsets before which those are.
-pub(super) async fn others(target: &Admin, topics: &Topics, flow: &Flow, log: &SyncLog) -> Offsets {
+pub(super) async fn foreign_record_ends(
+    target: &Admin,
+    topics: &Topics,
+    flow: &Flow,
+    log: &SyncLog,
+) -> Offsets {
     let mut ends = Offsets::new();
     for (original, mark) in &log.marks {
         let copy = flow.target_name(&original.topic);
@@ -40,25 +45,25 @@ pub(super) async fn others(target: &Admin, topics: &Topics, flow: &Flow, log: &S
     ends
 }
 
-/// Moves the group forward from its `present` offsets, never back. False when it has members on the
+/// Moves the group forward from its `current` offsets, never back. False when it has members on the
 /// target.
 pub(super) async fn commit(
     target: &Admin,
     group: &str,
     translation: &Translation,
-    present: &Offsets,
+    current: &Offsets,
 ) -> Result<bool, ClientError> {
     let positions = translation
         .positions
         .iter()
-        .map(|(partition, item)| (partition.clone(), item.target_offset));
-    let later: Vec<_> =
-        positions.filter(|(partition, offset)| present.get(partition) < Some(offset)).collect();
-    if later.is_empty() {
+        .map(|(partition, position)| (partition.clone(), position.target_offset));
+    let advanced: Vec<_> =
+        positions.filter(|(partition, offset)| current.get(partition) < Some(offset)).collect();
+    if advanced.is_empty() {
         return Ok(true);
     }
     // The coordinator rejects this commit if the group has members, so there is no race.
-    match target.alter_offsets(group, &later).await {
+    match target.alter_offsets(group, &advanced).await {
         Err(error) if error.code() == Some(ErrorCode::UNKNOWN_MEMBER_ID) => Ok(false),
         result => result.map(|()| true),
     }

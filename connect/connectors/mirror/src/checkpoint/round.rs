@@ -8,7 +8,7 @@ use futures_util::{StreamExt, stream};
 use tokio::time::Instant;
 
 use super::Settings;
-use super::requests::{commit, offsets, others, topics};
+use super::requests::{commit, foreign_record_ends, offsets, topics};
 use super::translation::{Translation, Translator};
 use crate::error::{ClusterError, ErrorContext};
 use crate::offsets::SyncLog;
@@ -26,7 +26,7 @@ pub(super) struct Checkpointer {
     pub(super) settings: Settings,
     source: Admin,
     target: Admin,
-    own: SyncLog,
+    forward: SyncLog,
     reverse: SyncLog,
     groups: Option<(Instant, Vec<String>)>,
 }
@@ -38,7 +38,7 @@ impl Checkpointer {
     ) -> Result<Checkpointer, ConfigProblem> {
         let (source, target) = (settings.source.client(context)?, settings.target.client(context)?);
         Ok(Checkpointer {
-            own: SyncLog::for_flow(&settings.flow, &source, &target),
+            forward: SyncLog::for_flow(&settings.flow, &source, &target),
             reverse: SyncLog::for_reverse_flow(&settings.flow, &source, &target),
             settings,
             source: source.admin(),
@@ -50,8 +50,9 @@ impl Checkpointer {
     /// Why no offset can be translated, after a round.
     pub(super) fn untranslatable_reason(&self) -> Option<String> {
         let side = self.settings.flow.syncs_cluster("source", "target");
-        let is_empty = self.own.syncs.is_empty() && self.reverse.syncs.is_empty();
-        is_empty.then(|| format!("waits for offset syncs in {} on the {side}", self.own.topic()))
+        let is_empty = self.forward.syncs.is_empty() && self.reverse.syncs.is_empty();
+        is_empty
+            .then(|| format!("waits for offset syncs in {} on the {side}", self.forward.topic()))
     }
 
     pub(super) async fn next(
@@ -60,41 +61,44 @@ impl Checkpointer {
         let groups = self.groups().await?;
         let source = topics(&self.source).await.context("list the source's topics")?;
         let target = topics(&self.target).await.context("list the target's topics")?;
-        self.own.catch_up().await?;
+        self.forward.catch_up().await?;
         self.reverse.catch_up().await?;
-        let others = others(&self.target, &target, &self.settings.flow, &self.own).await;
+        let foreign_records =
+            foreign_record_ends(&self.target, &target, &self.settings.flow, &self.forward).await;
         let translator = Translator {
             flow: &self.settings.flow,
             filter: &self.settings.topics,
             source: &source,
             target: &target,
-            own: &self.own.syncs,
+            forward: &self.forward.syncs,
             reverse: &self.reverse.syncs,
-            others: &others,
+            foreign_records: &foreign_records,
         };
-        let each: Vec<_> = groups.into_iter().map(|group| self.named(group, &translator)).collect();
-        Ok(stream::iter(each).buffered(CONCURRENCY).collect().await)
+        let translations: Vec<_> =
+            groups.into_iter().map(|group| self.translate_with_name(group, &translator)).collect();
+        Ok(stream::iter(translations).buffered(CONCURRENCY).collect().await)
     }
 
     async fn groups(&mut self) -> Result<Vec<String>, ClusterError> {
         let is_fresh = |listed: &Instant| {
-            self.settings.groups_interval.is_none_or(|item| listed.elapsed() < item)
+            self.settings.groups_interval.is_none_or(|interval| listed.elapsed() < interval)
         };
         if let Some((_, groups)) = self.groups.as_ref().filter(|(listed, _)| is_fresh(listed)) {
             return Ok(groups.clone());
         }
         let listed = self.source.list_groups().await.context("list the source's groups")?;
-        let readers =
-            listed.into_iter().filter(|item| !matches!(&*item.protocol_type, "connect" | "share"));
-        let groups: Vec<String> = readers
-            .map(|item| item.group_id)
-            .filter(|item| self.settings.groups.accepts(item))
+        let consumer_groups = listed
+            .into_iter()
+            .filter(|group| !matches!(&*group.protocol_type, "connect" | "share"));
+        let groups: Vec<String> = consumer_groups
+            .map(|group| group.group_id)
+            .filter(|id| self.settings.groups.accepts(id))
             .collect();
         self.groups = Some((Instant::now(), groups.clone()));
         Ok(groups)
     }
 
-    async fn named(
+    async fn translate_with_name(
         &self,
         group: String,
         translator: &Translator<'_>,
@@ -112,18 +116,19 @@ impl Checkpointer {
         let committed = offsets(&self.source, group).await;
         let mut translation = translator
             .translate(&committed.context(format!("read the offsets of the group {group}"))?);
-        let commits =
-            |item: &Translation| self.settings.commits_offsets && !item.positions.is_empty();
-        if !commits(&translation) && translation.others.is_empty() {
+        let should_commit = |translation: &Translation| {
+            self.settings.commits_offsets && !translation.positions.is_empty()
+        };
+        if !should_commit(&translation) && translation.foreign_records.is_empty() {
             return Ok(Outcome { translation, committed_as_of: None });
         }
-        let present = offsets(&self.target, group).await;
-        let present =
-            present.context(format!("read the offsets of the group {group} on the target"))?;
-        translation.remove_unsafe(&present);
+        let current = offsets(&self.target, group).await;
+        let current =
+            current.context(format!("read the offsets of the group {group} on the target"))?;
+        translation.remove_unsafe(&current);
         let mut committed_as_of = None;
-        if commits(&translation) {
-            let is_committed = commit(&self.target, group, &translation, &present).await;
+        if should_commit(&translation) {
+            let is_committed = commit(&self.target, group, &translation, &current).await;
             let is_committed = is_committed
                 .context(format!("commit offsets of the group {group} on the target"))?;
             committed_as_of = is_committed.then_some(read_ms);

@@ -34,11 +34,11 @@ pub(super) struct CheckpointTask {
 
 /// Reserves a channel slot before each round, so it pauses when the task is not polled.
 async fn run(mut rounds: Checkpointer, reports: mpsc::Sender<Report>) {
-    while let Ok(position) = reports.reserve().await {
+    while let Ok(permit) = reports.reserve().await {
         let report = rounds.next().await.map(|groups| (groups, rounds.untranslatable_reason()));
         let interval = rounds.settings.interval.unwrap_or(RETRY_WAIT);
         let wait = if report.is_ok() { interval } else { interval.min(RETRY_WAIT) };
-        position.send(report);
+        permit.send(report);
         tokio::time::sleep(wait).await;
     }
 }
@@ -48,21 +48,23 @@ impl CheckpointTask {
         self.has_failed = report.is_err();
         let mut failures = Vec::new();
         match report {
-            Ok((outcomes, lack)) => {
-                let mut before = std::mem::take(&mut self.groups);
+            Ok((outcomes, untranslatable_reason)) => {
+                let mut previous = std::mem::take(&mut self.groups);
                 for (name, outcome) in outcomes {
-                    let mut group = before.remove(&name).unwrap_or_default();
+                    let mut group = previous.remove(&name).unwrap_or_default();
                     match outcome {
                         Ok(outcome) => {
-                            let others = outcome.translation.others.iter();
-                            failures.extend(others.map(|(copy, item)| item.note(&name, copy)));
+                            let foreign_records = outcome.translation.foreign_records.iter();
+                            failures.extend(
+                                foreign_records.map(|(copy, records)| records.note(&name, copy)),
+                            );
                             self.unsent.extend(group.update(&name, outcome));
                         }
                         Err(error) => failures.push(error.to_string()),
                     }
                     self.groups.insert(name, group);
                 }
-                failures.extend(lack);
+                failures.extend(untranslatable_reason);
             }
             Err(error) => failures.push(error.to_string()),
         }
@@ -86,18 +88,18 @@ impl SourceTask for CheckpointTask {
             let settings = Settings::new(config)?;
             self.topic =
                 settings.emits_checkpoints.then(|| settings.flow.checkpoints_topic().into());
-            let (rounds, (reports, reported)) =
+            let (rounds, (reports, receiver)) =
                 (Checkpointer::new(settings, &context.connector)?, mpsc::channel(1));
             self.rounds =
-                Some((reported, AbortOnDropHandle::new(tokio::spawn(run(rounds, reports)))));
+                Some((receiver, AbortOnDropHandle::new(tokio::spawn(run(rounds, reports)))));
             Ok(())
         })
     }
 
     fn poll(&mut self) -> BoxFuture<'_, Result<Vec<SourceRecord>, ConnectError>> {
         Box::pin(async {
-            if let Some((reported, _)) = self.rounds.as_mut().filter(|_| self.unsent.is_empty())
-                && let Ok(report) = tokio::time::timeout(POLL_WAIT, reported.recv()).await
+            if let Some((receiver, _)) = self.rounds.as_mut().filter(|_| self.unsent.is_empty())
+                && let Ok(report) = tokio::time::timeout(POLL_WAIT, receiver.recv()).await
             {
                 self.take(report.ok_or_else(|| {
                     ConnectError::fatal("the translation of offsets has panicked")

@@ -33,8 +33,8 @@ fn translate(
 /// From `a` to `b`.
 fn translation(
     lines: &str,
-    (own, reverse): (&Syncs, &Syncs),
-    others: &BTreeMap<TopicPartition, i64>,
+    (forward, reverse): (&Syncs, &Syncs),
+    foreign_records: &BTreeMap<TopicPartition, i64>,
     topic: &'static str,
     offset: i64,
 ) -> Translation {
@@ -46,17 +46,17 @@ fn translation(
         filter: &settings.topics,
         source,
         target,
-        own,
+        forward,
         reverse,
-        others,
+        foreign_records,
     };
     translator.translate(&BTreeMap::from([(TopicPartition::new(topic, 0), offset)]))
 }
 
 #[test]
 fn translates_offsets_in_both_directions() {
-    let (own, reverse) = (syncs((ON_A, ON_B), 500), syncs((ON_B, ON_A), 30));
-    let both = (&own, &reverse);
+    let (forward, reverse) = (syncs((ON_A, ON_B), 500), syncs((ON_B, ON_A), 30));
+    let both = (&forward, &reverse);
     assert_eq!(translate("topics=orders", both, "orders", 40), Some(("a.orders".into(), 530)));
     assert_eq!(translate("topics=orders", both, "b.orders", 40), Some(("orders".into(), 20)));
     assert_eq!(translate("topics=other", both, "orders", 40), None);
@@ -64,7 +64,7 @@ fn translates_offsets_in_both_directions() {
     assert_eq!(translate(identity, both, "orders", 40), Some(("orders".into(), 20)));
     assert_eq!(translate(identity, both, "orders", 20), None);
     assert_eq!(
-        translate(identity, (&own, &Syncs::new()), "orders", 20),
+        translate(identity, (&forward, &Syncs::new()), "orders", 20),
         Some(("orders".into(), 510))
     );
 }
@@ -80,7 +80,8 @@ fn ignores_syncs_of_recreated_topic() {
 #[test]
 fn group_passes_foreign_records_only_after_reading_them() {
     let at = |offset| BTreeMap::from([(TopicPartition::new("orders", 0), offset)]);
-    let (own, reverse, none) = (syncs((ON_A, ON_B), 500), syncs((ON_B, ON_A), 30), Syncs::new());
+    let (forward, reverse, none) =
+        (syncs((ON_A, ON_B), 500), syncs((ON_B, ON_A), 30), Syncs::new());
     let identity = "replication.policy.class=IdentityReplicationPolicy";
     for (reverse, present, is_moved) in [
         (&none, BTreeMap::new(), false),
@@ -89,22 +90,22 @@ fn group_passes_foreign_records_only_after_reading_them() {
         // It has read their copies on the source.
         (&reverse, BTreeMap::new(), true),
     ] {
-        let mut translation = translation(identity, (&own, reverse), &at(500), "orders", 40);
+        let mut translation = translation(identity, (&forward, reverse), &at(500), "orders", 40);
         translation.remove_unsafe(&present);
-        let Translation { positions, untranslated, others } = translation;
+        let Translation { positions, untranslated, foreign_records } = translation;
         let expected = if is_moved { (1, 0, 0) } else { (0, 40, 1) };
-        assert_eq!((positions.len(), untranslated, others.len()), expected, "{present:?}");
+        assert_eq!((positions.len(), untranslated, foreign_records.len()), expected, "{present:?}");
     }
 }
 
 #[test]
 fn suggests_commit_only_if_no_unread_record_is_skipped() {
-    let (own, copy) = (syncs((ON_A, ON_B), 500), TopicPartition::new("a.orders", 0));
+    let (forward, copy) = (syncs((ON_A, ON_B), 500), TopicPartition::new("a.orders", 0));
     let ends = BTreeMap::from([(copy.clone(), 530)]);
     for (offset, is_offered) in [(39, false), (40, true), (41, true)] {
-        let mut translation = translation("", (&own, &Syncs::new()), &ends, "orders", offset);
+        let mut translation = translation("", (&forward, &Syncs::new()), &ends, "orders", offset);
         translation.remove_unsafe(&BTreeMap::new());
-        let note = translation.others[&copy].note("billing", &copy);
+        let note = translation.foreign_records[&copy].note("billing", &copy);
         assert!(note.contains("producers before the offset 530:"), "{note}");
         assert_eq!(note.contains("or commit that offset"), is_offered, "{note}");
     }

@@ -19,11 +19,11 @@ pub(super) struct Translator<'a> {
     pub(super) source: &'a Topics,
     pub(super) target: &'a Topics,
     /// Of the topics that are copied to the target, and of those that are copied from it.
-    pub(super) own: &'a Syncs,
+    pub(super) forward: &'a Syncs,
     pub(super) reverse: &'a Syncs,
     /// The partitions of the target that have records of other producers, and the offsets before
     /// which those are.
-    pub(super) others: &'a BTreeMap<TopicPartition, i64>,
+    pub(super) foreign_records: &'a BTreeMap<TopicPartition, i64>,
 }
 
 /// A group's position in a target partition.
@@ -53,15 +53,17 @@ pub(super) struct Translation {
     /// The sum of the offsets that cannot be translated.
     pub(super) untranslated: i64,
     /// Places that may lie behind records of other producers.
-    pub(super) others: BTreeMap<TopicPartition, ForeignRecords>,
+    pub(super) foreign_records: BTreeMap<TopicPartition, ForeignRecords>,
 }
 
 impl Translation {
     /// Takes the places out where the group, by its offsets on the target, has not read the records
-    /// of other producers. Only those stay in `others`.
-    pub(super) fn remove_unsafe(&mut self, present: &BTreeMap<TopicPartition, i64>) {
-        self.others.retain(|partition, item| present.get(partition) < Some(&item.end));
-        for position in self.others.keys().filter_map(|partition| self.positions.remove(partition))
+    /// of other producers. Only those stay in `foreign_records`.
+    pub(super) fn remove_unsafe(&mut self, current: &BTreeMap<TopicPartition, i64>) {
+        self.foreign_records
+            .retain(|partition, records| current.get(partition) < Some(&records.end));
+        for position in
+            self.foreign_records.keys().filter_map(|partition| self.positions.remove(partition))
         {
             self.untranslated = self.untranslated.saturating_add(position.source_offset);
         }
@@ -74,44 +76,48 @@ impl Translator<'_> {
         for (partition, &offset) in committed.iter().filter(|(_, offset)| **offset >= 0) {
             let Some(&source) = self.source.get(partition.topic.as_str()) else { continue };
             let original = reverse.source_name(&partition.topic);
-            let is_named = self.filter.accepts(&partition.topic);
-            if !is_named && !original.is_some_and(|item| self.filter.accepts(item)) {
+            let is_selected = self.filter.accepts(&partition.topic);
+            if !is_selected && !original.is_some_and(|name| self.filter.accepts(name)) {
                 continue;
             }
             let on_target = |name: &str| TopicPartition::new(Str::copy(name), partition.partition);
-            let copy = (is_named && !self.flow.is_from_target(&partition.topic))
+            let copy = (is_selected && !self.flow.is_from_target(&partition.topic))
                 .then(|| on_target(&self.flow.target_name(&partition.topic)));
             let options = [
                 (copy, Direction::SourceToTarget),
                 (original.map(on_target), Direction::TargetToSource),
             ];
-            let mut found = Vec::new();
+            let mut candidates = Vec::new();
             let mut is_on_target = false;
             for (other, direction) in
-                options.into_iter().filter_map(|(item, way)| Some((item?, way)))
+                options.into_iter().filter_map(|(other, direction)| Some((other?, direction)))
             {
                 let Some(&target) = self.target.get(other.topic.as_str()) else { continue };
                 is_on_target = true;
                 let ids = TopicIds { source, target };
                 let translated =
                     self.translate_with_syncs((partition, &other), ids, offset, direction);
-                found.extend(translated.map(|translated| (translated, other, ids)));
+                candidates.extend(translated.map(|translated| (translated, other, ids)));
             }
             // A topic that is copied in both directions has records of both clusters, and the group
             // has to read on in each.
-            let is_copied_back = found.len() > 1;
-            match found.into_iter().min_by_key(|(item, ..)| item.map(|item| item.offset)) {
+            let is_copied_back = candidates.len() > 1;
+            match candidates
+                .into_iter()
+                .min_by_key(|(result, ..)| result.map(|translated| translated.offset))
+            {
                 Some((Some(translated), other, ids)) => {
                     let Translated { offset: target_offset, repeated } = translated;
                     let position =
                         GroupPosition { source_offset: offset, target_offset, ids, repeated };
-                    if let Some(&end) = self.others.get(&other).filter(|_| !is_copied_back) {
-                        let others = ForeignRecords { end, translated: target_offset };
-                        translation.others.insert(other.clone(), others);
+                    if let Some(&end) = self.foreign_records.get(&other).filter(|_| !is_copied_back)
+                    {
+                        let foreign_records = ForeignRecords { end, translated: target_offset };
+                        translation.foreign_records.insert(other.clone(), foreign_records);
                     }
                     translation.positions.insert(other, position);
                 }
-                _ if is_named || is_on_target => {
+                _ if is_selected || is_on_target => {
                     translation.untranslated = translation.untranslated.saturating_add(offset);
                 }
                 _ => {}
@@ -130,7 +136,7 @@ impl Translator<'_> {
         direction: Direction,
     ) -> Option<Option<Translated>> {
         let (runs, ids) = match direction {
-            Direction::SourceToTarget => (self.own.get(on_source)?, ids),
+            Direction::SourceToTarget => (self.forward.get(on_source)?, ids),
             Direction::TargetToSource => {
                 (self.reverse.get(on_target)?, TopicIds { source: ids.target, target: ids.source })
             }

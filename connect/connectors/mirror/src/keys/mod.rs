@@ -41,23 +41,23 @@ fn define_all(keys: impl IntoIterator<Item = ConfigKey>) -> ConfigDef {
 }
 
 /// The two keys of [`interval`].
-fn periodic(subject: &str, is_on: bool, seconds: &str, doc: &str) -> ConfigDef {
+fn periodic(subject: &str, is_enabled: bool, seconds: &str, doc: &str) -> ConfigDef {
     let enabled = format!("{subject}.enabled");
-    let between = format!("Seconds between two rounds of {enabled}.");
+    let interval_doc = format!("Seconds between two rounds of {enabled}.");
     define_all([
-        key(&enabled, ConfigType::Boolean, &is_on.to_string(), doc),
-        key(&format!("{subject}.interval.seconds"), ConfigType::Long, seconds, &between),
+        key(&enabled, ConfigType::Boolean, &is_enabled.to_string(), doc),
+        key(&format!("{subject}.interval.seconds"), ConfigType::Long, seconds, &interval_doc),
     ])
 }
 
-fn replication_factor(name: &str, of: &str) -> ConfigKey {
-    let doc = format!("Replicas of {of}; -1 for the cluster's default.");
+fn replication_factor(name: &str, subject: &str) -> ConfigKey {
+    let doc = format!("Replicas of {subject}; -1 for the cluster's default.");
     key(name, ConfigType::Short, "-1", &doc).check(Validator::at_least(-1))
 }
 
-fn one_of(value: &str, words: &[&str]) -> Result<(), String> {
-    let is_known = words.iter().any(|word| word.eq_ignore_ascii_case(value));
-    if is_known { Ok(()) } else { Err(format!("write {}", words.join(" or "))) }
+fn one_of(value: &str, choices: &[&str]) -> Result<(), String> {
+    let is_known = choices.iter().any(|word| word.eq_ignore_ascii_case(value));
+    if is_known { Ok(()) } else { Err(format!("write {}", choices.join(" or "))) }
 }
 
 fn require_byte_array_converter(class: &str) -> Result<(), String> {

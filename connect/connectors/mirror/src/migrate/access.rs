@@ -20,12 +20,12 @@ impl Migration {
         let Some(desired) = matching(&self.source.admin(), &all, "source").await? else {
             return Ok(None);
         };
-        let Some(present) = matching(&target, &all, "target").await? else {
+        let Some(existing) = matching(&target, &all, "target").await? else {
             let omission = format!("{} ACLs: the target has no authorizer", desired.len());
             return Ok((!desired.is_empty()).then_some(omission));
         };
-        create_missing(&target, &desired, &present).await?;
-        let extra = present.difference(&desired).count();
+        create_missing(&target, &desired, &existing).await?;
+        let extra = existing.difference(&desired).count();
         Ok((extra > 0).then(|| {
             format!("ACL deletions: review the {extra} ACLs that exist only on the target")
         }))
@@ -37,32 +37,32 @@ impl Migration {
             BTreeSet::from(["broker configs, group configs and delegation tokens".to_owned()]);
         match source.describe_scram_credentials(&[]).await {
             Ok(users) => {
-                let present = target.describe_scram_credentials(&[]).await.unwrap_or_default();
-                let missing = users.keys().filter(|user| !present.contains_key(*user));
+                let existing = target.describe_scram_credentials(&[]).await.unwrap_or_default();
+                let missing = users.keys().filter(|user| !existing.contains_key(*user));
                 omissions.extend(missing.map(|user| {
                     format!(
                         "SCRAM password of user {user}: it cannot be read; set it on the target"
                     )
                 }));
             }
-            Err(error) => drop(omissions.insert(unlisted("SCRAM passwords", &error))),
+            Err(error) => drop(omissions.insert(listing_failed_note("SCRAM passwords", &error))),
         }
         match source.describe_quotas(&Filter::default()).await {
             Ok(quotas) => {
-                let present = target.describe_quotas(&Filter::default()).await.unwrap_or_default();
+                let existing = target.describe_quotas(&Filter::default()).await.unwrap_or_default();
                 let missing =
-                    quotas.iter().filter(|(of, quotas)| present.get(*of) != Some(*quotas));
+                    quotas.iter().filter(|(entity, quotas)| existing.get(*entity) != Some(*quotas));
                 omissions.extend(missing.map(|(entity, _)| {
                     format!("quotas of {}: set them on the target", describe(entity))
                 }));
             }
-            Err(error) => drop(omissions.insert(unlisted("quotas", &error))),
+            Err(error) => drop(omissions.insert(listing_failed_note("quotas", &error))),
         }
         omissions
     }
 }
 
-fn unlisted(subject: &str, error: &ClientError) -> String {
+fn listing_failed_note(subject: &str, error: &ClientError) -> String {
     format!("{subject}: cannot list them on the source: {error}")
 }
 

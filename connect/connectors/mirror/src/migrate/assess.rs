@@ -35,8 +35,8 @@ impl Migration {
         status.omissions.extend(self.orphans(topics).await?.iter().map(|name| {
             format!("deletion of topic {name}: its copy is read-only; delete it on the target")
         }));
-        let missing = topics.iter().filter(|item| !item.is_complete());
-        status.blockers.extend(missing.map(|item| Blocker::TopicMissing(item.name.clone())));
+        let missing = topics.iter().filter(|topic| !topic.is_complete());
+        status.blockers.extend(missing.map(|topic| Blocker::TopicMissing(topic.name.clone())));
 
         let logs = self.logs(topics).await?;
         let ends = logs.iter().map(|(partition, log)| (partition.clone(), log.source.end));

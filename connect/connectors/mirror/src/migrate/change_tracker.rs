@@ -22,12 +22,13 @@ impl<K: Ord + Clone, V: PartialEq> ChangeTracker<K, V> {
         values: impl IntoIterator<Item = (K, V)>,
         now: Instant,
     ) -> Vec<K> {
-        let mut before = std::mem::take(&mut self.seen);
+        let mut previous = std::mem::take(&mut self.seen);
         for (key, value) in values {
-            let unchanged = before.remove(&key).filter(|(known, _)| *known == value);
+            let unchanged = previous.remove(&key).filter(|(old, _)| *old == value);
             self.seen.insert(key, unchanged.unwrap_or((value, now)));
         }
-        let recent = self.seen.iter().filter(|(_, (_, at))| now.duration_since(*at) < self.period);
+        let recent =
+            self.seen.iter().filter(|(_, (_, since))| now.duration_since(*since) < self.period);
         recent.map(|(key, _)| key.clone()).collect()
     }
 

@@ -16,14 +16,15 @@ impl Migration {
         topics: &[Topic],
     ) -> Result<BTreeSet<String>, ClusterError> {
         let (mut omissions, admin) = (BTreeSet::new(), self.target.admin());
-        for topic in topics.iter().filter(|item| item.is_importing()) {
+        for topic in topics.iter().filter(|topic| topic.is_importing()) {
             let (Some(target), name) = (&topic.target, &topic.name) else { continue };
             let changes = self.config_rules.changes(&topic.source.configs, &target.configs);
             let changed: BTreeSet<String> = changes.iter().map(|(key, _)| key.clone()).collect();
             for (key, error) in apply(&admin, name, changes).await? {
                 omissions.insert(format!("config {key} of topic {name}: {error}"));
             }
-            for entry in topic.source.configs.iter().filter(|item| !changed.contains(&item.name)) {
+            for entry in topic.source.configs.iter().filter(|entry| !changed.contains(&entry.name))
+            {
                 omissions.extend(self.omission(name, entry, target.config(&entry.name)));
             }
         }

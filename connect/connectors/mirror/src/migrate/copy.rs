@@ -21,9 +21,10 @@ impl Migration {
         &self,
         mut report: impl FnMut(&Status) -> ControlFlow<()>,
     ) -> Result<(), MigrateError> {
-        let (mut known, mut activity) = (HashSet::new(), Activity::new(self.options.quiet_period));
+        let (mut known_ids, mut activity) =
+            (HashSet::new(), Activity::new(self.options.quiet_period));
         loop {
-            match self.copy_until_topics_change(&mut known, &mut activity, &mut report).await {
+            match self.copy_until_topics_change(&mut known_ids, &mut activity, &mut report).await {
                 Ok(ControlFlow::Break(())) => return Ok(()),
                 Ok(ControlFlow::Continue(())) => {}
                 Err(error) if error.is_retriable() => {
@@ -37,19 +38,19 @@ impl Migration {
 
     async fn copy_until_topics_change(
         &self,
-        known: &mut HashSet<Uuid>,
+        known_ids: &mut HashSet<Uuid>,
         activity: &mut Activity,
         report: &mut impl FnMut(&Status) -> ControlFlow<()>,
     ) -> Result<ControlFlow<()>, MigrateError> {
-        let topics = self.prepare(known).await?;
+        let topics = self.prepare(known_ids).await?;
         // Otherwise, the target's default cleanup policy could apply to the first records.
         self.sync_configs(&topics).await?;
         let logs = self.logs(&topics).await?;
         self.verify_tails(&logs).await?;
         let monitor = async {
             loop {
-                let current = self.prepare(known).await?;
-                if !current.iter().map(shape).eq(topics.iter().map(shape)) {
+                let current = self.prepare(known_ids).await?;
+                if !current.iter().map(fingerprint).eq(topics.iter().map(fingerprint)) {
                     return Ok(ControlFlow::Continue(()));
                 }
                 if report(&self.assess(&current, activity).await?).is_break() {
@@ -66,7 +67,7 @@ impl Migration {
 }
 
 /// Returns the properties of a topic that must not change while its records are copied.
-fn shape(topic: &Topic) -> (&str, &str, usize, Option<Uuid>) {
-    let target_id = topic.target.as_ref().map(|item| item.description.topic_id);
+fn fingerprint(topic: &Topic) -> (&str, &str, usize, Option<Uuid>) {
+    let target_id = topic.target.as_ref().map(|target| target.description.topic_id);
     (&topic.name, &topic.origin, topic.source.partition_count(), target_id)
 }

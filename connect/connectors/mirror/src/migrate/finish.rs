@@ -33,15 +33,15 @@ impl Migration {
             return Err(MigrateError::NotReady(status.blockers));
         }
         // Copying the positions of many groups takes time.
-        if let Some((partition, _)) = self.advanced(&topics, &activity).await? {
+        if let Some((partition, _)) = self.find_advanced_partition(&topics, &activity).await? {
             return Err(MigrateError::NotReady(vec![Blocker::Advancing(partition)]));
         }
-        for topic in topics.iter().filter(|item| item.is_importing()) {
+        for topic in topics.iter().filter(|topic| topic.is_importing()) {
             let change = vec![(IMPORT_CONFIG.to_owned(), ConfigOp::Delete)];
             let result = self.target.admin().alter_topic_configs(&topic.name, change).await;
             result.context(format_args!("make topic {} writable", topic.name))?;
         }
-        if let Some((partition, offset)) = self.advanced(&topics, &activity).await? {
+        if let Some((partition, offset)) = self.find_advanced_partition(&topics, &activity).await? {
             return Err(MigrateError::WrittenDuringCutOver { partition, offset });
         }
         self.wait_until_writable().await?;
@@ -49,7 +49,7 @@ impl Migration {
     }
 
     /// Returns a source partition that has grown since it was last observed, and its end then.
-    async fn advanced(
+    async fn find_advanced_partition(
         &self,
         topics: &[Topic],
         activity: &Activity,

@@ -22,7 +22,7 @@ impl Migration {
         let (source, mut all) = (self.source.admin(), BTreeMap::new());
         for group in source.list_groups().await.context("list the groups of the source")? {
             let id = &group.group_id;
-            if self.excluded_groups.has(id) {
+            if self.excluded_groups.matches(id) {
                 continue;
             }
             if group.protocol_type == "share" {
@@ -37,7 +37,7 @@ impl Migration {
             let is_active = assigned.is_some_and(|assigned| {
                 group.protocol_type != "consumer"
                     || !desired.is_empty()
-                    || assigned.iter().any(|item| logs.contains_key(item))
+                    || assigned.iter().any(|partition| logs.contains_key(partition))
             });
             status.blockers.extend(is_active.then(|| Blocker::SourceMembers(id.clone())));
             if !desired.is_empty() {
@@ -73,18 +73,18 @@ impl Migration {
 /// Returns the positions to commit on the target.
 fn changes(
     desired: &Positions,
-    present: &Positions,
+    existing: &Positions,
     logs: &Logs,
 ) -> Vec<(TopicPartition, i64, Str)> {
     let is_due = |(partition, position): &(&TopicPartition, &(i64, Str))| {
-        let (Some(log), present) = (logs.get(*partition), present.get(*partition)) else {
+        let (Some(log), existing) = (logs.get(*partition), existing.get(*partition)) else {
             return false;
         };
         // A position past the end of a partial copy would be out of range.
         let is_valid = position.0 <= log.target.end || !log.is_behind();
         // Once a topic is writable, its consumers may have advanced on the target.
-        let may_change = log.is_importing || present.is_none_or(|item| item.0 < position.0);
-        is_valid && may_change && present != Some(*position)
+        let may_change = log.is_importing || existing.is_none_or(|current| current.0 < position.0);
+        is_valid && may_change && existing != Some(*position)
     };
     let due = desired.iter().filter(is_due);
     due.map(|(partition, (offset, metadata))| (partition.clone(), *offset, metadata.clone()))
@@ -124,7 +124,7 @@ async fn positions(
     };
     Ok(committed
         .into_iter()
-        .map(|(partition, item)| (partition, (item.offset, item.metadata)))
+        .map(|(partition, committed)| (partition, (committed.offset, committed.metadata)))
         .collect())
 }
 

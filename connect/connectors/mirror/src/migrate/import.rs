@@ -27,9 +27,9 @@ pub(super) struct Importer<'a> {
 impl<'a> Importer<'a> {
     pub(super) fn new(client: Client, topics: &'a [Topic]) -> Self {
         let name =
-            |item: &'a Topic| Some((item.target.as_ref()?.description.topic_id, &*item.name));
+            |topic: &'a Topic| Some((topic.target.as_ref()?.description.topic_id, &*topic.name));
         let names = topics.iter().filter_map(name).collect();
-        Self { client, topics: topics.iter().map(|item| (&*item.name, item)).collect(), names }
+        Self { client, topics: topics.iter().map(|topic| (&*topic.name, topic)).collect(), names }
     }
 
     /// Appends the batches, and waits until they are committed.
@@ -39,9 +39,9 @@ impl<'a> Importer<'a> {
     ) -> Result<(), MigrateError> {
         let Some((partition, error)) = self.send(writes).await?.pop() else { return Ok(()) };
         // These mean that the log end offset or `import.source` has changed.
-        let is_stale = [ErrorCode::OFFSET_OUT_OF_RANGE, ErrorCode::POLICY_VIOLATION];
+        let stale_codes = [ErrorCode::OFFSET_OUT_OF_RANGE, ErrorCode::POLICY_VIOLATION];
         Err(MigrateError::Request {
-            is_retriable: error.code.is_retriable() || is_stale.contains(&error.code),
+            is_retriable: error.code.is_retriable() || stale_codes.contains(&error.code),
             reason: format!("cannot write to {partition} on the target: {error}"),
         })
     }
@@ -49,7 +49,8 @@ impl<'a> Importer<'a> {
     /// Returns whether every leader has left import mode. The request for this has no batches.
     pub(super) async fn is_released(&self) -> Result<bool, ClusterError> {
         let partitions = self.topics.values().flat_map(|topic| topic.partitions());
-        let errors = self.send(partitions.map(|item| (item, Bytes::new())).collect()).await?;
+        let errors =
+            self.send(partitions.map(|partition| (partition, Bytes::new())).collect()).await?;
         Ok(errors.iter().all(|(_, error)| error.code == ErrorCode::POLICY_VIOLATION))
     }
 
@@ -63,13 +64,15 @@ impl<'a> Importer<'a> {
         let sent = requests.iter().map(|(leader, request)| admin.request(Some(*leader), request));
         let responses = try_join_all(sent).await.context(action)?;
         let mut errors = Vec::new();
-        for topic in responses.into_iter().flat_map(|item| item.responses) {
+        for topic in responses.into_iter().flat_map(|response| response.responses) {
             let name = self.names.get(&topic.topic_id).map_or(topic.name, |name| Str::copy(name));
-            for item in topic.partition_responses {
-                if let Err(code) = ErrorCode(item.error_code).ok() {
-                    let error =
-                        ApiError { code, message: item.error_message.map(|item| item.to_string()) };
-                    errors.push((TopicPartition::new(name.clone(), item.index), error));
+            for partition in topic.partition_responses {
+                if let Err(code) = ErrorCode(partition.error_code).ok() {
+                    let error = ApiError {
+                        code,
+                        message: partition.error_message.map(|message| message.to_string()),
+                    };
+                    errors.push((TopicPartition::new(name.clone(), partition.index), error));
                 }
             }
         }

@@ -44,7 +44,9 @@ impl Log {
 
 impl Migration {
     pub(super) async fn logs(&self, topics: &[Topic]) -> Result<Logs, MigrateError> {
-        let all = topics.iter().flat_map(|topic| topic.partitions().map(move |item| (item, topic)));
+        let all = topics
+            .iter()
+            .flat_map(|topic| topic.partitions().map(move |partition| (partition, topic)));
         self.partition_logs(all.collect()).await
     }
 
@@ -54,16 +56,17 @@ impl Migration {
         &self,
         partitions: Vec<(TopicPartition, &Topic)>,
     ) -> Result<Logs, MigrateError> {
-        let ids: Vec<TopicPartition> = partitions.iter().map(|(item, _)| item.clone()).collect();
+        let ids: Vec<TopicPartition> =
+            partitions.iter().map(|(partition, _)| partition.clone()).collect();
         let mut targets = offset_bounds(&self.target.admin(), &ids, "target").await?;
         let stable = self.source.admin().last_stable_offsets(&ids).await;
         let mut sources = offset_bounds(&self.source.admin(), &ids, "source").await?;
         let mut logs = Logs::new();
         for ((partition, topic), (_, stable)) in partitions.into_iter().zip(stable) {
             let action = format!("list the offsets of {partition}");
-            let both = sources.remove(&partition).zip(targets.remove(&partition));
+            let bounds = sources.remove(&partition).zip(targets.remove(&partition));
             let (source, target) =
-                both.ok_or(ClientError::Incomplete("the partition")).context(&action)?;
+                bounds.ok_or(ClientError::Incomplete("the partition")).context(&action)?;
             let (is_importing, is_compacted) = (topic.is_importing(), topic.is_compacted());
             if is_importing && target.end > source.end {
                 let (copied, offset) = (target.end, source.end);
@@ -79,15 +82,16 @@ impl Migration {
     /// which is suspended during an import.
     pub(super) async fn trim(&self, topics: &[Topic], logs: &Logs) -> Result<(), ClusterError> {
         // Brokers reject DeleteRecords under any other policy.
-        let deletes =
-            |item: &&Topic| item.target.as_ref().is_some_and(|item| item.has_policy("delete"));
-        let moved = |partition: TopicPartition| {
+        let has_delete_policy = |topic: &&Topic| {
+            topic.target.as_ref().is_some_and(|target| target.has_policy("delete"))
+        };
+        let new_start = |partition: TopicPartition| {
             let log = logs.get(&partition).filter(|log| log.is_importing)?;
             let start = log.source.start.min(log.target.end);
             (start > log.target.start).then_some((partition, start))
         };
-        let partitions = topics.iter().filter(deletes).flat_map(Topic::partitions);
-        let desired: Vec<_> = partitions.filter_map(moved).collect();
+        let partitions = topics.iter().filter(has_delete_policy).flat_map(Topic::partitions);
+        let desired: Vec<_> = partitions.filter_map(new_start).collect();
         let results = self.target.admin().delete_records(&desired).await;
         for (partition, result) in results.context("advance log start offsets on the target")? {
             let action = format!("advance the log start offset of {partition} on the target");

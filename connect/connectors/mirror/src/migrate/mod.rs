@@ -136,7 +136,7 @@ impl Migration {
 
 fn names(subject: &str, patterns: &[impl AsRef<str>]) -> Result<NameSet, MigrateError> {
     NameSet::matching(subject, patterns)
-        .map_err(|item| MigrateError::Pattern { reason: item.message })
+        .map_err(|problem| MigrateError::Pattern { reason: problem.message })
 }
 
 /// Returns a client with separate connections and no cached metadata.

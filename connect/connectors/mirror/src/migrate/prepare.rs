@@ -17,27 +17,28 @@ use crate::source::target_topics::{CHUNK, VISIBILITY_TIMEOUT, number};
 impl Migration {
     /// Returns the selected topics once each is complete and in import mode on the target.
     ///
-    /// `known` collects the ids of these target topics. A known topic that has left import mode is
-    /// not put back into it, even if it is empty, because it may have been released to producers.
+    /// `known_ids` collects the ids of these target topics. A known topic that has left import mode
+    /// is not put back into it, even if it is empty, because it may have been released to
+    /// producers.
     pub(super) async fn prepare(
         &self,
-        known: &mut HashSet<Uuid>,
+        known_ids: &mut HashSet<Uuid>,
     ) -> Result<Vec<Topic>, MigrateError> {
         let mut topics = self.topics().await?;
         // All topics are checked before any is changed.
-        for topic in topics.iter().filter(|item| !item.is_importing()) {
-            self.check_unused(topic, known).await?;
+        for topic in topics.iter().filter(|topic| !topic.is_importing()) {
+            self.check_unused(topic, known_ids).await?;
         }
-        let missing: Vec<&Topic> = topics.iter().filter(|item| item.target.is_none()).collect();
+        let missing: Vec<&Topic> = topics.iter().filter(|topic| topic.target.is_none()).collect();
         for missing in missing.chunks(CHUNK) {
             self.create(missing).await?;
         }
-        for topic in topics.iter().filter(|item| item.target.is_some()) {
+        for topic in topics.iter().filter(|topic| topic.target.is_some()) {
             self.adopt(topic).await?;
         }
         let deadline = Instant::now() + VISIBILITY_TIMEOUT;
         while let Some(topic) =
-            topics.iter().find(|item| !item.is_importing() || !item.is_complete())
+            topics.iter().find(|topic| !topic.is_importing() || !topic.is_complete())
         {
             if Instant::now() > deadline {
                 let action = format!("prepare topic {} on the target", topic.name);
@@ -46,19 +47,24 @@ impl Migration {
             tokio::time::sleep(POLL_WAIT).await;
             topics = self.topics().await?;
         }
-        *known = topics
+        *known_ids = topics
             .iter()
-            .flat_map(|item| &item.target)
-            .map(|item| item.description.topic_id)
+            .flat_map(|topic| &topic.target)
+            .map(|target| target.description.topic_id)
             .collect();
         Ok(topics)
     }
 
-    async fn check_unused(&self, topic: &Topic, known: &HashSet<Uuid>) -> Result<(), MigrateError> {
+    async fn check_unused(
+        &self,
+        topic: &Topic,
+        known_ids: &HashSet<Uuid>,
+    ) -> Result<(), MigrateError> {
         let Some(target) = &topic.target else { return Ok(()) };
         let partitions = Vec::from_iter(topic.partitions());
         let bounds = offset_bounds(&self.target.admin(), &partitions, "target").await?;
-        if known.contains(&target.description.topic_id) || bounds.values().any(|item| item.end > 0)
+        if known_ids.contains(&target.description.topic_id)
+            || bounds.values().any(|range| range.end > 0)
         {
             let (topic, origin) = (topic.name.clone(), topic.origin.clone());
             return Err(MigrateError::TargetInUse { topic, origin });
@@ -92,8 +98,12 @@ impl Migration {
         let (target, action) = (self.target.admin(), "create topics on the target");
         let brokers = target.describe_cluster().await.context(action)?.brokers.len();
         let new_topic = |topic: &Topic, mut configs: BTreeMap<String, String>| {
-            let replicas =
-                topic.source.description.partitions.iter().map(|item| item.replicas.len());
+            let replicas = topic
+                .source
+                .description
+                .partitions
+                .iter()
+                .map(|partition| partition.replicas.len());
             let replicas = i16::try_from(replicas.min().unwrap_or(1).min(brokers)).unwrap_or(-1);
             configs.insert(IMPORT_CONFIG.to_owned(), topic.origin.clone());
             NewTopic {
@@ -103,9 +113,9 @@ impl Migration {
                 configs,
             }
         };
-        let desired = topics
-            .iter()
-            .map(|item| new_topic(item, self.config_rules.desired_configs(&item.source.configs)));
+        let desired = topics.iter().map(|topic| {
+            new_topic(topic, self.config_rules.desired_configs(&topic.source.configs))
+        });
         let mut results = target.create_topics(desired.collect()).await.context(action)?;
         // These topics get their configs one by one later, which reports the rejected ones.
         let rejected = results.extract_if(.., |(_, result)| {
@@ -113,9 +123,9 @@ impl Migration {
         });
         let rejected: HashSet<String> = rejected.map(|(name, _)| name).collect();
         if !rejected.is_empty() {
-            let again = topics.iter().filter(|item| rejected.contains(&item.name));
-            let again = again.map(|item| new_topic(item, BTreeMap::new())).collect();
-            results.extend(target.create_topics(again).await.context(action)?);
+            let retries = topics.iter().filter(|topic| rejected.contains(&topic.name));
+            let retries = retries.map(|topic| new_topic(topic, BTreeMap::new())).collect();
+            results.extend(target.create_topics(retries).await.context(action)?);
         }
         results
             .into_iter()

@@ -57,9 +57,9 @@ pub(super) struct Records<'a> {
 impl Records<'_> {
     /// Returns the offset of the next record, or `None` at the end of the range.
     pub(super) async fn next_offset(&mut self) -> Result<Option<i64>, ClusterError> {
-        let mut progressed = None;
+        let mut stalled_since = None;
         while self.polled.is_empty() && !self.unread.is_empty() {
-            if progressed.get_or_insert_with(Instant::now).elapsed() > STALL_TIMEOUT {
+            if stalled_since.get_or_insert_with(Instant::now).elapsed() > STALL_TIMEOUT {
                 return Err(ClusterError::Timeout(self.action.clone()));
             }
             self.polled = match self.consumer.poll(POLL_TIMEOUT).await {
@@ -73,8 +73,8 @@ impl Records<'_> {
             };
             self.polled.retain(|record| self.unread.contains(&record.offset));
             let position = self.consumer.position(self.partition);
-            if let Some(position) = position.filter(|item| *item > self.unread.start) {
-                (self.unread.start, progressed) = (position, None);
+            if let Some(position) = position.filter(|position| *position > self.unread.start) {
+                (self.unread.start, stalled_since) = (position, None);
             }
         }
         Ok(self.polled.front().map(|record| record.offset))

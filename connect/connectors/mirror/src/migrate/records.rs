@@ -41,12 +41,13 @@ impl Migration {
         logs: &Logs,
     ) -> Result<Infallible, MigrateError> {
         let importer = Importer::new(reconnect(&self.target), topics);
-        let ids = topics.iter().map(|item| (item.name.as_str(), item.source.description.topic_id));
+        let ids =
+            topics.iter().map(|topic| (topic.name.as_str(), topic.source.description.topic_id));
         let ids: HashMap<_, _> = ids.collect();
         let consumer = Consumer::new(&reconnect(&self.source), consumer_config());
         consumer.limit_buffer(BUFFER_BYTES);
         let mut cursors = assign(&consumer, logs)?;
-        let mut swept = Instant::now();
+        let mut last_sweep = Instant::now();
         loop {
             let mut due: BTreeMap<_, Vec<_>> = BTreeMap::new();
             match consumer.poll_encoded(POLL_WAIT).await {
@@ -54,13 +55,13 @@ impl Migration {
                     due.insert(partition, Vec::new());
                 }
                 polled => {
-                    for item in polled.context("read from the source")? {
-                        due.entry(item.partition).or_default().extend(item.batches);
+                    for fetched in polled.context("read from the source")? {
+                        due.entry(fetched.partition).or_default().extend(fetched.batches);
                     }
                 }
             }
-            if swept.elapsed() >= SWEEP_INTERVAL {
-                swept = Instant::now();
+            if last_sweep.elapsed() >= SWEEP_INTERVAL {
+                last_sweep = Instant::now();
                 for partition in cursors.keys() {
                     due.entry(partition.clone()).or_default();
                 }

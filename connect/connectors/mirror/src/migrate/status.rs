@@ -64,8 +64,8 @@ pub enum Blocker {
 impl Blocker {
     /// Describes the first few blockers in one line.
     pub fn summary(blockers: &[Blocker]) -> String {
-        let (displayed, rest) = blockers.split_at(blockers.len().min(MAX_LISTED_BLOCKERS));
+        let (listed, rest) = blockers.split_at(blockers.len().min(MAX_LISTED_BLOCKERS));
         let rest = (!rest.is_empty()).then(|| format!("and {} more", rest.len()));
-        Vec::from_iter(displayed.iter().map(ToString::to_string).chain(rest)).join("; ")
+        Vec::from_iter(listed.iter().map(ToString::to_string).chain(rest)).join("; ")
     }
 }

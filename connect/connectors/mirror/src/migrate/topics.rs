@@ -20,12 +20,12 @@ pub(super) struct DescribedTopic {
 impl DescribedTopic {
     /// Returns the effective value of a config, or an empty string.
     pub(super) fn config(&self, name: &str) -> &str {
-        let entry = self.configs.iter().find(|item| item.name == name);
-        entry.and_then(|item| item.value.as_deref()).unwrap_or_default().trim()
+        let entry = self.configs.iter().find(|entry| entry.name == name);
+        entry.and_then(|entry| entry.value.as_deref()).unwrap_or_default().trim()
     }
 
     pub(super) fn has_policy(&self, policy: &str) -> bool {
-        self.config("cleanup.policy").split(',').any(|item| item.trim() == policy)
+        self.config("cleanup.policy").split(',').any(|entry| entry.trim() == policy)
     }
 
     pub(super) fn partition_count(&self) -> usize {
@@ -45,7 +45,7 @@ pub(super) struct Topic {
 
 impl Topic {
     pub(super) fn is_importing(&self) -> bool {
-        self.target.as_ref().is_some_and(|item| item.config(IMPORT_CONFIG) == self.origin)
+        self.target.as_ref().is_some_and(|target| target.config(IMPORT_CONFIG) == self.origin)
     }
 
     /// Returns whether the target has all partitions.
@@ -55,7 +55,7 @@ impl Topic {
     }
 
     pub(super) fn is_compacted(&self) -> bool {
-        self.target.iter().chain([&self.source]).any(|item| item.has_policy("compact"))
+        self.target.iter().chain([&self.source]).any(|topic| topic.has_policy("compact"))
     }
 
     /// Returns the partitions that exist on both clusters.
@@ -102,7 +102,7 @@ impl Migration {
         let selected = self.selected(&self.source.admin(), "source").await?;
         for pattern in &self.options.topics {
             let matching = names("topics", &[pattern])?;
-            if !selected.iter().any(|name| matching.has(name)) {
+            if !selected.iter().any(|name| matching.matches(name)) {
                 return Err(MigrateError::NoTopics { pattern: pattern.clone() });
             }
         }
@@ -116,17 +116,17 @@ impl Migration {
     pub(super) async fn orphans(&self, topics: &[Topic]) -> Result<Vec<String>, ClusterError> {
         let target = self.target.admin();
         let mut names = self.selected(&target, "target").await?;
-        names.retain(|name| topics.binary_search_by(|item| item.name.cmp(name)).is_err());
+        names.retain(|name| topics.binary_search_by(|topic| topic.name.cmp(name)).is_err());
         let prefix = format!("{}/", self.source_id);
-        let mut others = describe(&target, &names, "target").await?;
-        others.retain(|_, topic| topic.config(IMPORT_CONFIG).starts_with(&prefix));
-        Ok(others.into_keys().collect())
+        let mut orphans = describe(&target, &names, "target").await?;
+        orphans.retain(|_, topic| topic.config(IMPORT_CONFIG).starts_with(&prefix));
+        Ok(orphans.into_keys().collect())
     }
 
     async fn selected(&self, admin: &Admin, side: &str) -> Result<Vec<String>, ClusterError> {
         let all =
             admin.list_topics().await.context(format_args!("list the topics of the {side}"))?;
-        let selected = all.into_iter().filter(|item| !item.is_internal).map(|item| item.name);
+        let selected = all.into_iter().filter(|topic| !topic.is_internal).map(|topic| topic.name);
         Ok(selected.filter(|name| self.topic_filter.accepts(name)).collect())
     }
 }

@@ -45,31 +45,33 @@ impl Migration {
     /// If a cluster cannot be read, or a source topic was recreated or truncated.
     pub async fn verify(&self) -> Result<Verification, MigrateError> {
         let topics = self.topics().await?;
-        let all = topics.iter().flat_map(|topic| topic.partitions().map(move |item| (item, topic)));
+        let all = topics
+            .iter()
+            .flat_map(|topic| topic.partitions().map(move |partition| (partition, topic)));
         let (queue, total) = (Mutex::new(all), Mutex::new(Verification::default()));
         let next = || queue.lock().next();
         let workers = self.readers().map(async |mut readers| {
             while let Some((partition, topic)) = next() {
                 let mut attempts = 1..MAX_ATTEMPTS;
-                let one = loop {
+                let verification = loop {
                     match self.verify_partition(&mut readers, &partition, topic).await {
                         Err(error) if error.is_retriable() && attempts.next().is_some() => {}
                         result => break result?,
                     }
                 };
                 let mut total = total.lock();
-                total.partitions += one.partitions;
-                total.records += one.records;
-                total.remaining_offsets += one.remaining_offsets;
-                total.differences.extend(one.differences);
+                total.partitions += verification.partitions;
+                total.records += verification.records;
+                total.remaining_offsets += verification.remaining_offsets;
+                total.differences.extend(verification.differences);
             }
             Ok::<_, MigrateError>(())
         });
         try_join_all(workers).await?;
         let mut total = total.into_inner();
         total.differences.sort_by(|a, b| a.partition.cmp(&b.partition));
-        let missing = topics.iter().filter(|item| !item.is_complete());
-        total.missing_topics = missing.map(|item| item.name.clone()).collect();
+        let missing = topics.iter().filter(|topic| !topic.is_complete());
+        total.missing_topics = missing.map(|topic| topic.name.clone()).collect();
         Ok(total)
     }
 
@@ -82,8 +84,8 @@ impl Migration {
                 let shared = log.shared();
                 let tail = shared.start.max(shared.end - TAIL_OFFSETS)..shared.end;
                 let mut comparison = Comparison::new(log.is_compacted);
-                if let Some(found) = readers.compare(partition, tail, &mut comparison).await? {
-                    return Err(MigrateError::Diverged(difference(partition, found)));
+                if let Some(mismatch) = readers.compare(partition, tail, &mut comparison).await? {
+                    return Err(MigrateError::Diverged(difference(partition, mismatch)));
                 }
             }
             Ok(())
@@ -102,25 +104,25 @@ impl Migration {
         for log in current().await?.into_values() {
             let (shared, mut comparison) = (log.shared(), Comparison::new(log.is_compacted));
             // Retention is suspended during an import, so it cannot explain a later start.
-            let mut found = if log.is_importing && log.target.start > log.source.start {
+            let mut mismatch = if log.is_importing && log.target.start > log.source.start {
                 Some((log.source.start, DifferenceKind::MissingOnTarget))
             } else {
                 readers.compare(partition, shared.clone(), &mut comparison).await?
             };
-            if found.is_none() && comparison.unexplained_keys() > 0 {
+            if mismatch.is_none() && comparison.unexplained_keys() > 0 {
                 // Compaction may have used records that were written during the comparison.
-                for now in current().await?.into_values() {
-                    let source = shared.end.max(now.source.start)..now.stable;
-                    let target = shared.end.max(now.target.start)..now.target.end;
+                for latest in current().await?.into_values() {
+                    let source = shared.end.max(latest.source.start)..latest.stable;
+                    let target = shared.end.max(latest.target.start)..latest.target.end;
                     explain(&mut readers.source, partition, source, &mut comparison).await?;
                     explain(&mut readers.target, partition, target, &mut comparison).await?;
                 }
-                found = comparison.first_unexplained();
+                mismatch = comparison.first_unexplained();
             }
             result.partitions = 1;
             (result.records, result.remaining_offsets) =
                 (comparison.matched, log.remaining_offsets());
-            result.differences.extend(found.map(|found| difference(partition, found)));
+            result.differences.extend(mismatch.map(|mismatch| difference(partition, mismatch)));
         }
         Ok(result)
     }
@@ -152,9 +154,10 @@ impl Readers {
         loop {
             let next = [source.next_offset().await?, target.next_offset().await?];
             let Some(offset) = next.into_iter().flatten().min() else { return Ok(None) };
-            let found = comparison.add(source.take(offset).as_ref(), target.take(offset).as_ref());
-            if found.is_some() {
-                return Ok(found);
+            let mismatch =
+                comparison.add(source.take(offset).as_ref(), target.take(offset).as_ref());
+            if mismatch.is_some() {
+                return Ok(mismatch);
             }
             if comparison.unexplained_keys() > MAX_UNEXPLAINED_KEYS {
                 let (partition, limit) = (partition.clone(), MAX_UNEXPLAINED_KEYS);
@@ -173,7 +176,7 @@ async fn explain(
 ) -> Result<(), MigrateError> {
     let mut records = reader.read(partition, offsets)?;
     while comparison.unexplained_keys() > 0
-        && let Some(record) = records.next_offset().await?.and_then(|item| records.take(item))
+        && let Some(record) = records.next_offset().await?.and_then(|offset| records.take(offset))
     {
         comparison.supersede(&record);
     }

@@ -20,8 +20,8 @@ pub fn offset_syncs(mut data: &[u8]) -> usize {
     };
     let (mut runs, mut count) = (Runs::default(), 0);
     while let (key @ Some(_), value, header) = (part(), part(), part()) {
-        let header = header.filter(|item| !item.is_empty());
-        let headers = Vec::from_iter(header.map(|item| (RUN_HEADER.into(), Some(item))));
+        let header = header.filter(|bytes| !bytes.is_empty());
+        let headers = Vec::from_iter(header.map(|bytes| (RUN_HEADER.into(), Some(bytes))));
         let record = ConsumerRecord {
             topic: "syncs".into(),
             partition: 0,
@@ -35,14 +35,15 @@ pub fn offset_syncs(mut data: &[u8]) -> usize {
         assert!(sync.run.length > 0 && sync.run.source >= 0 && sync.run.target >= 0);
         assert!(
             ForeignWriteMarker::from_sync(&partition, sync)
-                .is_none_or(|(of, mark)| of.partition >= 0 && mark.end > 0)
+                .is_none_or(|(original, mark)| original.partition >= 0 && mark.end > 0)
         );
         runs.add(sync);
         count += 1;
         for direction in [Direction::SourceToTarget, Direction::TargetToSource] {
             let offsets = [0, sync.run.source, sync.run.target_end(), i64::MAX];
-            let mut translated = offsets.iter().filter_map(|item| runs.translate(*item, direction));
-            assert!(translated.all(|item| item.offset >= 0 && item.repeated >= 0));
+            let mut translated =
+                offsets.iter().filter_map(|offset| runs.translate(*offset, direction));
+            assert!(translated.all(|result| result.offset >= 0 && result.repeated >= 0));
         }
     }
     count

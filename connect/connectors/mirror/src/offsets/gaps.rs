@@ -22,7 +22,7 @@ pub(super) struct Gaps {
     /// The call of the last copy, and the offset behind it.
     last: Option<(u64, i64)>,
     has_begun: bool,
-    found: GapReport,
+    report: GapReport,
 }
 
 impl Gaps {
@@ -35,21 +35,21 @@ impl Gaps {
             return;
         }
         if is_first {
-            self.found.first_copy = Some(offset);
+            self.report.first_copy = Some(offset);
         }
         let Some((last_call, end)) = self.last.replace((call, offset + 1)) else { return };
         match (offset - end, call != last_call) {
-            (0, true) => self.found.lacks_marker = true,
-            (1, true) => self.found.single = Some(end),
+            (0, true) => self.report.lacks_marker = true,
+            (1, true) => self.report.single = Some(end),
             (1.., _) => {
-                (self.found.gap, self.found.count) = (Some(end..offset), self.found.count + 1);
+                (self.report.gap, self.report.count) = (Some(end..offset), self.report.count + 1);
             }
             _ => {}
         }
     }
 
     pub(super) fn take(&mut self) -> GapReport {
-        std::mem::take(&mut self.found)
+        std::mem::take(&mut self.report)
     }
 }
 

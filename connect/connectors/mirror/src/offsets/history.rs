@@ -44,12 +44,12 @@ impl History {
     /// back more.
     fn evict_one(&mut self) {
         let newest = self.source_end();
-        let cost = |around: &[Run]| {
-            let gap = around[2].source - around[0].source_end();
-            gap as f64 / (newest - around[2].source) as f64
+        let cost = |window: &[Run]| {
+            let gap = window[2].source - window[0].source_end();
+            gap as f64 / (newest - window[2].source) as f64
         };
         let costs = self.runs.windows(3).take(MAX_RUNS - RECENT_RUNS).map(cost).enumerate();
-        if let Some((before, _)) = costs.min_by(|(_, one), (_, other)| one.total_cmp(other)) {
+        if let Some((before, _)) = costs.min_by(|(_, a), (_, b)| a.total_cmp(b)) {
             self.runs.remove(before + 1);
         }
     }

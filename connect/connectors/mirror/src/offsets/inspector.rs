@@ -29,9 +29,9 @@ pub(super) struct Inspector {
     /// The offset syncs of earlier tasks, until they are needed and read; then the last one of each
     /// partition.
     unread: Option<SyncLog>,
-    earlier: Vec<Option<OffsetSync>>,
+    previous_syncs: Vec<Option<OffsetSync>>,
     /// Partitions that it has marked. Their gaps are not read again.
-    are_marked: Vec<bool>,
+    is_marked: Vec<bool>,
     writes_transactions: Option<bool>,
 }
 
@@ -41,13 +41,14 @@ impl Inspector {
         log: SyncLog,
         partitions: Vec<ReplicatedPartition>,
     ) -> Inspector {
-        let (earlier, are_marked) = (vec![None; partitions.len()], vec![false; partitions.len()]);
+        let (previous_syncs, is_marked) =
+            (vec![None; partitions.len()], vec![false; partitions.len()]);
         Inspector {
             target,
             partitions,
             unread: Some(log),
-            earlier,
-            are_marked,
+            previous_syncs,
+            is_marked,
             writes_transactions: None,
         }
     }
@@ -56,30 +57,30 @@ impl Inspector {
     pub(super) async fn mark(
         &mut self,
         index: usize,
-        found: &GapReport,
+        report: &GapReport,
     ) -> Result<Option<ForeignWriteMarker>, ClusterError> {
         let mut end = None;
-        if found.lacks_marker {
+        if report.lacks_marker {
             self.writes_transactions = Some(false);
         }
-        if let Some(offset) = found.single {
+        if let Some(offset) = report.single {
             if self.writes_transactions.is_none() {
                 self.writes_transactions = Some(!self.has_record(index, offset..offset + 1).await?);
             }
             end = (self.writes_transactions == Some(false)).then_some(offset + 1);
         }
         // A coordinator that takes over may write a marker again, so a lone gap proves nothing.
-        if let Some(gap) = &found.gap
-            && (self.are_marked[index]
-                || found.count > 1
+        if let Some(gap) = &report.gap
+            && (self.is_marked[index]
+                || report.count > 1
                 || self.has_record(index, gap.clone()).await?)
         {
             end = end.max(Some(gap.end));
         }
-        if let (None, Some(first @ 1..)) = (end, found.first_copy) {
+        if let (None, Some(first @ 1..)) = (end, report.first_copy) {
             end = self.has_foreign_records_before(index, first).await?.then_some(first);
         }
-        self.are_marked[index] |= end.is_some();
+        self.is_marked[index] |= end.is_some();
         Ok(end.map(|end| ForeignWriteMarker {
             end,
             target_topic_id: self.partitions[index].target_topic_id,
@@ -98,13 +99,14 @@ impl Inspector {
     ) -> Result<bool, ClusterError> {
         if let Some(log) = &mut self.unread {
             log.catch_up().await?;
-            let last =
-                |item: &ReplicatedPartition| log.syncs.get(&item.original).and_then(Runs::last);
-            self.earlier = self.partitions.iter().map(last).collect();
+            let last = |partition: &ReplicatedPartition| {
+                log.syncs.get(&partition.original).and_then(Runs::last)
+            };
+            self.previous_syncs = self.partitions.iter().map(last).collect();
             self.unread = None;
         }
         let partition = &self.partitions[index];
-        let Some((start, copies)) = unsynced(partition, self.earlier[index]) else {
+        let Some((start, copies)) = unsynced(partition, self.previous_syncs[index]) else {
             return Ok(false);
         };
         if first - start <= copies {
@@ -120,11 +122,12 @@ impl Inspector {
         };
         // A task that was killed without exactly-once has copied more than its source offset says,
         // and this one copies that again.
-        let Some(own) = find(target, copy, first..first + 1, |_| true).await? else {
+        let Some(first_copy) = find(target, copy, first..first + 1, |_| true).await? else {
             return Ok(true);
         };
-        let is_same = |item: &ConsumerRecord| {
-            (item.timestamp_ms, &item.key, &item.value) == (own.timestamp_ms, &own.key, &own.value)
+        let is_same = |record: &ConsumerRecord| {
+            (record.timestamp_ms, &record.key, &record.value)
+                == (first_copy.timestamp_ms, &first_copy.key, &first_copy.value)
         };
         Ok(find(target, copy, start..extra.offset + 1, is_same).await?.is_none())
     }
@@ -136,7 +139,7 @@ fn unsynced(partition: &ReplicatedPartition, last: Option<OffsetSync>) -> Option
     let Some(OffsetSync { run, ids }) = last else {
         return Some((0, partition.resumed_at.unwrap_or(0)));
     };
-    let copies = partition.resumed_at.map(|at| at - run.source_end()).filter(|item| *item >= 0);
+    let copies = partition.resumed_at.map(|at| at - run.source_end()).filter(|count| *count >= 0);
     if is_other_topic(ids.target, partition.target_topic_id) {
         return Some((0, copies.unwrap_or(0)));
     }

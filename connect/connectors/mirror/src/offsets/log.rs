@@ -95,7 +95,7 @@ impl SyncLog {
             return Ok(None);
         };
         if topic.error.is_some()
-            || self.reader.as_ref().is_some_and(|item| item.0 != topic.topic_id)
+            || self.reader.as_ref().is_some_and(|reader| reader.0 != topic.topic_id)
         {
             self.reader = None;
             self.syncs.clear();

@@ -33,6 +33,6 @@ impl ForeignWriteMarker {
     }
 }
 
-fn renumbered(of: &TopicPartition) -> TopicPartition {
-    TopicPartition::new(of.topic.clone(), FIRST.saturating_sub(of.partition))
+fn renumbered(partition: &TopicPartition) -> TopicPartition {
+    TopicPartition::new(partition.topic.clone(), FIRST.saturating_sub(partition.partition))
 }

@@ -71,8 +71,8 @@ impl TopicIds {
     }
 }
 
-pub(crate) fn is_other_topic(one: Uuid, other: Uuid) -> bool {
-    !one.is_zero() && !other.is_zero() && one != other
+pub(crate) fn is_other_topic(a: Uuid, b: Uuid) -> bool {
+    !a.is_zero() && !b.is_zero() && a != b
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -13,7 +13,7 @@ pub(super) struct Tracker {
     is_taken: bool,
     /// The end of the last run that was chosen, on the source. None before the first, and after the
     /// task has gone back.
-    chosen_end: Option<i64>,
+    selected_end: Option<i64>,
     waiting: Vec<OffsetSync>,
 }
 
@@ -29,17 +29,17 @@ impl Tracker {
             }
             Some(ended) if ended.ids != ids || source < ended.run.source_end() => {
                 self.waiting.clear();
-                self.chosen_end = None;
+                self.selected_end = None;
             }
             Some(ended) if !was_taken => {
                 let end = ended.run.source_end();
-                if self.chosen_end.is_none_or(|chosen| end - chosen >= max_lag) {
+                if self.selected_end.is_none_or(|selected| end - selected >= max_lag) {
                     // The oldest stays: it may say that the task has gone back.
                     if self.waiting.len() >= MAX_WAITING {
                         self.waiting.remove(1);
                     }
                     self.waiting.push(*ended);
-                    self.chosen_end = Some(end);
+                    self.selected_end = Some(end);
                 }
             }
             _ => {}
@@ -51,7 +51,7 @@ impl Tracker {
     pub(super) fn take(&mut self) -> Vec<OffsetSync> {
         let mut syncs = std::mem::take(&mut self.waiting);
         if let Some(newest) = self.newest.filter(|_| !self.is_taken) {
-            (self.is_taken, self.chosen_end) = (true, Some(newest.run.source_end()));
+            (self.is_taken, self.selected_end) = (true, Some(newest.run.source_end()));
             syncs.push(newest);
         }
         syncs

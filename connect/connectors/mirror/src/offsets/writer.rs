@@ -113,9 +113,9 @@ async fn run(
             .map(|(tracker, gaps)| (tracker.take(), gaps.take()))
             .collect();
         let mut records = Vec::new();
-        for (index, (syncs, found)) in taken.into_iter().enumerate() {
+        for (index, (syncs, report)) in taken.into_iter().enumerate() {
             let mark = loop {
-                match inspector.mark(index, &found).await {
+                match inspector.mark(index, &report).await {
                     Ok(mark) => break mark,
                     Err(failure) => wait_after(format!("offset syncs wait: {failure}")).await,
                 }

@@ -51,22 +51,22 @@ pub(super) async fn copy(copies: &TargetTopics<'_>, topics: &[String]) -> Result
     if desired.is_empty() {
         return Ok(());
     }
-    let Some(present) = acls_for_topics(&copies.target, "target").await? else {
+    let Some(existing) = acls_for_topics(&copies.target, "target").await? else {
         tracing::warn!("the target has no authorizer, so ACLs are not copied");
         return Ok(());
     };
-    create_missing(&copies.target, &desired, &present).await
+    create_missing(&copies.target, &desired, &existing).await
 }
 
 /// Creates denials first, so that no principal has more access in between than at the end.
 pub(crate) async fn create_missing(
     target: &Admin,
     desired: &BTreeSet<Acl>,
-    present: &BTreeSet<Acl>,
+    existing: &BTreeSet<Acl>,
 ) -> Result<(), ClusterError> {
-    let (denying, allowing): (Vec<Acl>, Vec<Acl>) =
-        desired.difference(present).cloned().partition(|acl| acl.permission == Permission::Deny);
-    for acls in denying.chunks(CHUNK).chain(allowing.chunks(CHUNK)) {
+    let (denials, grants): (Vec<Acl>, Vec<Acl>) =
+        desired.difference(existing).cloned().partition(|acl| acl.permission == Permission::Deny);
+    for acls in denials.chunks(CHUNK).chain(grants.chunks(CHUNK)) {
         target.create_acls(acls).await.context("create ACLs on the target")?;
     }
     Ok(())

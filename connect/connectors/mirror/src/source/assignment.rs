@@ -38,7 +38,9 @@ impl Plan {
     /// would treat each other as foreign producers.
     pub(super) fn task_configs(&self, config: &Config, max_tasks: u32) -> Vec<Config> {
         let partitions: Vec<(&String, &Planned, i32)> = (self.topics.iter())
-            .flat_map(|(name, topic)| (0..topic.partitions).map(move |item| (name, topic, item)))
+            .flat_map(|(name, topic)| {
+                (0..topic.partitions).map(move |partition| (name, topic, partition))
+            })
             .collect();
         let tasks = partitions.len().min(max_tasks as usize).max(1);
         let mut shares = vec![Vec::new(); tasks];
@@ -49,12 +51,12 @@ impl Plan {
         let task_config = |task: usize| {
             let share = shares[task].iter();
             let names: Vec<String> =
-                share.clone().map(|(name, _, item)| format!("{name}-{item}")).collect();
+                share.clone().map(|(name, _, partition)| format!("{name}-{partition}")).collect();
             let mut ids: Vec<String> =
-                share.map(|(name, item, _)| format!("{name}:{}", item.target_topic_id)).collect();
+                share.map(|(name, topic, _)| format!("{name}:{}", topic.target_topic_id)).collect();
             ids.dedup();
             let note = summary(&self.notes).filter(|_| task == 0).unwrap_or_default();
-            let own = [
+            let task_keys = [
                 (PARTITIONS, names.join(",")),
                 (COPY_IDS, ids.join(",")),
                 (TARGET_ID, self.target_id.clone()),
@@ -63,7 +65,7 @@ impl Plan {
             config
                 .clone()
                 .into_iter()
-                .chain(own.map(|(key, value)| (key.to_owned(), value)))
+                .chain(task_keys.map(|(key, value)| (key.to_owned(), value)))
                 .collect()
         };
         (0..tasks).map(task_config).collect()
@@ -84,10 +86,11 @@ impl Assignment {
         let items = |key| text(key).split(',').map(str::trim).filter(|item| !item.is_empty());
         let ids = items(COPY_IDS).filter_map(|item| item.split_once(':'));
         let ids: BTreeMap<&str, Uuid> =
-            ids.filter_map(|(it, id)| Some((it, id.parse().ok()?))).collect();
+            ids.filter_map(|(topic, id)| Some((topic, id.parse().ok()?))).collect();
         let partition = |item: &str| {
-            let parts =
-                item.rsplit_once('-').and_then(|(topic, it)| Some((topic, it.parse().ok()?)));
+            let parts = item
+                .rsplit_once('-')
+                .and_then(|(topic, number)| Some((topic, number.parse().ok()?)));
             let (topic, number) = parts.ok_or_else(|| {
                 ConfigProblem::invalid(PARTITIONS, format!("{item} is not a partition"))
             })?;

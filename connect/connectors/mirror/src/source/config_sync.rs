@@ -29,16 +29,16 @@ impl TargetTopics<'_> {
                 let Some(copy) = copies.get(&name) else { continue };
                 let is_synced =
                     self.settings.configs_interval.is_some() || created.contains(&topic);
-                let obstacle = match (&original, copy) {
+                let blocker = match (&original, copy) {
                     (Ok(original), Ok(copy)) if is_synced => {
                         self.sync(&name, original, copy).await?
                     }
                     (Ok(original), Ok(copy)) => {
                         let mismatch =
                             self.settings.configs.retention_mismatches(original, copy).pop();
-                        plan.notes.extend(mismatch.map(|item| {
+                        plan.notes.extend(mismatch.map(|mismatch| {
                             format!(
-                                "{name} may delete records that its original keeps: it has {item}"
+                                "{name} may delete records that its original keeps: it has {mismatch}"
                             )
                         }));
                         None
@@ -51,7 +51,7 @@ impl TargetTopics<'_> {
                         Some(format!("the target does not show the configs of {name}: {error}"))
                     }
                 };
-                if let Some(reason) = obstacle {
+                if let Some(reason) = blocker {
                     plan.topics.remove(&topic);
                     plan.notes.push(format!("{topic} is not copied, because {reason}"));
                 } else {
@@ -70,18 +70,20 @@ impl TargetTopics<'_> {
         copy: &[ConfigEntry],
     ) -> Result<Option<String>, ClusterError> {
         let rules = &self.settings.configs;
-        let (retention_mismatches, mut obstacle) =
+        let (retention_mismatches, mut blocker) =
             (rules.retention_mismatches(original, copy), None);
         for (config, error) in apply(&self.target, name, rules.changes(original, copy)).await? {
             tracing::warn!(topic = name, config, %error, "the target rejected a config");
-            if let Some(item) = retention_mismatches.iter().find(|item| item.name == config) {
-                obstacle = Some(format!(
-                    "{name} would delete its records by {item}, and the target rejected \
+            if let Some(mismatch) =
+                retention_mismatches.iter().find(|mismatch| mismatch.name == config)
+            {
+                blocker = Some(format!(
+                    "{name} would delete its records by {mismatch}, and the target rejected \
                      the change ({error}): set it on the copy"
                 ));
             }
         }
-        Ok(obstacle)
+        Ok(blocker)
     }
 }
 

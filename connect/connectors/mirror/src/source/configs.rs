@@ -19,19 +19,19 @@ pub(crate) struct ConfigRules {
 impl ConfigRules {
     /// Returns whether a config is neither copied nor removed from the copy.
     pub(crate) fn is_local(&self, name: &str) -> bool {
-        name == IMPORT_CONFIG || self.excluded.has(name)
+        name == IMPORT_CONFIG || self.excluded.matches(name)
     }
 
     /// The configs of the copy of a topic that has these.
     pub(crate) fn desired_configs(&self, original: &[ConfigEntry]) -> BTreeMap<String, String> {
-        let is_copied = |item: &&ConfigEntry| {
-            (item.is_of_topic() || self.has_defaults)
-                && !item.read_only
-                && !self.is_local(&item.name)
+        let is_copied = |entry: &&ConfigEntry| {
+            (entry.is_of_topic() || self.has_defaults)
+                && !entry.read_only
+                && !self.is_local(&entry.name)
         };
         let copied = original.iter().filter(is_copied);
         let time = ("message.timestamp.type".to_owned(), "LogAppendTime".to_owned());
-        let copied = copied.filter_map(|item| Some((item.name.clone(), item.value.clone()?)));
+        let copied = copied.filter_map(|entry| Some((entry.name.clone(), entry.value.clone()?)));
         copied.chain(self.has_append_time.then_some(time)).collect()
     }
 
@@ -41,7 +41,7 @@ impl ConfigRules {
         copy: &[ConfigEntry],
     ) -> Vec<RetentionMismatch> {
         let mut retention_mismatches = retention::retention_mismatches(original, copy);
-        retention_mismatches.retain(|item| !self.excluded.has(&item.name));
+        retention_mismatches.retain(|mismatch| !self.excluded.matches(&mismatch.name));
         retention_mismatches
     }
 
@@ -56,7 +56,7 @@ impl ConfigRules {
         desired.extend(
             self.retention_mismatches(original, copy)
                 .into_iter()
-                .map(|item| (item.name, item.source_value)),
+                .map(|mismatch| (mismatch.name, mismatch.source_value)),
         );
         let mut changes = Vec::new();
         for entry in copy.iter().filter(|entry| entry.is_of_topic()) {

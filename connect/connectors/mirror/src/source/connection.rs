@@ -38,32 +38,35 @@ pub(super) struct Opened {
 
 /// `rejected` is a partition whose fetch position was rejected.
 pub(super) async fn open(
-    like: Client,
+    template: Client,
     partitions: Vec<(TopicPartition, Position)>,
     rejected: Option<TopicPartition>,
     needs_bounds: bool,
 ) -> Result<Opened, ClusterError> {
-    let client = Client::with_security(like.config().clone(), like.security().clone());
+    let client = Client::with_security(template.config().clone(), template.security().clone());
     let (admin, cluster_id) =
         (client.admin(), cluster_id(&client).await.context("reach the source")?);
     let mut names: Vec<String> =
-        partitions.iter().map(|(item, _)| item.topic.to_string()).collect();
+        partitions.iter().map(|(partition, _)| partition.topic.to_string()).collect();
     names.sort();
     names.dedup();
     let described = admin.describe_topics(&names).await.context("describe the source's topics")?;
     let topics: BTreeMap<&str, &TopicDescription> =
-        described.iter().map(|item| (item.name.as_str(), item)).collect();
+        described.iter().map(|topic| (topic.name.as_str(), topic)).collect();
     let find = |partition: &TopicPartition| {
         let topic = topics.get(partition.topic.as_str())?;
-        Some((topic.topic_id, topic.partitions.iter().find(|item| item.id == partition.partition)?))
+        Some((topic.topic_id, topic.partitions.iter().find(|info| info.id == partition.partition)?))
     };
-    let present: Vec<_> =
-        partitions.iter().map(|(item, _)| item).filter(|item| find(item).is_some()).collect();
+    let present: Vec<_> = partitions
+        .iter()
+        .map(|(partition, _)| partition)
+        .filter(|partition| find(partition).is_some())
+        .collect();
     let mut bounds = bounds(&admin, &present).await;
     let mut logs = Vec::with_capacity(partitions.len());
     for (partition, position) in &partitions {
         let Some((topic_id, info)) = find(partition) else {
-            let error = topics.get(partition.topic.as_str()).and_then(|item| item.error.as_ref());
+            let error = topics.get(partition.topic.as_str()).and_then(|topic| topic.error.as_ref());
             logs.push(Err(error.cloned().map_or(Unavailable::NotFound, Unavailable::Metadata)));
             continue;
         };
@@ -74,7 +77,7 @@ pub(super) async fn open(
         let is_out_of_range = rejected.as_ref() == Some(partition);
         let mut log = Log { topic_id, bounds, is_out_of_range, epoch_end: None };
         if let Some(epoch) =
-            position.epoch.filter(|item| is_out_of_range && *item < info.leader_epoch)
+            position.epoch.filter(|epoch| is_out_of_range && *epoch < info.leader_epoch)
         {
             let end = admin.end_of_epoch(partition, epoch).await;
             log.epoch_end = Some(end.context(format_args!("compare the log of {partition}"))?);
@@ -88,22 +91,27 @@ pub(super) async fn open(
 /// Returns the log start offset and the high watermark of each partition.
 pub(crate) async fn bounds(
     admin: &Admin,
-    of: &[&TopicPartition],
+    partitions: &[&TopicPartition],
 ) -> BTreeMap<TopicPartition, Result<(i64, i64), ClientError>> {
     let list = async |spec| {
-        admin.list_offsets(&Vec::from_iter(of.iter().map(|item| ((*item).clone(), spec)))).await
+        admin
+            .list_offsets(&Vec::from_iter(
+                partitions.iter().map(|partition| ((*partition).clone(), spec)),
+            ))
+            .await
     };
     let (starts, ends) = tokio::join!(list(OffsetSpec::Earliest), list(OffsetSpec::Latest));
-    let both = starts.into_iter().zip(ends);
-    both.map(|((of, start), (_, end))| {
-        (of, start.and_then(|start| Ok((start.offset, end?.offset))))
-    })
-    .collect()
+    let pairs = starts.into_iter().zip(ends);
+    pairs
+        .map(|((partition, start), (_, end))| {
+            (partition, start.and_then(|start| Ok((start.offset, end?.offset))))
+        })
+        .collect()
 }
 
 fn layouts(topics: &[TopicDescription]) -> TopicLayouts {
-    let displayed = topics.iter().filter(|topic| topic.error.is_none());
-    displayed.map(|item| (item.name.clone(), (item.topic_id, item.partitions.len()))).collect()
+    let visible = topics.iter().filter(|topic| topic.error.is_none());
+    visible.map(|topic| (topic.name.clone(), (topic.topic_id, topic.partitions.len()))).collect()
 }
 
 #[derive(Clone, Debug, Default)]
@@ -116,27 +124,27 @@ pub(super) struct WatchState {
 
 #[derive(Debug)]
 pub(super) struct Watch {
-    seen: Arc<Mutex<WatchState>>,
+    state: Arc<Mutex<WatchState>>,
     _running: AbortOnDropHandle<()>,
 }
 
 impl Watch {
     fn start(admin: Admin, names: Vec<String>, first: TopicLayouts) -> Watch {
-        let seen = Arc::new(Mutex::new(WatchState::default()));
-        let shared = Arc::clone(&seen);
+        let state = Arc::new(Mutex::new(WatchState::default()));
+        let shared = Arc::clone(&state);
         let running = tokio::spawn(async move {
             loop {
                 tokio::time::sleep(WATCH_INTERVAL).await;
                 let topics = admin.describe_topics(&names).await.context("reach the source");
                 let has_changed = topics.as_ref().is_ok_and(|topics| layouts(topics) != first);
                 *shared.lock() =
-                    WatchState { has_changed, outage: topics.err().map(|item| item.to_string()) };
+                    WatchState { has_changed, outage: topics.err().map(|error| error.to_string()) };
             }
         });
-        Watch { seen, _running: AbortOnDropHandle::new(running) }
+        Watch { state, _running: AbortOnDropHandle::new(running) }
     }
 
-    pub(super) fn seen(&self) -> WatchState {
-        self.seen.lock().clone()
+    pub(super) fn state(&self) -> WatchState {
+        self.state.lock().clone()
     }
 }

@@ -45,8 +45,11 @@ impl Replicator {
         partitions: Vec<Partition>,
         syncs: Option<SyncWriter>,
     ) -> Replicator {
-        let indexes =
-            partitions.iter().enumerate().map(|(index, item)| (item.id.clone(), index)).collect();
+        let indexes = partitions
+            .iter()
+            .enumerate()
+            .map(|(index, partition)| (partition.id.clone(), index))
+            .collect();
         Replicator {
             settings,
             partitions,
@@ -71,12 +74,12 @@ impl Replicator {
         }
         let consumer = Consumer::new(&opened.client, self.settings.reading.consumer.clone());
         consumer.limit_buffer(BUFFER_BYTES);
-        let present = self.partitions.iter().filter(|partition| partition.unavailable.is_none());
-        consumer.assign(present.clone().map(|partition| partition.id.clone()).collect());
-        for Partition { id, position, .. } in present {
-            let seeks =
+        let available = self.partitions.iter().filter(|partition| partition.unavailable.is_none());
+        consumer.assign(available.clone().map(|partition| partition.id.clone()).collect());
+        for Partition { id, position, .. } in available {
+            let result =
                 consumer.seek_behind(id, position.next.unwrap_or(0), position.epoch.unwrap_or(-1));
-            seeks.map_err(|error| ConnectError::fatal(error.to_string()))?;
+            result.map_err(|error| ConnectError::fatal(error.to_string()))?;
         }
         Ok(consumer)
     }
@@ -105,7 +108,7 @@ impl Replicator {
                 partition.advance(records, &self.settings)?;
                 offsets.extend(records.iter().map(EncodedRecord::offset));
             }
-            let Some(last) = batches.iter().rev().find_map(|item| item.iter().last()) else {
+            let Some(last) = batches.iter().rev().find_map(|batch| batch.iter().last()) else {
                 continue;
             };
             let offsets = Arc::<[i64]>::from(offsets);

@@ -47,7 +47,7 @@ pub(super) struct TopicDiscovery {
     reverse: Option<SyncLog>,
     claimed: BTreeSet<String>,
     /// The topics of the first look, when new ones are not looked for.
-    fixed: Option<Vec<String>>,
+    initial_topics: Option<Vec<String>>,
     /// The topics whose copies it has made and whose configs it has not compared yet.
     created: BTreeSet<String>,
     configs: LastRun,
@@ -61,8 +61,8 @@ impl TopicDiscovery {
     ) -> Result<TopicDiscovery, ConfigProblem> {
         let (source, target) = (settings.source.client(context)?, settings.target.client(context)?);
         let reverse =
-            settings.naming.flow().map(|item| SyncLog::for_reverse_flow(item, &source, &target));
-        let (claimed, fixed, created, configs, acls) = Default::default();
+            settings.naming.flow().map(|flow| SyncLog::for_reverse_flow(flow, &source, &target));
+        let (claimed, initial_topics, created, configs, acls) = Default::default();
         let reserved = context.reserved_topics().to_vec();
         Ok(TopicDiscovery {
             settings,
@@ -71,7 +71,7 @@ impl TopicDiscovery {
             reserved,
             reverse,
             claimed,
-            fixed,
+            initial_topics,
             created,
             configs,
             acls,
@@ -111,12 +111,12 @@ impl TopicDiscovery {
     }
 
     async fn source_topics(&mut self) -> Result<Vec<String>, ClusterError> {
-        if let Some(topics) = &self.fixed {
+        if let Some(topics) = &self.initial_topics {
             return Ok(topics.clone());
         }
         let listed = self.source.admin().list_topics().await.context("list the source's topics")?;
         let topics: Vec<String> = listed.into_iter().map(|topic| topic.name).collect();
-        self.fixed = self.settings.topics_interval.is_none().then(|| topics.clone());
+        self.initial_topics = self.settings.topics_interval.is_none().then(|| topics.clone());
         Ok(topics)
     }
 

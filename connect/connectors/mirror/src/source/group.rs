@@ -27,7 +27,7 @@ pub(super) struct GroupSettings {
 impl GroupSettings {
     pub(super) fn new(parsed: &Parsed, is_commit_set: bool) -> GroupSettings {
         let sets_start =
-            parsed.text(START).is_some_and(|item| item.eq_ignore_ascii_case("consumer"));
+            parsed.text(START).is_some_and(|start| start.eq_ignore_ascii_case("consumer"));
         GroupSettings {
             id: parsed.text(GROUP).filter(|id| !id.is_empty()).map(str::to_owned),
             sets_start,

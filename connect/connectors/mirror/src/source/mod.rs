@@ -71,7 +71,8 @@ impl Connector for ReplicationConnector {
     }
 
     fn validate_live(&self, config: &Config) -> Vec<(String, String)> {
-        let check = |item: Settings| item.source.check().and_then(|()| item.target.check());
+        let check =
+            |settings: Settings| settings.source.check().and_then(|()| settings.target.check());
         ConfigProblem::list(Settings::new(self.dialect, config).and_then(check))
     }
 
@@ -135,7 +136,8 @@ impl SourceConnector for ReplicationConnector {
         offsets: &[(OffsetMap, Option<OffsetMap>)],
     ) -> Result<(), ConnectError> {
         let naming = Settings::new(self.dialect, config)?.naming;
-        let mut provided = offsets.iter().filter_map(|(of, offset)| Some((of, offset.as_ref()?)));
+        let mut provided =
+            offsets.iter().filter_map(|(partition, offset)| Some((partition, offset.as_ref()?)));
         provided.try_for_each(|(partition, offset)| position::check(&naming, partition, offset))
     }
 }

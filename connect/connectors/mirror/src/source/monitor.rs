@@ -46,8 +46,8 @@ impl Monitor {
             .name("mirror-topics".to_owned())
             .spawn(run)
             .map_err(ClusterError::from)?;
-        let late = |_| Err(ClusterError::Timeout("prepare the copies of topics".to_owned()));
-        first_result.recv_timeout(START_TIMEOUT).unwrap_or_else(late)?;
+        let timed_out = |_| Err(ClusterError::Timeout("prepare the copies of topics".to_owned()));
+        first_result.recv_timeout(START_TIMEOUT).unwrap_or_else(timed_out)?;
         Ok(monitor)
     }
 
@@ -59,7 +59,7 @@ impl Monitor {
 async fn follow(
     mut discovery: TopicDiscovery,
     context: ConnectorContext,
-    known: Arc<Mutex<Option<Plan>>>,
+    current_plan: Arc<Mutex<Option<Plan>>>,
     first: mpsc::SyncSender<Result<(), ClusterError>>,
 ) {
     loop {
@@ -68,10 +68,10 @@ async fn follow(
             if !plan.notes.is_empty() {
                 wait = wait.min(SKIPPED_TOPIC_RETRY);
             }
-            let before = known.lock().replace(plan.clone());
-            if before.as_ref() != Some(&plan) {
+            let previous = current_plan.lock().replace(plan.clone());
+            if previous.as_ref() != Some(&plan) {
                 plan.notes.iter().for_each(|note| tracing::warn!(connector = %context.name, note));
-                if before.is_some() {
+                if previous.is_some() {
                     context.request_tasks();
                 }
             }

@@ -32,7 +32,7 @@ pub(super) struct Partition {
     copy: Str,
     origin: Arc<OffsetMap>,
     /// How the provenance header of a record begins that has come from the copy.
-    from_copy: String,
+    provenance_prefix: String,
     losses: u32,
     last_loss: Option<Loss>,
 }
@@ -52,7 +52,7 @@ impl Partition {
             ))
         };
         let position =
-            offsets.offset(&origin).map(|item| Position::read(&item).ok_or_else(unreadable));
+            offsets.offset(&origin).map(|offset| Position::read(&offset).ok_or_else(unreadable));
         Ok(Partition {
             position: position.transpose()?.unwrap_or_default(),
             id,
@@ -60,7 +60,7 @@ impl Partition {
             unavailable: None,
             unacknowledged: 0,
             latency_ms: None,
-            from_copy: format!("{target_id},{copy},"),
+            provenance_prefix: format!("{target_id},{copy},"),
             copy: copy.into(),
             origin: origin.into(),
             losses: 0,
@@ -101,7 +101,7 @@ impl Partition {
     fn is_from_copy(&self, record: EncodedRecord<'_>) -> bool {
         record.headers().any(|(name, value)| {
             name == PROVENANCE_HEADER.as_bytes()
-                && value.is_some_and(|item| item.starts_with(self.from_copy.as_bytes()))
+                && value.is_some_and(|value| value.starts_with(self.provenance_prefix.as_bytes()))
         })
     }
 
@@ -135,7 +135,7 @@ impl Partition {
     }
 
     /// Before it has copied a record.
-    pub(super) fn as_copied(&self) -> ReplicatedPartition {
+    pub(super) fn to_replicated(&self) -> ReplicatedPartition {
         let copy = TopicPartition::new(self.copy.clone(), self.id.partition);
         ReplicatedPartition {
             original: self.id.clone(),

@@ -102,11 +102,13 @@ impl Position {
 }
 
 /// The source partition, with its keys in the order in which Kafka writes them.
-pub(super) fn source_partition(naming: &Naming, of: &TopicPartition) -> OffsetMap {
+pub(super) fn source_partition(naming: &Naming, partition: &TopicPartition) -> OffsetMap {
     let cluster =
         naming.flow().map(|flow| ("cluster".to_owned(), flow.source_alias.as_str().into()));
-    let rest =
-        offset_map([("partition", of.partition.into()), ("topic", of.topic.as_str().into())]);
+    let rest = offset_map([
+        ("partition", partition.partition.into()),
+        ("topic", partition.topic.as_str().into()),
+    ]);
     cluster.into_iter().chain(rest).collect()
 }
 
@@ -117,7 +119,7 @@ pub(super) fn check(
     offset: &OffsetMap,
 ) -> Result<(), ConnectError> {
     let topic = partition.get("topic").and_then(Json::as_str).unwrap_or("orders");
-    let number = partition.get("partition").and_then(|item| i32::try_from(number(item)?).ok());
+    let number = partition.get("partition").and_then(|json| i32::try_from(number(json)?).ok());
     let expected = source_partition(
         naming,
         &TopicPartition::new(Str::copy(topic), number.unwrap_or(0).max(0)),

@@ -24,9 +24,10 @@ impl ConsumerSettings {
             layered.extend(with_prefix(config, prefix));
         }
         let parsed = keys::parse(&clients::consumer(""), &layered)?;
-        let is = |key, word| parsed.text(key).is_some_and(|item| item.eq_ignore_ascii_case(word));
-        let number = |key| parsed.int(key).and_then(|item| u32::try_from(item).ok()).unwrap_or(1);
-        let is_committed = is("isolation.level", "read_committed");
+        let has_value =
+            |key, word| parsed.text(key).is_some_and(|value| value.eq_ignore_ascii_case(word));
+        let number = |key| parsed.int(key).and_then(|value| u32::try_from(value).ok()).unwrap_or(1);
+        let is_committed = has_value("isolation.level", "read_committed");
         let consumer = ConsumerConfig {
             // The task chooses and reports the reset position.
             auto_offset_reset: AutoOffsetReset::None,
@@ -40,7 +41,7 @@ impl ConsumerSettings {
             ..ConsumerConfig::default()
         };
         let (starts_at_end, fails_on_loss) =
-            (is("auto.offset.reset", "latest"), is("auto.offset.reset", "none"));
+            (has_value("auto.offset.reset", "latest"), has_value("auto.offset.reset", "none"));
         Ok(ConsumerSettings { consumer, starts_at_end, fails_on_loss })
     }
 }

@@ -27,20 +27,21 @@ pub(super) fn retention_mismatches(
 ) -> Vec<RetentionMismatch> {
     let compare = |entry: &ConfigEntry| {
         let (name, source_value) = (entry.name.clone(), entry.value.clone()?);
-        let target_value = copy.iter().find(|item| item.name == name)?.value.clone()?;
+        let target_value = copy.iter().find(|other| other.name == name)?.value.clone()?;
         retains_less(&name, &target_value, &source_value).then_some(RetentionMismatch {
             name,
             source_value,
             target_value,
         })
     };
-    original.iter().filter(|item| is_retention_config(&item.name)).filter_map(compare).collect()
+    original.iter().filter(|entry| is_retention_config(&entry.name)).filter_map(compare).collect()
 }
 
 fn retains_less(name: &str, target_value: &str, source_value: &str) -> bool {
     if name == POLICY {
-        let mut policies = target_value.split(',').map(str::trim).filter(|item| !item.is_empty());
-        return policies.any(|policy| !source_value.split(',').any(|item| item.trim() == policy));
+        let mut policies =
+            target_value.split(',').map(str::trim).filter(|policy| !policy.is_empty());
+        return policies.any(|policy| !source_value.split(',').any(|other| other.trim() == policy));
     }
     let limit = |value: &str| value.trim().parse::<u64>().unwrap_or(u64::MAX);
     limit(target_value) < limit(source_value)

@@ -33,24 +33,28 @@ enum State {
 }
 
 pub(super) struct Running {
-    pub(super) copying: Replicator,
+    pub(super) replicator: Replicator,
     source: Client,
     state: State,
     /// The consumer's last error, or why there is no consumer.
     failure: Option<String>,
-    failed: Option<Instant>,
+    failed_at: Option<Instant>,
     connector_note: Option<String>,
 }
 
-fn opening(
+fn start_opening(
     source: &Client,
-    copying: &Replicator,
+    replicator: &Replicator,
     rejected: Option<TopicPartition>,
     wait: Duration,
 ) -> State {
-    let positions =
-        copying.partitions.iter().map(|item| (item.id.clone(), item.position)).collect();
-    let opening = open(source.clone(), positions, rejected, copying.settings.reading.starts_at_end);
+    let positions = replicator
+        .partitions
+        .iter()
+        .map(|partition| (partition.id.clone(), partition.position))
+        .collect();
+    let opening =
+        open(source.clone(), positions, rejected, replicator.settings.reading.starts_at_end);
     State::Opening(AbortOnDropHandle::new(tokio::spawn(async move {
         tokio::time::sleep(wait).await;
         opening.await
@@ -82,19 +86,19 @@ impl Running {
         let mut writer = None;
         if let Some((flow, syncs)) = settings.naming.flow().zip(settings.syncs) {
             let target = settings.target.client(&context.connector)?;
-            let copied = partitions.iter().map(Partition::as_copied).collect();
+            let copied = partitions.iter().map(Partition::to_replicated).collect();
             writer = Some(SyncWriter::start(flow, (&source, &target), copied, syncs.max_lag));
         }
-        let mut copying = Replicator::new(settings, partitions, writer);
-        copying.committer =
-            copying.settings.group.commits.then(|| Committer::start(source.admin(), group));
-        let state = opening(&source, &copying, None, Duration::ZERO);
+        let mut replicator = Replicator::new(settings, partitions, writer);
+        replicator.committer =
+            replicator.settings.group.commits.then(|| Committer::start(source.admin(), group));
+        let state = start_opening(&source, &replicator, None, Duration::ZERO);
         Ok(Running {
-            copying,
+            replicator,
             source,
             state,
             failure: None,
-            failed: None,
+            failed_at: None,
             connector_note: assignment.note,
         })
     }
@@ -103,23 +107,23 @@ impl Running {
         let wait = if failure.is_some() { RETRY_WAIT } else { REOPEN_WAIT };
         failure.iter().for_each(|error| tracing::warn!(error, "trying again"));
         (self.state, self.failure) =
-            (opening(&self.source, &self.copying, rejected, wait), failure);
+            (start_opening(&self.source, &self.replicator, rejected, wait), failure);
     }
 
     pub(super) async fn poll(&mut self) -> Result<Vec<SourceBatch>, ConnectError> {
         match &mut self.state {
             State::Opening(opening) => match tokio::time::timeout(POLL_WAIT, opening).await {
                 Ok(Ok(Ok(opened))) => {
-                    self.state = State::Reading(self.copying.resume(&opened)?, opened.watch);
+                    self.state = State::Reading(self.replicator.resume(&opened)?, opened.watch);
                     self.failure = None;
                 }
                 Ok(Ok(Err(failure))) => self.reopen(None, Some(failure.to_string())),
                 Ok(Err(panic)) => return Err(ConnectError::fatal(panic.to_string())),
                 Err(_) => {}
             },
-            State::Reading(_, watch) if watch.seen().has_changed => self.reopen(None, None),
+            State::Reading(_, watch) if watch.state().has_changed => self.reopen(None, None),
             State::Reading(consumer, _) => match consumer.poll_encoded(POLL_WAIT).await {
-                Ok(records) => match self.copying.take(consumer, records)? {
+                Ok(records) => match self.replicator.take(consumer, records)? {
                     Some(copies) => return Ok(copies),
                     None => self.reopen(None, None),
                 },
@@ -140,7 +144,7 @@ impl Running {
                         tracing::warn!(%error, "cannot read the source; trying again");
                         self.failure = failure;
                     }
-                    self.failed = Some(Instant::now());
+                    self.failed_at = Some(Instant::now());
                 }
             },
         }
@@ -151,8 +155,8 @@ impl Running {
         match &self.state {
             State::Opening(_) => self.failure.clone(),
             State::Reading(_, watch) => {
-                let is_recent = self.failed.is_some_and(|at| at.elapsed() < FAILURE_TTL);
-                watch.seen().outage.or_else(|| self.failure.clone().filter(|_| is_recent))
+                let is_recent = self.failed_at.is_some_and(|at| at.elapsed() < FAILURE_TTL);
+                watch.state().outage.or_else(|| self.failure.clone().filter(|_| is_recent))
             }
         }
     }
@@ -160,12 +164,14 @@ impl Running {
     pub(super) fn gauges(&self) -> Vec<Gauge> {
         // End offsets are unknown during an outage.
         let consumer = match &self.state {
-            State::Reading(consumer, watch) if watch.seen().outage.is_none() => Some(consumer),
+            State::Reading(consumer, watch) if watch.state().outage.is_none() => Some(consumer),
             _ => None,
         };
-        let partitions = self.copying.partitions.iter();
+        let partitions = self.replicator.partitions.iter();
         partitions
-            .flat_map(|item| item.gauges(consumer.and_then(|of| of.current_lag(&item.id))))
+            .flat_map(|partition| {
+                partition.gauges(consumer.and_then(|consumer| consumer.current_lag(&partition.id)))
+            })
             .collect()
     }
 
@@ -174,13 +180,15 @@ impl Running {
     }
 
     pub(super) fn note(&self) -> Option<String> {
-        let Replicator { syncs, committer, partitions, .. } = &self.copying;
-        let own = [
+        let Replicator { syncs, committer, partitions, .. } = &self.replicator;
+        let task_notes = [
             self.outage().map(|cause| format!("{cause}; trying again")),
             syncs.as_ref().and_then(SyncWriter::failure),
             committer.as_ref().and_then(Committer::failure),
             self.connector_note.clone(),
         ];
-        summary(own.into_iter().flatten().chain(partitions.iter().filter_map(Partition::note)))
+        summary(
+            task_notes.into_iter().flatten().chain(partitions.iter().filter_map(Partition::note)),
+        )
     }
 }

@@ -51,44 +51,45 @@ impl TopicSelector {
         topics: &[String],
         is_one_cluster: bool,
     ) -> Vec<String> {
-        let mut chosen: Vec<String> =
-            topics.iter().filter(|item| self.is_selected(naming, item)).cloned().collect();
+        let mut selected: Vec<String> =
+            topics.iter().filter(|topic| self.is_selected(naming, topic)).cloned().collect();
         if is_one_cluster {
             let copies: BTreeSet<String> =
-                topics.iter().map(|item| naming.target_name(item)).collect();
-            chosen.retain(|topic| !copies.contains(topic));
+                topics.iter().map(|topic| naming.target_name(topic)).collect();
+            selected.retain(|topic| !copies.contains(topic));
         }
-        chosen
+        selected
     }
 
     /// One for each topic that the configuration lists by its name and that was not chosen, and one
     /// for consumers that expect a translation.
-    pub(super) fn notes(&self, all: &[String], chosen: &[String]) -> Vec<String> {
-        let listed = self.filter.included.exact.iter().filter(|item| self.filter.accepts(item));
-        let note =
-            |item| format!("{item} is not copied: the source does not show it, or it is internal");
+    pub(super) fn notes(&self, all: &[String], selected: &[String]) -> Vec<String> {
+        let listed = self.filter.included.exact.iter().filter(|topic| self.filter.accepts(topic));
+        let note = |topic| {
+            format!("{topic} is not copied: the source does not show it, or it is internal")
+        };
         let is_expected =
-            self.implies_translation && all.iter().any(|item| item == TIMESTAMPS_TOPIC);
+            self.implies_translation && all.iter().any(|topic| topic == TIMESTAMPS_TOPIC);
         let translation = is_expected.then(|| {
             format!("the source has {TIMESTAMPS_TOPIC}, but {TRANSLATE}. Set {TRANSLATOR_TASKS}=0 if none is needed")
         });
-        listed.filter(|item| !chosen.contains(item)).map(note).chain(translation).collect()
+        listed.filter(|topic| !selected.contains(topic)).map(note).chain(translation).collect()
     }
 
     /// One for each topic that the filter names and whose copy does not keep its name as the others
     /// do: it may be an application's.
-    pub(super) fn renamed(&self, naming: &Naming, chosen: &[String]) -> Vec<String> {
+    pub(super) fn renamed(&self, naming: &Naming, selected: &[String]) -> Vec<String> {
         let Some(flow) = naming.flow() else { return Vec::new() };
         let is_renamed =
-            |item: &&String| flow.renames_as_heartbeats(item) && self.filter.accepts(item);
-        let note = |item: &String| {
+            |topic: &&String| flow.renames_as_heartbeats(topic) && self.filter.accepts(topic);
+        let note = |topic: &String| {
             format!(
-                "{item} is copied to {}, as MirrorMaker's heartbeats are: exclude it here, and if it is an application's, copy it by \
+                "{topic} is copied to {}, as MirrorMaker's heartbeats are: exclude it here, and if it is an application's, copy it by \
                  other connectors with an empty {SOURCE_ALIAS} and {SEPARATOR}, which keep its name",
-                flow.target_name(item)
+                flow.target_name(topic)
             )
         };
-        chosen.iter().filter(is_renamed).map(note).collect()
+        selected.iter().filter(is_renamed).map(note).collect()
     }
 
     fn is_selected(&self, naming: &Naming, topic: &str) -> bool {
@@ -98,7 +99,7 @@ impl TopicSelector {
         let Some(flow) = naming.flow() else { return self.filter.accepts(topic) };
         // Without a prefix, an unlisted topic's copy could be one that another connector writes to.
         let is_heartbeats = flow.is_heartbeats(topic) && !flow.keeps_name(topic);
-        let is_named = (self.has_heartbeats && is_heartbeats) || self.filter.accepts(topic);
-        is_named && !flow.is_internal(topic) && !flow.is_from_target(topic)
+        let is_included = (self.has_heartbeats && is_heartbeats) || self.filter.accepts(topic);
+        is_included && !flow.is_internal(topic) && !flow.is_from_target(topic)
     }
 }

@@ -75,17 +75,17 @@ impl TargetTopics<'_> {
         rejection: Option<&ApiError>,
         plan: &mut Plan,
     ) {
-        let (name, all) = (&original.name, original.partitions.len());
+        let (name, total) = (&original.name, original.partitions.len());
         if let Some(error) = &original.error {
             return plan.notes.push(format!("{name} is not copied: the source returned {error}"));
         }
         let is_limited = self.settings.keeps_partitions || copy.error.is_some();
-        let count = if is_limited { all.min(copy.partitions.len()) } else { all };
-        if count < all {
+        let count = if is_limited { total.min(copy.partitions.len()) } else { total };
+        if count < total {
             let error = rejection.or(copy.error.as_ref());
             let reason = error.map_or_else(|| "it has too few".to_owned(), ApiError::to_string);
             plan.notes.push(format!(
-                "{count} of {all} partitions of {name} are copied to {}: {reason}",
+                "{count} of {total} partitions of {name} are copied to {}: {reason}",
                 copy.name
             ));
         }
@@ -104,9 +104,9 @@ impl TargetTopics<'_> {
         copies: &[TopicDescription],
         created: &mut BTreeSet<String>,
     ) -> Result<(Vec<String>, CreationErrors), ClusterError> {
-        let (mut missing, mut small) = (Vec::new(), Vec::new());
+        let (mut missing, mut to_expand) = (Vec::new(), Vec::new());
         for (original, copy) in
-            originals.iter().zip(copies).filter(|(item, _)| item.error.is_none())
+            originals.iter().zip(copies).filter(|(original, _)| original.error.is_none())
         {
             let count = original.partitions.len();
             match copy.error.as_ref().map(|error| error.code) {
@@ -114,16 +114,16 @@ impl TargetTopics<'_> {
                     missing.push(original);
                 }
                 None if self.settings.keeps_partitions && copy.partitions.len() < count => {
-                    small.push((copy.name.clone(), number(count)));
+                    to_expand.push((copy.name.clone(), number(count)));
                 }
                 _ => {}
             }
         }
         let mut results = Vec::new();
-        if !small.is_empty() {
+        if !to_expand.is_empty() {
             results = self
                 .target
-                .create_partitions(&small)
+                .create_partitions(&to_expand)
                 .await
                 .context("add partitions on the target")?;
         }
@@ -134,11 +134,14 @@ impl TargetTopics<'_> {
                 self.create(original).await?,
             ));
         }
-        let changed =
-            results.iter().filter(|(_, item)| item.is_ok()).map(|(name, _)| name.clone()).collect();
+        let changed = results
+            .iter()
+            .filter(|(_, result)| result.is_ok())
+            .map(|(name, _)| name.clone())
+            .collect();
         Ok((
             changed,
-            results.into_iter().filter_map(|(name, item)| Some((name, item.err()?))).collect(),
+            results.into_iter().filter_map(|(name, result)| Some((name, result.err()?))).collect(),
         ))
     }
 

@@ -46,7 +46,7 @@ impl SourceTask for ReplicationTask {
     }
 
     fn acknowledged(&mut self, offsets: &[Option<i64>]) {
-        self.running.iter_mut().for_each(|running| running.copying.acknowledged(offsets));
+        self.running.iter_mut().for_each(|running| running.replicator.acknowledged(offsets));
     }
 
     fn gauges(&self) -> Vec<Gauge> {
@@ -63,11 +63,11 @@ impl SourceTask for ReplicationTask {
 
     fn stop(&mut self) -> BoxFuture<'_, ()> {
         Box::pin(async {
-            let Some(Running { copying, .. }) = self.running.take() else { return };
-            if let Some(committer) = copying.committer {
+            let Some(Running { replicator, .. }) = self.running.take() else { return };
+            if let Some(committer) = replicator.committer {
                 committer.stop().await;
             }
-            if let Some(syncs) = copying.syncs {
+            if let Some(syncs) = replicator.syncs {
                 syncs.stop().await;
             }
         })

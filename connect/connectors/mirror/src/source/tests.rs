@@ -57,7 +57,7 @@ fn detects_reliance_on_replicator_offset_translation() {
 #[test]
 fn target_accepts_same_future_timestamps_as_source() {
     let is_excluded =
-        |name| settings("").configs.excluded.has(&format!("message.timestamp.{name}"));
+        |name| settings("").configs.excluded.matches(&format!("message.timestamp.{name}"));
     let names = ["after.max.ms", "before.max.ms", "difference.max.ms", "type"];
     assert_eq!(names.map(is_excluded), [false, true, true, true]);
 }

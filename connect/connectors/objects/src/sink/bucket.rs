@@ -29,7 +29,7 @@ pub(super) struct Bucket {
 }
 
 /// Runs some at a time, and drops the others at the first error.
-pub(super) async fn all<T>(
+pub(super) async fn run_all<T>(
     calls: Vec<impl Future<Output = Result<T, ConnectError>>>,
 ) -> Result<Vec<T>, ConnectError> {
     stream::iter(calls).buffer_unordered(CONCURRENCY).try_collect().await

@@ -33,14 +33,14 @@ impl Chunks {
 
     /// Removes the first bytes, as many as there are up to `max`.
     pub(super) fn split_to(&mut self, max: usize) -> PutPayload {
-        let (mut front, mut left) = (Vec::new(), max.min(self.length));
-        self.length -= left;
-        while let Some(first) = self.chunks.front_mut().filter(|_| left > 0) {
-            let bytes = first.split_to(left.min(first.len()));
+        let (mut front, mut remaining) = (Vec::new(), max.min(self.length));
+        self.length -= remaining;
+        while let Some(first) = self.chunks.front_mut().filter(|_| remaining > 0) {
+            let bytes = first.split_to(remaining.min(first.len()));
             if first.is_empty() {
                 self.chunks.pop_front();
             }
-            left -= bytes.len();
+            remaining -= bytes.len();
             front.push(bytes);
         }
         front.into_iter().collect()
@@ -68,7 +68,7 @@ pub(super) struct OpenFile {
     pub(super) schema: Option<Schema>,
     pub(super) content: Content,
     /// Bytes that the writer retained after its last flush.
-    kept: usize,
+    retained_bytes: usize,
     /// Whether its unstaged bytes are to go to the store now.
     pub(super) is_spilling: bool,
 }
@@ -81,7 +81,7 @@ impl OpenFile {
         file: StagedFile,
     ) -> OpenFile {
         let content = Content { number, file, unstaged: Chunks::default() };
-        OpenFile { kept: writer.memory(), writer, schema, content, is_spilling: false }
+        OpenFile { retained_bytes: writer.memory(), writer, schema, content, is_spilling: false }
     }
 
     /// Returns the value's size. After an error the file is as it was.
@@ -114,12 +114,12 @@ impl OpenFile {
 
     /// The memory that spilling frees.
     pub(super) fn spillable(&self) -> usize {
-        self.writer.memory().saturating_sub(self.kept) + self.content.unstaged.len()
+        self.writer.memory().saturating_sub(self.retained_bytes) + self.content.unstaged.len()
     }
 
     pub(super) fn spill(&mut self) -> Result<(), ConnectError> {
         self.content.unstaged.push(self.writer.flush()?);
-        (self.kept, self.is_spilling) = (self.writer.memory(), true);
+        (self.retained_bytes, self.is_spilling) = (self.writer.memory(), true);
         Ok(())
     }
 

@@ -67,6 +67,6 @@ impl Connector for ObjectSinkConnector {
 
 impl SinkConnector for ObjectSinkConnector {
     fn task(&self) -> Box<dyn SinkTask> {
-        Box::new(task::ObjectSinkTask { cloud: self.0, writing: None })
+        Box::new(task::ObjectSinkTask { cloud: self.0, writer: None })
     }
 }

@@ -7,7 +7,7 @@ use connect_api::{ConnectError, OpenedPartition};
 use connect_file_layout::Places;
 use parking_lot::Mutex;
 
-use super::bucket::{Bucket, all};
+use super::bucket::{Bucket, run_all};
 use super::files::Files;
 use super::protocol::{Outcome, Protocol, StagedFile, Step};
 use super::publish::Publication;
@@ -29,7 +29,7 @@ pub(super) struct Partition {
     dir: String,
     /// Name prefix of this writer's pieces.
     prefix: String,
-    kept: RetainedBytes,
+    retained: RetainedBytes,
     /// The files of the claim that have their names. A store that fails now and then might never
     /// take all in one attempt.
     published: Mutex<HashSet<usize>>,
@@ -51,7 +51,7 @@ impl Partition {
             defers_claim: false,
             dir: bucket.dir(&opened.partition),
             prefix: format!("{writer:016x}-"),
-            kept: RetainedBytes::new(),
+            retained: RetainedBytes::new(),
             published: Mutex::default(),
         }
     }
@@ -85,12 +85,12 @@ impl Partition {
             match self.protocol.step() {
                 Some(step) => {
                     let outcome = self.run(bucket, step).await?;
-                    self.protocol.done(outcome);
+                    self.protocol.handle_outcome(outcome);
                 }
                 None => self.stage(bucket).await?,
             }
         }
-        self.kept = RetainedBytes::new();
+        self.retained = RetainedBytes::new();
         if self.protocol.is_superseded() {
             self.files = Files::new(&bucket.settings);
         }
@@ -98,10 +98,10 @@ impl Partition {
     }
 
     async fn stage(&mut self, bucket: &Bucket) -> Result<(), ConnectError> {
-        let (dir, prefix, kept) = (&self.dir, &self.prefix, Mutex::new(&mut self.kept));
-        Staging { bucket, dir, prefix, kept }.run(self.files.unstaged().collect()).await?;
+        let (dir, prefix, retained) = (&self.dir, &self.prefix, Mutex::new(&mut self.retained));
+        Staging { bucket, dir, prefix, retained }.run(self.files.unstaged().collect()).await?;
         self.is_spilling = false;
-        if let Some(claim) = self.files.staged() {
+        if let Some(claim) = self.files.finish_staging() {
             self.protocol.claim(claim);
         }
         Ok(())
@@ -121,12 +121,12 @@ impl Partition {
                 written?
             }
             Step::Publish(files) => {
-                Outcome::Published { is_whole: self.publish(bucket, &files).await? }
+                Outcome::Published { is_complete: self.publish(bucket, &files).await? }
             }
             Step::Delete(pieces) => {
                 let calls: Vec<_> =
                     pieces.iter().map(|piece| bucket.delete_piece(dir, piece)).collect();
-                all(calls).await?;
+                run_all(calls).await?;
                 Outcome::Deleted
             }
         })
@@ -134,19 +134,19 @@ impl Partition {
 
     /// Returns whether all files are there.
     async fn publish(&self, bucket: &Bucket, files: &[StagedFile]) -> Result<bool, ConnectError> {
-        let (dir, kept) = (self.dir.as_str(), &self.kept);
+        let (dir, retained) = (self.dir.as_str(), &self.retained);
         let mut calls = Vec::new();
         for (index, file) in files.iter().enumerate() {
             if !self.published.lock().contains(&index) {
                 calls.push(async move {
-                    if (Publication { bucket, dir, file, kept }).run().await? {
+                    if (Publication { bucket, dir, file, retained }).run().await? {
                         self.published.lock().insert(index);
                     }
                     Ok(())
                 });
             }
         }
-        all(calls).await?;
+        run_all(calls).await?;
         Ok(std::mem::take(&mut *self.published.lock()).len() == files.len())
     }
 }

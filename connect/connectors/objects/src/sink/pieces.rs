@@ -15,11 +15,11 @@ use crate::store::failure;
 const MAX_GARBAGE: usize = 20_000;
 
 impl Bucket {
-    /// The pieces whose names do not begin with `own`.
+    /// The pieces whose names do not begin with `own_prefix`.
     pub(super) async fn list_pieces(
         &self,
         dir: &str,
-        own: &str,
+        own_prefix: &str,
     ) -> Result<Vec<String>, ConnectError> {
         let list = async {
             let mut listed = self.store.list(Some(&path(&format!("{dir}/pieces"))?));
@@ -30,7 +30,7 @@ impl Bucket {
                     object
                         .location
                         .filename()
-                        .filter(|name| !name.starts_with(own))
+                        .filter(|name| !name.starts_with(own_prefix))
                         .map(str::to_owned),
                 );
             }

@@ -26,7 +26,7 @@ pub(super) struct Publication<'a> {
     pub(super) bucket: &'a Bucket,
     pub(super) dir: &'a str,
     pub(super) file: &'a StagedFile,
-    pub(super) kept: &'a RetainedBytes,
+    pub(super) retained: &'a RetainedBytes,
 }
 
 impl Publication<'_> {
@@ -37,7 +37,7 @@ impl Publication<'_> {
         // file is a new one.
         let is_direct = self.bucket.settings.is_conditional
             && *bytes <= PART_BYTES as u64
-            && pieces.iter().all(|piece| self.kept(piece).is_some());
+            && pieces.iter().all(|piece| self.retained(piece).is_some());
         for name in [format!("{stem}{extension}"), format!("{stem}.{hash:016x}{extension}")] {
             let path = path(&name)?;
             let mut found =
@@ -103,24 +103,24 @@ impl Publication<'_> {
         path: &Path,
         upload: &mut Upload<'_>,
     ) -> Result<ExistingFile, ConnectError> {
-        let failed = |error: Error| failure("write a file", &error);
+        let write_error = |error: Error| failure("write a file", &error);
         for pieces in self.file.pieces.chunks(CONCURRENT_PIECES) {
             let reads: Vec<_> = pieces.iter().map(|piece| self.read(piece)).collect();
             for piece in try_join_all(reads).await? {
                 // Another task may have published the file, and deleted the pieces.
                 let Some(piece) = piece else { return self.inspect(path).await };
-                upload.add(piece).await.map_err(failed)?;
+                upload.add(piece).await.map_err(write_error)?;
             }
         }
         match upload.finish().await {
             Ok(()) => Ok(ExistingFile::ThisFile),
             Err(error @ (Error::AlreadyExists { .. } | Error::Precondition { .. })) => {
                 match self.inspect(path).await? {
-                    ExistingFile::Nothing => Err(failed(error)),
+                    ExistingFile::Nothing => Err(write_error(error)),
                     found => Ok(found),
                 }
             }
-            Err(error) => Err(failed(error)),
+            Err(error) => Err(write_error(error)),
         }
     }
 
@@ -129,12 +129,12 @@ impl Publication<'_> {
         if let PieceLayout::Shared(start) = self.file.form { Some(start) } else { None }
     }
 
-    fn kept(&self, piece: &str) -> Option<&PutPayload> {
-        self.kept.get(&(piece.to_owned(), self.start().unwrap_or(0)))
+    fn retained(&self, piece: &str) -> Option<&PutPayload> {
+        self.retained.get(&(piece.to_owned(), self.start().unwrap_or(0)))
     }
 
     async fn read(&self, piece: &str) -> Result<Option<PutPayload>, ConnectError> {
-        if let Some(bytes) = self.kept(piece) {
+        if let Some(bytes) = self.retained(piece) {
             return Ok(Some(bytes.clone()));
         }
         let range = self.start().map(|start| start..start.saturating_add(self.file.bytes));

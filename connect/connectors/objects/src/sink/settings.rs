@@ -43,10 +43,11 @@ pub(super) struct Settings {
 impl Settings {
     pub(super) fn new(cloud: Cloud, config: &Config) -> Result<Settings, Vec<ConfigProblem>> {
         let (parsed, mut problems) = keys::def(cloud).parse(config);
-        for (key, harmless) in keys::REJECTED {
+        for (key, no_op_value) in keys::REJECTED {
             let value = config.get(key).map(|value| value.trim()).unwrap_or_default();
-            if !value.is_empty() && !value.eq_ignore_ascii_case(harmless) {
-                problems.push(ConfigProblem::invalid(key, format!("only {harmless} is supported")));
+            if !value.is_empty() && !value.eq_ignore_ascii_case(no_op_value) {
+                problems
+                    .push(ConfigProblem::invalid(key, format!("only {no_op_value} is supported")));
             }
         }
         if !problems.is_empty() {

@@ -11,7 +11,7 @@ use object_store::{ObjectStoreExt, PutMode, PutPayload};
 use parking_lot::Mutex;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
-use super::bucket::{Bucket, all};
+use super::bucket::{Bucket, run_all};
 use super::file::{Chunks, Content};
 use super::pieces::piece;
 use super::protocol::PieceLayout;
@@ -32,7 +32,7 @@ pub(super) struct Staging<'a> {
     pub(super) dir: &'a str,
     /// Name prefix of this writer's pieces.
     pub(super) prefix: &'a str,
-    pub(super) kept: Mutex<&'a mut RetainedBytes>,
+    pub(super) retained: Mutex<&'a mut RetainedBytes>,
 }
 
 impl Staging<'_> {
@@ -48,22 +48,22 @@ impl Staging<'_> {
                 small.push(content);
                 small_bytes += bytes;
             } else if is_in_memory && bytes <= MAX_WHOLE_BYTES && can_copy {
-                calls.push(self.whole(content).boxed());
+                calls.push(self.stage_whole(content).boxed());
             } else {
-                calls.push(self.split(content, is_closed).boxed());
+                calls.push(self.stage_split(content, is_closed).boxed());
             }
             if small_bytes >= PIECE_BYTES {
-                calls.push(self.shared(std::mem::take(&mut small)).boxed());
+                calls.push(self.stage_shared(std::mem::take(&mut small)).boxed());
                 small_bytes = 0;
             }
         }
         if !small.is_empty() {
-            calls.push(self.shared(small).boxed());
+            calls.push(self.stage_shared(small).boxed());
         }
-        all(calls).await.map(drop)
+        run_all(calls).await.map(drop)
     }
 
-    async fn shared(&self, files: Vec<&mut Content>) -> Result<(), ConnectError> {
+    async fn stage_shared(&self, files: Vec<&mut Content>) -> Result<(), ConnectError> {
         let (mut numbers, mut bytes) = (0, Vec::new());
         for content in &files {
             numbers = xxh3_64_with_seed(&content.number.to_le_bytes(), numbers);
@@ -75,13 +75,13 @@ impl Staging<'_> {
         for Content { file, unstaged, .. } in files {
             (file.bytes, file.form) = (unstaged.len() as u64, PieceLayout::Shared(start));
             file.pieces.push(name.clone());
-            self.kept.lock().insert((name.clone(), start), unstaged.split_to(usize::MAX));
+            self.retained.lock().insert((name.clone(), start), unstaged.split_to(usize::MAX));
             start += file.bytes;
         }
         Ok(())
     }
 
-    async fn whole(&self, content: &mut Content) -> Result<(), ConnectError> {
+    async fn stage_whole(&self, content: &mut Content) -> Result<(), ConnectError> {
         let Content { number, file, unstaged } = content;
         let name = format!("{}whole-{number}", self.prefix);
         let path = piece(self.dir, &name)?;
@@ -106,7 +106,11 @@ impl Staging<'_> {
         Ok(())
     }
 
-    async fn split(&self, content: &mut Content, is_closed: bool) -> Result<(), ConnectError> {
+    async fn stage_split(
+        &self,
+        content: &mut Content,
+        is_closed: bool,
+    ) -> Result<(), ConnectError> {
         while content.unstaged.len() > 0 {
             let mut rest = content.unstaged.clone();
             let (bytes, file) = (rest.split_to(PIECE_BYTES), &mut content.file);
@@ -114,7 +118,7 @@ impl Staging<'_> {
             let name = format!("{}{}-{}-{end}", self.prefix, content.number, file.bytes);
             self.bucket.write_piece(self.dir, &name, bytes.clone()).await?;
             if is_closed {
-                self.kept.lock().insert((name.clone(), 0), bytes);
+                self.retained.lock().insert((name.clone(), 0), bytes);
             }
             file.pieces.push(name);
             (file.bytes, content.unstaged) = (end, rest);

@@ -24,7 +24,7 @@ const MAX_SLEEP_MS: i64 = 3_600_000;
 
 pub(super) struct ObjectSinkTask {
     pub(super) cloud: Cloud,
-    pub(super) writing: Option<SinkWriter>,
+    pub(super) writer: Option<SinkWriter>,
 }
 
 fn now_ms() -> i64 {
@@ -32,32 +32,32 @@ fn now_ms() -> i64 {
 }
 
 impl ObjectSinkTask {
-    fn writing(&mut self) -> Result<&mut SinkWriter, ConnectError> {
-        self.writing.as_mut().ok_or_else(|| ConnectError::fatal("the task has not started"))
+    fn writer(&mut self) -> Result<&mut SinkWriter, ConnectError> {
+        self.writer.as_mut().ok_or_else(|| ConnectError::fatal("the task has not started"))
     }
 
     fn partitions(&self) -> impl Iterator<Item = &Partition> {
-        self.writing.iter().flat_map(|writing| writing.partitions.values())
+        self.writer.iter().flat_map(|writer| writer.partitions.values())
     }
 
     fn committable_offsets(&mut self, put: &SinkOffsets) -> Result<SinkOffsets, ConnectError> {
-        let writing = self.writing()?;
+        let writer = self.writer()?;
         let superseded =
-            writing.partitions.iter().find(|(_, partition)| partition.protocol.is_superseded());
+            writer.partitions.iter().find(|(_, partition)| partition.protocol.is_superseded());
         // The worker asks once more before the restart, and commits the other partitions.
-        if let Some((name, _)) = superseded.filter(|_| !writing.restart_requested) {
+        if let Some((name, _)) = superseded.filter(|_| !writer.restart_requested) {
             let reason = format!(
                 "the ledger of {name} has changed, as when another task has had the partition"
             );
-            writing.restart_requested = true;
+            writer.restart_requested = true;
             return Err(ConnectError::Retriable(reason));
         }
         // After a `put` that has failed, more may be claimed than the worker counts as put.
-        if writing.taken > 0 {
+        if writer.consumed > 0 {
             return Ok(SinkOffsets::new());
         }
         let committable_offset = |(name, put): (&TopicPartition, &i64)| {
-            let Partition { protocol, files, .. } = writing.partitions.get_mut(name)?;
+            let Partition { protocol, files, .. } = writer.partitions.get_mut(name)?;
             // Records that no file got, such as those that a transformation has dropped, are
             // committed too.
             let offset = files.lowest_offset().map_or(*put, |lowest| lowest.min(*put));
@@ -77,22 +77,22 @@ impl SinkTask for ObjectSinkTask {
             let settings = Settings::new(self.cloud, config).map_err(ConfigProblem::first)?;
             let store = settings.store.open(&context.connector)?;
             let bucket = Bucket::new(store, settings, &context.connector.name);
-            self.writing = Some(SinkWriter::new(bucket, context.errant));
+            self.writer = Some(SinkWriter::new(bucket, context.errant));
             Ok(())
         })
     }
 
     fn accepts_json_text(&self) -> bool {
-        self.writing.as_ref().is_some_and(|writing| {
-            let Settings { formats: [values, ..], layout, .. } = &writing.bucket.settings;
+        self.writer.as_ref().is_some_and(|writer| {
+            let Settings { formats: [values, ..], layout, .. } = &writer.bucket.settings;
             values.as_ref().is_some_and(|format| format.kind() == FormatKind::Json)
                 && !layout.reads_values()
         })
     }
 
     fn set_topic_id(&mut self, partition: &TopicPartition, id: &str) {
-        if let Some(writing) = &mut self.writing {
-            writing.topic_ids.insert(partition.clone(), id.to_owned());
+        if let Some(writer) = &mut self.writer {
+            writer.topic_ids.insert(partition.clone(), id.to_owned());
         }
     }
 
@@ -100,11 +100,11 @@ impl SinkTask for ObjectSinkTask {
         &'a mut self,
         partitions: &'a [OpenedPartition],
     ) -> BoxFuture<'a, Result<SinkOffsets, ConnectError>> {
-        Box::pin(async move { self.writing()?.open(partitions).await })
+        Box::pin(async move { self.writer()?.open(partitions).await })
     }
 
     fn put<'a>(&'a mut self, records: &'a [SinkRecord]) -> BoxFuture<'a, Result<(), ConnectError>> {
-        Box::pin(async move { self.writing()?.put(records, now_ms()).await })
+        Box::pin(async move { self.writer()?.put(records, now_ms()).await })
     }
 
     fn wakes_at(&self) -> Option<Instant> {
@@ -131,9 +131,9 @@ impl SinkTask for ObjectSinkTask {
     }
 
     fn committed(&mut self, offsets: &SinkOffsets) {
-        let Some(writing) = &mut self.writing else { return };
+        let Some(writer) = &mut self.writer else { return };
         for (name, offset) in offsets {
-            if let Some(partition) = writing.partitions.get_mut(name) {
+            if let Some(partition) = writer.partitions.get_mut(name) {
                 partition.protocol.committed(*offset);
             }
         }
@@ -144,13 +144,13 @@ impl SinkTask for ObjectSinkTask {
         partitions: &'a [TopicPartition],
     ) -> BoxFuture<'a, Result<(), ConnectError>> {
         Box::pin(async move {
-            let writing = self.writing()?;
-            writing.taken = 0;
+            let writer = self.writer()?;
+            writer.consumed = 0;
             let mut closed: Vec<Partition> =
-                partitions.iter().filter_map(|name| writing.partitions.remove(name)).collect();
+                partitions.iter().filter_map(|name| writer.partitions.remove(name)).collect();
             closed.iter_mut().for_each(|partition| partition.protocol.release());
             let releases: Vec<_> =
-                closed.iter_mut().map(|partition| partition.work(&writing.bucket)).collect();
+                closed.iter_mut().map(|partition| partition.work(&writer.bucket)).collect();
             tokio::time::timeout(RELEASE_TIMEOUT, join_all(releases)).await.ok();
             Ok(())
         })

@@ -35,11 +35,11 @@ impl<'a> Upload<'a> {
         mode: PutMode,
     ) -> Upload<'a> {
         let mut tags = TagSet::default();
-        if let Some(more) = &bucket.settings.tags {
+        if let Some(custom_tags) = &bucket.settings.tags {
             tags.push("startOffset", &file.first.to_string());
             tags.push("endOffset", &file.last.to_string());
             tags.push("recordCount", &file.records.to_string());
-            more.iter().for_each(|(key, value)| tags.push(key, value));
+            custom_tags.iter().for_each(|(key, value)| tags.push(key, value));
         }
         let attributes = Attributes::from_iter([hash(file)]);
         let options = PutOptions { mode, tags, attributes, ..Default::default() };

@@ -9,7 +9,7 @@ use connect_api::{
     ConnectError, ErrantRecordReporter, OpenedPartition, SinkOffsets, SinkRecord, TopicPartition,
 };
 
-use super::bucket::{Bucket, all};
+use super::bucket::{Bucket, run_all};
 use super::entry::Entry;
 use super::partition::Partition;
 
@@ -24,7 +24,7 @@ pub(super) struct SinkWriter {
     errant: Arc<dyn ErrantRecordReporter>,
     memory: usize,
     /// Number of records consumed by a failed `put`. The worker redelivers them.
-    pub(super) taken: usize,
+    pub(super) consumed: usize,
     pub(super) restart_requested: bool,
 }
 
@@ -37,7 +37,7 @@ impl SinkWriter {
             topic_ids,
             errant,
             memory: 0,
-            taken: 0,
+            consumed: 0,
             restart_requested: false,
         }
     }
@@ -49,14 +49,14 @@ impl SinkWriter {
     ) -> Result<(), ConnectError> {
         // Finish pending work first, so no records are accepted while the store is unavailable.
         self.work().await?;
-        for record in records.iter().skip(self.taken) {
-            match self.take(record, now_ms) {
+        for record in records.iter().skip(self.consumed) {
+            match self.add_record(record, now_ms) {
                 Err(error @ ConnectError::Data(_)) => self.errant.report(record, error).await?,
                 result => result?,
             }
-            self.taken += 1;
+            self.consumed += 1;
             if self.memory > self.bucket.settings.memory
-                || self.taken.is_multiple_of(RECORDS_PER_CLAIM)
+                || self.consumed.is_multiple_of(RECORDS_PER_CLAIM)
             {
                 self.work().await?;
             }
@@ -67,11 +67,11 @@ impl SinkWriter {
             }
         }
         self.work().await?;
-        self.taken = 0;
+        self.consumed = 0;
         Ok(())
     }
 
-    fn take(&mut self, record: &SinkRecord, now_ms: i64) -> Result<(), ConnectError> {
+    fn add_record(&mut self, record: &SinkRecord, now_ms: i64) -> Result<(), ConnectError> {
         let Some(partition) = self.partitions.get_mut(&record.original) else {
             return Err(ConnectError::fatal(format!(
                 "the partition {} is not open",
@@ -100,12 +100,12 @@ impl SinkWriter {
         }
         let mut largest: Vec<&mut Partition> = self.partitions.values_mut().collect();
         largest.sort_by_key(|partition| Reverse(partition.files.memory()));
-        let mut left = self.memory;
+        let mut remaining = self.memory;
         for partition in largest {
-            if left <= limit / 2 {
+            if remaining <= limit / 2 {
                 break;
             }
-            left = left.saturating_sub(partition.files.memory());
+            remaining = remaining.saturating_sub(partition.files.memory());
             partition.files.shrink()?;
             partition.is_spilling = true;
         }
@@ -121,7 +121,7 @@ impl SinkWriter {
         }
         let busy = self.partitions.values_mut().filter(|partition| partition.has_work());
         let calls: Vec<_> = busy.map(|partition| partition.work(&self.bucket)).collect();
-        all(calls).await?;
+        run_all(calls).await?;
         self.memory = self.partitions.values().map(|partition| partition.files.memory()).sum();
         Ok(())
     }

@@ -20,7 +20,7 @@ impl StoreClient {
         dir: &Path,
     ) -> impl Stream<Item = Result<ObjectMeta, ReadError>> + Unpin + use<> {
         let what = format!("list {dir}/");
-        self.0.list(Some(dir)).map_err(move |error| failed(&what, &error))
+        self.0.list(Some(dir)).map_err(move |error| read_error(&what, &error))
     }
 
     pub(super) async fn get(
@@ -31,18 +31,18 @@ impl StoreClient {
         self.0.get_opts(path, options).await.map_err(|error| {
             match store::object_key::from_path(path.as_ref()) {
                 key if store::is_archived(&error) => ReadError::Archived(key.into_owned()),
-                key => failed(&format!("read {key}"), &error),
+                key => read_error(&format!("read {key}"), &error),
             }
         })
     }
 
-    pub(super) async fn body(&self, found: GetResult) -> Result<Bytes, ReadError> {
-        let path = found.meta.location.clone();
-        found.bytes().await.map_err(|error| failed(&format!("read {path}"), &error))
+    pub(super) async fn body(&self, response: GetResult) -> Result<Bytes, ReadError> {
+        let path = response.meta.location.clone();
+        response.bytes().await.map_err(|error| read_error(&format!("read {path}"), &error))
     }
 }
 
-fn failed(what: &str, error: &object_store::Error) -> ReadError {
+fn read_error(what: &str, error: &object_store::Error) -> ReadError {
     match store::failure(what, error) {
         ConnectError::Retriable(reason) => ReadError::Store(reason),
         other => ReadError::Task(other),

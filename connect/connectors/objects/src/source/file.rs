@@ -24,20 +24,20 @@ impl OpenFile {
     pub(super) async fn open(
         client: StoreClient,
         settings: Arc<Settings>,
-        due: QueuedFile,
+        queued: QueuedFile,
     ) -> Result<OpenFile, ReadError> {
         // Raw bytes may start with anything, so only the file name indicates compression.
         if settings.values.kind() == FormatKind::Bytes
             && settings.selection.topics().is_none()
-            && due.file.rank.path.ends_with(".gz")
+            && queued.file.rank.path.ends_with(".gz")
             && !settings.values.extension().ends_with(".gz")
         {
             let reason =
-                format!("{} is compressed; set s3.compression.type=gzip", due.file.rank.path);
+                format!("{} is compressed; set s3.compression.type=gzip", queued.file.rank.path);
             return Err(ConnectError::fatal(reason).into());
         }
-        let values = ValueReader::listed(&client, &due.file, &settings.values).await?;
-        let mut file = OpenFile { stream: due.file.stream, values, keys: None, headers: None };
+        let values = ValueReader::open_listed(&client, &queued.file, &settings.values).await?;
+        let mut file = OpenFile { stream: queued.file.stream, values, keys: None, headers: None };
         let companion = [
             (&mut file.keys, "keys", &settings.keys),
             (&mut file.headers, "headers", &settings.headers),
@@ -45,15 +45,16 @@ impl OpenFile {
         for (part, infix, format) in companion {
             if let Some(format) = format {
                 let extension = settings.values.extension();
-                let stem = due.file.rank.path.strip_suffix(extension);
+                let stem = queued.file.rank.path.strip_suffix(extension);
                 let stem = stem.ok_or_else(|| {
                     ReadError::Content(format!("its name does not end in {extension}"))
                 })?;
                 let path = format!("{stem}.{infix}{}", format.extension());
-                part.insert(ValueReader::expected(&client, &path, format).await?).skip(due.skip);
+                part.insert(ValueReader::open_unlisted(&client, &path, format).await?)
+                    .skip(queued.skip);
             }
         }
-        file.values.skip(due.skip);
+        file.values.skip(queued.skip);
         Ok(file)
     }
 
@@ -96,7 +97,7 @@ impl OpenFile {
 fn headers(list: &Value) -> Option<Vec<Header>> {
     match list {
         Value::Null => Some(Vec::new()),
-        Value::Struct(around) if around.values().len() == 1 => headers(&around.values()[0]),
+        Value::Struct(wrapper) if wrapper.values().len() == 1 => headers(&wrapper.values()[0]),
         Value::Array(pairs) => {
             let header = |pair| match member(pair, "key")?.value {
                 Value::String(key) => Some(Header { key, value: member(pair, "value")? }),

@@ -66,8 +66,8 @@ impl Queue {
         Queue { files: BTreeMap::new(), capacity, has_more: false }
     }
 
-    pub(super) fn add(&mut self, due: QueuedFile, is_of_next_pass: bool) {
-        self.files.insert((!due.is_late, is_of_next_pass, due.file.rank.clone()), due);
+    pub(super) fn add(&mut self, queued: QueuedFile, is_of_next_pass: bool) {
+        self.files.insert((!queued.is_late, is_of_next_pass, queued.file.rank.clone()), queued);
         if self.files.len() > self.capacity {
             self.files.pop_last();
             self.has_more = true;

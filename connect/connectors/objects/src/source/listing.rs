@@ -43,14 +43,14 @@ impl Listing {
 
     pub(super) fn add(
         &mut self,
-        found: &ObjectMeta,
+        object: &ObjectMeta,
         settings: &Settings,
         offsets: &mut Offsets,
     ) -> Result<(), ReadError> {
-        let path = &*object_key::from_path(found.location.as_ref());
-        let modified_ms = found.last_modified.timestamp_millis();
+        let path = &*object_key::from_path(object.location.as_ref());
+        let modified_ms = object.last_modified.timestamp_millis();
         // Empty files are directory placeholders or job completion markers.
-        let is_selected = found.size > 0 && modified_ms >= settings.starting_ms;
+        let is_selected = object.size > 0 && modified_ms >= settings.starting_ms;
         let Some((stream, first)) = settings.selection.stream(path).filter(|_| is_selected) else {
             return Ok(());
         };
@@ -59,9 +59,9 @@ impl Listing {
         let file = ListedFile {
             stream,
             rank,
-            size: found.size,
+            size: object.size,
             modified_ms,
-            version: listed::version(found),
+            version: listed::version(object),
         };
         match offsets.action(&settings.selection, &file)? {
             (FileAction::Read, _) => {}

@@ -89,9 +89,9 @@ impl Connector for ObjectSourceConnector {
         let max = settings.selection.topics().map_or(usize::MAX, <[_]>::len);
         let tasks = max.min(max_tasks as usize);
         let task_config = |task: usize| {
-            let own = [(keys::TASK, task), (keys::TASKS, tasks)];
+            let task_keys = [(keys::TASK, task), (keys::TASKS, tasks)];
             let mut config = config.clone();
-            config.extend(own.map(|(key, number)| (key.to_owned(), number.to_string())));
+            config.extend(task_keys.map(|(key, number)| (key.to_owned(), number.to_string())));
             config
         };
         Ok((0..tasks).map(task_config).collect())
@@ -120,8 +120,8 @@ impl SourceConnector for ObjectSourceConnector {
         _config: &Config,
         offsets: &[(OffsetMap, Option<OffsetMap>)],
     ) -> Result<(), ConnectError> {
-        let mut set =
+        let mut updates =
             offsets.iter().filter_map(|(partition, offset)| Some((partition, offset.as_ref()?)));
-        set.try_for_each(|(partition, offset)| partitions::check(partition, offset))
+        updates.try_for_each(|(partition, offset)| partitions::check(partition, offset))
     }
 }

@@ -33,7 +33,7 @@ pub(super) struct Offsets {
     committed: Arc<dyn OffsetReader>,
     streams: HashMap<Stream, StreamProgress>,
     /// The offsets of large and late files that may not be committed yet, by path.
-    own: HashMap<String, OffsetMap>,
+    file_offsets: HashMap<String, OffsetMap>,
     limits: Limits,
     /// Lower bound on the remaining capacity, in files.
     free_capacity: usize,
@@ -44,15 +44,22 @@ pub(super) struct Offsets {
 
 impl Offsets {
     pub(super) fn new(committed: Arc<dyn OffsetReader>, limits: Limits) -> Offsets {
-        let (streams, own) = Default::default();
-        Offsets { committed, streams, own, limits, free_capacity: 0, old_before_ms: i64::MIN }
+        let (streams, file_offsets) = Default::default();
+        Offsets {
+            committed,
+            streams,
+            file_offsets,
+            limits,
+            free_capacity: 0,
+            old_before_ms: i64::MIN,
+        }
     }
 
     pub(super) fn begin_listing(&mut self, old_before_ms: i64) {
         (self.old_before_ms, self.free_capacity) = (old_before_ms, 0);
         self.streams.values_mut().for_each(|stream| stream.recent.evicted.begin_listing());
         let committed = |path: &str| self.committed.offset(&partitions::file_partition(path));
-        self.own.retain(|path, offset| committed(path).as_ref() != Some(offset));
+        self.file_offsets.retain(|path, offset| committed(path).as_ref() != Some(offset));
     }
 
     /// Returns the action for a listed file and the cutoff of its stream's current pass.
@@ -62,23 +69,23 @@ impl Offsets {
         file: &ListedFile,
     ) -> Result<(FileAction, i64), ConnectError> {
         let stream = match self.streams.entry(file.stream.clone()) {
-            Entry::Occupied(known) => known.into_mut(),
+            Entry::Occupied(entry) => entry.into_mut(),
             Entry::Vacant(new) => {
                 new.insert(StreamProgress::load(&*self.committed, selection, &file.stream)?)
             }
         };
-        let own = || {
+        let file_progress = || {
             let path = &file.rank.path;
             let committed = || self.committed.offset(&partitions::file_partition(path));
-            let offset = self.own.get(path).cloned().or_else(committed)?;
+            let offset = self.file_offsets.get(path).cloned().or_else(committed)?;
             Progress::parse(&offset)
                 .filter(|_| offset.get(VERSION).is_some_and(|v| *v == file.version))
         };
         let before_ms = stream.before_ms();
         if !file.is_large() {
-            return Ok((stream.action(file, own), before_ms));
+            return Ok((stream.action(file, file_progress), before_ms));
         }
-        let action = match own().unwrap_or_default() {
+        let action = match file_progress().unwrap_or_default() {
             Progress { is_complete: true, .. } => FileAction::Read,
             Progress { records: 0, .. } if file.modified_ms >= before_ms => FileAction::LaterPass,
             Progress { records, .. } => FileAction::ThisPass(records),
@@ -91,17 +98,17 @@ impl Offsets {
     }
 
     /// Reserves capacity to track a file. On `false`, this file and all later ones must wait.
-    pub(super) fn reserve(&mut self, due: &QueuedFile) -> bool {
-        if due.has_own_offset() {
+    pub(super) fn reserve(&mut self, queued: &QueuedFile) -> bool {
+        if queued.has_own_offset() {
             return true;
         }
         for min_per_stream in [self.limits.min_per_stream, 0] {
             if self.free_capacity == 0 {
-                let remembered = self.streams.values_mut().map(|stream| {
+                let tracked = self.streams.values_mut().map(|stream| {
                     stream.recent.evict(self.old_before_ms, min_per_stream);
                     stream.recent.len()
                 });
-                self.free_capacity = self.limits.max_per_task.saturating_sub(remembered.sum());
+                self.free_capacity = self.limits.max_per_task.saturating_sub(tracked.sum());
             }
         }
         self.free_capacity
@@ -110,23 +117,24 @@ impl Offsets {
             .is_some()
     }
 
-    pub(super) fn advance(&mut self, due: &QueuedFile, progress: Progress) -> PartitionOffset {
-        let ListedFile { stream, rank, version, .. } = &due.file;
-        if let Some(stream) = self.streams.get_mut(stream).filter(|_| !due.has_own_offset()) {
-            stream.advance(due, progress);
+    pub(super) fn advance(&mut self, queued: &QueuedFile, progress: Progress) -> PartitionOffset {
+        let ListedFile { stream, rank, version, .. } = &queued.file;
+        if let Some(stream) = self.streams.get_mut(stream).filter(|_| !queued.has_own_offset()) {
+            stream.advance(queued, progress);
             stream.recent.evict(self.old_before_ms, self.limits.min_per_stream);
             return (Arc::clone(&stream.partition), stream.offset());
         }
         let mut offset = OffsetMap::from_iter([(VERSION.to_owned(), version.as_str().into())]);
         progress.add_to(&mut offset);
-        self.own.insert(rank.path.clone(), offset.clone());
+        self.file_offsets.insert(rank.path.clone(), offset.clone());
         (Arc::new(partitions::file_partition(&rank.path)), offset)
     }
 
     /// Returns the next page to commit. It must follow the offset from [`Offsets::advance`], which
     /// marks the replaced entries as forgotten.
-    pub(super) fn page(&mut self, due: &QueuedFile) -> Option<PartitionOffset> {
-        let stream = self.streams.get_mut(&due.file.stream).filter(|_| !due.has_own_offset())?;
+    pub(super) fn page(&mut self, queued: &QueuedFile) -> Option<PartitionOffset> {
+        let stream =
+            self.streams.get_mut(&queued.file.stream).filter(|_| !queued.has_own_offset())?;
         let (number, offset) = stream.recent.page()?;
         Some((Arc::new(partitions::page_partition(&stream.partition, number)), offset))
     }

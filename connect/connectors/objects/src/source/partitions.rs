@@ -35,7 +35,7 @@ pub(super) fn file_partition(path: &str) -> OffsetMap {
 /// Validates a user-supplied offset.
 pub(super) fn check(partition: &OffsetMap, offset: &OffsetMap) -> Result<(), ConnectError> {
     let has_text = |map: &OffsetMap, key| map.get(key).is_some_and(serde_json::Value::is_string);
-    let is_own = if has_text(partition, FILE) {
+    let is_valid = if has_text(partition, FILE) {
         has_text(offset, VERSION) && Progress::parse(offset).is_some()
     } else if !has_text(partition, DIR) || !has_text(partition, TOPIC) {
         false
@@ -44,7 +44,7 @@ pub(super) fn check(partition: &OffsetMap, offset: &OffsetMap) -> Result<(), Con
     } else {
         Position::parse(offset, |path| Rank { first: 0, path: path.to_owned() }).is_some()
     };
-    if is_own { Ok(()) } else { Err(foreign_offset_error(offset)) }
+    if is_valid { Ok(()) } else { Err(foreign_offset_error(offset)) }
 }
 
 pub(super) fn foreign_offset_error(offset: &OffsetMap) -> ConnectError {

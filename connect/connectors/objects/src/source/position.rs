@@ -73,7 +73,7 @@ impl Position {
     }
 
     pub(super) fn action(&self, rank: &Rank, modified_ms: i64) -> FileAction {
-        let covers = |mark: &Cutoff| modified_ms < mark.before_ms && *rank <= mark.rank;
+        let covers = |cutoff: &Cutoff| modified_ms < cutoff.before_ms && *rank <= cutoff.rank;
         if modified_ms >= self.current.before_ms {
             FileAction::LaterPass
         } else if *rank == self.current.rank && !self.progress.is_complete {
@@ -97,7 +97,7 @@ impl Position {
             if last.current.before_ms == before_ms {
                 return last.earlier.clone();
             }
-            let earlier = last.earlier.as_ref().map(|mark| &mark.rank);
+            let earlier = last.earlier.as_ref().map(|cutoff| &cutoff.rank);
             let rank =
                 earlier.filter(|rank| **rank > last.current.rank).unwrap_or(&last.current.rank);
             Some(Cutoff { before_ms: last.current.before_ms, rank: rank.clone() })
@@ -107,29 +107,33 @@ impl Position {
 
     /// Returns `None` if `offset` is not a stream offset.
     pub(super) fn parse(offset: &OffsetMap, rank: impl Fn(&str) -> Rank) -> Option<Position> {
-        let mark = |file: &str, before: &str| {
+        let cutoff = |file: &str, before: &str| {
             Some(Cutoff {
                 before_ms: offset.get(before)?.as_i64()?,
                 rank: rank(offset.get(file)?.as_str()?),
             })
         };
         let earlier = match offset.contains_key(EARLIER_FILE) {
-            true => Some(mark(EARLIER_FILE, EARLIER_BEFORE)?),
+            true => Some(cutoff(EARLIER_FILE, EARLIER_BEFORE)?),
             false => None,
         };
-        Some(Position { earlier, current: mark(FILE, BEFORE)?, progress: Progress::parse(offset)? })
+        Some(Position {
+            earlier,
+            current: cutoff(FILE, BEFORE)?,
+            progress: Progress::parse(offset)?,
+        })
     }
 
     pub(super) fn offset(&self) -> OffsetMap {
         let mut offset = OffsetMap::new();
-        let marks = [
+        let cutoffs = [
             (Some(&self.current), FILE, BEFORE),
             (self.earlier.as_ref(), EARLIER_FILE, EARLIER_BEFORE),
         ];
-        for (mark, file, before) in marks {
-            if let Some(mark) = mark {
-                offset.insert(file.to_owned(), mark.rank.path.as_str().into());
-                offset.insert(before.to_owned(), mark.before_ms.into());
+        for (cutoff, file, before) in cutoffs {
+            if let Some(cutoff) = cutoff {
+                offset.insert(file.to_owned(), cutoff.rank.path.as_str().into());
+                offset.insert(before.to_owned(), cutoff.before_ms.into());
             }
         }
         self.progress.add_to(&mut offset);

@@ -73,12 +73,12 @@ impl Reader {
     async fn round(&mut self, schedule: &mut Schedule) -> Result<(Instant, Status), ReadError> {
         let started = Instant::now();
         let mut listing = Listing::new(schedule.begin(started), MAX_QUEUED);
-        let store_ms = schedule.clock.at_least_ms(started);
+        let store_ms = schedule.clock.lower_bound_ms(started);
         self.offsets.begin_listing(store_ms.saturating_sub(self.settings.max_upload_ms));
         listing.fill(&self.client, &self.settings, &mut self.offsets).await?;
         self.offsets.end_listing()?;
         let ended = Instant::now();
-        schedule.clock.has_passed(listing.newest_ms, ended);
+        schedule.clock.observe(listing.newest_ms, ended);
         let next = schedule.end(started, ended, listing.newest_waiting_ms);
         let outcome = if listing.queue.has_more {
             (started, Status::Reading)
@@ -92,18 +92,18 @@ impl Reader {
         };
         let (client, settings) = (self.client.clone(), Arc::clone(&self.settings));
         // Spawn each request, so that it progresses while earlier records wait for a poll.
-        let open = move |due: QueuedFile| {
-            let opening = OpenFile::open(client.clone(), Arc::clone(&settings), due.clone());
+        let open = move |queued: QueuedFile| {
+            let opening = OpenFile::open(client.clone(), Arc::clone(&settings), queued.clone());
             let opening = AbortOnDropHandle::new(tokio::spawn(opening));
-            async move { (due, opening.await) }
+            async move { (queued, opening.await) }
         };
         let mut files =
             futures_util::stream::iter(listing.queue.into_files()).map(open).buffered(OPENED_AHEAD);
-        while let Some((due, opened)) = files.next().await {
-            if !self.offsets.reserve(&due) {
+        while let Some((queued, opened)) = files.next().await {
+            if !self.offsets.reserve(&queued) {
                 return Ok((next, Status::Full));
             }
-            self.read(&due, opened.map_err(|error| ConnectError::fatal(error.to_string()))?)
+            self.read(&queued, opened.map_err(|error| ConnectError::fatal(error.to_string()))?)
                 .await?;
         }
         Ok(outcome)
@@ -112,38 +112,39 @@ impl Reader {
     /// Reads one record ahead, because the last record's offset marks the file as complete.
     pub(super) async fn read(
         &mut self,
-        due: &QueuedFile,
+        queued: &QueuedFile,
         opened: Result<OpenFile, ReadError>,
     ) -> Result<(), ReadError> {
-        let (mut progress, mut held) = (Progress { records: due.skip, is_complete: false }, None);
+        let (mut progress, mut pending) =
+            (Progress { records: queued.skip, is_complete: false }, None);
         let end = match opened {
             Err(error) => Err(error),
             Ok(mut file) => {
                 self.status.send_replace(Status::Reading);
-                let mut within = None;
+                let mut base_offset = None;
                 loop {
                     let record = match file.next(&self.client).await {
                         Ok(Some(record)) => record,
                         other => break other.map(drop),
                     };
-                    if let Some(record) = held.replace(record) {
-                        let mut place = within
-                            .get_or_insert_with(|| self.offsets.advance(due, progress))
+                    if let Some(record) = pending.replace(record) {
+                        let mut offset = base_offset
+                            .get_or_insert_with(|| self.offsets.advance(queued, progress))
                             .clone();
-                        progress.add_to(&mut place.1);
-                        self.batches.push(record, place).await?;
+                        progress.add_to(&mut offset.1);
+                        self.batches.push(record, offset).await?;
                     }
                     progress.records += 1;
                 }
             }
         };
-        let end = end.or_else(|error| self.tolerate(due, error));
+        let end = end.or_else(|error| self.tolerate(queued, error));
         progress.is_complete = end.is_ok();
-        if progress.is_complete || held.is_some() {
+        if progress.is_complete || pending.is_some() {
             // For an empty record, the worker only commits the offset.
-            let place = self.offsets.advance(due, progress);
-            self.batches.push(held.unwrap_or_default(), place).await?;
-            if let Some(page) = self.offsets.page(due) {
+            let offset = self.offsets.advance(queued, progress);
+            self.batches.push(pending.unwrap_or_default(), offset).await?;
+            if let Some(page) = self.offsets.page(queued) {
                 self.batches.push(ConnectRecord::default(), page).await?;
             }
         }
@@ -151,8 +152,8 @@ impl Reader {
     }
 
     /// Decides whether to skip the rest of a file.
-    fn tolerate(&self, due: &QueuedFile, error: ReadError) -> Result<(), ReadError> {
-        let file = &due.file.rank.path;
+    fn tolerate(&self, queued: &QueuedFile, error: ReadError) -> Result<(), ReadError> {
+        let file = &queued.file.rank.path;
         let reason = match &error {
             ReadError::Content(reason) => reason.as_str(),
             ReadError::Archived(_) if self.settings.on_error != OnError::Fail => "it is archived",

@@ -41,14 +41,15 @@ pub(super) fn parse(list: &str) -> Result<Rules, RulesError> {
     }
     let (mut topics, mut expressions) = (Vec::<Str>::new(), Vec::new());
     for (topic, regex) in entries {
-        let whole =
+        let anchored =
             Regex::new(regex.trim()).and_then(|_| Regex::new(&format!("^(?:{})$", regex.trim())));
-        let whole = whole.map_err(|error| RulesError::Regex { topic: topic.to_owned(), error })?;
-        let index = topics.iter().position(|known| *known == topic).unwrap_or_else(|| {
+        let anchored =
+            anchored.map_err(|error| RulesError::Regex { topic: topic.to_owned(), error })?;
+        let index = topics.iter().position(|existing| *existing == topic).unwrap_or_else(|| {
             topics.push(Str::copy(topic));
             topics.len() - 1
         });
-        expressions.push((whole, index));
+        expressions.push((anchored, index));
     }
     Ok(Rules { topics, expressions })
 }

@@ -15,13 +15,13 @@ const LISTING_SHARE: u32 = 10;
 pub(super) struct StoreClock(Option<(i64, Instant)>);
 
 impl StoreClock {
-    pub(super) fn has_passed(&mut self, time_ms: Option<i64>, now: Instant) {
+    pub(super) fn observe(&mut self, time_ms: Option<i64>, now: Instant) {
         if time_ms > self.0.map(|(known_ms, _)| known_ms) {
             self.0 = time_ms.map(|time_ms| (time_ms, now));
         }
     }
 
-    pub(super) fn at_least_ms(&self, now: Instant) -> i64 {
+    pub(super) fn lower_bound_ms(&self, now: Instant) -> i64 {
         self.0.map_or(i64::MIN, |(time_ms, then)| {
             time_ms.saturating_add((now - then).as_millis() as i64)
         })

@@ -48,10 +48,11 @@ impl Selection {
         is_generic: bool,
     ) -> Result<Selection, Vec<ConfigProblem>> {
         let text = |key: &str| parsed.text(key).unwrap_or_default();
-        let own = [keys::TOPICS_DIR, keys::FILE_DELIMITER].map(|key| (key, text(key)));
-        let own = own.into_iter().chain([("flush.size", "1")]);
-        let layout =
-            Layout::parse(&own.map(|(key, value)| (key.to_owned(), value.to_owned())).collect())?;
+        let layout_keys = [keys::TOPICS_DIR, keys::FILE_DELIMITER].map(|key| (key, text(key)));
+        let layout_keys = layout_keys.into_iter().chain([("flush.size", "1")]);
+        let layout = Layout::parse(
+            &layout_keys.map(|(key, value)| (key.to_owned(), value.to_owned())).collect(),
+        )?;
         let dir = Path::parse(layout.topics_dir())
             .map_err(|error| vec![ConfigProblem::invalid(keys::TOPICS_DIR, error)])?;
         let names = match (is_generic, text(keys::RULES)) {
@@ -86,23 +87,23 @@ impl Selection {
                 (Stream { topic: topics[*index].clone(), partition: None }, 0, *index)
             }
             Names::SinkLayout(layout, delimiter) => {
-                let below = path.strip_prefix(layout.topics_dir())?.trim_start_matches('/');
-                let (dir, name) = (below.split_once('/')?.0, below.rsplit_once('/')?.1);
+                let relative = path.strip_prefix(layout.topics_dir())?.trim_start_matches('/');
+                let (dir, name) = (relative.split_once('/')?.0, relative.rsplit_once('/')?.1);
                 // Topic names may contain the delimiter, and the directory name differs if the sink
                 // renamed the topic.
                 let prefixes = name.match_indices(delimiter).map(|(end, _)| &name[..end]);
                 let mut topics = [dir].into_iter().chain(prefixes).filter(|topic| is_topic(topic));
-                let (topic, read) =
+                let (topic, parsed) =
                     topics.find_map(|topic| Some((topic, layout.parse_file_name(topic, name)?)))?;
                 let extension = name.get(topic.len()..)?;
                 if extension.contains(".keys.") || extension.contains(".headers.") {
                     return None;
                 }
                 let number =
-                    topic.bytes().map(usize::from).sum::<usize>() + read.partition as usize;
+                    topic.bytes().map(usize::from).sum::<usize>() + parsed.partition as usize;
                 (
-                    Stream { topic: Str::copy(topic), partition: Some(read.partition) },
-                    read.first,
+                    Stream { topic: Str::copy(topic), partition: Some(parsed.partition) },
+                    parsed.first,
                     number,
                 )
             }

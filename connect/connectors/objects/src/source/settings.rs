@@ -33,8 +33,9 @@ pub(super) struct Settings {
 impl Settings {
     pub(super) fn new(cloud: Cloud, config: &Config) -> Result<Settings, Vec<ConfigProblem>> {
         let (parsed, mut problems) = keys::def(cloud).parse(config);
-        for (key, usual, reason) in keys::UNSUPPORTED {
-            if config.get(key).is_some_and(|value| !value.trim().eq_ignore_ascii_case(usual)) {
+        for (key, no_op_value, reason) in keys::UNSUPPORTED {
+            if config.get(key).is_some_and(|value| !value.trim().eq_ignore_ascii_case(no_op_value))
+            {
                 problems.push(ConfigProblem::invalid(key, reason));
             }
         }
@@ -43,9 +44,9 @@ impl Settings {
         }
         let is_generic =
             choose(&parsed, keys::MODE, [("RESTORE_BACKUP", false), ("GENERIC", true)])?;
-        let companion = |desired: &str, class: &str| match parsed.is_true(desired) {
+        let companion = |enabled_key: &str, class: &str| match parsed.is_true(enabled_key) {
             true if is_generic => {
-                Err(vec![ConfigProblem::invalid(desired, "it needs mode=RESTORE_BACKUP")])
+                Err(vec![ConfigProblem::invalid(enabled_key, "it needs mode=RESTORE_BACKUP")])
             }
             true => FileFormat::parse_class(config, class).map(Some),
             false => Ok(None),

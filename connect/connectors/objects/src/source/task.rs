@@ -39,10 +39,10 @@ impl ObjectSourceTask {
     }
 
     pub(super) fn run(&mut self, client: StoreClient, settings: Settings, offsets: Offsets) {
-        let ((out, batches), (report, status)) =
+        let ((out, batches), (status_sender, status)) =
             (mpsc::channel(1), watch::channel(Status::Reading));
-        let (batched, settings) = (Batcher::new(settings.batch_size, out), Arc::new(settings));
-        let reader = Reader { settings, client, offsets, batches: batched, status: report };
+        let (batcher, settings) = (Batcher::new(settings.batch_size, out), Arc::new(settings));
+        let reader = Reader { settings, client, offsets, batches: batcher, status: status_sender };
         let reader = AbortOnDropHandle::new(tokio::spawn(reader.run()));
         self.running = Some(Running { batches, status, reader });
     }
@@ -77,10 +77,11 @@ impl SourceTask for ObjectSourceTask {
                 Err(_) => Ok(Vec::new()),
                 Ok(Some(batch)) => Ok(batch),
                 Ok(None) => {
-                    let ended = (&mut running.reader).await;
+                    let result = (&mut running.reader).await;
                     self.running = None;
-                    let failed = |error| ConnectError::fatal(format!("the reader failed: {error}"));
-                    let Err(error) = ended.map_err(failed)?;
+                    let join_error =
+                        |error| ConnectError::fatal(format!("the reader failed: {error}"));
+                    let Err(error) = result.map_err(join_error)?;
                     Err(error)
                 }
             }

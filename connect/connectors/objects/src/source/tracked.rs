@@ -41,15 +41,15 @@ impl StreamProgress {
         self.position.as_ref().map_or(i64::MIN, Position::before_ms)
     }
 
-    /// Returns the action for a listed file. `own` yields its dedicated offset, if any.
+    /// Returns the action for a listed file. `file_progress` yields its dedicated offset, if any.
     pub(super) fn action(
         &mut self,
         file: &ListedFile,
-        own: impl FnOnce() -> Option<Progress>,
+        file_progress: impl FnOnce() -> Option<Progress>,
     ) -> FileAction {
         let Some(position) = &self.position else { return FileAction::LaterPass };
         match position.action(&file.rank, file.modified_ms) {
-            FileAction::Read if !self.recent.has(file) => match own() {
+            FileAction::Read if !self.recent.has(file) => match file_progress() {
                 Some(Progress { is_complete: true, .. }) => FileAction::Read,
                 Some(Progress { records, .. }) => FileAction::Late(records),
                 None if self.recent.is_too_old(file) => {
@@ -80,10 +80,11 @@ impl StreamProgress {
         }
     }
 
-    pub(super) fn advance(&mut self, due: &QueuedFile, progress: Progress) {
-        let rank = due.file.rank.clone();
-        self.position = Some(Position::at(self.position.as_ref(), due.before_ms, rank, progress));
-        self.recent.add(&due.file, progress.is_complete);
+    pub(super) fn advance(&mut self, queued: &QueuedFile, progress: Progress) {
+        let rank = queued.file.rank.clone();
+        self.position =
+            Some(Position::at(self.position.as_ref(), queued.before_ms, rank, progress));
+        self.recent.add(&queued.file, progress.is_complete);
     }
 
     pub(super) fn offset(&self) -> OffsetMap {

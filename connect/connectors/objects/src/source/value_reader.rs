@@ -28,29 +28,30 @@ pub(super) struct ValueReader {
 }
 
 impl ValueReader {
-    pub(super) async fn listed(
+    pub(super) async fn open_listed(
         client: &StoreClient,
         file: &ListedFile,
         format: &FileFormat,
     ) -> Result<ValueReader, ReadError> {
         let (path, reader) = (parse(&file.rank.path)?, format.reader(file.size));
-        let mut part = ValueReader { path, version: file.version.clone(), reader, whole: None };
+        let mut value_reader =
+            ValueReader { path, version: file.version.clone(), reader, whole: None };
         if file.size <= SMALL_BYTES {
-            part.whole = Some(part.fetch(client, 0..file.size).await?);
+            value_reader.whole = Some(value_reader.fetch(client, 0..file.size).await?);
         }
-        Ok(part)
+        Ok(value_reader)
     }
 
     /// Opens a file that must exist but has not been listed.
-    pub(super) async fn expected(
+    pub(super) async fn open_unlisted(
         client: &StoreClient,
         path: &str,
         format: &FileFormat,
     ) -> Result<ValueReader, ReadError> {
         let path = parse(path)?;
-        let found = client.get(&path, GetOptions::default()).await?;
-        let (size, version) = (found.meta.size, listed::version(&found.meta));
-        let whole = if size <= SMALL_BYTES { Some(client.body(found).await?) } else { None };
+        let response = client.get(&path, GetOptions::default()).await?;
+        let (size, version) = (response.meta.size, listed::version(&response.meta));
+        let whole = if size <= SMALL_BYTES { Some(client.body(response).await?) } else { None };
         Ok(ValueReader { path, version, reader: format.reader(size), whole })
     }
 
@@ -82,16 +83,16 @@ impl ValueReader {
         let mut all = Vec::new();
         for start in range.clone().step_by(REQUEST_BYTES) {
             let piece = start..range.end.min(start + REQUEST_BYTES as u64);
-            let found = client
+            let response = client
                 .get(&self.path, GetOptions::default().with_range(Some(piece.clone())))
                 .await?;
-            if listed::version(&found.meta) != self.version {
+            if listed::version(&response.meta) != self.version {
                 return Err(ReadError::Store(format!(
                     "{} was replaced while it was read",
                     self.path
                 )));
             }
-            let bytes = client.body(found).await?;
+            let bytes = client.body(response).await?;
             if piece == range {
                 return Ok(bytes);
             }

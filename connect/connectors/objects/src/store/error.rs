@@ -27,10 +27,10 @@ pub(crate) fn failure(what: &str, error: &Error) -> ConnectError {
 
 /// Keeps only the response's error code. The rest may echo headers that contain credentials.
 fn describe(error: &Error) -> String {
-    let whole = error.to_string();
+    let message = error.to_string();
     let mut text: String =
-        whole.chars().take_while(|c| !"<{".contains(*c)).take(MAX_CHARS).collect();
-    let code = whole.split_once("<Code>").map(|(_, rest)| rest).unwrap_or_default();
+        message.chars().take_while(|c| !"<{".contains(*c)).take(MAX_CHARS).collect();
+    let code = message.split_once("<Code>").map(|(_, rest)| rest).unwrap_or_default();
     text.extend(code.chars().take_while(char::is_ascii_alphanumeric).take(MAX_CHARS));
     let causes = std::iter::successors(std::error::Error::source(error), |cause| cause.source());
     if let Some(cause) = causes.filter_map(|cause| cause.downcast_ref::<std::io::Error>()).last() {

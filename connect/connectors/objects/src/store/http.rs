@@ -47,8 +47,8 @@ fn proxy_keys(cloud: Cloud) -> [String; 3] {
 
 fn check_url(text: &str) -> Result<(), String> {
     let is_plain = |url: Url| {
-        let has_more = url.query().or(url.fragment()).or(url.password()).is_some();
-        matches!(url.scheme(), "http" | "https") && !has_more && url.username().is_empty()
+        let has_extra_parts = url.query().or(url.fragment()).or(url.password()).is_some();
+        matches!(url.scheme(), "http" | "https") && !has_extra_parts && url.username().is_empty()
     };
     let is_valid = text.is_empty() || Url::parse(text).is_ok_and(is_plain);
     is_valid
@@ -77,22 +77,23 @@ impl Connections {
         if let Some(url) = variable("HTTPS_PROXY") {
             let direct =
                 variable("NO_PROXY").and_then(|hosts| reqwest::NoProxy::from_string(&hosts));
-            builder = builder.proxy(reqwest::Proxy::https(url).map_err(failed)?.no_proxy(direct));
+            builder =
+                builder.proxy(reqwest::Proxy::https(url).map_err(client_error)?.no_proxy(direct));
         }
-        builder.build().map(Connections).map_err(failed)
+        builder.build().map(Connections).map_err(client_error)
     }
 
     pub(super) fn new(cloud: Cloud, parsed: &Parsed) -> Result<Connections, ConnectError> {
         let mut builder = builder(non_empty(parsed, AUTHORITIES))?;
         let [url, user, password] = proxy_keys(cloud).map(|key| non_empty(parsed, &key));
         if let Some(url) = url {
-            let proxy = reqwest::Proxy::all(url).map_err(failed)?;
+            let proxy = reqwest::Proxy::all(url).map_err(client_error)?;
             builder = builder.proxy(match user {
                 Some(user) => proxy.basic_auth(user, password.unwrap_or_default()),
                 None => proxy,
             });
         }
-        builder.build().map(Connections).map_err(failed)
+        builder.build().map(Connections).map_err(client_error)
     }
 }
 
@@ -111,6 +112,6 @@ fn builder(authorities: Option<&str>) -> Result<reqwest::ClientBuilder, ConnectE
         .redirect(reqwest::redirect::Policy::none()))
 }
 
-fn failed(error: reqwest::Error) -> ConnectError {
+fn client_error(error: reqwest::Error) -> ConnectError {
     ConnectError::fatal(format!("cannot create an HTTP client: {}", error.without_url()))
 }

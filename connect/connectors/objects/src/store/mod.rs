@@ -110,9 +110,9 @@ impl StoreSettings {
         let run = || {
             let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
             runtime.map_err(|error| error.to_string())?.block_on(async {
-                let requested =
+                let request =
                     async { check(self.open(&ConnectorContext::new("", Path::new("/")))?).await };
-                match tokio::time::timeout(CHECK_TIMEOUT, requested).await {
+                match tokio::time::timeout(CHECK_TIMEOUT, request).await {
                     Ok(result) => result.map_err(|error| error.to_string()),
                     Err(_) => Err(format!("the store did not respond within {CHECK_TIMEOUT:?}")),
                 }
@@ -120,8 +120,8 @@ impl StoreSettings {
         };
         let checked = std::thread::scope(|scope| {
             let thread = std::thread::Builder::new().spawn_scoped(scope, run);
-            let ended = thread.map_err(|error| error.to_string())?.join();
-            ended.unwrap_or_else(|_| Err("the store's client panicked".to_owned()))
+            let joined = thread.map_err(|error| error.to_string())?.join();
+            joined.unwrap_or_else(|_| Err("the store's client panicked".to_owned()))
         });
         checked
             .err()

@@ -25,12 +25,12 @@ pub(super) async fn open(
     with_timeout(RESPONSE_TIMEOUT, session.connection.into_conn()?.get_binlog_stream(request)).await
 }
 
-pub(super) fn ended() -> CdcError {
+pub(super) fn stream_ended_error() -> CdcError {
     CdcError::Retriable("the server has ended the replication".to_owned())
 }
 
 /// Returns the file's creation time, which is that of its first event.
-pub(super) fn creation(
+pub(super) fn creation_time(
     file: &str,
     expected: Option<u64>,
     format: BinlogEventHeader,
@@ -56,14 +56,15 @@ pub(in crate::mysql) async fn check(
     {
         let mut events = open(Session::open(&settings.server).await?, options, file, *pos).await?;
         let format = loop {
-            let next = async { Ok::<_, CdcError>(events.next().await.ok_or_else(ended)??) };
+            let next =
+                async { Ok::<_, CdcError>(events.next().await.ok_or_else(stream_ended_error)??) };
             let header = with_timeout(RESPONSE_TIMEOUT, next).await?.header();
             if header.event_type_raw() == events::FORMAT {
                 break header;
             }
         };
         with_timeout(RESPONSE_TIMEOUT, events.close()).await.ok();
-        *created = Some(creation(file, *created, format)?);
+        *created = Some(creation_time(file, *created, format)?);
     }
     Ok(log_position)
 }

@@ -30,7 +30,7 @@ pub(super) struct Tables<'a> {
     dialect: Dialect,
     has_lower_case_names: bool,
     /// The description, and the table if it is captured.
-    known: HashMap<u64, (Bytes, Option<CapturedTable>)>,
+    cache: HashMap<u64, (Bytes, Option<CapturedTable>)>,
     /// The session for catalog queries, and the time of its last use.
     session: Option<(Session, Instant)>,
 }
@@ -47,36 +47,37 @@ impl<'a> Tables<'a> {
             options,
             dialect,
             has_lower_case_names,
-            known: HashMap::new(),
+            cache: HashMap::new(),
             session: None,
         }
     }
 
     async fn session(&mut self) -> Result<&mut Session, CdcError> {
-        let session = match self.session.take().filter(|(_, used)| used.elapsed() < MAX_IDLE) {
-            Some((session, _)) => session,
-            None => Session::open(&self.settings.server).await?,
-        };
+        let session =
+            match self.session.take().filter(|(_, last_used)| last_used.elapsed() < MAX_IDLE) {
+                Some((session, _)) => session,
+                None => Session::open(&self.settings.server).await?,
+            };
         Ok(&mut self.session.insert((session, Instant::now())).0)
     }
 
     /// Clears an oversized cache. Call only between transactions.
     pub(super) fn evict_if_full(&mut self) {
-        if self.known.len() > MAX_TABLES {
-            self.known.clear();
+        if self.cache.len() > MAX_TABLES {
+            self.cache.clear();
         }
     }
 
     pub(super) async fn describe(&mut self, table: u64, mut event: Cursor) -> Result<(), CdcError> {
-        if self.known.get(&table).is_some_and(|(described, _)| *described == event.0) {
+        if self.cache.get(&table).is_some_and(|(raw_event, _)| *raw_event == event.0) {
             return Ok(());
         }
-        let (described, mut captured) = (event.0.clone(), None);
+        let (raw_event, mut captured) = (event.0.clone(), None);
         let name = table_map::name(&mut event).ok_or_else(|| CdcError::malformed("a table"))?;
         if self.settings.selection.reads_table(&name)? {
             captured = Some(Box::pin(self.capture(name, event)).await?);
         }
-        self.known.insert(table, (described, captured));
+        self.cache.insert(table, (raw_event, captured));
         Ok(())
     }
 
@@ -122,8 +123,8 @@ impl<'a> Tables<'a> {
 
     /// None for a table that is not captured.
     pub(super) fn get(&self, table: u64) -> Result<Option<&CapturedTable>, CdcError> {
-        let known = self.known.get(&table).map(|(_, captured)| captured.as_ref());
-        known.ok_or_else(|| CdcError::Fatal("the log has rows of a table that it has not described; an offset must be at the start of a transaction".to_owned()))
+        let entry = self.cache.get(&table).map(|(_, captured)| captured.as_ref());
+        entry.ok_or_else(|| CdcError::Fatal("the log has rows of a table that it has not described; an offset must be at the start of a transaction".to_owned()))
     }
 
     pub(super) fn is_captured(&self, name: &TableName) -> Result<bool, CdcError> {
@@ -132,7 +133,7 @@ impl<'a> Tables<'a> {
 
     /// Describes a truncated table from the catalog, since the binlog does not. Returns `None` if
     /// no record is needed.
-    pub(super) async fn truncated(
+    pub(super) async fn describe_truncated(
         &mut self,
         name: TableName,
     ) -> Result<Option<CapturedTable>, CdcError> {

@@ -53,7 +53,7 @@ impl<'a> Transactions<'a> {
         }
     }
 
-    pub(super) async fn take(
+    pub(super) async fn handle_event(
         &mut self,
         raw: &RawEvent,
         output: &mut Output,
@@ -68,16 +68,17 @@ impl<'a> Transactions<'a> {
         if header.log_pos() != 0 && !matches!(event, Event::Heartbeat) {
             // Only a wrap makes a position much smaller than the last one.
             let low = u64::from(header.log_pos());
-            let same = self.end >> 32 << 32 | low;
-            self.end = if same + (1 << 31) < self.end { same + (1 << 32) } else { same };
+            let candidate = self.end >> 32 << 32 | low;
+            self.end =
+                if candidate + (1 << 31) < self.end { candidate + (1 << 32) } else { candidate };
         }
         match event {
             Event::Format => self.begin_file(header, output)?,
             Event::Rotate { file, pos } if self.has_format => self.next_file = Some((file, pos)),
             Event::Begin { gtid, time_us, is_xa } => {
-                let unnamed = || format!("file={},pos={}", self.file, self.event_start(header));
+                let fallback_id = || format!("file={},pos={}", self.file, self.event_start(header));
                 output.begin_transaction(
-                    || gtid.clone().unwrap_or_else(unnamed),
+                    || gtid.clone().unwrap_or_else(fallback_id),
                     time_us.unwrap_or_else(|| event_time(header)),
                 );
                 let gtid = gtid.map_or(Value::Null, |gtid| Value::String(gtid.into()));
@@ -108,21 +109,24 @@ impl<'a> Transactions<'a> {
                 self.open.query = Value::string(&String::from_utf8_lossy(&sql.0));
             }
             Event::TableMap { table, rest } => self.tables.describe(table, rest).await?,
-            Event::Rows { table, operation, is_whole, rows } => match self.tables.get(table)? {
-                None => output.skip_changes(rows.0.len()),
-                Some(_) if !is_whole => {
-                    return Err(self.unsupported_error("rows that lack columns (binlog_row_image)"));
+            Event::Rows { table, operation, is_full_image, rows } => {
+                match self.tables.get(table)? {
+                    None => output.skip_changes(rows.0.len()),
+                    Some(_) if !is_full_image => {
+                        return Err(
+                            self.unsupported_error("rows that lack columns (binlog_row_image)")
+                        );
+                    }
+                    Some(_) if self.open.is_xa => {
+                        return Err(self
+                            .unsupported_error("an XA transaction that changes a captured table"));
+                    }
+                    Some(captured) => {
+                        self.rows(captured, operation, rows, header, output).await?;
+                        self.open.add_captured_rows();
+                    }
                 }
-                Some(_) if self.open.is_xa => {
-                    return Err(
-                        self.unsupported_error("an XA transaction that changes a captured table")
-                    );
-                }
-                Some(captured) => {
-                    self.rows(captured, operation, rows, header, output).await?;
-                    self.open.add_captured_rows();
-                }
-            },
+            }
             Event::Unsupported { table: Some(table), .. } if self.tables.get(table)?.is_none() => {}
             Event::Unsupported { what, .. } => return Err(self.unsupported_error(what)),
             Event::Incident => {
@@ -144,7 +148,7 @@ impl<'a> Transactions<'a> {
             (self.file, self.created, self.end) = (file, Some(format.timestamp().into()), pos);
             self.move_to(pos, output);
         } else if !self.has_format {
-            self.created = Some(file::creation(&self.file, self.created, format)?);
+            self.created = Some(file::creation_time(&self.file, self.created, format)?);
         }
         self.has_format = true;
         Ok(())
@@ -264,7 +268,7 @@ impl Transactions<'_> {
                 }
             }
             Statement::Truncate(name) => {
-                match Box::pin(self.tables.truncated(name)).await? {
+                match Box::pin(self.tables.describe_truncated(name)).await? {
                     Some(captured) => output.change(
                         &captured.table,
                         Change::Truncate,

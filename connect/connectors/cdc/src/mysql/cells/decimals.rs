@@ -11,12 +11,12 @@ pub(super) fn length(precision: usize, scale: usize) -> Option<usize> {
 
 /// A decimal is stored in groups of nine digits, with a shorter one at each end.
 fn groups(precision: usize, scale: usize) -> Option<impl Iterator<Item = usize>> {
-    let whole = precision.checked_sub(scale)?;
-    let all = [whole % 9]
+    let integer_digits = precision.checked_sub(scale)?;
+    let group_sizes = [integer_digits % 9]
         .into_iter()
-        .chain(std::iter::repeat_n(9, whole / 9 + scale / 9))
+        .chain(std::iter::repeat_n(9, integer_digits / 9 + scale / 9))
         .chain([scale % 9]);
-    Some(all.filter(|digits| *digits > 0))
+    Some(group_sizes.filter(|digits| *digits > 0))
 }
 
 /// Decodes a decimal. A clear first bit means negative, with all other bits inverted.

@@ -67,7 +67,8 @@ impl<'a> Tokenizer<'a> {
 
     pub(super) fn next(&mut self) -> Option<Token<'a>> {
         self.skip_whitespace();
-        let is_sign = |c: char| c.is_ascii() && !c.is_ascii_alphanumeric() && c != '_' && c != '$';
+        let is_punctuation =
+            |c: char| c.is_ascii() && !c.is_ascii_alphanumeric() && c != '_' && c != '$';
         let mut chars = self.0.chars();
         match chars.next()? {
             quote @ ('`' | '"') => {
@@ -83,12 +84,13 @@ impl<'a> Tokenizer<'a> {
                 self.0 = self.split_at_quote(chars.as_str(), '\'')?.1;
                 Some(Token::Punctuation('\''))
             }
-            sign if is_sign(sign) => {
+            symbol if is_punctuation(symbol) => {
                 self.0 = chars.as_str();
-                Some(Token::Punctuation(sign))
+                Some(Token::Punctuation(symbol))
             }
             _ => {
-                let (word, rest) = self.0.split_at(self.0.find(is_sign).unwrap_or(self.0.len()));
+                let (word, rest) =
+                    self.0.split_at(self.0.find(is_punctuation).unwrap_or(self.0.len()));
                 self.0 = rest;
                 Some(Token::Bare(word))
             }
@@ -97,8 +99,8 @@ impl<'a> Tokenizer<'a> {
 
     /// Splits at the closing quote. Backslash escapes apply in strings but not identifiers.
     fn split_at_quote(self, rest: &'a str, quote: char) -> Option<(&'a str, &'a str)> {
-        let is_name = quote == '`' || quote == '"' && self.1 & ANSI_QUOTES != 0;
-        let has_escapes = !is_name && self.1 & NO_BACKSLASH_ESCAPES == 0;
+        let is_identifier = quote == '`' || quote == '"' && self.1 & ANSI_QUOTES != 0;
+        let has_escapes = !is_identifier && self.1 & NO_BACKSLASH_ESCAPES == 0;
         let mut chars = rest.chars();
         while chars.find(|&c| c == quote || has_escapes && c == '\\')? != quote {
             chars.next();
@@ -178,9 +180,9 @@ impl Tokenizer<'_> {
     }
 
     pub(super) fn skip(&mut self, keywords: &[&str]) {
-        let mut ahead = *self;
-        while ahead.next().is_some_and(|token| token.is_one_of(keywords)) {
-            *self = ahead;
+        let mut lookahead = *self;
+        while lookahead.next().is_some_and(|token| token.is_one_of(keywords)) {
+            *self = lookahead;
         }
     }
 }

@@ -33,16 +33,17 @@ impl Parts {
 
     pub(super) fn set_charsets<'a>(
         &self,
-        [common, each]: [u8; 2],
+        [default, per_column]: [u8; 2],
         fields: impl Iterator<Item = &'a mut Field>,
         dialect: &Dialect,
     ) {
-        let (common, each) = (self.numbers(common), self.numbers(each));
+        let (default, per_column) = (self.numbers(default), self.numbers(per_column));
         for (index, field) in fields.enumerate() {
-            let exception = common
+            let exception = default
                 .get(1..)
                 .and_then(|pairs| pairs.chunks_exact(2).find(|pair| pair[0] == index));
-            let collation = exception.map(|pair| &pair[1]).or(common.first()).or(each.get(index));
+            let collation =
+                exception.map(|pair| &pair[1]).or(default.first()).or(per_column.get(index));
             field.charset = collation
                 .and_then(|id| dialect.charsets.get(id))
                 .cloned()

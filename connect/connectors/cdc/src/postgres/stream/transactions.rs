@@ -67,7 +67,7 @@ impl<'a> Transactions<'a> {
         }
     }
 
-    pub(super) async fn take(
+    pub(super) async fn handle_message(
         &mut self,
         message: Message,
         lsn: u64,
@@ -135,8 +135,8 @@ impl<'a> Transactions<'a> {
         output: &mut Output,
         read: impl FnOnce(&mut CapturedTable) -> Result<Change, CdcError>,
     ) -> Result<(), CdcError> {
-        let known = self.relations.get_mut(&relation).zip(self.open.as_ref());
-        let (Some(captured), open) = known.ok_or_else(|| CdcError::malformed("a change"))? else {
+        let entry = self.relations.get_mut(&relation).zip(self.open.as_ref());
+        let (Some(captured), open) = entry.ok_or_else(|| CdcError::malformed("a change"))? else {
             output.skip_changes(1);
             return Ok(());
         };

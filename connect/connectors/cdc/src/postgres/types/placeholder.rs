@@ -9,13 +9,13 @@ use crate::mapping::{Binary, Decimal};
 
 impl Decoder {
     /// Returns the placeholder for an unsent value, or null if the type cannot represent it.
-    pub(in crate::postgres) fn placeholder(&self, forms: &Placeholder) -> Value {
+    pub(in crate::postgres) fn placeholder(&self, placeholders: &Placeholder) -> Value {
         match self {
-            Decoder::Uuid => forms.uuid.clone(),
-            Decoder::HstoreJson => forms.json.clone(),
-            Decoder::HstoreMap => forms.map.clone(),
+            Decoder::Uuid => placeholders.uuid.clone(),
+            Decoder::HstoreJson => placeholders.json.clone(),
+            Decoder::HstoreMap => placeholders.map.clone(),
             Decoder::Bytes(Binary::Bytes) | Decoder::Unknown(Binary::Bytes) | Decoder::Bits => {
-                forms.bytes.clone()
+                placeholders.bytes.clone()
             }
             Decoder::Text
             | Decoder::Bytes(_)
@@ -27,9 +27,9 @@ impl Decoder {
             | Decoder::Timestamp(Unit::IsoTimestamp)
             | Decoder::ZonedTimestamp(_)
             | Decoder::ZonedTime
-            | Decoder::IntervalText => forms.text.clone(),
-            Decoder::Array(items) => match items.placeholder(forms) {
-                Value::Null => forms.array(&items.sample().unwrap_or_default()),
+            | Decoder::IntervalText => placeholders.text.clone(),
+            Decoder::Array(items) => match items.placeholder(placeholders) {
+                Value::Null => placeholders.array(&items.sample().unwrap_or_default()),
                 item => Value::Array(vec![item]),
             },
             _ => Value::Null,

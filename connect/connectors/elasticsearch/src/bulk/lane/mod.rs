@@ -91,14 +91,14 @@ impl Lane {
         if self.sent.is_some() {
             return None;
         }
-        let filled = match self.full.is_empty() {
+        let ready_at = match self.full.is_empty() {
             true => self.open_due.map(|due| if may_linger { due } else { now })?,
             false => now,
         };
         Some(
             self.retry_state
                 .as_ref()
-                .map_or(filled, |retry_state| retry_state.retry_at.max(filled)),
+                .map_or(ready_at, |retry_state| retry_state.retry_at.max(ready_at)),
         )
     }
 
@@ -118,7 +118,7 @@ impl Lane {
     }
 
     fn reset_retries_if_empty(&mut self) {
-        if self.held().0 == 0 {
+        if self.buffered().0 == 0 {
             self.retry_state = None;
         }
     }
@@ -134,7 +134,7 @@ impl Lane {
     }
 
     /// Returns the buffered record and byte counts.
-    pub(super) fn held(&self) -> (usize, usize) {
+    pub(super) fn buffered(&self) -> (usize, usize) {
         let open = (self.open.items.len(), self.open.bytes());
         let sealed = self.sent.iter().chain(&self.full);
         sealed.fold(open, |(records, bytes), batch| {
@@ -157,15 +157,15 @@ impl Lane {
         let records = batch.items.len();
         match outcome {
             Outcome::Items(responses) => {
-                let larger = self.request_bytes + self.request_bytes.div_ceil(GROWTH);
-                self.request_bytes = larger.min(self.limits.request_bytes);
-                let again = retry::select_retries(batch, responses, unwritten);
-                if again.as_ref().is_none_or(|(batch, _)| batch.items.len() < records) {
+                let increased = self.request_bytes + self.request_bytes.div_ceil(GROWTH);
+                self.request_bytes = increased.min(self.limits.request_bytes);
+                let retries = retry::select_retries(batch, responses, unwritten);
+                if retries.as_ref().is_none_or(|(batch, _)| batch.items.len() < records) {
                     self.retry_state = None;
                 }
-                if let Some((batch, reason)) = again {
+                if let Some((batch, reason)) = retries {
                     self.full.push_front(batch);
-                    self.failed(reason, now);
+                    self.record_failure(reason, now);
                 }
             }
             Outcome::Failed(reason) => self.try_next_server(batch, reason, now),
@@ -176,7 +176,7 @@ impl Lane {
             }
             Outcome::Overloaded(reason) => {
                 self.requeue_halves(batch);
-                self.failed(reason, now);
+                self.record_failure(reason, now);
             }
             Outcome::TooLarge(reason) | Outcome::Invalid(reason) if records == 1 => {
                 if let Some(origin) = batch.items.pop().and_then(|item| item.origin) {
@@ -195,7 +195,7 @@ impl Lane {
     fn try_next_server(&mut self, batch: Batch, reason: String, now: Instant) {
         self.requeue(batch.filter(Some));
         self.server = self.server.wrapping_add(1);
-        self.failed(reason, now);
+        self.record_failure(reason, now);
     }
 
     fn requeue(&mut self, batch: Option<Batch>) {
@@ -207,7 +207,7 @@ impl Lane {
         self.requeue(batch.filter(Some));
     }
 
-    fn failed(&mut self, reason: String, now: Instant) {
+    fn record_failure(&mut self, reason: String, now: Instant) {
         self.retry_state =
             Some(RetryState::after(self.retry_state.take(), reason, now, self.limits.backoff));
     }

@@ -54,7 +54,7 @@ fn run(seed: u64, mut versions: [i64; 3], end: i64) -> Vec<i64> {
             );
         }
         if commits {
-            let completed = crate::bulk::unwritten::before(&at(added), lane.unwritten());
+            let completed = crate::bulk::unwritten::cap_offsets(&at(added), lane.unwritten());
             unwritten.reject_lost(&completed);
             committed = unwritten.safe_offsets(&completed);
         }
@@ -115,6 +115,6 @@ proptest! {
 
     #[test]
     fn parses_version_for_any_document_id(id in r"(current version \[[0-9]?\]?|.){0,4}", version in 0..i64::MAX) {
-        prop_assert_eq!(conflict(&id, version).version_of_document(), Some(version));
+        prop_assert_eq!(conflict(&id, version).current_version(), Some(version));
     }
 }

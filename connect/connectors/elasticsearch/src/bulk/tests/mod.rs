@@ -94,6 +94,6 @@ fn unparsable_request_rejects_only_upserts() {
         add_as(operation, &mut lane, 0, now);
         lane.next_request(now, false);
         lane.handle_response(Outcome::Invalid(String::new()), now, &mut unwritten);
-        assert_eq!((unwritten.rejected.len(), lane.held().0), (rejected, 1 - rejected));
+        assert_eq!((unwritten.rejected.len(), lane.buffered().0), (rejected, 1 - rejected));
     }
 }

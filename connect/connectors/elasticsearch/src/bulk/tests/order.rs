@@ -45,7 +45,7 @@ proptest! {
             let safe = lane.unwritten().map(|origin| origin.offset).min().unwrap_or(added);
             prop_assert!((0..safe).all(|offset| offset % 7 == 0 || written.contains(&offset)));
         }
-        prop_assert_eq!(lane.held(), (0, 0));
+        prop_assert_eq!(lane.buffered(), (0, 0));
         prop_assert_eq!(documents.into_values().collect::<Vec<_>>(), [57, 58, 59]);
         let mut invalid: Vec<i64> = unwritten.rejected.iter().map(|rejected| rejected.origin.offset).collect();
         invalid.sort_unstable();

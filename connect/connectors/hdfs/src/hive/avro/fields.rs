@@ -7,7 +7,7 @@ use super::{kind, members, merge};
 pub(super) fn merge_fields(old: &Json, new: &Json) -> Json {
     let (old, new) = (members(old), members(new));
     let name = |field: &Json| field["name"].as_str().unwrap_or_default().to_lowercase();
-    let kept = old.iter().filter(|field| field.is_object()).map(|field| {
+    let existing = old.iter().filter(|field| field.is_object()).map(|field| {
         let Some(other) = new.iter().find(|other| name(other) == name(field)) else {
             return with_default(field);
         };
@@ -19,16 +19,16 @@ pub(super) fn merge_fields(old: &Json, new: &Json) -> Json {
     let added = new
         .iter()
         .filter(|field| field.is_object() && old.iter().all(|other| name(other) != name(field)));
-    kept.chain(added.map(with_default)).collect()
+    existing.chain(added.map(with_default)).collect()
 }
 
 /// Names are case-insensitive in Hive and case-sensitive in Avro.
 fn add_aliases(field: &mut Json, other: &Json) {
-    let mut known = names_and_aliases(field);
+    let mut names = names_and_aliases(field);
     for name in names_and_aliases(other) {
-        if !known.contains(&name) {
-            known.push(name);
-            field["aliases"] = known[1..].into();
+        if !names.contains(&name) {
+            names.push(name);
+            field["aliases"] = names[1..].into();
         }
     }
 }
@@ -43,9 +43,9 @@ pub(super) fn names_and_aliases(field: &Json) -> Vec<Json> {
 fn with_default(field: &Json) -> Json {
     let mut field = field.clone();
     if field.get("default").is_none() {
-        let others = members(&field["type"]).into_iter().filter(|member| kind(member) != "null");
+        let non_null = members(&field["type"]).into_iter().filter(|member| kind(member) != "null");
         (field["type"], field["default"]) =
-            ([json!("null")].into_iter().chain(others).collect(), Json::Null);
+            ([json!("null")].into_iter().chain(non_null).collect(), Json::Null);
     }
     field
 }

@@ -71,7 +71,7 @@ fn merge(old: &Json, new: &Json) -> Json {
             if old["logicalType"] == "decimal" && new["logicalType"] == "decimal" =>
         {
             let digits =
-                |of: &Json| ["precision", "scale"].map(|key| of[key].as_u64().unwrap_or(0));
+                |schema: &Json| ["precision", "scale"].map(|key| schema[key].as_u64().unwrap_or(0));
             let [precision, scale] = widest_decimal(digits(old), digits(new));
             (merged["precision"], merged["scale"]) = (precision.into(), scale.into());
         }
@@ -85,14 +85,14 @@ fn merge(old: &Json, new: &Json) -> Json {
 fn merge_unions(mut old: Vec<Json>, new: &[Json]) -> Json {
     let has_one_type = old.iter().filter(|member| kind(member) != "null").count() == 1;
     for member in new {
-        let is_match = |known: &&mut Json| match (kind(known), kind(member)) {
+        let is_match = |existing: &&mut Json| match (kind(existing), kind(member)) {
             ("null", other) | (other, "null") => other == "null",
-            (known_kind, kind) => {
-                has_one_type || (known_kind == kind && known["name"] == member["name"])
+            (existing_kind, kind) => {
+                has_one_type || (existing_kind == kind && existing["name"] == member["name"])
             }
         };
         match old.iter_mut().find(is_match) {
-            Some(known) => *known = merge(known, member),
+            Some(existing) => *existing = merge(existing, member),
             None if kind(member) == "null" => old.push(member.clone()),
             None => {}
         }

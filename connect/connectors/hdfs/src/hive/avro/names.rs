@@ -36,21 +36,22 @@ pub(super) fn expanded(text: &str) -> Option<Json> {
 
 fn expand(
     schema: &mut Json,
-    space: &str,
-    known: &mut HashMap<String, (Json, usize)>,
+    namespace: &str,
+    definitions: &mut HashMap<String, (Json, usize)>,
     count: &mut usize,
 ) -> Option<()> {
-    let full = |name: &str, space: &str| {
-        if name.contains('.') || space.is_empty() {
+    let full_name = |name: &str, namespace: &str| {
+        if name.contains('.') || namespace.is_empty() {
             name.to_owned()
         } else {
-            format!("{space}.{name}")
+            format!("{namespace}.{name}")
         }
     };
     let before = *count;
     *count += 1;
-    if let Some((definition, types)) =
-        schema.as_str().and_then(|name| known.get(&full(name, space)).or(known.get(name)))
+    if let Some((definition, types)) = schema
+        .as_str()
+        .and_then(|name| definitions.get(&full_name(name, namespace)).or(definitions.get(name)))
     {
         *count += types;
         return (*count <= MAX_TYPES).then(|| *schema = definition.clone());
@@ -60,15 +61,16 @@ fn expand(
     }
     let name = schema["name"]
         .as_str()
-        .map(|name| full(name, schema["namespace"].as_str().unwrap_or(space)));
-    let space =
-        name.as_ref().map_or(space, |name| name.rsplit_once('.').map_or("", |(space, _)| space));
+        .map(|name| full_name(name, schema["namespace"].as_str().unwrap_or(namespace)));
+    let namespace = name
+        .as_ref()
+        .map_or(namespace, |name| name.rsplit_once('.').map_or("", |(namespace, _)| namespace));
     for part in parts(schema) {
-        expand(part, space, known, count)?;
+        expand(part, namespace, definitions, count)?;
     }
     if let Some(name) = &name {
-        (schema["name"], schema["namespace"]) = (name.as_str().into(), space.into());
-        known.insert(name.clone(), (schema.clone(), *count - before));
+        (schema["name"], schema["namespace"]) = (name.as_str().into(), namespace.into());
+        definitions.insert(name.clone(), (schema.clone(), *count - before));
     }
     Some(())
 }

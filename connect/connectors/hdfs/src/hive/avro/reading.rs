@@ -12,25 +12,26 @@ pub(in crate::hive) fn unreadable_field(table: &str, file: &str) -> Option<Strin
 }
 
 fn first_unreadable(table: &Json, file: &Json) -> Option<String> {
-    let known = table["fields"].as_array()?;
+    let declared = table["fields"].as_array()?;
     let unreadable = file["fields"].as_array()?.iter().find(|field| {
-        let known = known.iter().find(|known| names_and_aliases(known).contains(&field["name"]));
-        known.is_some_and(|known| !reads(&known["type"], &field["type"]))
+        let declared =
+            declared.iter().find(|declared| names_and_aliases(declared).contains(&field["name"]));
+        declared.is_some_and(|declared| !can_read(&declared["type"], &field["type"]))
     });
     Some(unreadable?["name"].as_str()?.to_owned())
 }
 
-fn reads(table: &Json, file: &Json) -> bool {
+fn can_read(table: &Json, file: &Json) -> bool {
     match (kind(table), kind(file)) {
-        (_, "union") => members(file).iter().all(|member| reads(table, member)),
-        ("union", _) => members(table).iter().any(|member| reads(member, file)),
+        (_, "union") => members(file).iter().all(|member| can_read(table, member)),
+        ("union", _) => members(table).iter().any(|member| can_read(member, file)),
         ("record", "record") => first_unreadable(table, file).is_none(),
-        ("array", "array") => reads(&table["items"], &file["items"]),
-        ("map", "map") => reads(&table["values"], &file["values"]),
+        ("array", "array") => can_read(&table["items"], &file["items"]),
+        ("map", "map") => can_read(&table["values"], &file["values"]),
         ("enum", "enum") => {
-            let known = members(&table["symbols"]);
+            let symbols = members(&table["symbols"]);
             table["name"] == file["name"]
-                && members(&file["symbols"]).iter().all(|symbol| known.contains(symbol))
+                && members(&file["symbols"]).iter().all(|symbol| symbols.contains(symbol))
         }
         ("fixed", "fixed") => table["name"] == file["name"] && table["size"] == file["size"],
         ("long", "int")

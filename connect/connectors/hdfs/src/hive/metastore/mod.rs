@@ -74,11 +74,14 @@ impl Metastore {
             .map(drop)
     }
 
-    /// Fetches the partition with the same table and values as `like`.
-    pub(super) async fn partition(&mut self, like: &Struct) -> Result<Option<Struct>, SinkError> {
+    /// Fetches the partition with the same table and values as `partition`.
+    pub(super) async fn partition(
+        &mut self,
+        partition: &Struct,
+    ) -> Result<Option<Struct>, SinkError> {
         const NO_SUCH_OBJECT: i16 = 2;
-        let mut arguments = table_arguments(like);
-        arguments.0.extend(like.0.get(&VALUES).map(|values| (3, values.clone())));
+        let mut arguments = table_arguments(partition);
+        arguments.0.extend(partition.0.get(&VALUES).map(|values| (3, values.clone())));
         Ok(self.0.call("get_partition", arguments, NO_SUCH_OBJECT).await?.ok())
     }
 

@@ -7,7 +7,7 @@ mod tests;
 use connect_api::{Schema, Type, logical};
 use connect_file_formats::decimal_precision;
 
-pub(super) use self::reading::reads;
+pub(super) use self::reading::can_read;
 
 pub(super) const MAX_DECIMAL_DIGITS: u32 = 38;
 /// Deeper parts of two types are not compared.
@@ -51,24 +51,24 @@ pub(super) fn from_schema(schema: &Schema) -> String {
 
 /// Returns a type that can hold both, or `old` if none exists.
 pub(super) fn merge(old: &str, new: &str) -> String {
-    merge_within(old, new, MAX_DEPTH)
+    merge_nested(old, new, MAX_DEPTH)
 }
 
-fn merge_within(old: &str, new: &str, depth: usize) -> String {
+fn merge_nested(old: &str, new: &str, depth: usize) -> String {
     if let Some((old, new)) = decimal_digits(old).zip(decimal_digits(new)) {
         let [precision, scale] = widest_decimal(old, new);
         return format!("decimal({precision},{scale})");
     }
-    let merge = |old, new| merge_within(old, new, depth - 1);
+    let merge = |old, new| merge_nested(old, new, depth - 1);
     match (split(old), split(new)) {
         (Some(("struct", old)), Some(("struct", new))) if depth > 0 => {
             let mut fields: Vec<String> = old.iter().map(|field| (*field).to_owned()).collect();
             for (name, type_) in new.iter().filter_map(|field| field.split_once(':')) {
-                let mut known = old
+                let mut existing = old
                     .iter()
                     .enumerate()
                     .filter_map(|(index, field)| Some((index, field.split_once(':')?)));
-                match known.find(|(_, (known, _))| known.eq_ignore_ascii_case(name)) {
+                match existing.find(|(_, (existing, _))| existing.eq_ignore_ascii_case(name)) {
                     Some((index, (name, old))) => {
                         fields[index] = format!("{name}:{}", merge(old, type_));
                     }
@@ -90,9 +90,15 @@ fn merge_within(old: &str, new: &str, depth: usize) -> String {
 
 /// The precision and scale that hold the values of both, as far as Hive allows.
 pub(super) fn widest_decimal(a: [u64; 2], b: [u64; 2]) -> [u64; 2] {
-    let whole = |[precision, scale]: [u64; 2]| precision.saturating_sub(scale);
+    let integer_digits = |[precision, scale]: [u64; 2]| precision.saturating_sub(scale);
     let scale = a[1].max(b[1]);
-    [whole(a).max(whole(b)).saturating_add(scale).min(MAX_DECIMAL_DIGITS.into()), scale]
+    [
+        integer_digits(a)
+            .max(integer_digits(b))
+            .saturating_add(scale)
+            .min(MAX_DECIMAL_DIGITS.into()),
+        scale,
+    ]
 }
 
 fn decimal_digits(type_: &str) -> Option<[u64; 2]> {

@@ -2,29 +2,32 @@
 
 use super::{MAX_DEPTH, WIDENING, is_wider, split};
 
-pub(in crate::hive) fn reads(column: &str, file: &str) -> bool {
-    reads_within(column, file, MAX_DEPTH)
+pub(in crate::hive) fn can_read(column: &str, file: &str) -> bool {
+    can_read_nested(column, file, MAX_DEPTH)
 }
 
-fn reads_within(column: &str, file: &str, depth: usize) -> bool {
+fn can_read_nested(column: &str, file: &str, depth: usize) -> bool {
     let Some(depth) = depth.checked_sub(1) else { return true };
     match (split(column), split(file)) {
-        (Some(("struct", known)), Some(("struct", fields))) => {
+        (Some(("struct", declared)), Some(("struct", fields))) => {
             fields.iter().filter_map(|field| field.split_once(':')).all(|(name, file)| {
-                let mut known = known.iter().filter_map(|field| field.split_once(':'));
-                known.any(|(known, column)| {
-                    known.eq_ignore_ascii_case(name) && reads_within(column, file, depth)
+                let mut declared = declared.iter().filter_map(|field| field.split_once(':'));
+                declared.any(|(declared, column)| {
+                    declared.eq_ignore_ascii_case(name) && can_read_nested(column, file, depth)
                 })
             })
         }
         // Hive's own mapping of Avro unions and of maps with non-string keys.
         (Some(("uniontype", _)), Some(("struct", _))) => true,
         (Some(("array", _)), Some(("map", _))) => column.starts_with("array<struct<key:"),
-        (Some((kind, known)), Some((other, parts))) => {
+        (Some((kind, declared)), Some((other, parts))) => {
             kind == other
-                && known.iter().zip(parts).all(|(column, file)| reads_within(column, file, depth))
+                && declared
+                    .iter()
+                    .zip(parts)
+                    .all(|(column, file)| can_read_nested(column, file, depth))
         }
-        (None, None) => reads_plain(name(column), name(file)),
+        (None, None) => can_read_primitive(name(column), name(file)),
         _ => false,
     }
 }
@@ -35,7 +38,7 @@ fn name(type_: &str) -> &str {
 }
 
 /// Users and Confluent's connector choose other types for the same bytes.
-fn reads_plain(column: &str, file: &str) -> bool {
+fn can_read_primitive(column: &str, file: &str) -> bool {
     column == file
         || is_wider(&WIDENING, column, file)
         || matches!(

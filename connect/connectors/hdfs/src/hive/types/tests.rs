@@ -35,7 +35,7 @@ fn column_reads_only_compatible_types() {
         ("array<int>", "int", false),
         ("map<string,struct<a:int>>", "map<string,struct<a:string>>", false),
     ] {
-        assert_eq!(reads(column, file), expected, "{column} {file}");
+        assert_eq!(can_read(column, file), expected, "{column} {file}");
     }
 }
 

@@ -27,37 +27,37 @@ impl NameNode {
         self.paths.insert(path.to_owned(), records);
     }
 
-    fn below(&self, dir: &str) -> impl Iterator<Item = (&str, &Vec<Record>)> {
+    fn descendants(&self, dir: &str) -> impl Iterator<Item = (&str, &Vec<Record>)> {
         let start = dir.len() + 1;
         let paths = self.paths.range(format!("{dir}/")..format!("{dir}0"));
         paths.map(move |(path, records)| (&path[start..], records))
     }
 
     pub(super) fn names(&self, dir: &str) -> Vec<String> {
-        let paths = self.below(dir).map(|(path, _)| path);
+        let paths = self.descendants(dir).map(|(path, _)| path);
         paths.filter(|path| !path.contains('/')).map(str::to_owned).collect()
     }
 
     /// Returns the records visible to readers.
     pub(super) fn published(&self) -> Vec<Record> {
-        let files = self.below(TOPIC).filter(|(path, _)| !path.starts_with('.'));
+        let files = self.descendants(TOPIC).filter(|(path, _)| !path.starts_with('.'));
         files.flat_map(|(_, records)| records.clone()).collect()
     }
 
     /// The files have no record twice, and all of this topic before `end`.
     pub(super) fn check_files(&self, topic: u64, end: i64) -> Result<(), String> {
         let records = self.published();
-        let different: BTreeSet<_> = records.iter().collect();
-        match (0..end).find(|offset| !different.contains(&(topic, *offset))) {
+        let distinct: BTreeSet<_> = records.iter().collect();
+        match (0..end).find(|offset| !distinct.contains(&(topic, *offset))) {
             Some(offset) => Err(format!("{end} may be committed, and {offset} is in no file")),
-            None if different.len() < records.len() => Err("a record is there twice".into()),
+            None if distinct.len() < records.len() => Err("a record is there twice".into()),
             None => Ok(()),
         }
     }
 
     fn take(&mut self, path: &str) -> Vec<(String, Vec<Record>)> {
         let mut paths: Vec<_> =
-            self.below(path).map(|(rest, _)| format!("{path}/{rest}")).collect();
+            self.descendants(path).map(|(rest, _)| format!("{path}/{rest}")).collect();
         paths.push(path.to_owned());
         paths.iter().filter_map(|path| self.paths.remove_entry(path)).collect()
     }
@@ -83,7 +83,7 @@ impl NameNode {
         match request {
             Request::List(dir) => return Response::Names(self.names(dir)),
             Request::ListFiles(dir) => {
-                let files = self.below(dir).filter(|(_, records)| !records.is_empty());
+                let files = self.descendants(dir).filter(|(_, records)| !records.is_empty());
                 return Response::Names(files.map(|(path, _)| path.to_owned()).collect());
             }
             Request::Rename { from, to } => return self.rename(from, to),

@@ -41,7 +41,7 @@ impl Task {
     /// Returns the committable offset of an idle task.
     pub(super) fn safe_offset(&self) -> Option<i64> {
         let (_, position) = self.writing.as_ref()?;
-        position.unconfirmed().is_none().then_some(self.next)
+        position.unconfirmed_offset().is_none().then_some(self.next)
     }
 
     /// Advances an idle task. The topic ends at `end`.
@@ -53,12 +53,12 @@ impl Task {
     ) -> Result<(), SinkError> {
         if self.takeover.needs_scan() {
             let last = hdfs.published().iter().map(|(_, offset)| *offset).max();
-            self.takeover.scanned(last.filter(|_| hdfs.bug != Some(Bug::NoScan)));
+            self.takeover.finish_scan(last.filter(|_| hdfs.bug != Some(Bug::NoScan)));
         } else if self.writing.is_none() {
             let ownership = self.takeover.ownership().unwrap();
             let position = Position::new(ownership.last(), self.group_offset.is_some());
             // A consumer that is beyond the end goes to the beginning.
-            let start = position.unconfirmed().or(self.group_offset);
+            let start = position.unconfirmed_offset().or(self.group_offset);
             self.next = start.filter(|start| *start <= end).unwrap_or(0);
             self.writing = Some((ownership, position));
         } else {

@@ -18,7 +18,7 @@ pub(super) struct World {
     hdfs: NameNode,
     /// In start order. All but the last are zombies.
     tasks: Vec<Task>,
-    late: Vec<Request>,
+    delayed: Vec<Request>,
     topic: u64,
     end: i64,
     group_offset: Option<i64>,
@@ -35,13 +35,13 @@ impl World {
         if has_old_files {
             hdfs.create("/t/f=0/t+0+0+1", vec![(0, 0), (0, 1)]);
         }
-        let (rng, tasks, late) = (Rng::with_seed(seed), Vec::new(), Vec::new());
+        let (rng, tasks, delayed) = (Rng::with_seed(seed), Vec::new(), Vec::new());
         let may_recreate = seed % 3 == 1 || seed % 6 == 3;
         World {
             rng,
             hdfs,
             tasks,
-            late,
+            delayed,
             topic: 0,
             end: 40,
             group_offset: has_old_files.then_some(0),
@@ -56,7 +56,7 @@ impl World {
             self.event()?;
         }
         self.tasks.clear();
-        for request in std::mem::take(&mut self.late) {
+        for request in std::mem::take(&mut self.delayed) {
             self.hdfs.handle(&request);
         }
         self.finish()
@@ -73,8 +73,8 @@ impl World {
                     (self.topic + 1, self.rng.i64(1..60), None);
                 self.start_task();
             }
-            8..14 if !self.late.is_empty() => {
-                let request = self.late.swap_remove(self.rng.usize(..self.late.len()));
+            8..14 if !self.delayed.is_empty() => {
+                let request = self.delayed.swap_remove(self.rng.usize(..self.delayed.len()));
                 self.hdfs.handle(&request);
             }
             // One task runs for a while, and the others are frozen.
@@ -100,7 +100,7 @@ impl World {
         let result = if let Some(steps) = task.steps() {
             let request = steps.request().unwrap();
             match self.rng.u32(..20) {
-                0 if has_faults => self.late.push(request),
+                0 if has_faults => self.delayed.push(request),
                 1 if has_faults => drop(self.hdfs.handle(&request)),
                 _ => {
                     let result = steps.handle_response(self.hdfs.handle(&request));

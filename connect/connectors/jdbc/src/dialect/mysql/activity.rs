@@ -41,10 +41,10 @@ pub(super) async fn list(conn: &mut Conn, cursor_kind: CursorKind) -> Result<Act
         .map_err(to_db_error)?;
     let running = statements.into_iter().map(|(id, age_s)| {
         // The age is in whole seconds, so up to one too small.
-        let longest = age_s.map(|age_s| Duration::from_secs(age_s.max(0).unsigned_abs() + 1));
+        let max_age = age_s.map(|age_s| Duration::from_secs(age_s.max(0).unsigned_abs() + 1));
         (
             format!("a statement of connection {id}"),
-            longest.and_then(|age| requested.checked_sub(age)),
+            max_age.and_then(|age| requested.checked_sub(age)),
         )
     });
     let status: Option<(Vec<u8>, Vec<u8>, Vec<u8>)> =

@@ -15,13 +15,13 @@ use crate::error::DbError;
 use crate::url::Url;
 
 /// Tolerates an hour's pause, and reads only committed data.
-const READING: [&str; 2] = [
+const READ_SETUP: [&str; 2] = [
     "SET autocommit = 1, net_write_timeout = 3600",
     "SET SESSION TRANSACTION ISOLATION LEVEL READ COMMITTED",
 ];
 
 /// Rejects values instead of truncating them, and preserves an explicit key of 0.
-const WRITING: [&str; 1] = [
+const WRITE_SETUP: [&str; 1] = [
     "SET sql_mode = CONCAT_WS(',', NULLIF(@@sql_mode, ''), 'STRICT_ALL_TABLES', 'NO_AUTO_VALUE_ON_ZERO')",
 ];
 
@@ -37,7 +37,11 @@ pub(super) async fn connect(
         .pass(url.password.as_ref().map(|password| &password.0))
         .db_name(url.database.as_ref())
         .stmt_cache_size(MAX_STATEMENTS)
-        .init(if access_mode == AccessMode::Read { READING.to_vec() } else { WRITING.to_vec() });
+        .init(if access_mode == AccessMode::Read {
+            READ_SETUP.to_vec()
+        } else {
+            WRITE_SETUP.to_vec()
+        });
     Ok(Box::new(Connection::open(options, &url.tls).await.map_err(to_db_error)?))
 }
 

@@ -29,14 +29,14 @@ pub(super) fn column(column: &mysql_async::Column, is_table: bool) -> Column {
 }
 
 fn sql_type(column: &mysql_async::Column) -> SqlType {
-    let unsigned = column.flags().contains(ColumnFlags::UNSIGNED_FLAG);
+    let is_unsigned = column.flags().contains(ColumnFlags::UNSIGNED_FLAG);
     match column.column_type() {
-        Wire::MYSQL_TYPE_TINY if !unsigned => SqlType::Int8,
+        Wire::MYSQL_TYPE_TINY if !is_unsigned => SqlType::Int8,
         Wire::MYSQL_TYPE_BIT if column.column_length() == 1 => SqlType::Int8,
         Wire::MYSQL_TYPE_TINY | Wire::MYSQL_TYPE_YEAR => SqlType::Int16,
-        Wire::MYSQL_TYPE_SHORT if !unsigned => SqlType::Int16,
+        Wire::MYSQL_TYPE_SHORT if !is_unsigned => SqlType::Int16,
         Wire::MYSQL_TYPE_SHORT | Wire::MYSQL_TYPE_INT24 => SqlType::Int32,
-        Wire::MYSQL_TYPE_LONG if !unsigned => SqlType::Int32,
+        Wire::MYSQL_TYPE_LONG if !is_unsigned => SqlType::Int32,
         Wire::MYSQL_TYPE_LONG | Wire::MYSQL_TYPE_LONGLONG => SqlType::Int64,
         Wire::MYSQL_TYPE_FLOAT => SqlType::Float32,
         Wire::MYSQL_TYPE_DOUBLE => SqlType::Float64,
@@ -44,7 +44,7 @@ fn sql_type(column: &mysql_async::Column) -> SqlType {
             // The length counts the sign and the point too.
             let scale = i32::from(column.decimals());
             let length = i32::try_from(column.column_length()).unwrap_or(i32::MAX);
-            SqlType::Decimal(Some((length - i32::from(!unsigned) - i32::from(scale > 0), scale)))
+            SqlType::Decimal(Some((length - i32::from(!is_unsigned) - i32::from(scale > 0), scale)))
         }
         Wire::MYSQL_TYPE_DATE => SqlType::Date,
         Wire::MYSQL_TYPE_TIME => SqlType::Time,
@@ -94,11 +94,11 @@ fn cell(value: Value, type_: SqlType) -> Cell {
                 _ => Cell::WallClock(midnight_us + time_us(hour, minute, second, us)),
             }
         }
-        Value::Time(negative, days, hour, minute, second, us) => {
+        Value::Time(is_negative, days, hour, minute, second, us) => {
             let us = i64::from(days)
                 .saturating_mul(DAY_US)
                 .saturating_add(time_us(hour, minute, second, us));
-            Cell::Time(if negative { -us } else { us })
+            Cell::Time(if is_negative { -us } else { us })
         }
     }
 }
@@ -149,9 +149,10 @@ fn parameter(cell: &Cell) -> Option<Value> {
 }
 
 fn datetime(us: i64) -> Option<Value> {
-    let at = time::civil(us)?;
+    let time = time::civil(us)?;
     let [month, day, hour, minute, second] =
-        [at.month(), at.day(), at.hour(), at.minute(), at.second()].map(i8::cast_unsigned);
-    let us = at.subsec_nanosecond().cast_unsigned() / 1000;
-    Some(Value::Date(at.year().try_into().ok()?, month, day, hour, minute, second, us))
+        [time.month(), time.day(), time.hour(), time.minute(), time.second()]
+            .map(i8::cast_unsigned);
+    let us = time.subsec_nanosecond().cast_unsigned() / 1000;
+    Some(Value::Date(time.year().try_into().ok()?, month, day, hour, minute, second, us))
 }

@@ -23,7 +23,7 @@ pub(super) async fn execute(
     // A prepared statement keeps the types that its columns had, so none outlives the transaction.
     let mut prepared = BTreeMap::new();
     if may_prepare {
-        for sql in frequent(statements) {
+        for sql in frequent_statements(statements) {
             prepared.insert(sql, client.prepare(sql).await?);
         }
     }
@@ -54,7 +54,7 @@ pub(super) async fn execute(
     Ok(())
 }
 
-fn frequent<'a>(statements: &'a [Statement<'_>]) -> Vec<&'a str> {
+fn frequent_statements<'a>(statements: &'a [Statement<'_>]) -> Vec<&'a str> {
     let mut uses = BTreeMap::new();
     for statement in statements {
         *uses.entry(&*statement.sql).or_insert(0) += 1;

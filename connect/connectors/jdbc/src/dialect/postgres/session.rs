@@ -94,18 +94,21 @@ impl Session for Connection {
     fn columns<'a>(&'a mut self, from: &'a str, is_table: bool) -> DbFuture<'a, Vec<Column>> {
         Box::pin(async move {
             let mut columns = if self.named_statements {
-                let all = self.client.prepare(&format!("SELECT * FROM {from} t")).await;
-                all.map_err(to_db_error)?.columns().iter().map(wire::column).collect()
+                let statement = self.client.prepare(&format!("SELECT * FROM {from} t")).await;
+                statement.map_err(to_db_error)?.columns().iter().map(wire::column).collect()
             } else {
                 unnamed::columns(&self.client, from).await.map_err(to_db_error)?
             };
             if is_table {
                 for row in self.rows(ATTRIBUTES, &[Cell::Text(from.to_owned().into())]).await? {
-                    if let [Cell::Text(name), Cell::Boolean(required), Cell::Boolean(is_generated)] =
-                        &row[..]
+                    if let [
+                        Cell::Text(name),
+                        Cell::Boolean(is_required),
+                        Cell::Boolean(is_generated),
+                    ] = &row[..]
                         && let Some(column) = columns.iter_mut().find(|column| *name == column.name)
                     {
-                        (column.nullable, column.is_generated) = (!required, *is_generated);
+                        (column.nullable, column.is_generated) = (!is_required, *is_generated);
                     }
                 }
             }

@@ -61,8 +61,8 @@ fn precision_and_scale(modifier: i32) -> Option<(i32, i32)> {
 
 pub(super) fn cells(row: &Row) -> Result<Vec<Cell>, tokio_postgres::Error> {
     let mut cells = Vec::with_capacity(row.len());
-    for at in 0..row.len() {
-        cells.push(row.try_get(at)?);
+    for index in 0..row.len() {
+        cells.push(row.try_get(index)?);
     }
     Ok(cells)
 }
@@ -163,19 +163,19 @@ fn write_text(cell: &Cell, out: &mut BytesMut) -> std::fmt::Result {
 
 /// A date, with its time where `zone` is given. Fails beyond the calendar.
 fn write_timestamp(us: i64, zone: Option<&str>, out: &mut BytesMut) -> std::fmt::Result {
-    let at = time::civil(us).ok_or(std::fmt::Error)?;
-    let (year, era) = if at.year() > 0 { (at.year(), "") } else { (1 - at.year(), " BC") };
+    let time = time::civil(us).ok_or(std::fmt::Error)?;
+    let (year, era) = if time.year() > 0 { (time.year(), "") } else { (1 - time.year(), " BC") };
     // The year 10000 BC has a fifth digit.
     if year == 10_000 {
         out.put_u8(b'1');
     }
     let mut text = *b"0000-00-00 00:00:00.000000";
     put_digits(&mut text[..4], year.into());
-    let parts = [at.month(), at.day(), at.hour(), at.minute(), at.second()];
+    let parts = [time.month(), time.day(), time.hour(), time.minute(), time.second()];
     for (digits, part) in text[5..].chunks_mut(3).zip(parts) {
         put_digits(&mut digits[..2], part.into());
     }
-    put_digits(&mut text[20..], at.subsec_nanosecond() / 1000);
+    put_digits(&mut text[20..], time.subsec_nanosecond() / 1000);
     let length = match zone {
         Some(_) => text[20..].iter().rposition(|digit| *digit != b'0').map_or(19, |last| 21 + last),
         None => 10,

@@ -39,9 +39,10 @@ impl Events {
         record: &SinkRecord,
     ) -> Result<Option<(Action, SinkRecord)>, DataError> {
         let ConnectRecord { topic, key, value, headers, .. } = &record.record;
-        let cloud_event = named(&value.value, "CloudEvents.Envelope");
+        let cloud_event = as_named_struct(&value.value, "CloudEvents.Envelope");
         let payload = cloud_event.and_then(|event| event.get("data")).unwrap_or(&value.value);
-        let envelope = named(payload, if cloud_event.is_some() { "" } else { "Envelope" });
+        let envelope =
+            as_named_struct(payload, if cloud_event.is_some() { "" } else { "Envelope" });
         let field = |name| envelope.and_then(|envelope| envelope.get(name)).unwrap_or(&Value::Null);
         let (action, row) = match field("op") {
             Value::String(op) if *op == "d" => (Action::Delete, field("before")),
@@ -50,7 +51,7 @@ impl Events {
             _ if payload.is_null() => (Action::Delete, payload),
             _ => (settings.action, payload),
         };
-        let table = self.table(topic, named(field("source"), ""));
+        let table = self.table(topic, as_named_struct(field("source"), ""));
         let is_skipped = match action {
             Action::Truncate => !self.truncates,
             Action::Delete if !settings.deletes => true,
@@ -58,7 +59,7 @@ impl Events {
             Action::Delete => {
                 payload.is_null() && (self.key_source != KeySource::Key || table.is_err())
             }
-            _ => named(payload, "SchemaChangeValue").is_some(),
+            _ => as_named_struct(payload, "SchemaChangeValue").is_some(),
         };
         if is_skipped {
             return Ok(None);
@@ -107,13 +108,13 @@ impl Events {
         &self,
         topic: &str,
         value: &Value,
-        is_new: bool,
+        is_insert: bool,
     ) -> Result<SchemaAndValue, DataError> {
         let Value::Struct(row) = value else { return Ok(with_schema(value)) };
-        let includes_all = listed(&self.include, topic).next().is_none();
+        let includes_all = listed_fields(&self.include, topic).next().is_none();
         let is_selected = |name: &str| {
-            (includes_all || listed(&self.include, topic).any(|field| field == name))
-                && listed(&self.exclude, topic).all(|field| field != name)
+            (includes_all || listed_fields(&self.include, topic).any(|field| field == name))
+                && listed_fields(&self.exclude, topic).all(|field| field != name)
         };
         let is_written =
             |&(name, _, value): &Member<'_>| is_selected(name) && !UNAVAILABLE.matches(value);
@@ -124,7 +125,7 @@ impl Events {
         }
         // A key change is a delete and an insert, so no stored value survives it.
         let is_lost = |&(name, _, value): &Member<'_>| {
-            is_new && is_selected(name) && UNAVAILABLE.matches(value)
+            is_insert && is_selected(name) && UNAVAILABLE.matches(value)
         };
         if let Some((name, ..)) = members.clone().find(is_lost) {
             return Err(DataError::new(format!(
@@ -137,7 +138,7 @@ impl Events {
 }
 
 /// Returns the fields that entries of the form `field` or `topic:field` name for a topic.
-fn listed<'a>(entries: &'a [String], topic: &'a str) -> impl Iterator<Item = &'a str> {
+fn listed_fields<'a>(entries: &'a [String], topic: &'a str) -> impl Iterator<Item = &'a str> {
     entries.iter().filter_map(move |entry| {
         let (scope, field) = entry.split_once(':').unwrap_or((topic, entry));
         (scope == topic).then_some(field)
@@ -145,14 +146,14 @@ fn listed<'a>(entries: &'a [String], topic: &'a str) -> impl Iterator<Item = &'a
 }
 
 /// Returns the value if it is a struct whose schema name ends with `suffix`.
-fn named<'a>(value: &'a Value, suffix: &str) -> Option<&'a Struct> {
+fn as_named_struct<'a>(value: &'a Value, suffix: &str) -> Option<&'a Struct> {
     let Value::Struct(members) = value else { return None };
     members.schema().name().unwrap_or_default().ends_with(suffix).then_some(members)
 }
 
 fn with_schema(value: &Value) -> SchemaAndValue {
     SchemaAndValue {
-        schema: named(value, "").map(|row| row.schema().clone()),
+        schema: as_named_struct(value, "").map(|row| row.schema().clone()),
         value: value.clone(),
     }
 }

@@ -170,11 +170,11 @@ fn translate(config: &Config, values: &Values, key_mode: &str) -> Result<Config,
     for key in [BATCH, confluent::RETRIES, confluent::RETRY_BACKOFF] {
         translated.insert(key.to_owned(), values.count(key_for(key)).to_string());
     }
-    let evolves = values.choice(EVOLUTION, &[("none", "false"), ("basic", "true")])?;
+    let auto_evolve = values.choice(EVOLUTION, &[("none", "false"), ("basic", "true")])?;
     let derived = [
         (confluent::PK_MODE, key_mode),
-        (confluent::CREATE, evolves),
-        (confluent::EVOLVE, evolves),
+        (confluent::CREATE, auto_evolve),
+        (confluent::EVOLVE, auto_evolve),
         (confluent::DEFAULTS, "false"),
         (QUOTE, if values.is_true(QUOTED) { "always" } else { "never" }),
         (TIMEZONE, values.text(ZONE).or(values.text(DEPRECATED_ZONE)).unwrap_or("UTC")),

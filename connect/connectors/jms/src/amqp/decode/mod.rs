@@ -22,10 +22,22 @@ pub(crate) fn message(bytes: &Bytes) -> Result<Incoming, JmsError> {
     };
     let kind =
         |name| annotation(name).map(|code| if code % 2 == 0 { Kind::Queue } else { Kind::Topic });
-    let [durable, priority, _ttl, _first_acquirer, deliveries] = padded(header);
-    let [id, user, to, subject, reply_to, correlation, type_, _, expiry, created, group, in_group] =
-        padded(fields);
-    let deliveries = deliveries.number().unwrap_or(0);
+    let [durable, priority, _ttl, _first_acquirer, delivery_count] = padded(header);
+    let [
+        id,
+        user,
+        to,
+        subject,
+        reply_to,
+        correlation,
+        type_,
+        _,
+        expiry,
+        created,
+        group,
+        group_sequence,
+    ] = padded(fields);
+    let delivery_count = delivery_count.number().unwrap_or(0);
     let int = |number: i64| Value::Int32(number.try_into().unwrap_or(i32::MAX));
     let user = match user {
         Amqp::Plain(Value::Bytes(name)) => Some(Value::string(&String::from_utf8_lossy(&name))),
@@ -33,13 +45,13 @@ pub(crate) fn message(bytes: &Bytes) -> Result<Incoming, JmsError> {
     };
     let mut properties: Vec<_> = properties.into_iter().map(entry).collect();
     for (name, value) in [
-        ("JMSXDeliveryCount", Some(int(deliveries.saturating_add(1)))),
+        ("JMSXDeliveryCount", Some(int(delivery_count.saturating_add(1)))),
         ("JMSXGroupID", group.text().map(Value::string)),
-        ("JMSXGroupSeq", in_group.number().map(int)),
+        ("JMSXGroupSeq", group_sequence.number().map(int)),
         ("JMSXUserID", user),
     ] {
         if let Some(value) = value {
-            properties.retain(|(known, _)| known != name);
+            properties.retain(|(existing, _)| existing != name);
             properties.push((name.to_owned(), value));
         }
     }
@@ -49,7 +61,7 @@ pub(crate) fn message(bytes: &Bytes) -> Result<Incoming, JmsError> {
         timestamp: created.number().unwrap_or(0),
         expiration: expiry.number().unwrap_or(0),
         is_persistent: durable.is_true(),
-        is_redelivered: deliveries > 0,
+        is_redelivered: delivery_count > 0,
         priority: priority.number().map_or(DEFAULT_PRIORITY, |number| number.clamp(0, 9) as i32),
         correlation_id: id_text(&correlation, ""),
         type_: subject.text().map(str::to_owned),

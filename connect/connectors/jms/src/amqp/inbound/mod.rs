@@ -24,7 +24,7 @@ use crate::error::JmsError;
 use crate::message::Incoming;
 use crate::window::Window;
 
-const HEARTBEAT_INTERVAL: &[u8] = &[0, 0, 0, 8, 2, 0, 0, 0];
+const HEARTBEAT_FRAME: &[u8] = &[0, 0, 0, 8, 2, 0, 0, 0];
 
 /// A message, with the number that the library has in its place.
 pub(super) type SequencedMessage = (u64, Result<Incoming, JmsError>);
@@ -57,7 +57,7 @@ impl<R: AsyncRead> Inbound<R> {
         Arc::clone(&self.frames.decoder().peer)
     }
 
-    fn take(&mut self, frame: Frame) {
+    fn handle_frame(&mut self, frame: Frame) {
         self.unread = frame.bytes;
         let Some((number, bytes)) = frame.message else { return };
         let size = bytes.as_ref().map_or(0, Bytes::len);
@@ -79,9 +79,9 @@ impl<R: AsyncRead + Unpin> AsyncRead for Inbound<R> {
                 // The broker's heart-beats are not read now. Without these the library would end
                 // the connection.
                 ready!(self.heartbeats.poll_tick(context));
-                self.unread = HEARTBEAT_INTERVAL.into();
+                self.unread = HEARTBEAT_FRAME.into();
             } else if let Some(frame) = ready!(self.frames.poll_next_unpin(context)) {
-                self.take(frame?);
+                self.handle_frame(frame?);
             }
         }
         let count = buffer.remaining().min(self.unread.len());

@@ -33,7 +33,7 @@ async fn library_receives_numbers_and_errors_keep_their_order() {
         transfer(true, false, b"given up"),
         transfer(true, true, b""),
         transfer(true, false, &TEXT[..4]),
-        HEARTBEAT_INTERVAL.to_vec(),
+        HEARTBEAT_FRAME.to_vec(),
         transfer(false, false, &TEXT[4..]),
         part.repeat(340),
         transfer(false, false, b""),
@@ -49,7 +49,7 @@ async fn library_receives_numbers_and_errors_keep_their_order() {
         &empty,
         &aborted,
         &empty,
-        HEARTBEAT_INTERVAL,
+        HEARTBEAT_FRAME,
         &numbered(1),
         &many,
         &numbered(2),
@@ -68,7 +68,7 @@ async fn full_window_blocks_messages_and_keeps_connection() {
     let (stream, window) = (nulls.repeat(2), Arc::new(Window::default()));
     let (mut inbound, messages) = Inbound::new(&*stream, Arc::clone(&window));
     assert_eq!(read(&mut inbound).await, numbered(1));
-    assert_eq!(read(&mut inbound).await, HEARTBEAT_INTERVAL);
+    assert_eq!(read(&mut inbound).await, HEARTBEAT_FRAME);
     assert_eq!(messages.len(), 1);
     window.release(1);
     assert_eq!(read(&mut inbound).await, numbered(2));

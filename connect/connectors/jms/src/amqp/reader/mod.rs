@@ -19,14 +19,14 @@ pub(super) fn malformed(reason: &str) -> JmsError {
 
 pub(super) struct Reader<'a> {
     /// Text and bytes that are read are parts of this, not copies.
-    whole: &'a Bytes,
+    buffer: &'a Bytes,
     pub(super) rest: &'a [u8],
     values: usize,
 }
 
 impl<'a> Reader<'a> {
-    pub(super) fn new(whole: &'a Bytes) -> Reader<'a> {
-        Reader { whole, rest: whole, values: 0 }
+    pub(super) fn new(buffer: &'a Bytes) -> Reader<'a> {
+        Reader { buffer, rest: buffer, values: 0 }
     }
 
     /// The descriptor and the value of a message's section, or of the beginning of a frame.
@@ -52,7 +52,7 @@ impl<'a> Reader<'a> {
     }
 
     fn bytes(&mut self, count: usize) -> Result<Bytes, JmsError> {
-        self.take(count).map(|part| self.whole.slice_ref(part))
+        self.take(count).map(|part| self.buffer.slice_ref(part))
     }
 
     fn value(&mut self, depth: usize) -> Result<Amqp, JmsError> {
@@ -136,8 +136,8 @@ impl Reader<'_> {
             0x72 => Value::Float32(f32::from_be_bytes(self.fixed()?)),
             0x82 => Value::Float64(f64::from_be_bytes(self.fixed()?)),
             0x73 => {
-                let letter = char::from_u32(u32::from_be_bytes(self.fixed()?));
-                Value::String(letter.unwrap_or(char::REPLACEMENT_CHARACTER).to_string().into())
+                let character = char::from_u32(u32::from_be_bytes(self.fixed()?));
+                Value::String(character.unwrap_or(char::REPLACEMENT_CHARACTER).to_string().into())
             }
             0x74 | 0x84 | 0x94 => Value::Bytes(self.bytes(1 << ((code >> 4) - 5))?),
             0xa0 | 0xb0 | 0xa1 | 0xb1 | 0xa3 | 0xb3 => {

@@ -32,17 +32,21 @@ pub(super) async fn find(
     let consumer = Consumer::new(target, config);
     consumer.assign(vec![copy.clone()]);
     consumer.seek(copy, offsets.start).context(&action)?;
-    let (mut position, mut moved) = (offsets.start, Instant::now());
+    let (mut position, mut last_progress) = (offsets.start, Instant::now());
     while position < offsets.end {
         let mut records = consumer.poll(POLL_WAIT).await.context(&action)?.into_iter();
         if let Some(record) =
-            records.find(|item| offsets.contains(&item.offset) && is_selected(item))
+            records.find(|record| offsets.contains(&record.offset) && is_selected(record))
         {
             return Ok(Some(record));
         }
         match consumer.position(copy) {
-            Some(later) if later > position => (position, moved) = (later, Instant::now()),
-            _ if moved.elapsed() > STALL_TIMEOUT => return Err(ClusterError::Timeout(action)),
+            Some(current) if current > position => {
+                (position, last_progress) = (current, Instant::now())
+            }
+            _ if last_progress.elapsed() > STALL_TIMEOUT => {
+                return Err(ClusterError::Timeout(action));
+            }
             _ => {}
         }
     }

@@ -22,8 +22,8 @@ impl TopicDiscovery {
             return Ok(());
         }
         reverse.catch_up().await?;
-        let is_new = |item: &&String| {
-            may_loop(item) && !self.claimed.contains(*item) && !reverse.has_topic(item)
+        let is_new = |topic: &&String| {
+            may_loop(topic) && !self.claimed.contains(*topic) && !reverse.has_topic(topic)
         };
         let new: Vec<&str> = topics.iter().filter(is_new).map(String::as_str).collect();
         if self.settings.syncs.is_some() && !new.is_empty() {

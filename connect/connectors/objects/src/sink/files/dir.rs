@@ -21,8 +21,8 @@ impl DirFiles {
     /// Whether the entry fits into the files. If so, its value is projected as far as needed.
     pub(super) fn fit(&self, settings: &Settings, entry: &mut Entry<'_>) -> bool {
         let fit = |compatibility: Compatibility, kind: usize| {
-            let both = self.0[kind].as_ref().zip(entry.parts[kind].as_ref());
-            both.map_or(Fit::Same, |(file, part)| compatibility.fit(file.schema.as_ref(), part))
+            let pair = self.0[kind].as_ref().zip(entry.parts[kind].as_ref());
+            pair.map_or(Fit::Same, |(file, part)| compatibility.fit(file.schema.as_ref(), part))
         };
         match (fit(settings.layout.compatibility(), 0), fit(Compatibility::None, 1)) {
             (Fit::NewFile, _) | (_, Fit::NewFile) => return false,

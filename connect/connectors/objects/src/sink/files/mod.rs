@@ -27,7 +27,7 @@ pub(super) struct Files {
     open_offsets: Option<Range<i64>>,
     closed_offsets: Option<Range<i64>>,
     rotation: Rotation,
-    made: u64,
+    created_count: u64,
     memory: usize,
 }
 
@@ -40,7 +40,7 @@ impl Files {
             open_offsets: None,
             closed_offsets: None,
             rotation,
-            made: 0,
+            created_count: 0,
             memory: 0,
         }
     }
@@ -60,16 +60,16 @@ impl Files {
         let size = match open.map(|dir| (dir.fit(settings, &mut entry), dir)) {
             Some((true, dir)) => {
                 let before = dir.memory();
-                let size = dir.write(settings, record, &entry, &mut self.made)?;
+                let size = dir.write(settings, record, &entry, &mut self.created_count)?;
                 self.memory = (self.memory + dir.memory()).saturating_sub(before);
                 size
             }
-            invalid => {
-                if invalid.is_some() {
+            incompatible => {
+                if incompatible.is_some() {
                     self.close()?;
                 }
                 let mut dir = Box::<DirFiles>::default();
-                let size = dir.write(settings, record, &entry, &mut self.made)?;
+                let size = dir.write(settings, record, &entry, &mut self.created_count)?;
                 self.memory += dir.memory();
                 self.open.insert(entry.place.folder.clone(), dir);
                 size
@@ -144,7 +144,7 @@ impl Files {
     }
 
     /// All of [`Files::unstaged`] is staged. Returns the closed files.
-    pub(super) fn staged(&mut self) -> Option<Claim> {
+    pub(super) fn finish_staging(&mut self) -> Option<Claim> {
         self.open
             .values_mut()
             .flat_map(|dir| &mut dir.0)

@@ -76,12 +76,15 @@ impl Ledger {
     /// Whether a task begins at `next`, and not at the committed offset. Not so after a reset of
     /// the offsets, or in another topic.
     pub(super) fn is_ahead_of(&self, topic_id: Option<&str>, committed: Option<i64>) -> bool {
-        let is_same = self.topic_id.as_deref().zip(topic_id).map(|(its, ours)| its == ours);
+        let is_same_topic =
+            self.topic_id.as_deref().zip(topic_id).map(|(stored, current)| stored == current);
         match committed {
             // Kafka deletes the offsets with their topic, so they say enough where there are no
             // ids.
-            Some(offset) => is_same != Some(false) && (self.from..self.next).contains(&offset),
-            None => is_same == Some(true) && self.is_before_commit,
+            Some(offset) => {
+                is_same_topic != Some(false) && (self.from..self.next).contains(&offset)
+            }
+            None => is_same_topic == Some(true) && self.is_before_commit,
         }
     }
 }

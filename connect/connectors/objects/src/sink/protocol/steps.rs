@@ -27,7 +27,7 @@ pub(crate) enum Outcome {
     Written(UpdateVersion),
     /// Not whole if a file has neither its name nor its pieces.
     Published {
-        is_whole: bool,
+        is_complete: bool,
     },
     Deleted,
 }
@@ -51,14 +51,14 @@ impl Protocol {
         })
     }
 
-    pub(crate) fn done(&mut self, outcome: Outcome) {
+    pub(crate) fn handle_outcome(&mut self, outcome: Outcome) {
         self.phase = match (std::mem::replace(&mut self.phase, Phase::Superseded), outcome) {
             (Phase::Reading, Outcome::Found(stored)) => {
                 self.stored = stored;
                 Phase::Recovering
             }
-            (Phase::Recovering, Outcome::Published { is_whole }) => {
-                if is_whole {
+            (Phase::Recovering, Outcome::Published { is_complete }) => {
+                if is_complete {
                     self.resume_from_ledger();
                 }
                 self.delete_pieces()
@@ -68,13 +68,15 @@ impl Protocol {
                 (self.garbage, self.has_listed) = (pieces, true);
                 Phase::Writing(ledger)
             }
-            (Phase::Writing(ledger), Outcome::Written(version)) => self.written(ledger, version),
+            (Phase::Writing(ledger), Outcome::Written(version)) => {
+                self.record_write(ledger, version)
+            }
             (Phase::Writing(ledger), Outcome::Found(found)) => match found {
                 // The answer to an earlier attempt was lost.
-                Some((found, version)) if found == ledger => self.written(ledger, version),
+                Some((found, version)) if found == ledger => self.record_write(ledger, version),
                 _ => Phase::Superseded,
             },
-            (Phase::Publishing, Outcome::Published { is_whole: true }) => {
+            (Phase::Publishing, Outcome::Published { is_complete: true }) => {
                 self.has_uncommitted_claim = true;
                 self.delete_pieces()
             }
@@ -91,7 +93,7 @@ impl Protocol {
         self.garbage.len().saturating_sub(DELETES_PER_STEP)
     }
 
-    fn written(&mut self, ledger: Ledger, version: UpdateVersion) -> Phase {
+    fn record_write(&mut self, ledger: Ledger, version: UpdateVersion) -> Phase {
         self.stored = Some((ledger, version));
         Phase::Publishing
     }

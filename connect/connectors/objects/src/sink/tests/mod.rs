@@ -94,8 +94,8 @@ impl Task {
         let config = config(&format!("topic.id=first; {more}"));
         let (settings, errant) =
             (Settings::new(Cloud::S3, &config).unwrap(), Arc::<ErrantReporter>::default());
-        let writing = SinkWriter::new(Bucket::new(store, settings, "c"), errant.clone());
-        let mut task = ObjectSinkTask { cloud: Cloud::S3, writing: Some(writing) };
+        let writer = SinkWriter::new(Bucket::new(store, settings, "c"), errant.clone());
+        let mut task = ObjectSinkTask { cloud: Cloud::S3, writer: Some(writer) };
         if !config["topic.id"].is_empty() {
             task.set_topic_id(&partition(), &config["topic.id"]);
         }

@@ -7,7 +7,7 @@ use super::*;
 /// Returns a task that has published `abc` and deferred `def` and `ghi`.
 async fn throttled(store: &Arc<InMemory>) -> Task {
     let mut task = Task::open(store, "", None).await;
-    let settings = &mut task.task.writing.as_mut().unwrap().bucket.settings;
+    let settings = &mut task.task.writer.as_mut().unwrap().bucket.settings;
     settings.ledger_interval = Some(Duration::from_secs(3600));
     for (offset, file) in [(0, "abc"), (3, "def"), (6, "ghi")] {
         task.put(&letters(offset, file)).await;
@@ -21,7 +21,7 @@ async fn throttled(store: &Arc<InMemory>) -> Task {
 async fn files_closed_within_the_interval_share_one_claim() {
     let store = Arc::default();
     let mut task = throttled(&store).await;
-    let partitions = &mut task.task.writing.as_mut().unwrap().partitions;
+    let partitions = &mut task.task.writer.as_mut().unwrap().partitions;
     partitions.get_mut(&partition()).unwrap().next_write = Some(Instant::now());
     assert_eq!(task.commit().await.unwrap(), Some(9));
     assert_eq!(files(&store).await, ["abc", "def", "ghi"]);

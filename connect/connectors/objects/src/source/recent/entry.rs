@@ -35,8 +35,8 @@ pub(super) fn write<'a>(entries: impl IntoIterator<Item = &'a Entry>) -> String 
 pub(super) fn parse(text: &str) -> Option<Vec<Entry>> {
     let mut modified_ms = 0i64;
     let entry = |word: &str| {
-        let (later_ms, hash) = word.split_once(':')?;
-        modified_ms = modified_ms.wrapping_add(later_ms.parse().ok()?);
+        let (delta_ms, hash) = word.split_once(':')?;
+        modified_ms = modified_ms.wrapping_add(delta_ms.parse().ok()?);
         Some(Entry { modified_ms, hash: u64::from_str_radix(hash, 16).ok()? })
     };
     text.split_whitespace().map(entry).collect()

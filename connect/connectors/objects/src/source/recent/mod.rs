@@ -97,11 +97,11 @@ impl RecentFiles {
         }
     }
 
-    /// Evicts the oldest files before `before_ms`, down to `kept`. Files with equal timestamps are
-    /// evicted together.
-    pub(super) fn evict(&mut self, before_ms: i64, kept: usize) {
+    /// Evicts the oldest files before `before_ms`, down to `min_files`. Files with equal timestamps
+    /// are evicted together.
+    pub(super) fn evict(&mut self, before_ms: i64, min_files: usize) {
         while let Some(&Entry { modified_ms, .. }) = self.files.first()
-            && (modified_ms < self.since_ms || (modified_ms < before_ms && self.len() > kept))
+            && (modified_ms < self.since_ms || (modified_ms < before_ms && self.len() > min_files))
         {
             self.files.pop_first();
             self.evicted.add();

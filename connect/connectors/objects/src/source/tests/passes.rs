@@ -50,12 +50,12 @@ fn run(
         assert!(*now_ms < 9_000_000, "the task does not come to an end");
         let now = start + Duration::from_millis(*now_ms);
         let mut listing = Listing::new(schedule.begin(now), 5);
-        offsets.begin_listing(schedule.clock.at_least_ms(now).saturating_sub(MAX_UPLOAD_MS));
+        offsets.begin_listing(schedule.clock.lower_bound_ms(now).saturating_sub(MAX_UPLOAD_MS));
         let listed = uploads.iter().filter(|(appears_ms, _)| appears_ms <= now_ms);
         let listed = listed.map(|(_, file)| listing.add(file, &settings, &mut offsets).unwrap());
         let has_all = listed.count() == uploads.len();
         offsets.end_listing().unwrap();
-        schedule.clock.has_passed(listing.newest_ms, now);
+        schedule.clock.observe(listing.newest_ms, now);
         *now_ms = (schedule.end(now, now, listing.newest_waiting_ms) - start).as_millis() as u64;
         let files: Vec<_> = listing.queue.into_files().collect();
         if has_all && files.is_empty() && !schedule.has_waiting_files() {

@@ -59,7 +59,7 @@ pub(super) fn check(parsed: &Parsed) -> Result<(), ConfigProblem> {
 fn check_token_recipient(parsed: &Parsed) -> Result<(), ConfigProblem> {
     let is_google = http::endpoint(parsed).is_none_or(|url| {
         url.scheme() == "https"
-            && url.domain().is_some_and(|item| item.ends_with(".googleapis.com"))
+            && url.domain().is_some_and(|domain| domain.ends_with(".googleapis.com"))
     });
     let (key, remedy) = match (is_google, non_empty(parsed, http::AUTHORITIES)) {
         (true, None) => return Ok(()),

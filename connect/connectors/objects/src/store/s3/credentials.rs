@@ -11,7 +11,7 @@ use object_store::StaticCredentialProvider;
 use object_store::aws::{AmazonS3Builder, AwsCredential, AwsCredentialProvider};
 
 use super::role::{self, AssumedRole, Sts};
-use super::{BUCKET, failed};
+use super::{BUCKET, client_error};
 use crate::store::http::{self, Connections};
 use crate::store::temporary::RenewingProvider;
 use crate::store::{Environment, check_token, non_empty};
@@ -85,16 +85,17 @@ fn assumes_role(parsed: &Parsed) -> bool {
 }
 
 fn provider(parsed: &Parsed) -> Result<Provider, ConfigProblem> {
-    let of = |sets, or_instance_role| Some(Provider::Environment { sets, or_instance_role });
-    let named = match provider_name(parsed).as_str() {
+    let from_environment =
+        |sets, or_instance_role| Some(Provider::Environment { sets, or_instance_role });
+    let configured = match provider_name(parsed).as_str() {
         "" => None,
         "default" | "defaultaws" | "awsassumerole" => {
-            of(&[KEYS, WEB_IDENTITY, CONTAINER, POD], true)
+            from_environment(&[KEYS, WEB_IDENTITY, CONTAINER, POD], true)
         }
-        "environmentvariable" => of(&[KEYS], false),
-        "webidentitytoken" | "webidentitytokenfile" => of(&[WEB_IDENTITY], false),
-        "container" => of(&[CONTAINER, POD], false),
-        "instanceprofile" => of(&[], true),
+        "environmentvariable" => from_environment(&[KEYS], false),
+        "webidentitytoken" | "webidentitytokenfile" => from_environment(&[WEB_IDENTITY], false),
+        "container" => from_environment(&[CONTAINER, POD], false),
+        "instanceprofile" => from_environment(&[], true),
         "anonymous" => Some(Provider::Anonymous),
         _ => {
             return Err(ConfigProblem::invalid(
@@ -110,7 +111,7 @@ fn provider(parsed: &Parsed) -> Result<Provider, ConfigProblem> {
         }
         (Some(_), None) => Err(ConfigProblem::invalid(SECRET, format!("{KEY_ID} needs it"))),
         (None, Some(_)) => Err(ConfigProblem::invalid(KEY_ID, format!("{SECRET} needs it"))),
-        (None, None) => named.ok_or_else(|| {
+        (None, None) => configured.ok_or_else(|| {
             let reason = format!("give an access key, or set {PROVIDER}=DefaultCredentialsProvider to use the worker's own credentials");
             ConfigProblem::invalid(KEY_ID, reason)
         }),
@@ -138,9 +139,9 @@ pub(super) fn open(
                 .with_http_connector(Connections::for_credentials(environment)?)
                 .with_retry(http::retries());
             for (key, value) in options {
-                builder = builder.with_config(key.parse().map_err(failed)?, value);
+                builder = builder.with_config(key.parse().map_err(client_error)?, value);
             }
-            Arc::clone(builder.build().map_err(failed)?.credentials())
+            Arc::clone(builder.build().map_err(client_error)?.credentials())
         }
     };
     if !assumes_role(parsed) {

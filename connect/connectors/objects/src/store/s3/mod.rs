@@ -82,7 +82,7 @@ fn region(parsed: &Parsed) -> String {
     parsed.text(REGION).unwrap_or_default().to_ascii_lowercase()
 }
 
-fn failed(error: object_store::Error) -> ConnectError {
+fn client_error(error: object_store::Error) -> ConnectError {
     ConnectError::fatal(failure("create an S3 client", &error).to_string())
 }
 
@@ -113,7 +113,7 @@ pub(super) fn open(
         None => builder.with_skip_signature(true),
     };
     for (key, value) in options {
-        builder = builder.with_config(key.parse().map_err(failed)?, value);
+        builder = builder.with_config(key.parse().map_err(client_error)?, value);
     }
-    builder.build().map_err(failed)
+    builder.build().map_err(client_error)
 }

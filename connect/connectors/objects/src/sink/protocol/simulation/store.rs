@@ -25,8 +25,9 @@ impl Store {
                 Outcome::Listed(others.cloned().collect())
             }
             Step::Write(ledger, version) => {
-                let is_met = self.ledger.as_ref().map(|(_, version)| version) == version.as_ref();
-                if !is_met && bug != Some(Bug::IgnoresPrecondition) {
+                let precondition_holds =
+                    self.ledger.as_ref().map(|(_, version)| version) == version.as_ref();
+                if !precondition_holds && bug != Some(Bug::IgnoresPrecondition) {
                     return Some(Outcome::Found(self.ledger.clone()));
                 }
                 // As an ETag, it depends on the content alone.
@@ -39,14 +40,14 @@ impl Store {
             }
             Step::Publish(files) => {
                 let before = self.files.len();
-                let mut is_whole = true;
+                let mut is_complete = true;
                 for file in files {
-                    is_whole &= self.publish(file, bug);
+                    is_complete &= self.publish(file, bug);
                     if self.files.len() > before {
                         return None;
                     }
                 }
-                Outcome::Published { is_whole }
+                Outcome::Published { is_complete }
             }
             Step::Delete(pieces) => match pieces.iter().find_map(|name| self.pieces.remove(name)) {
                 Some(_) => return None,

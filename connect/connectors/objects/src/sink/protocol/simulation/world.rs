@@ -18,26 +18,26 @@ pub(super) struct World {
     /// The writer whose commits Kafka takes.
     owner: u64,
     /// Requests that have timed out and may still arrive.
-    late: Vec<(Step, u64)>,
+    delayed: Vec<(Step, u64)>,
 }
 
 impl World {
     pub(super) fn new(seed: u64, has_resets: bool, bug: Option<Bug>) -> World {
         let (mut random, mut kafka) = (Rng::with_seed(seed), Kafka::default());
         kafka.recreate_topic(&mut random);
-        let (store, writers, late) = (Store::default(), Vec::new(), Vec::new());
-        World { random, has_resets, bug, kafka, store, writers, owner: 0, late }
+        let (store, writers, delayed) = (Store::default(), Vec::new(), Vec::new());
+        World { random, has_resets, bug, kafka, store, writers, owner: 0, delayed }
     }
 
     pub(super) fn run(mut self) -> Result<(), String> {
         // In some runs one task works for long, while the others stand still.
-        let (mut index, action) = (0, 1 << self.random.u8(..7));
+        let (mut index, switch_odds) = (0, 1 << self.random.u8(..7));
         for _ in 0..self.random.usize(..600) {
             self.inject_fault();
             if self.writers.iter().all(|writer| writer.id != self.owner) {
                 self.assign();
             }
-            if index >= self.writers.len() || self.random.u8(..action) == 0 {
+            if index >= self.writers.len() || self.random.u8(..switch_odds) == 0 {
                 index = self.random.usize(..self.writers.len());
             }
             self.work(index, true);
@@ -72,8 +72,8 @@ impl World {
             4..8 if !self.writers.is_empty() => {
                 self.writers.remove(self.random.usize(..self.writers.len()));
             }
-            8..20 if !self.late.is_empty() => {
-                let (step, writer) = self.late.remove(self.random.usize(..self.late.len()));
+            8..20 if !self.delayed.is_empty() => {
+                let (step, writer) = self.delayed.remove(self.random.usize(..self.delayed.len()));
                 self.store.run(&step, writer, self.bug);
             }
             20 if self.has_resets => {
@@ -103,16 +103,19 @@ impl World {
                 .filter(|_| fault != 1)
                 .for_each(|committable_offset| writer.protocol.committed(committable_offset));
         } else if let Some(step) = writer.protocol.step() {
-            let is_evicted = bug == Some(Bug::SkipsLedgerPublication) && !writer.has_opened();
+            let skips_publication =
+                bug == Some(Bug::SkipsLedgerPublication) && !writer.has_opened();
             let outcome = match step {
-                Step::Publish(_) if is_evicted => Some(Outcome::Published { is_whole: true }),
-                _ if fault == 0 => return self.late.push((step, writer.id)),
+                Step::Publish(_) if skips_publication => {
+                    Some(Outcome::Published { is_complete: true })
+                }
+                _ if fault == 0 => return self.delayed.push((step, writer.id)),
                 _ => self.store.run(&step, writer.id, bug),
             };
             outcome
                 .into_iter()
                 .filter(|_| fault != 1)
-                .for_each(|outcome| writer.protocol.done(outcome));
+                .for_each(|outcome| writer.protocol.handle_outcome(outcome));
         } else if !writer.has_opened() {
             if !writer.finish_opening(&self.kafka, bug) {
                 self.writers.remove(index);

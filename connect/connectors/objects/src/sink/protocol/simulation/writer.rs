@@ -42,8 +42,9 @@ impl Writer {
 
     /// Rereads the committed offset. Returns whether the task continues.
     pub(super) fn finish_opening(&mut self, kafka: &Kafka, bug: Option<Bug>) -> bool {
-        let is_blind = bug == Some(Bug::RereadsClaims);
-        self.position = if is_blind { self.committed } else { self.protocol.start() }.or(Some(0));
+        let ignores_claims = bug == Some(Bug::RereadsClaims);
+        self.position =
+            if ignores_claims { self.committed } else { self.protocol.start() }.or(Some(0));
         self.committed == kafka.committed || bug == Some(Bug::OpensAtStaleOffsets)
     }
 
