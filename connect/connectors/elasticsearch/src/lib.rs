@@ -4,7 +4,7 @@
 //! depend on the worker, REST or Kafka's protocol.
 //!
 //! ```text
-//! task, running: record ▶ indexes (its name; created, with a mapping) ▶ action, identity, document (two lines of JSON) ▶ bulk (lanes, requests, answers) ▶ http
+//! task, writer:  record ▶ indexes (create, map) ▶ action, document_id, document ▶ bulk ▶ http
 //!                records that are not written ▶ rejected ▶ reporter (the worker's error handler, and the log)
 //! ```
 //!

@@ -2,9 +2,9 @@
 //!
 //! ```text
 //! topics/orders/partition=3/orders+3+0000000000+0000000099.avro
-//! topics/orders/.commits/3/state/TOKEN      one empty folder; its name has the owner, the last batch and the last record
+//! topics/orders/.commits/3/state/TOKEN      one empty directory; its name has the owner, the last batch and the last record
 //!                          OWNER/           files that are being written
-//!                          OWNER-N/         a batch: finished files, under the paths that they will have in the topic's folder
+//!                          OWNER-N/         a batch: finished files, under the paths that they will have in the topic's directory
 //! ```
 //!
 //! A rename fails if its source is missing, so only one task can rename a given token.

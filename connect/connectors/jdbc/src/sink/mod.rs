@@ -2,7 +2,7 @@
 //!
 //! ```text
 //! task (retries) ▶ writer: record ▶ layout (which fields) ▶ catalog (the table, created or evolved) ▶ change
-//!                          changes ▶ statements ▶ one transaction; halves of it where a row is refused
+//!                          changes ▶ statements ▶ one transaction; halves of it where a row is rejected
 //! ```
 
 mod catalog;

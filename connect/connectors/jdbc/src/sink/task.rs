@@ -36,7 +36,7 @@ struct Running {
     settings: Settings,
     errant: Arc<dyn ErrantRecordReporter>,
     writer: Option<Writer>,
-    /// Since the last `put` that went well.
+    /// Reset by each successful `put`.
     retry_state: RetryState,
 }
 

@@ -72,7 +72,7 @@ impl Writer {
             let Some(change) = change.transpose() else { continue };
             let invalid = change.map(|change| changes.push(change)).err();
             batch.extend(invalid.is_none().then_some(record));
-            // Records are finished in their order, so what came before an unfit one is written
+            // Records are finished in their order, so those before an invalid one are written
             // first.
             if invalid.is_some() || batch.len() >= job.settings.batch_rows {
                 self.commit(job, &batch, &changes).await?;

@@ -7,7 +7,7 @@ use crate::cell::{Cell, Column, SqlType, find_column};
 use crate::error::DbError;
 use crate::table::TableName;
 
-/// The places of those columns among a table's; none in mode `bulk`.
+/// Indexes of the cursor columns. Empty in mode `bulk`.
 #[derive(Debug, Default)]
 pub(super) struct Cursor {
     /// The first that is not null counts. All have one type.

@@ -28,7 +28,7 @@ pub(super) struct Query {
 }
 
 impl<'a> Plan<'a> {
-    /// `previous_schema` is used again if nothing has changed, so that converters know it by its
+    /// `previous_schema` is reused if nothing has changed, because converters cache schemas by
     /// address.
     pub(super) fn new(
         settings: &'a Settings,

@@ -18,7 +18,7 @@ pub(super) struct Reader {
     pub(super) settings: Settings,
     pub(super) connection: ReconnectingSession,
     pub(super) queriers: Vec<(TableQuerier, Schedule)>,
-    /// Whether all that is known of has been sent to `out`.
+    /// Whether all known rows have been sent to `out`.
     pub(super) is_at_end: watch::Sender<bool>,
     pub(super) out: mpsc::Sender<SourceBatch>,
 }

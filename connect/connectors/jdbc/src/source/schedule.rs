@@ -17,7 +17,7 @@ const REPORTED_WAIT: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
 enum Phase {
-    /// Until then.
+    /// Idle until the given time.
     Idle(Instant),
     Waiting(Option<Cell>, CommitBarrier),
     Ready(Option<Cell>),
@@ -28,8 +28,8 @@ pub(super) struct Schedule {
     phase: Phase,
     /// The last failure, and how many have come in a row.
     last_failure: Option<(DbError, usize)>,
-    /// From when on a bound covers all rows that were there at the task's start; none once the
-    /// search for such a bound has begun.
+    /// The time from which a bound covers all rows that existed when the task started. `None` once
+    /// the search for such a bound has begun.
     covered_from: Option<Instant>,
 }
 
@@ -56,7 +56,7 @@ impl Schedule {
         matches!(self.phase, Phase::Waiting(..))
     }
 
-    /// There are rows up to this bound.
+    /// Records that there are new rows up to `bound`.
     pub(super) fn set_bound(&mut self, settings: &Settings, bound: Option<Cell>, now: Instant) {
         self.phase = match settings.commit_barrier {
             Some(_) => Phase::Waiting(bound, CommitBarrier::new(now)),
@@ -78,7 +78,7 @@ impl Schedule {
         if let Phase::Ready(bound) = &self.phase { Some(bound) } else { None }
     }
 
-    /// Everything that was found has been read.
+    /// Schedules the next poll after all rows up to the bound were read.
     pub(super) fn complete(&mut self, settings: &Settings, now: Instant) {
         let next = now + settings.poll_interval;
         self.phase = Phase::Idle(self.covered_from.map_or(next, |from| from.min(next)));

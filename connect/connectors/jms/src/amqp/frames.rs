@@ -20,7 +20,7 @@ use crate::window::{MAX_MESSAGE_BYTES, too_large};
 pub(super) const MAX_FRAME_BYTES: u32 = 256 << 10;
 /// The length of a frame's header, and of the protocol's.
 const HEADER_BYTES: usize = 8;
-/// The places of two fields of a transfer.
+/// Field indexes in a `transfer` frame.
 const MORE: usize = 5;
 const ABORTED: usize = 9;
 /// The beginning of a body that is a `ulong`.

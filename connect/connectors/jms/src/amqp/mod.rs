@@ -31,8 +31,8 @@ use inbound::{Inbound, SequencedMessage};
 
 /// A broker that is silent for so long is gone. It is asked to send something twice as often.
 const IDLE_TIMEOUT_MS: u32 = 60_000;
-/// More than are ever on their way, so that a sender waits for nothing but credit. Only those that
-/// are there take memory.
+/// Exceeds the number of frames in flight, so that a sender waits only for credit. Only queued
+/// frames use memory.
 const SESSION_FRAMES: usize = 1 << 28;
 
 /// The annotation with the type of a JMS message, and its values.

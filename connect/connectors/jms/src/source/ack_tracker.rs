@@ -2,7 +2,7 @@
 
 #[derive(Debug, Default)]
 pub(super) struct AckTracker {
-    /// These are older than the others.
+    /// Records from closed connections. They precede the current ones.
     stale: usize,
     current: usize,
 }

@@ -17,7 +17,7 @@ use crate::link::CLOSE_TIMEOUT;
 use crate::socket::Socket;
 use crate::window::Window;
 
-/// How often each side is to show that it is there. The broker may ask for less.
+/// The requested heartbeat interval in both directions. The broker may choose a longer one.
 pub(super) const HEARTBEAT_INTERVAL: Duration = Duration::from_secs(10);
 
 pub(super) async fn run(

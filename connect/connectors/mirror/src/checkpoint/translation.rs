@@ -18,7 +18,7 @@ pub(super) struct Translator<'a> {
     pub(super) filter: &'a Filter,
     pub(super) source: &'a Topics,
     pub(super) target: &'a Topics,
-    /// Of the topics that are copied to the target, and of those that are copied from it.
+    /// Offset syncs of the topics that are copied to the target, and of those copied from it.
     pub(super) forward: &'a Syncs,
     pub(super) reverse: &'a Syncs,
     /// The partitions of the target that have records of other producers, and the offsets before
@@ -52,13 +52,13 @@ pub(super) struct Translation {
     pub(super) positions: BTreeMap<TopicPartition, GroupPosition>,
     /// The sum of the offsets that cannot be translated.
     pub(super) untranslated: i64,
-    /// Places that may lie behind records of other producers.
+    /// Positions that may skip records of other producers.
     pub(super) foreign_records: BTreeMap<TopicPartition, ForeignRecords>,
 }
 
 impl Translation {
-    /// Takes the places out where the group, by its offsets on the target, has not read the records
-    /// of other producers. Only those stay in `foreign_records`.
+    /// Removes the positions that would skip unread records of other producers, given the group's
+    /// `current` offsets on the target. Only those stay in `foreign_records`.
     pub(super) fn remove_unsafe(&mut self, current: &BTreeMap<TopicPartition, i64>) {
         self.foreign_records
             .retain(|partition, records| current.get(partition) < Some(&records.end));

@@ -28,7 +28,7 @@ pub(super) enum Unavailable {
 }
 
 pub(super) struct Opened {
-    /// It has no metadata of before.
+    /// A new client, without cached metadata.
     pub(super) client: Client,
     pub(super) cluster_id: String,
     /// For each partition its log, or why the source does not show it.

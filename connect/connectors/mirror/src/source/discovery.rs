@@ -18,7 +18,7 @@ use crate::error::{ClusterError, ErrorContext};
 use crate::internal_topics::create_internal;
 use crate::offsets::SyncLog;
 
-/// Between two looks, when everything that is periodic is turned off.
+/// The discovery interval when all periodic jobs are disabled.
 const MAX_INTERVAL: Duration = Duration::from_secs(3600);
 
 /// When a periodic job has last ended without a note, and for which topics.
@@ -46,7 +46,7 @@ pub(super) struct TopicDiscovery {
     /// The offset syncs of the flow in the other direction.
     reverse: Option<SyncLog>,
     claimed: BTreeSet<String>,
-    /// The topics of the first look, when new ones are not looked for.
+    /// The first topic listing, if topic refresh is disabled.
     initial_topics: Option<Vec<String>>,
     /// The topics whose copies it has made and whose configs it has not compared yet.
     created: BTreeSet<String>,

@@ -31,7 +31,7 @@ pub(super) struct Partition {
     pub(super) latency_ms: Option<i64>,
     copy: Str,
     origin: Arc<OffsetMap>,
-    /// How the provenance header of a record begins that has come from the copy.
+    /// Prefix of the provenance header of records that originate from the target topic.
     provenance_prefix: String,
     losses: u32,
     last_loss: Option<Loss>,
@@ -134,7 +134,7 @@ impl Partition {
         SourceBatch::new(records, offsets)
     }
 
-    /// Before it has copied a record.
+    /// Must be called before the first record is copied.
     pub(super) fn to_replicated(&self) -> ReplicatedPartition {
         let copy = TopicPartition::new(self.copy.clone(), self.id.partition);
         ReplicatedPartition {

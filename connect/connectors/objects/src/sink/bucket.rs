@@ -28,7 +28,7 @@ pub(super) struct Bucket {
     pub(super) publishing: Semaphore,
 }
 
-/// Runs some at a time, and drops the others at the first error.
+/// Runs the calls with bounded concurrency. The first error cancels the rest.
 pub(super) async fn run_all<T>(
     calls: Vec<impl Future<Output = Result<T, ConnectError>>>,
 ) -> Result<Vec<T>, ConnectError> {

@@ -1,7 +1,7 @@
 //! The sink connectors: records become files.
 //!
 //! ```text
-//! task ▶ entry (folder; value, key, headers) ▶ files (open and closed ones of a Kafka partition) ▶ file
+//! task ▶ entry (directory; value, key, headers) ▶ files (open and closed ones of a Kafka partition) ▶ file
 //!      ▶ partition: runs the steps of protocol ▶ staging ▶ pieces; bucket (the ledger); publish (the final objects) ▶ upload
 //! ```
 

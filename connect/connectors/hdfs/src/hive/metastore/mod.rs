@@ -74,7 +74,7 @@ impl Metastore {
             .map(drop)
     }
 
-    /// Fetches the partition with the same table and values as `partition`.
+    /// Fetches the stored version of `partition`, by its table and values.
     pub(super) async fn partition(
         &mut self,
         partition: &Struct,

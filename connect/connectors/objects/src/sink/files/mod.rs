@@ -157,7 +157,7 @@ impl Files {
     }
 }
 
-/// Later records have lower offsets if Kafka has cut its log off.
+/// Later records have lower offsets if the log was truncated.
 fn extend(offsets: &mut Option<Range<i64>>, later: Range<i64>) {
     let start = offsets.as_ref().map_or(later.start, |earlier| earlier.start.min(later.start));
     *offsets = Some(start..later.end);

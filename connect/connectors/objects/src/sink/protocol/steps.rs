@@ -25,7 +25,7 @@ pub(crate) enum Outcome {
     Found(Option<(Ledger, UpdateVersion)>),
     Listed(Vec<String>),
     Written(UpdateVersion),
-    /// Not whole if a file has neither its name nor its pieces.
+    /// Incomplete if a file is neither published nor staged.
     Published {
         is_complete: bool,
     },
