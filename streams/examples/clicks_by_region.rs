@@ -28,8 +28,8 @@ fn topology() -> Result<Topology, Box<dyn Error>> {
         .windowed_by(minutes.with_grace(Duration::from_secs(3_600))?)
         .count("counts")
         .to_stream()
-        .map(|at: Windowed<String>, count: i64| {
-            (format!("{}@{}", at.key, at.window.start_ms), count)
+        .map(|windowed: Windowed<String>, count: i64| {
+            (format!("{}@{}", windowed.key, windowed.window.start_ms), count)
         })
         .to("click-counts");
     Ok(builder.build()?)

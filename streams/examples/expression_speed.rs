@@ -37,11 +37,11 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
             partition: 0,
             offset: 0,
         };
-        let began = Instant::now();
+        let started = Instant::now();
         for _ in 0..ROUNDS {
             black_box(expression.eval(black_box(&bindings))?);
         }
-        let nanos = began.elapsed().as_nanos() / u128::from(ROUNDS);
+        let nanos = started.elapsed().as_nanos() / u128::from(ROUNDS);
         println!("{nanos:>6} ns  {source}");
     }
     Ok(())

@@ -17,21 +17,21 @@ const GRACE: Duration = Duration::from_secs(3_600);
 
 fn topology() -> Result<Topology, Box<dyn Error>> {
     let builder = StreamsBuilder::new();
-    let both = |_customer: String, left: String, right: String| format!("{left} {right}");
+    let joiner = |_customer: String, left: String, right: String| format!("{left} {right}");
     let orders = builder.stream::<String, String>("orders");
     let addresses = builder.table::<String, String>("customers", "addresses");
-    orders.join_table("address", &addresses, both).to("addressed-orders");
+    orders.join_table("address", &addresses, joiner).to("addressed-orders");
     let payments = builder.stream::<String, String>("payments");
-    let soon = JoinWindows::within(Duration::from_millis(150)).with_grace(GRACE);
-    orders.join("pay", &payments, soon, both).to("paid-orders");
+    let windows = JoinWindows::within(Duration::from_millis(150)).with_grace(GRACE);
+    orders.join("pay", &payments, windows, joiner).to("paid-orders");
     builder
         .stream::<String, String>("views")
         .group_by("by-page", |customer, page: String| (page, customer))
         .windowed_by(TimeWindows::tumbling(Duration::from_secs(1))?.with_grace(GRACE)?)
         .count("counts")
         .to_stream()
-        .map(|at: Windowed<String>, count: i64| {
-            (format!("{}@{}", at.key, at.window.start_ms), count.to_string())
+        .map(|windowed: Windowed<String>, count: i64| {
+            (format!("{}@{}", windowed.key, windowed.window.start_ms), count.to_string())
         })
         .to("view-counts");
     Ok(builder.build()?)
@@ -40,11 +40,11 @@ fn topology() -> Result<Topology, Box<dyn Error>> {
 #[tokio::main]
 async fn main() -> Result<(), Box<dyn Error>> {
     let mut args = std::env::args().skip(1);
-    let named = |name: String| {
+    let parse_guarantee = |name: String| {
         [Guarantee::AtLeastOnce, Guarantee::ExactlyOnceV2].into_iter().find(|g| g.name() == name)
     };
     let (Some(bootstrap), Some(state_dir), Some(guarantee)) =
-        (args.next(), args.next(), args.next().and_then(named))
+        (args.next(), args.next(), args.next().and_then(parse_guarantee))
     else {
         return Err("usage: orders HOST:PORT STATE_DIR at_least_once|exactly_once_v2".into());
     };

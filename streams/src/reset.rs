@@ -67,9 +67,11 @@ impl Reset {
             return Err(ResetError::HasMembers { group: application_id.to_owned(), members });
         }
         let internal = versions.iter().flat_map(|version| version.internal_topics(application_id));
-        let own: BTreeSet<String> = internal.map(|topic| topic.name.to_string()).collect();
+        let internal_names: BTreeSet<String> =
+            internal.map(|topic| topic.name.to_string()).collect();
         let existing = admin.list_topics().await?.into_iter().map(|topic| topic.name);
-        let (deleted, mut kept): (Vec<_>, Vec<_>) = existing.partition(|name| own.contains(name));
+        let (deleted, mut kept): (Vec<_>, Vec<_>) =
+            existing.partition(|name| internal_names.contains(name));
         kept.retain(|name| looks_internal(name, application_id));
         let inputs = versions.iter().flat_map(|version| version.source_topics());
         let inputs = inputs.map(|topic| topic.to_string()).collect();

@@ -102,10 +102,11 @@ impl RegistryCodec {
         };
         let operation =
             if schema.is_some() { "registering the schema" } else { "the latest schema" };
-        let failed = |reason: String| format!("{operation} of the subject `{name}`: {reason}");
-        let (id, definition) = found.map_err(|error| failed(error.to_string()))?;
+        let subject_error =
+            |reason: String| format!("{operation} of the subject `{name}`: {reason}");
+        let (id, definition) = found.map_err(|error| subject_error(error.to_string()))?;
         let writer = SchemaWriter::new(self.language, &definition)
-            .map_err(|error| failed(error.to_string()))?;
+            .map_err(|error| subject_error(error.to_string()))?;
         self.writer.get_or_init(|| (id, writer));
         Ok(())
     }

@@ -61,7 +61,7 @@ impl Codec for TestCodec {
     }
 
     fn write(&self, value: &Value) -> Result<Bytes, FormatError> {
-        let read = self.writer.as_ref().map(|writer| writer.as_read(value)).transpose()?;
+        let read = self.writer.as_ref().map(|writer| writer.round_trip(value)).transpose()?;
         Ok(Serde::Json.write(read.as_ref().unwrap_or(value))?.unwrap_or_default())
     }
 }

@@ -44,8 +44,8 @@ pub(crate) fn scalar(value: &Value, schema: &Schema) -> Result<Data, ScalarError
         (Value::Double(double), Type::Float64) => Ok(Data::Float64(*double)),
         (Value::Double(double), Type::Float32) => {
             let float = *double as f32;
-            let fits = float.is_finite() || !double.is_finite();
-            fits.then_some(Data::Float32(float)).ok_or_else(out_of_range)
+            let is_in_range = float.is_finite() || !double.is_finite();
+            is_in_range.then_some(Data::Float32(float)).ok_or_else(out_of_range)
         }
         (Value::String(digits), _) if digits.kind() == TextKind::Number => match type_ {
             Type::Float32 | Type::Float64 => {

@@ -14,7 +14,7 @@ const MAX_BYTES: usize = 512 * 1024 * 1024;
 type Converted<T = Data> = Result<T, FormatError>;
 
 pub(crate) fn to_connect(value: &Value, schema: &Schema) -> Converted {
-    Converter { bytes: 0 }.any(value, schema)
+    Converter { bytes: 0 }.convert(value, schema)
 }
 
 fn mismatch(reason: impl ToString) -> FormatError {
@@ -30,7 +30,7 @@ struct Converter {
 }
 
 impl Converter {
-    fn any(&mut self, value: &Value, schema: &Schema) -> Converted {
+    fn convert(&mut self, value: &Value, schema: &Schema) -> Converted {
         self.bytes += size_of::<Data>()
             + match value {
                 Value::String(text) => text.len(),
@@ -46,11 +46,11 @@ impl Converter {
             }
             (Value::Null, ..) => Err(mismatch("it is null or missing, and has no default")),
             (Value::List(elements), Type::Array, _, Some(items)) => {
-                let elements = elements.iter().map(|element| self.any(element, items));
+                let elements = elements.iter().map(|element| self.convert(element, items));
                 elements.collect::<Converted<_>>().map(Data::Array)
             }
             (Value::Map(map), Type::Map, Some(keys), Some(items)) => {
-                let pair = |(key, item)| Ok((self.key(key, keys)?, self.any(item, items)?));
+                let pair = |(key, item)| Ok((self.key(key, keys)?, self.convert(item, items)?));
                 map.iter().map(pair).collect::<Converted<_>>().map(Data::Map)
             }
             (Value::Map(map), Type::Struct, ..) => self.record(map, schema),
@@ -61,22 +61,25 @@ impl Converter {
     /// Streams maps have string keys, so other key types are represented as JSON.
     fn key(&mut self, key: &Str, schema: &Schema) -> Converted {
         if matches!(schema.type_(), Type::String | Type::Bytes) {
-            return self.any(&Value::String(key.clone()), schema);
+            return self.convert(&Value::String(key.clone()), schema);
         }
         let not_json = |_| mismatch(format!("a key of the map is not a valid {}", schema.type_()));
-        self.any(&Serde::Json.read(Some(&key.clone().into_bytes())).map_err(not_json)?, schema)
+        self.convert(&Serde::Json.read(Some(&key.clone().into_bytes())).map_err(not_json)?, schema)
     }
 
     fn record(&mut self, map: &Map, schema: &Schema) -> Converted {
-        let has = |field: &Field, name: &str| match protobuf::is_union(&field.schema) {
+        let has_name = |field: &Field, name: &str| match protobuf::is_union(&field.schema) {
             true => field.schema.field(name).is_some(),
             false => field.name == name,
         };
-        let given = || map.iter().filter(|(_, value)| !value.is_null()).map(|(name, _)| name);
-        if let Some(name) = given().find(|name| !schema.fields().iter().any(|f| has(f, name))) {
+        let present_names =
+            || map.iter().filter(|(_, value)| !value.is_null()).map(|(name, _)| name);
+        if let Some(name) =
+            present_names().find(|name| !schema.fields().iter().any(|f| has_name(f, name)))
+        {
             return Err(in_field(name, mismatch("the schema has no such field")));
         }
-        if avro::is_union(schema) && given().count() != 1 {
+        if avro::is_union(schema) && present_names().count() != 1 {
             return Err(mismatch(
                 "a union is a map with one entry, whose key is the name of a type",
             ));
@@ -100,7 +103,7 @@ impl Converter {
                     }
                 }
             } else {
-                self.any(value(field), &field.schema)
+                self.convert(value(field), &field.schema)
                     .map_err(|error| in_field(&field.name, error))?
             };
             values.push(data);

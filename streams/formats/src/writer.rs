@@ -52,7 +52,7 @@ impl SchemaWriter {
     }
 
     /// Returns `value` after an encode and decode round trip.
-    pub(crate) fn as_read(&self, value: &Value) -> Result<Value, FormatError> {
+    pub(crate) fn round_trip(&self, value: &Value) -> Result<Value, FormatError> {
         let mut payload = Vec::new();
         self.write(value, &mut payload)?;
         if self.encoder.is_none() {

@@ -46,7 +46,7 @@ fn add_fields(schema: &Value, prefix: &str, fields: &mut Vec<Field>) {
     let required = schema.get("required").and_then(Value::as_array);
     for (name, field) in schema.get("properties").and_then(Value::as_object).into_iter().flatten() {
         let path = format!("{prefix}{name}");
-        let required = required.is_some_and(|required| required.iter().any(|of| of == name));
+        let required = required.is_some_and(|required| required.iter().any(|entry| entry == name));
         fields.push(Field { path: path.clone(), required, about: about(field) });
         add_fields(field, &format!("{path}."), fields);
         if let Some(items) = field.get("items") {

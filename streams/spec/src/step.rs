@@ -142,7 +142,7 @@ impl JsonSchema for Step {
         let query = json_schema!({"description": about, "type": "boolean"});
         fields.schemas.insert("query".to_owned(), query.into());
         Operation::visit_types(&mut fields);
-        let given: Vec<String> =
+        let presence_checks: Vec<String> =
             Operation::NAMES.iter().map(|name| format!("has(self.{name})")).collect();
         json_schema!({
             "description": "One step. The name is mandatory because it names the step's state, which must survive every edit.",
@@ -150,7 +150,7 @@ impl JsonSchema for Step {
             "properties": fields.schemas,
             "required": ["name"],
             "x-kubernetes-validations": [{
-                "rule": format!("[{}].exists_one(x, x)", given.join(", ")),
+                "rule": format!("[{}].exists_one(x, x)", presence_checks.join(", ")),
                 "message": format!("a step has exactly one operation in addition to its name: {}", all_operations()),
             }],
         })

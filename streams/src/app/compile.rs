@@ -79,11 +79,12 @@ fn check_sizes(compiler: &mut Compiler<'_>) {
     ];
     let lists = lists.map(|(path, length)| (path.to_owned(), length, "app"));
     let steps = spec.pipelines.iter().enumerate();
-    let steps = steps.map(|(i, of)| (format!("pipelines[{i}].steps"), of.steps.len(), "pipeline"));
-    for (path, length, whole) in lists.into_iter().chain(steps) {
+    let steps = steps
+        .map(|(i, pipeline)| (format!("pipelines[{i}].steps"), pipeline.steps.len(), "pipeline"));
+    for (path, length, parent) in lists.into_iter().chain(steps) {
         if length > MAX_PARTS {
             let message =
-                format!("there are {length}, and the limit is {MAX_PARTS}: split the {whole}");
+                format!("there are {length}, and the limit is {MAX_PARTS}: split the {parent}");
             compiler.report(path, message);
         }
     }

@@ -76,9 +76,10 @@ pub fn state_changes(running: &Topology, edited: &Topology) -> Vec<StateChange> 
 type Layout = BTreeMap<&'static str, String>;
 
 fn fate(old: &Layout, new: &Layout) -> Fate {
-    let changed = |(what, is): (&&str, &String)| {
-        let was = old.get(what).map_or("not chosen", String::as_str);
-        (was != is).then(|| format!("its {what} was {was} and is {is}"))
+    let changed = |(property, new_value): (&&str, &String)| {
+        let old_value = old.get(property).map_or("not chosen", String::as_str);
+        (old_value != new_value)
+            .then(|| format!("its {property} was {old_value} and is {new_value}"))
     };
     let changes: Vec<String> = new.iter().filter_map(changed).collect();
     if changes.is_empty() { Fate::Kept } else { Fate::Incompatible(changes.join(", ")) }
@@ -113,11 +114,12 @@ fn layouts(topology: &Topology) -> BTreeMap<(StateKind, String), Layout> {
 
 fn store_properties(topology: &Topology, index: usize, store: &StoreDefinition) -> Layout {
     // A different key format would route keys away from the tasks that hold their rows.
-    let (own, in_topic) = (&store.key, topology.store_partition_key(index, store.key.clone()));
-    let key = if in_topic == *own {
-        own.to_string()
+    let (store_key, partition_key) =
+        (&store.key, topology.store_partition_key(index, store.key.clone()));
+    let key = if partition_key == *store_key {
+        store_key.to_string()
     } else {
-        format!("{own} (partitioned as {in_topic})")
+        format!("{store_key} (partitioned as {partition_key})")
     };
     Layout::from([
         ("content", RowLayout::of(store).to_string()),

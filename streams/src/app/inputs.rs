@@ -108,9 +108,9 @@ impl Input<'_> {
     }
 
     fn read_global_table(&self, compiler: &mut Compiler<'_>, table: &Table) {
-        let given =
+        let fields =
             [("versioned", table.versioned.is_some()), ("timestamp", self.timestamp.is_some())];
-        for (field, _) in given.into_iter().filter(|(_, is_given)| *is_given) {
+        for (field, _) in fields.into_iter().filter(|(_, is_set)| *is_set) {
             let message = format!("a global table has no times: remove `{field}` or `global`");
             compiler.report(format!("{}.{field}", self.path), message);
         }
@@ -138,8 +138,8 @@ impl Input<'_> {
     /// Whether the name and the topic can be used.
     fn declare(&self, compiler: &mut Compiler<'_>) -> bool {
         let (topic, topic_path) = (self.topic, format!("{}.topic", self.path));
-        let mut fits = compiler.reserve_name(self.name, &self.path);
-        fits &= compiler.check_topic(topic, &topic_path);
+        let mut is_valid = compiler.reserve_name(self.name, &self.path);
+        is_valid &= compiler.check_topic(topic, &topic_path);
         if let Some((first, _)) = compiler.spec.input_topics().find(|(_, read)| *read == topic)
             && first != topic_path
         {
@@ -148,13 +148,13 @@ impl Input<'_> {
                 "the topic `{topic}` is read at {first} already: let pipelines share one source"
             );
             compiler.report(topic_path, message);
-            fits = false;
+            is_valid = false;
         }
         let (key, value) = self.formats.clone();
         let read =
             (topic.to_owned(), (key, if self.is_csv { Serde::String.into() } else { value }));
         compiler.topics.read.entry(self.name.to_owned()).or_insert(read);
-        fits
+        is_valid
     }
 
     fn extractor(
@@ -192,8 +192,8 @@ fn milliseconds(time: &Value) -> Result<i64, ProcessError> {
         Value::String(text) => epoch_millis(text),
         _ => None,
     };
-    let since_1970 = milliseconds.filter(|milliseconds| *milliseconds >= 0);
-    since_1970.ok_or_else(|| {
+    let non_negative = milliseconds.filter(|milliseconds| *milliseconds >= 0);
+    non_negative.ok_or_else(|| {
         ProcessError::Record(format!(
             "this {} is not a time from 1970 on: {TIME_FORMS}",
             time.type_of()

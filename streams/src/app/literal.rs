@@ -24,7 +24,7 @@ pub(super) fn typed(literal: Option<&Json>, format: &Format) -> Result<Value, Li
 }
 
 /// Returns `value` as a consumer would read it, with floats rounded and schema defaults applied.
-pub(super) fn as_read(value: Value, format: &Format) -> Value {
+pub(super) fn round_trip(value: Value, format: &Format) -> Value {
     if format.is_plain() {
         return value;
     }

@@ -19,11 +19,11 @@ pub(super) fn check(compiler: &mut Compiler<'_>, processing: &Processing) {
         let message = format!("the app reads `{topic}`: late records need a separate topic");
         compiler.report("processing.lateRecordTopic", message);
     }
-    let allowed =
+    let is_in_range =
         |bytes| usize::try_from(bytes).is_ok_and(|bytes| MAX_RECORD_BYTES.contains(&bytes));
-    if !processing.max_record_bytes.is_none_or(allowed) {
-        let (least, most) = (MAX_RECORD_BYTES.start(), MAX_RECORD_BYTES.end());
-        let message = format!("it must be between {least} and {most}");
+    if !processing.max_record_bytes.is_none_or(is_in_range) {
+        let (min, max) = (MAX_RECORD_BYTES.start(), MAX_RECORD_BYTES.end());
+        let message = format!("it must be between {min} and {max}");
         compiler.report("processing.maxRecordBytes", message);
     }
     if processing.max_task_idle_ms.is_some_and(|idle_ms| idle_ms < -1) {

@@ -31,7 +31,8 @@ pub(super) fn compile(
     let error_count = compiler.diagnostics.len();
     let topics: Vec<&str> = to.topics().map(|(_, topic)| topic).collect();
     let keys = keys(compiler, flow, to, &topics, &path);
-    let values = Part { what: "value", given: to.value, schema: to.value_schema.as_deref() };
+    let values =
+        Part { field_name: "value", declared_type: to.value, schema: to.value_schema.as_deref() };
     let csv = csv(compiler, &flow.value, to, &path);
     let values = match &csv {
         Some(csv) => vec![csv.clone(); topics.len()],
@@ -63,13 +64,14 @@ pub(super) fn compile(
             compiler.report(&path, message);
         }
     }
-    let choose = to.route.as_ref().and_then(|route| choice(compiler, &route.by, flow, &path));
+    let router =
+        to.route.as_ref().and_then(|route| compile_route(compiler, &route.by, flow, &path));
     if compiler.diagnostics.len() > error_count {
         return;
     }
     let name = format!("{pipeline}-to");
-    match choose {
-        Some(choose) => write_routed(&mut compiler.graph, &name, flow.node, sinks, choose),
+    match router {
+        Some(router) => write_routed(&mut compiler.graph, &name, flow.node, sinks, router),
         None => sinks.into_iter().for_each(|(topic, (key, value))| {
             compiler.graph.write_topic(&name, flow.node, topic, key, value);
         }),
@@ -94,7 +96,12 @@ fn csv(compiler: &mut Compiler<'_>, ty: &Type, to: &Sink, path: &str) -> Option<
 }
 
 /// Compiles the routing expression, which yields a topic name or null.
-fn choice(compiler: &mut Compiler<'_>, source: &str, flow: &Flow, path: &str) -> Option<ValueFn> {
+fn compile_route(
+    compiler: &mut Compiler<'_>,
+    source: &str,
+    flow: &Flow,
+    path: &str,
+) -> Option<ValueFn> {
     let path = format!("{path}.route.by");
     if flow.is_table() {
         let message = "the deletion of a row could go to another topic than the row: put a step {toStream: {}} before `to`";
@@ -117,7 +124,7 @@ fn keys(
     topics: &[&str],
     path: &str,
 ) -> Vec<Format> {
-    let keys = Part { what: "key", given: to.key, schema: to.key_schema.as_deref() };
+    let keys = Part { field_name: "key", declared_type: to.key, schema: to.key_schema.as_deref() };
     let windowed = compiler.graph.windowing(flow.node).zip(flow.key_in_window.as_ref());
     let (field, message) = match (windowed, to.windowed_keys) {
         (None, None) => return keys.formats(compiler, &flow.key, topics, path),
@@ -139,10 +146,10 @@ fn keys(
     vec![Serde::Json.into(); topics.len()]
 }
 
-/// The keys or the values (`what`) of a sink.
+/// The keys or the values (`field_name`) of a sink.
 struct Part<'a> {
-    what: &'static str,
-    given: Option<ValueType>,
+    field_name: &'static str,
+    declared_type: Option<ValueType>,
     schema: Option<&'a str>,
 }
 
@@ -155,39 +162,43 @@ impl Part<'_> {
         topics: &[&str],
         path: &str,
     ) -> Vec<Format> {
-        let (what, own) = (self.what, Serde::for_type(ty));
-        let path = format!("{path}.{what}");
-        let format = match self.given.map(|given| (given, Format::from_name(given.name()))) {
-            None => own.into(),
+        let (field_name, default_serde) = (self.field_name, Serde::for_type(ty));
+        let path = format!("{path}.{field_name}");
+        let format = match self
+            .declared_type
+            .map(|declared_type| (declared_type, Format::from_name(declared_type.name())))
+        {
+            None => default_serde.into(),
             Some((_, Some(format))) => format,
             Some((language, None)) => {
                 let in_topic = |topic: &&str| {
                     let written =
-                        Written { subject: &format!("{topic}-{what}"), schema: self.schema };
+                        Written { subject: &format!("{topic}-{field_name}"), schema: self.schema };
                     compiler.format(language, Some(written), &path)
                 };
                 return topics.iter().map(in_topic).collect();
             }
         };
         if self.schema.is_some() {
-            let message =
-                format!("only avro, protobuf and jsonSchema have schemas: write one as `{what}`");
+            let message = format!(
+                "only avro, protobuf and jsonSchema have schemas: write one as `{field_name}`"
+            );
             compiler.report(format!("{path}Schema"), message);
         }
         let expected = format.type_of();
         // A source with such keys has been reported already.
         if format.serde() == Serde::Json && ty.has_bytes() && compiler.diagnostics.is_empty() {
             let message = format!(
-                "the {what} is {ty} here, and JSON has no bytes: convert them with string(…) or base64.encode(…)"
+                "the {field_name} is {ty} here, and JSON has no bytes: convert them with string(…) or base64.encode(…)"
             );
             compiler.report(path, message);
         } else if !ty.fits(&expected) {
-            let hint = convert(what, &ty.into(), &(&expected).into())
+            let hint = convert(field_name, &ty.into(), &(&expected).into())
                 .map_or(String::new(), |hint| {
                     format!(", or make it a {format} with {hint} in a step")
                 });
             let message = format!(
-                "the {what} is {ty} here and {format} needs {expected}: declare it as {own}{hint}"
+                "the {field_name} is {ty} here and {format} needs {expected}: declare it as {default_serde}{hint}"
             );
             compiler.report(path, message);
         }

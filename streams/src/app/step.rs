@@ -12,12 +12,12 @@ pub(super) fn compile(
     step: &Step,
     path: &str,
 ) -> Option<(Flow, Ending)> {
-    let named = compiler.reserve_name(&step.name, path);
+    let is_reserved = compiler.reserve_name(&step.name, path);
     let operation = step.operation.name();
     let path = format!("{path}.{operation}");
     let mut reads = Fields::none();
     let context = StepCompiler::new(compiler, &step.name, operation, path, &mut reads);
-    let compiled = step.operation.accept(Call(context, flow)).filter(|_| named)?;
+    let compiled = step.operation.accept(Call(context, flow)).filter(|_| is_reserved)?;
     value_use::declare(compiler, step, reads);
     Some(compiled)
 }

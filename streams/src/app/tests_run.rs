@@ -1,7 +1,7 @@
 //! Runs an app's embedded tests with the [`TestDriver`].
 
 use super::compile::{Compiled, compile_with_topics};
-use super::literal::{as_read, typed};
+use super::literal::{round_trip, typed};
 use crate::compiler::Diagnostic;
 use crate::compiler::formats::{NO_SCHEMA_FORMATS, SchemaFormats, Schemas};
 use crate::driver::{DriverError, TestDriver};
@@ -138,8 +138,8 @@ fn run(
     for (topic, (key, value)) in &app.topics.written {
         let expected = test.expect.iter().filter(|output| output.to == *topic);
         let expected = expected.map(|output| TestRecord {
-            key: as_read(literal(&output.key, key), key),
-            value: as_read(literal(&output.value, value), value),
+            key: round_trip(literal(&output.key, key), key),
+            value: round_trip(literal(&output.value, value), value),
             timestamp_ms: output.timestamp,
         });
         let written = written(&driver, topic, (key, value))?;
@@ -195,7 +195,9 @@ fn compare(
     }
     for i in 0..expected.len().max(written.len()) {
         let message = match (expected.get(i), written.get(i)) {
-            (Some(expected_record), Some(found)) if same(expected_record, found) => continue,
+            (Some(expected_record), Some(found)) if records_match(expected_record, found) => {
+                continue;
+            }
             (Some(expected_record), Some(found)) => {
                 format!("expected {expected_record}, got {found}")
             }
@@ -209,7 +211,7 @@ fn compare(
     }
 }
 
-fn same(a: &TestRecord, b: &TestRecord) -> bool {
+fn records_match(a: &TestRecord, b: &TestRecord) -> bool {
     a.key.equals(&b.key) && a.value.equals(&b.value) && a.timestamp_ms == b.timestamp_ms
 }
 
@@ -218,6 +220,6 @@ fn display_invalid(value: Option<&bytes::Bytes>) -> String {
     const MAX_DISPLAYED_BYTES: usize = 40;
     let Some(value) = value else { return "null".to_owned() };
     let short = value.get(..MAX_DISPLAYED_BYTES).unwrap_or(value);
-    let dots = if value.len() > MAX_DISPLAYED_BYTES { "…" } else { "" };
-    format!("{}{dots}", String::from_utf8_lossy(short))
+    let ellipsis = if value.len() > MAX_DISPLAYED_BYTES { "…" } else { "" };
+    format!("{}{ellipsis}", String::from_utf8_lossy(short))
 }

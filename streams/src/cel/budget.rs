@@ -34,7 +34,7 @@ impl Budget {
     }
 
     #[inline]
-    pub(super) fn take(&self, bytes: usize) -> Result<()> {
+    pub(super) fn charge(&self, bytes: usize) -> Result<()> {
         let used = self.bytes.get().saturating_add(bytes);
         if used > MAX_EVALUATION_BYTES {
             let text = format!("it makes more than {MAX_EVALUATION_BYTES} bytes of this record");
@@ -57,7 +57,7 @@ impl Budget {
         if matches!(value, Value::String(_) | Value::Bytes(_)) {
             self.refund(before);
         }
-        self.take(own_bytes(value))
+        self.charge(shallow_size(value))
     }
 }
 
@@ -73,7 +73,7 @@ pub(super) fn list_bytes(length: usize) -> usize {
 
 /// Returns a value's shallow size, excluding its possibly shared elements.
 #[inline]
-pub(super) fn own_bytes(value: &Value) -> usize {
+pub(super) fn shallow_size(value: &Value) -> usize {
     match value {
         Value::Null | Value::Bool(_) | Value::Int(_) | Value::Double(_) => 0,
         Value::String(text) => text.len(),
@@ -87,11 +87,11 @@ pub(super) fn own_bytes(value: &Value) -> usize {
 }
 
 /// Returns a value's deep size.
-pub(super) fn all_bytes(value: &Value) -> usize {
+pub(super) fn deep_size(value: &Value) -> usize {
     let elements: usize = match value {
-        Value::List(elements) => elements.iter().map(all_bytes).sum(),
-        Value::Map(map) => map.iter().map(|(key, value)| key.len() + all_bytes(value)).sum(),
+        Value::List(elements) => elements.iter().map(deep_size).sum(),
+        Value::Map(map) => map.iter().map(|(key, value)| key.len() + deep_size(value)).sum(),
         _ => 0,
     };
-    own_bytes(value) + elements
+    shallow_size(value) + elements
 }

@@ -36,7 +36,7 @@ pub(super) fn text<'a>(args: Args<'a, '_>, i: usize) -> Result<&'a Str> {
 }
 
 /// Returns bytes, or the UTF-8 of a string.
-pub(super) fn octets<'a>(args: Args<'a, '_>, i: usize) -> Result<&'a Bytes> {
+pub(super) fn bytes_arg<'a>(args: Args<'a, '_>, i: usize) -> Result<&'a Bytes> {
     match arg(args, i)? {
         Value::Bytes(bytes) => Ok(bytes),
         _ => text(args, i).map(Str::as_bytes),
@@ -63,7 +63,7 @@ pub(super) fn pattern(pattern: Option<&Pattern>) -> Result<&Pattern> {
     pattern.ok_or_else(|| EvalError::new("the pattern is missing"))
 }
 
-pub(super) fn bounded(length: usize) -> Result<()> {
+pub(super) fn check_length(length: usize) -> Result<()> {
     if length > MAX_TEXT_BYTES {
         return Err(EvalError::new(format!("the result exceeds {MAX_TEXT_BYTES} bytes")));
     }
@@ -108,7 +108,7 @@ pub(super) fn lower(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
 
 pub(super) fn upper(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let text = text(args, 0)?;
-    bounded(text.len())?;
+    check_length(text.len())?;
     Ok(Value::from(text.to_uppercase()))
 }
 
@@ -155,7 +155,7 @@ fn parts<'t>(text: &Str, split: impl Iterator<Item = &'t str>) -> Result<Value> 
 
 pub(super) fn replace(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let (text, from, to) = (text(args, 0)?, text(args, 1)?, text(args, 2)?);
-    bounded(text.len().saturating_add((text.matches(from.as_str()).count()) * to.len()))?;
+    check_length(text.len().saturating_add((text.matches(from.as_str()).count()) * to.len()))?;
     Ok(Value::from(text.replace(from.as_str(), to)))
 }
 
@@ -197,7 +197,7 @@ pub(super) fn join(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let mut out = String::new();
     for (i, element) in elements.iter().enumerate() {
         let element = element.as_text().ok_or_else(|| type_error("join()", element))?;
-        bounded(out.len() + element.len() + separator.len())?;
+        check_length(out.len() + element.len() + separator.len())?;
         if i > 0 {
             out.push_str(&separator);
         }
@@ -207,7 +207,7 @@ pub(super) fn join(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
 }
 
 /// Formats strings verbatim and other values as JSON.
-fn plain(value: &Value) -> Result<Cow<'_, str>> {
+fn to_plain_text(value: &Value) -> Result<Cow<'_, str>> {
     Ok(match value {
         Value::String(text) => match NumberText::of(value) {
             None => Cow::Borrowed(text.as_str()),
@@ -243,7 +243,7 @@ pub(super) fn format(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     while let Some((before, after)) = rest.split_once('%') {
         out.push_str(before);
         rest = format_verb(after, &mut values, &mut out)?;
-        bounded(out.len() + rest.len())?;
+        check_length(out.len() + rest.len())?;
     }
     out.push_str(rest);
     Ok(Value::from(out))
@@ -264,7 +264,7 @@ fn format_verb<'t>(
     let mut next =
         || values.next().ok_or_else(|| EvalError::new("format() has fewer values than verbs"));
     match (verb, precision) {
-        (Some('s'), _) => out.push_str(&plain(next()?)?),
+        (Some('s'), _) => out.push_str(&to_plain_text(next()?)?),
         (Some('d'), _) => match &*next()?.canonical() {
             Value::Int(value) => write_to(out, format_args!("{value}")),
             Value::String(digits) if digits.kind() == TextKind::Number => out.push_str(digits),
@@ -366,7 +366,7 @@ pub(super) fn to_string(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value
             Ok(Value::String(text.clone().with_kind(TextKind::Text)))
         }
         Value::Null => Err(EvalError::new("string(null) is not possible")),
-        other => Ok(Value::from(plain(other)?.into_owned())),
+        other => Ok(Value::from(to_plain_text(other)?.into_owned())),
     }
 }
 
@@ -385,7 +385,7 @@ pub(super) fn to_dyn(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
 }
 
 pub(super) fn parse_json(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
-    json::read_shared(octets(args, 0)?, Numbers::Exact)
+    json::read_shared(bytes_arg(args, 0)?, Numbers::Exact)
         .map_err(|e| EvalError::new(format!("not JSON: {e}")))
 }
 

@@ -1,6 +1,6 @@
 //! Base64, CSV and hash functions.
 
-use super::builtins::{Args, bounded, list, octets, text, type_error};
+use super::builtins::{Args, bytes_arg, check_length, list, text, type_error};
 use super::op::{EvalError, Result};
 use super::pattern::Pattern;
 use crate::Value;
@@ -15,8 +15,8 @@ fn invalid(error: impl ToString) -> EvalError {
 }
 
 pub(super) fn base64_encode(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
-    let bytes = octets(args, 0)?;
-    bounded(bytes.len().div_ceil(3) * 4)?;
+    let bytes = bytes_arg(args, 0)?;
+    check_length(bytes.len().div_ceil(3) * 4)?;
     Ok(STANDARD.encode(bytes).into())
 }
 
@@ -41,17 +41,17 @@ pub(super) fn to_csv(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
 }
 
 pub(super) fn md5(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
-    Ok(hex::encode(Md5::digest(octets(args, 0)?)).into())
+    Ok(hex::encode(Md5::digest(bytes_arg(args, 0)?)).into())
 }
 
 pub(super) fn sha(args: Args<'_, '_>, algorithm: &'static digest::Algorithm) -> Result<Value> {
-    Ok(hex::encode(digest::digest(algorithm, octets(args, 0)?)).into())
+    Ok(hex::encode(digest::digest(algorithm, bytes_arg(args, 0)?)).into())
 }
 
 pub(super) fn hmac_sha256(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     Ok(hex::encode(hmac::sign(
-        &hmac::Key::new(hmac::HMAC_SHA256, octets(args, 1)?),
-        octets(args, 0)?,
+        &hmac::Key::new(hmac::HMAC_SHA256, bytes_arg(args, 1)?),
+        bytes_arg(args, 0)?,
     ))
     .into())
 }

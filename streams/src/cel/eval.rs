@@ -75,13 +75,22 @@ impl Evaluation<'_> {
     }
 
     #[inline(never)]
-    fn find_field<'f>(&'f self, of: &'f Op, name: &str, frame: Locals<'f>) -> Option<&'f Value> {
-        self.find(of, frame)?.get(name)
+    fn find_field<'f>(
+        &'f self,
+        operand: &'f Op,
+        name: &str,
+        frame: Locals<'f>,
+    ) -> Option<&'f Value> {
+        self.find(operand, frame)?.get(name)
     }
 
     #[inline(never)]
-    fn find_element<'f>(&'f self, (of, at): &'f (Op, Op), frame: Locals<'f>) -> Option<&'f Value> {
-        match (self.find(of, frame)?, self.find(at, frame)?) {
+    fn find_element<'f>(
+        &'f self,
+        (operand, index): &'f (Op, Op),
+        frame: Locals<'f>,
+    ) -> Option<&'f Value> {
+        match (self.find(operand, frame)?, self.find(index, frame)?) {
             (Value::List(elements), Value::Int(i)) => elements.get(usize::try_from(*i).ok()?),
             (map, name) => map.get(name.as_text()?),
         }
@@ -112,13 +121,13 @@ impl Evaluation<'_> {
             | Op::Or(_)
             | Op::In(_) => self.truth(op, frame).map(Value::Bool),
             Op::Negate(inner) => op::negate(self.borrowed(inner, frame, &mut None)?),
-            Op::Arithmetic(which, sides) => {
+            Op::Arithmetic(operator, sides) => {
                 let before = self.budget.used();
                 self.binary(sides, frame, |a, b| {
                     if let (Value::Int(a), Value::Int(b)) = (a, b) {
-                        return op::int_arithmetic(*which, *a, *b);
+                        return op::int_arithmetic(*operator, *a, *b);
                     }
-                    let value = op::arithmetic(*which, a, b)?;
+                    let value = op::arithmetic(*operator, a, b)?;
                     self.budget.charge_result(before, &value).map(|()| value)
                 })
             }
@@ -160,7 +169,7 @@ impl Evaluation<'_> {
 
     #[inline]
     fn charged(&self, value: Value) -> Result<Value> {
-        self.budget.take(budget::own_bytes(&value)).map(|()| value)
+        self.budget.charge(budget::shallow_size(&value)).map(|()| value)
     }
 
     fn variable(&self, var: Var) -> Result<Value> {
@@ -192,8 +201,8 @@ impl Evaluation<'_> {
             Op::Equal { negated, sides } => {
                 self.binary(sides, frame, |a, b| Ok(a.equals(b) != *negated))
             }
-            Op::Compare(which, sides) => {
-                self.binary(sides, frame, |a, b| op::compare(*which, a, b))
+            Op::Compare(operator, sides) => {
+                self.binary(sides, frame, |a, b| op::compare(*operator, a, b))
             }
             Op::And(sides) => self.logic(sides, frame, false),
             Op::Or(sides) => self.logic(sides, frame, true),
@@ -257,7 +266,7 @@ impl Evaluation<'_> {
             *value = self.borrowed(arg, frame, slot)?;
         }
         let value = run(values.get(..args.len()).unwrap_or_default(), pattern)?;
-        self.budget.take(size(&value))?;
+        self.budget.charge(size(&value))?;
         Ok(value)
     }
 
@@ -295,30 +304,30 @@ impl Evaluation<'_> {
     ) -> Result<bool> {
         self.budget.step()?;
         let frame = Frame { local: element, outer };
-        let holds = match &parts.condition {
+        let is_match = match &parts.condition {
             Some(condition) => match self.truth(condition, Some(&frame)) {
                 Err(error) if !error.is_limit() && fold.may_recover() => {
                     fold.error.get_or_insert(error);
                     return Ok(true);
                 }
-                holds => holds?,
+                is_match => is_match?,
             },
             None => true,
         };
         let yields = match &parts.yields {
-            Some(yields) if holds => Some(self.owned(yields, Some(&frame))?),
+            Some(yields) if is_match => Some(self.owned(yields, Some(&frame))?),
             _ => None,
         };
-        if holds && matches!(fold.kind, Loop::Filter | Loop::Map | Loop::SortBy) {
-            self.budget.take(budget::list_bytes(1))?;
+        if is_match && matches!(fold.kind, Loop::Filter | Loop::Map | Loop::SortBy) {
+            self.budget.charge(budget::list_bytes(1))?;
         }
-        Ok(fold.add(holds, element, yields))
+        Ok(fold.add(is_match, element, yields))
     }
 }
 
 struct Fold {
     kind: Loop,
-    decided: bool,
+    is_decided: bool,
     hits: u32,
     out: Vec<Value>,
     /// The sort keys and elements of `sortBy`.
@@ -329,7 +338,7 @@ struct Fold {
 
 impl Fold {
     fn new(kind: Loop) -> Fold {
-        Fold { kind, decided: false, hits: 0, out: Vec::new(), keyed: Vec::new(), error: None }
+        Fold { kind, is_decided: false, hits: 0, out: Vec::new(), keyed: Vec::new(), error: None }
     }
 
     /// Returns whether a later element can suppress an error. `all` and `exists` act like `&&` and
@@ -338,26 +347,26 @@ impl Fold {
         matches!(self.kind, Loop::All | Loop::Exists)
     }
 
-    fn add(&mut self, holds: bool, element: &Value, yields: Option<Value>) -> bool {
+    fn add(&mut self, is_match: bool, element: &Value, yields: Option<Value>) -> bool {
         match self.kind {
-            Loop::All => self.decided = !holds,
-            Loop::Exists => self.decided = holds,
-            Loop::ExistsOne => self.hits += u32::from(holds),
-            Loop::Filter if holds => self.out.push(element.clone()),
+            Loop::All => self.is_decided = !is_match,
+            Loop::Exists => self.is_decided = is_match,
+            Loop::ExistsOne => self.hits += u32::from(is_match),
+            Loop::Filter if is_match => self.out.push(element.clone()),
             Loop::Filter => {}
             Loop::Map => self.out.extend(yields),
             Loop::SortBy => self.keyed.extend(yields.map(|key| (key, element.clone()))),
         }
-        !self.decided
+        !self.is_decided
     }
 
     fn finish(self) -> Result<Value> {
-        if let Some(error) = self.error.filter(|_| !self.decided) {
+        if let Some(error) = self.error.filter(|_| !self.is_decided) {
             return Err(error);
         }
         Ok(match self.kind {
-            Loop::All => Value::Bool(!self.decided),
-            Loop::Exists => Value::Bool(self.decided),
+            Loop::All => Value::Bool(!self.is_decided),
+            Loop::Exists => Value::Bool(self.is_decided),
             Loop::ExistsOne => Value::Bool(self.hits == 1),
             Loop::Filter | Loop::Map => Value::list(self.out),
             Loop::SortBy => lists::sorted(self.keyed)?,

@@ -135,7 +135,7 @@ fn joined(args: &[Type]) -> Type {
 
 impl Function {
     /// Returns whether `count` arguments, including the receiver, are valid.
-    pub(super) fn takes(&self, count: usize) -> bool {
+    pub(super) fn accepts(&self, count: usize) -> bool {
         let optional = usize::from(self.params.last().is_some_and(|last| last.is_optional()));
         (self.params.len() - optional..=self.params.len()).contains(&count)
     }

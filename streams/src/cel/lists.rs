@@ -13,10 +13,10 @@ use std::hash::{DefaultHasher, Hash, Hasher};
 
 /// Collects a list whose length the arguments do not bound.
 pub(super) fn bounded_list(elements: impl Iterator<Item = Value>) -> Result<Value> {
-    let most = MAX_EVALUATION_BYTES / list_bytes(1);
-    let elements: Vec<Value> = elements.take(most + 1).collect();
-    if elements.len() > most {
-        return Err(EvalError::limit(format!("the list exceeds {most} elements")));
+    let max_len = MAX_EVALUATION_BYTES / list_bytes(1);
+    let elements: Vec<Value> = elements.take(max_len + 1).collect();
+    if elements.len() > max_len {
+        return Err(EvalError::limit(format!("the list exceeds {max_len} elements")));
     }
     Ok(Value::list(elements))
 }

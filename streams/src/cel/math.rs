@@ -27,8 +27,8 @@ pub(super) fn to_decimal(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Valu
 }
 
 /// Computes with both operands converted to decimals.
-pub(super) fn decimal_arithmetic(which: Arithmetic, a: &Value, b: &Value) -> Result<Value> {
-    let small = SmallDecimal::of(a).zip(SmallDecimal::of(b)).and_then(|(a, b)| match which {
+pub(super) fn decimal_arithmetic(operator: Arithmetic, a: &Value, b: &Value) -> Result<Value> {
+    let small = SmallDecimal::of(a).zip(SmallDecimal::of(b)).and_then(|(a, b)| match operator {
         Arithmetic::Add => a.checked_add(b),
         Arithmetic::Subtract => a.checked_sub(b),
         Arithmetic::Multiply => a.checked_mul(b),
@@ -37,9 +37,9 @@ pub(super) fn decimal_arithmetic(which: Arithmetic, a: &Value, b: &Value) -> Res
     if let Some(small) = small {
         return Ok(small.into_value());
     }
-    let symbol = which.symbol();
+    let symbol = operator.symbol();
     let (a, b) = Decimal::of(a).zip(Decimal::of(b)).ok_or_else(|| mismatch(symbol, a, b))?;
-    let result = match which {
+    let result = match operator {
         Arithmetic::Add => a.checked_add(&b),
         Arithmetic::Subtract => a.checked_add(&b.negated()),
         Arithmetic::Multiply => a.checked_mul(&b),

@@ -19,11 +19,11 @@ pub struct EvalError(Box<Details>);
 #[derive(Clone, Debug, PartialEq, Eq)]
 struct Details {
     message: String,
-    cause: Cause,
+    cause: ErrorKind,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Cause {
+enum ErrorKind {
     /// A missing field, a wrong type or malformed text.
     Input,
     /// An overflow or a division by zero.
@@ -34,25 +34,25 @@ enum Cause {
 impl EvalError {
     #[cold]
     pub(crate) fn new(message: impl Into<String>) -> EvalError {
-        EvalError(Box::new(Details { message: message.into(), cause: Cause::Input }))
+        EvalError(Box::new(Details { message: message.into(), cause: ErrorKind::Input }))
     }
 
     /// Creates an unrecoverable error for an exceeded limit.
     pub(super) fn limit(message: String) -> EvalError {
-        EvalError(Box::new(Details { message, cause: Cause::Limit }))
+        EvalError(Box::new(Details { message, cause: ErrorKind::Limit }))
     }
 
     pub(super) fn arithmetic(message: String) -> EvalError {
-        EvalError(Box::new(Details { message, cause: Cause::Arithmetic }))
+        EvalError(Box::new(Details { message, cause: ErrorKind::Arithmetic }))
     }
 
     pub(super) fn is_limit(&self) -> bool {
-        self.0.cause == Cause::Limit
+        self.0.cause == ErrorKind::Limit
     }
 
     /// Returns whether a value was malformed, as opposed to a result being out of range.
     pub(crate) fn is_invalid_input(&self) -> bool {
-        self.0.cause == Cause::Input
+        self.0.cause == ErrorKind::Input
     }
 }
 
@@ -256,22 +256,24 @@ fn overflow(operator: &str, a: i64, b: i64) -> EvalError {
     EvalError::arithmetic(format!("{a} {operator} {b} is out of an int's range"))
 }
 
-pub(super) fn arithmetic(which: Arithmetic, a: &Value, b: &Value) -> Result<Value> {
+pub(super) fn arithmetic(operator: Arithmetic, a: &Value, b: &Value) -> Result<Value> {
     match (a, b) {
-        (Value::Int(a), Value::Int(b)) => int_arithmetic(which, *a, *b),
-        (Value::Double(a), Value::Double(b)) => double_arithmetic(which, *a, *b),
-        (Value::Int(a), Value::Double(b)) => double_arithmetic(which, *a as f64, *b),
-        (Value::Double(a), Value::Int(b)) => double_arithmetic(which, *a, *b as f64),
-        _ if a.is_decimal() || b.is_decimal() => math::decimal_arithmetic(which, a, b),
+        (Value::Int(a), Value::Int(b)) => int_arithmetic(operator, *a, *b),
+        (Value::Double(a), Value::Double(b)) => double_arithmetic(operator, *a, *b),
+        (Value::Int(a), Value::Double(b)) => double_arithmetic(operator, *a as f64, *b),
+        (Value::Double(a), Value::Int(b)) => double_arithmetic(operator, *a, *b as f64),
+        _ if a.is_decimal() || b.is_decimal() => math::decimal_arithmetic(operator, a, b),
         (Value::String(a), b) if a.kind() == TextKind::Number => {
-            arithmetic(which, &Value::Double(integer::to_f64(a)), b)
+            arithmetic(operator, &Value::Double(integer::to_f64(a)), b)
         }
         (a, Value::String(b)) if b.kind() == TextKind::Number => {
-            arithmetic(which, a, &Value::Double(integer::to_f64(b)))
+            arithmetic(operator, a, &Value::Double(integer::to_f64(b)))
         }
-        (Value::String(text), _) if text.kind() != TextKind::Text => times::arithmetic(which, a, b),
-        _ if which == Arithmetic::Add => concatenate(a, b),
-        _ => Err(mismatch(which.symbol(), a, b)),
+        (Value::String(text), _) if text.kind() != TextKind::Text => {
+            times::arithmetic(operator, a, b)
+        }
+        _ if operator == Arithmetic::Add => concatenate(a, b),
+        _ => Err(mismatch(operator.symbol(), a, b)),
     }
 }
 
@@ -292,25 +294,25 @@ pub(super) fn mismatch(operator: &str, a: &Value, b: &Value) -> EvalError {
 }
 
 #[inline]
-pub(super) fn int_arithmetic(which: Arithmetic, a: i64, b: i64) -> Result<Value> {
-    let result = match which {
+pub(super) fn int_arithmetic(operator: Arithmetic, a: i64, b: i64) -> Result<Value> {
+    let result = match operator {
         Arithmetic::Add => a.checked_add(b),
         Arithmetic::Subtract => a.checked_sub(b),
         Arithmetic::Multiply => a.checked_mul(b),
         Arithmetic::Divide | Arithmetic::Modulo if b == 0 => {
             return Err(EvalError::arithmetic(format!(
                 "{a} {} 0: division by zero",
-                which.symbol()
+                operator.symbol()
             )));
         }
         Arithmetic::Divide => a.checked_div(b),
         Arithmetic::Modulo => a.checked_rem(b),
     };
-    result.map(Value::Int).ok_or_else(|| overflow(which.symbol(), a, b))
+    result.map(Value::Int).ok_or_else(|| overflow(operator.symbol(), a, b))
 }
 
-fn double_arithmetic(which: Arithmetic, a: f64, b: f64) -> Result<Value> {
-    Ok(Value::Double(match which {
+fn double_arithmetic(operator: Arithmetic, a: f64, b: f64) -> Result<Value> {
+    Ok(Value::Double(match operator {
         Arithmetic::Add => a + b,
         Arithmetic::Subtract => a - b,
         Arithmetic::Multiply => a * b,
@@ -320,24 +322,24 @@ fn double_arithmetic(which: Arithmetic, a: f64, b: f64) -> Result<Value> {
 }
 
 fn concatenate(a: &Value, b: &Value) -> Result<Value> {
-    let within = |length: usize, limit: usize| {
+    let check_limit = |length: usize, limit: usize| {
         if length > limit {
             return Err(EvalError::new(format!("the result exceeds {limit} bytes")));
         }
         Ok(())
     };
-    let fits = |a: usize, b: usize| within(a + b, MAX_TEXT_BYTES);
+    let check_text_length = |a: usize, b: usize| check_limit(a + b, MAX_TEXT_BYTES);
     match (a, b) {
         (Value::String(a), Value::String(b)) if a.kind() == b.kind() => {
-            fits(a.len(), b.len())?;
+            check_text_length(a.len(), b.len())?;
             Ok(Value::from([a.as_str(), b.as_str()].concat()))
         }
         (Value::Bytes(a), Value::Bytes(b)) => {
-            fits(a.len(), b.len())?;
+            check_text_length(a.len(), b.len())?;
             Ok(Value::Bytes([a.as_ref(), b.as_ref()].concat().into()))
         }
         (Value::List(a), Value::List(b)) => {
-            within(budget::list_bytes(a.len() + b.len()), MAX_EVALUATION_BYTES)?;
+            check_limit(budget::list_bytes(a.len() + b.len()), MAX_EVALUATION_BYTES)?;
             Ok(Value::list(a.iter().chain(b.iter()).cloned().collect()))
         }
         (a, b) => Err(mismatch("+", a, b)),
@@ -365,16 +367,16 @@ pub(super) fn order(first: &Value, second: &Value) -> Option<Ordering> {
 }
 
 #[inline]
-pub(super) fn compare(which: Compare, a: &Value, b: &Value) -> Result<bool> {
-    let nan = |v: &Value| matches!(v, Value::Double(d) if d.is_nan());
-    if nan(a) || nan(b) {
+pub(super) fn compare(operator: Compare, a: &Value, b: &Value) -> Result<bool> {
+    let is_nan = |v: &Value| matches!(v, Value::Double(d) if d.is_nan());
+    if is_nan(a) || is_nan(b) {
         return Ok(false);
     }
     let order = match (a, b) {
         (Value::Int(a), Value::Int(b)) => a.cmp(b),
         _ => order(a, b).ok_or_else(|| mismatch("<", a, b))?,
     };
-    Ok(match which {
+    Ok(match operator {
         Compare::Less => order.is_lt(),
         Compare::LessOrEqual => order.is_le(),
         Compare::Greater => order.is_gt(),

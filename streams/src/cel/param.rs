@@ -60,7 +60,7 @@ impl Param {
         }
     }
 
-    pub(super) fn takes(self, ty: &Type, first: &Type) -> bool {
+    pub(super) fn accepts(self, ty: &Type, first: &Type) -> bool {
         if matches!(ty, Type::Dyn) {
             return !matches!(self, Param::Pattern | Param::Separator);
         }
@@ -75,8 +75,12 @@ impl Param {
             Param::Timestamp => *ty == Type::Timestamp,
             Param::TextOr(others) => *ty == Type::String || others.contains(ty),
             Param::Ordered => !matches!(ty, Type::Null | Type::List(_) | Type::Map(_)),
-            Param::Sortable => matches!(ty, Type::List(of) if Param::Ordered.takes(of, first)),
-            Param::Numbers => matches!(ty, Type::List(of) if Param::Number.takes(of, first)),
+            Param::Sortable => {
+                matches!(ty, Type::List(element) if Param::Ordered.accepts(element, first))
+            }
+            Param::Numbers => {
+                matches!(ty, Type::List(element) if Param::Number.accepts(element, first))
+            }
             Param::TextOrList => matches!(ty, Type::String | Type::List(_)),
             Param::Number => ty.is_number(),
             Param::Time => ty.is_time(),
@@ -88,7 +92,7 @@ impl Param {
             }
             Param::TextOrBytes => matches!(ty, Type::String | Type::Bytes),
             Param::Any => true,
-            Param::Same => ty.is_comparable(first) && Param::Ordered.takes(ty, first),
+            Param::Same => ty.is_comparable(first) && Param::Ordered.accepts(ty, first),
         }
     }
 

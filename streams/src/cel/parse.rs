@@ -19,7 +19,7 @@ pub(super) struct Parsed {
 pub(super) fn with_large_stack<T: Send>(
     compile: impl FnOnce() -> Result<T, Problem> + Send,
 ) -> Result<T, Problem> {
-    let failed = |reason: &str| Problem {
+    let compile_error = |reason: &str| Problem {
         message: format!("the expression could not be compiled: {reason}"),
         line: 1,
         column: 1,
@@ -29,9 +29,9 @@ pub(super) fn with_large_stack<T: Send>(
             .name("cel-compile".to_owned())
             .stack_size(STACK_BYTES)
             .spawn_scoped(scope, compile)
-            .map_err(|e| failed(&e.to_string()))?
+            .map_err(|e| compile_error(&e.to_string()))?
             .join()
-            .unwrap_or_else(|_| Err(failed("the parser gave up")))
+            .unwrap_or_else(|_| Err(compile_error("the parser gave up")))
     })
 }
 

@@ -45,7 +45,7 @@ pub struct Scope {
     record: bool,
     row: bool,
     has_value: bool,
-    windowed: bool,
+    is_windowed: bool,
     extra: Vec<(&'static str, Type)>,
 }
 
@@ -60,7 +60,7 @@ impl Scope {
             record: true,
             row: true,
             has_value: true,
-            windowed: false,
+            is_windowed: false,
             extra: Vec::new(),
         }
     }
@@ -75,7 +75,7 @@ impl Scope {
             record: false,
             row: true,
             has_value: true,
-            windowed: false,
+            is_windowed: false,
             extra: Vec::new(),
         }
     }
@@ -101,7 +101,7 @@ impl Scope {
     /// `start` and `end`.
     #[must_use]
     pub fn with_window(self, key: Type) -> Scope {
-        Scope { key, windowed: true, ..self }
+        Scope { key, is_windowed: true, ..self }
     }
 
     /// Adds a variable, such as `left`. [`super::Expression::eval_with`] takes the values in the
@@ -113,14 +113,16 @@ impl Scope {
     }
 
     pub(crate) fn find(&self, name: &str) -> Option<(Var, Type)> {
-        if let Some((i, (_, ty))) = self.extra.iter().enumerate().find(|(_, of)| of.0 == name) {
+        if let Some((i, (_, ty))) =
+            self.extra.iter().enumerate().find(|(_, variable)| variable.0 == name)
+        {
             return Some((Var::Extra(i), ty.clone()));
         }
         Some(match name {
             "key" | "value" if !self.row => return None,
             "value" if !self.has_value => return None,
-            "key" if self.windowed => (Var::KeyInWindow, self.key.clone()),
-            "window" if self.windowed => (Var::Window, Type::map(Type::Int)),
+            "key" if self.is_windowed => (Var::KeyInWindow, self.key.clone()),
+            "window" if self.is_windowed => (Var::Window, Type::map(Type::Int)),
             "key" => (Var::Key, self.key.clone()),
             "value" => (Var::Value, self.value.clone()),
             "agg" | "aggregate" => (Var::Agg, self.agg.clone()?),

@@ -1,6 +1,6 @@
 //! Functions of CEL's `strings` and `regex` extensions.
 
-use super::builtins::{Args, bounded, int, pattern, slice, text};
+use super::builtins::{Args, check_length, int, pattern, slice, text};
 use super::lists::bounded_list;
 use super::op::{EvalError, Result};
 use super::pattern::Pattern;
@@ -41,7 +41,7 @@ pub(super) fn regex_replace(args: Args<'_, '_>, regex: Option<&Pattern>) -> Resu
                 Part::Text(text) => text,
                 Part::Group(number) => groups.get(*number).map_or("", |group| group.as_str()),
             });
-            bounded(out.len())?;
+            check_length(out.len())?;
         }
     }
     Ok((out + &whole[end..]).into())

@@ -1,6 +1,6 @@
 //! Parses and formats times as people and databases write them.
 
-use super::builtins::{Args, arg, bounded, text, type_error};
+use super::builtins::{Args, arg, check_length, text, type_error};
 use super::op::{EvalError, Result};
 use super::pattern::Pattern;
 use super::times::{Time, to_zone};
@@ -86,7 +86,7 @@ pub(super) fn format_time(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Val
     let Some(Time::Timestamp(time)) = Time::of(value) else {
         return Err(type_error("formatTime()", value));
     };
-    bounded(pattern.len() * MAX_DIRECTIVE_BYTES)?;
+    check_length(pattern.len() * MAX_DIRECTIVE_BYTES)?;
     let formatted =
         time.zoned(zone(args, 2)?).and_then(|time| strtime::format(pattern.as_str(), &time));
     formatted

@@ -168,8 +168,8 @@ fn part_of(time: Timestamp, zone: Option<&Zone>, part: Part) -> Result<i64> {
 }
 
 /// The type of `a + b` or `a - b` where one of them is a time, if that is possible.
-pub(super) fn result(which: Arithmetic, a: &Type, b: &Type) -> Option<Type> {
-    match (which, a, b) {
+pub(super) fn result(operator: Arithmetic, a: &Type, b: &Type) -> Option<Type> {
+    match (operator, a, b) {
         (Arithmetic::Add, Type::Timestamp, Type::Duration)
         | (Arithmetic::Add, Type::Duration, Type::Timestamp)
         | (Arithmetic::Subtract, Type::Timestamp, Type::Duration) => Some(Type::Timestamp),
@@ -184,11 +184,11 @@ pub(super) fn result(which: Arithmetic, a: &Type, b: &Type) -> Option<Type> {
     }
 }
 
-pub(super) fn arithmetic(which: Arithmetic, a: &Value, b: &Value) -> Result<Value> {
-    let type_error = || mismatch(which.symbol(), a, b);
+pub(super) fn arithmetic(operator: Arithmetic, a: &Value, b: &Value) -> Result<Value> {
+    let type_error = || mismatch(operator.symbol(), a, b);
     let (Some(left), Some(right)) = (Time::of(a), Time::of(b)) else { return Err(type_error()) };
     let sum = |a: i64, b: i64| a.checked_add(b).map(Duration::from_nanos).map(Time::Duration);
-    let found = match (which, left, right) {
+    let found = match (operator, left, right) {
         (Arithmetic::Add, Time::Timestamp(time), Time::Duration(duration))
         | (Arithmetic::Add, Time::Duration(duration), Time::Timestamp(time)) => {
             time.plus(duration).map(Time::Timestamp)
@@ -204,7 +204,7 @@ pub(super) fn arithmetic(which: Arithmetic, a: &Value, b: &Value) -> Result<Valu
         },
         _ => return Err(type_error()),
     };
-    let out_of_range = || EvalError::new(format!("{a} {} {b} is out of range", which.symbol()));
+    let out_of_range = || EvalError::new(format!("{a} {} {b} is out of range", operator.symbol()));
     found.map(Time::value).ok_or_else(out_of_range)
 }
 

@@ -67,8 +67,11 @@ impl Timestamp {
     /// `2009-02-13T23:31:30.5Z` or with an offset such as `+01:00` (RFC 3339).
     pub(super) fn parse(text: &str) -> Option<Timestamp> {
         let part = |from: usize, to: usize| i8::try_from(number(text.get(from..to)?)?).ok();
-        let signs = [(4, '-'), (7, '-'), (10, 'T'), (13, ':'), (16, ':')];
-        if !signs.iter().all(|(at, sign)| text.get(*at..).is_some_and(|t| t.starts_with(*sign))) {
+        let separators = [(4, '-'), (7, '-'), (10, 'T'), (13, ':'), (16, ':')];
+        if !separators
+            .iter()
+            .all(|(at, separator)| text.get(*at..).is_some_and(|t| t.starts_with(*separator)))
+        {
             return None;
         }
         let year = i16::try_from(number(text.get(..4)?)?).ok()?;

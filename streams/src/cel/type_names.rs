@@ -22,7 +22,7 @@ const NAMES: [&str; 11] = [
 
 /// Returns `name` if it is a type name. Type names evaluate to strings.
 pub(super) fn type_name(name: &str) -> Option<&'static str> {
-    NAMES.into_iter().find(|known| *known == name)
+    NAMES.into_iter().find(|candidate| *candidate == name)
 }
 
 pub(super) fn type_of(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {

@@ -102,7 +102,7 @@ impl Compiler<'_> {
             (Err(message), _) => message,
         };
         // A sink has one format for each of its topics.
-        if !self.diagnostics.iter().any(|known| known.path == path) {
+        if !self.diagnostics.iter().any(|diagnostic| diagnostic.path == path) {
             self.report(path, message);
         }
         Serde::Json.into()

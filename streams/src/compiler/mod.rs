@@ -117,8 +117,8 @@ impl<'a> Compiler<'a> {
         } else if self.spec.pipelines.iter().any(|pipeline| *pipeline.name == *name) {
             format!("the pipeline `{name}` comes later: move it before this one")
         } else {
-            let known = self.flows.keys().chain(self.globals.keys());
-            unknown("source, table or pipeline", name, known.map(String::as_str))
+            let candidates = self.flows.keys().chain(self.globals.keys());
+            unknown("source, table or pipeline", name, candidates.map(String::as_str))
         };
         self.report(path, message);
         None
@@ -127,18 +127,18 @@ impl<'a> Compiler<'a> {
     pub(crate) fn check_topic(&mut self, topic: &str, path: &str) -> bool {
         /// Kafka's limit (`Topic.MAX_NAME_LENGTH`).
         const MAX_TOPIC_CHARS: usize = 249;
-        let fits = !topic.is_empty()
+        let is_valid = !topic.is_empty()
             && topic.len() <= MAX_TOPIC_CHARS
             && topic != "."
             && topic != ".."
             && topic.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-'));
-        if !fits {
+        if !is_valid {
             let message = format!(
                 "`{topic}` cannot be a topic: use 1 to {MAX_TOPIC_CHARS} of the characters a-z, A-Z, 0-9, '.', '_' and '-'"
             );
             self.report(path, message);
         }
-        fits
+        is_valid
     }
 
     pub(crate) fn expression(
@@ -164,15 +164,15 @@ impl From<TopologyError> for Diagnostic {
 pub(crate) fn unknown<'n>(
     what: &str,
     name: &str,
-    known: impl Iterator<Item = &'n str> + Clone,
+    candidates: impl Iterator<Item = &'n str> + Clone,
 ) -> String {
-    if let Some(near) = closest(name, known.clone()) {
-        return format!("there is no {what} `{name}`; did you mean `{near}`?");
+    if let Some(suggestion) = closest(name, candidates.clone()) {
+        return format!("there is no {what} `{name}`; did you mean `{suggestion}`?");
     }
-    let known: Vec<&str> = known.collect();
-    match known.as_slice() {
+    let candidates: Vec<&str> = candidates.collect();
+    match candidates.as_slice() {
         [] => format!("there is no {what} `{name}`, and none at all"),
         [only] => format!("there is no {what} `{name}`, there is only `{only}`"),
-        known => format!("there is no {what} `{name}`, there are {}", known.join(", ")),
+        candidates => format!("there is no {what} `{name}`, there are {}", candidates.join(", ")),
     }
 }

@@ -151,9 +151,9 @@ impl<'a, 's> StepCompiler<'a, 's> {
     /// Defines a named flow for later pipelines. `name` comes from the `name` key of `field`.
     /// `flow` is `None` if it failed to compile.
     pub(crate) fn define(&mut self, name: &str, field: &str, flow: Option<Flow>) -> Option<()> {
-        let named = self.compiler.reserve_name(name, &self.path(field));
+        let is_reserved = self.compiler.reserve_name(name, &self.path(field));
         self.compiler.flows.entry(name.to_owned()).or_insert(flow);
-        named.then_some(())
+        is_reserved.then_some(())
     }
 
     pub(crate) fn expression(
@@ -217,7 +217,7 @@ impl<'a, 's> StepCompiler<'a, 's> {
     }
 
     /// Needs a stream or a table.
-    pub(crate) fn ungrouped(&mut self, flow: &Flow) -> Option<()> {
+    pub(crate) fn require_ungrouped(&mut self, flow: &Flow) -> Option<()> {
         let Shape::Grouped(_) = flow.shape else { return Some(()) };
         let message = format!(
             "a grouping is followed by count, aggregate or reduce: put {} before the grouping or after them",

@@ -82,7 +82,7 @@ impl List {
         }
         match input.len() {
             0 => Ok(elements),
-            left => Err(ListError::TrailingBytes(left)),
+            remaining => Err(ListError::TrailingBytes(remaining)),
         }
     }
 }
@@ -97,8 +97,8 @@ impl Codec for List {
     }
 
     fn read(&self, bytes: &Bytes) -> Result<Value, FormatError> {
-        let unreadable = |reason| FormatError::Codec(format!("not a {}: {reason}", self.name()));
-        self.elements(bytes.clone()).map(Value::list).map_err(unreadable)
+        let read_error = |reason| FormatError::Codec(format!("not a {}: {reason}", self.name()));
+        self.elements(bytes.clone()).map(Value::list).map_err(read_error)
     }
 
     fn read_exact(&self, bytes: &Bytes) -> Result<Value, FormatError> {
@@ -115,8 +115,8 @@ impl Codec for List {
         }
         put_count(&mut out, elements.len())?;
         for (index, element) in elements.iter().enumerate() {
-            let failed = |error| FormatError::Codec(format!("element {index}: {error}"));
-            let bytes = self.element.write(element).map_err(failed)?;
+            let element_error = |error| FormatError::Codec(format!("element {index}: {error}"));
+            let bytes = self.element.write(element).map_err(element_error)?;
             match (&bytes, self.element_bytes) {
                 (_, Some(_)) => {}
                 (Some(bytes), None) => put_count(&mut out, bytes.len())?,

@@ -31,9 +31,9 @@ enum Number {
 impl Number {
     fn to_array<const N: usize>(self, bytes: &[u8]) -> Result<[u8; N], FormatError> {
         let (length, name) = (bytes.len(), self.name());
-        let wrong =
+        let length_error =
             |_| FormatError::Codec(format!("{length} bytes are not a valid {name}: it has {N}"));
-        bytes.try_into().map_err(wrong)
+        bytes.try_into().map_err(length_error)
     }
 }
 
@@ -80,8 +80,8 @@ impl Codec for Number {
             }
             (Number::Float, Value::Double(double)) => {
                 let float = *double as f32;
-                let fits = float.is_finite() || !double.is_finite();
-                (fits.then(|| copy(&float.to_be_bytes())), "double")
+                let is_in_range = float.is_finite() || !double.is_finite();
+                (is_in_range.then(|| copy(&float.to_be_bytes())), "double")
             }
             _ => return Err(FormatError::wrong_type(value, self)),
         };

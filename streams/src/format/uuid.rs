@@ -42,14 +42,14 @@ impl Codec for Uuid {
 }
 
 fn to_lowercase(text: Bytes) -> Result<Bytes, FormatError> {
-    let fits = |(at, byte): (usize, &u8)| match at {
+    let is_valid_byte = |(at, byte): (usize, &u8)| match at {
         8 | 13 | 18 | 23 => *byte == b'-',
         _ => byte.is_ascii_hexdigit(),
     };
-    if text.len() != UUID_BYTES || !text.iter().enumerate().all(fits) {
+    if text.len() != UUID_BYTES || !text.iter().enumerate().all(is_valid_byte) {
         let message = "the text is not a uuid, such as 123e4567-e89b-12d3-a456-426614174000";
         return Err(FormatError::Codec(message.to_owned()));
     }
-    let has_capitals = text.iter().any(u8::is_ascii_uppercase);
-    Ok(if has_capitals { text.to_ascii_lowercase().into() } else { text })
+    let has_uppercase = text.iter().any(u8::is_ascii_uppercase);
+    Ok(if has_uppercase { text.to_ascii_lowercase().into() } else { text })
 }

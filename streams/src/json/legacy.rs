@@ -27,11 +27,11 @@ pub(crate) fn read(text: &str) -> Option<f64> {
 
 /// Appends digits until one would overflow. Returns the number appended.
 fn append(number: &mut u64, digits: &str) -> usize {
-    let fits = |digit: &u8| {
+    let try_append = |digit: &u8| {
         let longer = number.checked_mul(10).and_then(|it| it.checked_add(u64::from(digit - b'0')));
         longer.map(|longer| *number = longer).is_some()
     };
-    digits.bytes().take_while(fits).count()
+    digits.bytes().take_while(try_append).count()
 }
 
 /// `number` times ten to the `power`.

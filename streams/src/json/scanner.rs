@@ -38,7 +38,7 @@ impl<'t> Scanner<'t> {
     pub(super) fn name(&mut self) -> Option<Str> {
         self.tokens.peek_token().filter(|next| *next == b'"')?;
         let name = match self.tokens.plain_string::<false>() {
-            Some(name) => names::shared(name).or_else(|| self.view(name))?,
+            Some(name) => names::intern(name).or_else(|| self.view(name))?,
             None => self.escaped_string()?,
         };
         self.colon().map(|()| name)

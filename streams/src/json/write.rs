@@ -91,7 +91,7 @@ impl Writer {
     #[inline]
     fn raw(&mut self, text: &[u8]) -> Result<(), JsonError> {
         self.out.extend_from_slice(text);
-        self.bounded()
+        self.check_length()
     }
 
     #[inline]
@@ -107,11 +107,11 @@ impl Writer {
     fn scalar<T: serde::Serialize + ?Sized>(&mut self, scalar: &T) -> Result<(), JsonError> {
         // Writing a scalar to a vector cannot fail.
         let _ = serde_json::to_writer(&mut self.out, scalar);
-        self.bounded()
+        self.check_length()
     }
 
     #[inline]
-    fn bounded(&self) -> Result<(), JsonError> {
+    fn check_length(&self) -> Result<(), JsonError> {
         if self.out.len() > self.max_bytes {
             return Err(JsonError::TooLong(self.max_bytes));
         }

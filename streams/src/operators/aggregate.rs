@@ -11,9 +11,9 @@ use std::sync::Arc;
 pub(crate) fn aggregate_fn<K: Datum, V: Datum, A: Datum>(
     f: impl Fn(K, V, A) -> A + Send + Sync + 'static,
 ) -> AggregateFn {
-    Arc::new(move |record, so_far, _| {
+    Arc::new(move |record, current, _| {
         let (key, value) = (K::from_value(&record.key)?, V::from_value(&record.value)?);
-        Ok(f(key, value, A::from_value(so_far)?).into_value())
+        Ok(f(key, value, A::from_value(current)?).into_value())
     })
 }
 
@@ -30,9 +30,9 @@ impl Aggregation {
     pub(super) fn subtracting_only_added_rows(self) -> Aggregation {
         let Some(subtract) = self.subtract.clone() else { return self };
         let (init, add) = (self.init.clone(), self.add.clone());
-        let subtract: AggregateFn = Arc::new(move |row, so_far, origin| {
-            let was_added = add(row, &init, origin).is_ok() || add(row, so_far, origin).is_ok();
-            if was_added { subtract(row, so_far, origin) } else { Ok(so_far.clone()) }
+        let subtract: AggregateFn = Arc::new(move |row, current, origin| {
+            let was_added = add(row, &init, origin).is_ok() || add(row, current, origin).is_ok();
+            if was_added { subtract(row, current, origin) } else { Ok(current.clone()) }
         });
         Aggregation { subtract: Some(subtract), ..self }
     }
@@ -149,10 +149,10 @@ pub(super) fn next_aggregate(
 
 /// Fails a record whose result the store cannot hold, or that no later record could undo.
 pub(super) fn checked_update(update: Expression, ty: Type) -> AggregateFn {
-    Arc::new(move |record, so_far, origin| {
-        let next = update.eval(&expressions::bindings(record, so_far, origin))?;
+    Arc::new(move |record, current, origin| {
+        let next = update.eval(&expressions::bindings(record, current, origin))?;
         let found = match (&ty, &next) {
-            (_, Value::Double(double)) if !double.is_finite() && next != *so_far => {
+            (_, Value::Double(double)) if !double.is_finite() && next != *current => {
                 let message = format!("`{}` would make the aggregate {double}", update.source());
                 return Err(ProcessError::Record(message));
             }

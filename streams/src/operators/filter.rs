@@ -6,16 +6,16 @@ use crate::{Datum, KStream, KTable, Value};
 use app_spec::operations::Filter;
 use std::sync::Arc;
 
-fn filter_stream(holds: Predicate) -> Supplier {
-    in_place(move |context, record| holds(record, context.origin()))
+fn filter_stream(condition: Predicate) -> Supplier {
+    in_place(move |context, record| condition(record, context.origin()))
 }
 
 /// Emits a tombstone for a row that stops passing. A row that already failed emits nothing, except
 /// in a versioned table, where a tombstone is a version.
-fn filter_table(holds: Predicate, is_versioned: bool) -> Supplier {
+fn filter_table(condition: Predicate, is_versioned: bool) -> Supplier {
     supply(move |context, mut record| {
         let keep = |value: &Value| {
-            if value.is_null() || !holds(&with_value(&record, value), context.origin())? {
+            if value.is_null() || !condition(&with_value(&record, value), context.origin())? {
                 return Ok::<_, ProcessError>(Value::Null);
             }
             Ok(value.clone())
@@ -30,9 +30,9 @@ fn filter_table(holds: Predicate, is_versioned: bool) -> Supplier {
 }
 
 /// The row of a filtered table, for lookups.
-fn kept_row(holds: Predicate) -> ValueFn {
+fn kept_row(condition: Predicate) -> ValueFn {
     Arc::new(move |row, origin| {
-        Ok(if holds(row, origin)? { row.value.clone() } else { Value::Null })
+        Ok(if condition(row, origin)? { row.value.clone() } else { Value::Null })
     })
 }
 
@@ -78,24 +78,24 @@ tests:
 ";
 
     fn compile(&self, step: &mut StepCompiler<'_, '_>, flow: Flow) -> Option<Flow> {
-        step.ungrouped(&flow)?;
-        let holds = step.condition(&self.condition, "where", &flow.scope())?;
-        keep(step, flow, holds, self.materialized)
+        step.require_ungrouped(&flow)?;
+        let condition = step.condition(&self.condition, "where", &flow.scope())?;
+        keep(step, flow, condition, self.materialized)
     }
 }
 
 pub(super) fn keep(
     step: &mut StepCompiler<'_, '_>,
     flow: Flow,
-    holds: Predicate,
+    condition: Predicate,
     materialized: bool,
 ) -> Option<Flow> {
     if flow.is_table() {
-        let supplier = filter_table(holds.clone(), step.graph().is_versioned(flow.node));
-        return Some(step.derived_table(supplier, kept_row(holds), flow, materialized));
+        let supplier = filter_table(condition.clone(), step.graph().is_versioned(flow.node));
+        return Some(step.derived_table(supplier, kept_row(condition), flow, materialized));
     }
     step.reject_materialized(materialized)?;
-    Some(step.stateless(filter_stream(holds), flow))
+    Some(step.stateless(filter_stream(condition), flow))
 }
 
 #[cfg(test)]

@@ -44,12 +44,12 @@ tests:
 ";
 
     fn compile(&self, step: &mut StepCompiler<'_, '_>, flow: Flow) -> Option<Flow> {
-        step.ungrouped(&flow)?;
-        let holds = step.condition(&self.condition, "where", &flow.scope())?;
+        step.require_ungrouped(&flow)?;
+        let condition = step.condition(&self.condition, "where", &flow.scope())?;
         keep(
             step,
             flow,
-            Arc::new(move |record, origin| Ok(!holds(record, origin)?)),
+            Arc::new(move |record, origin| Ok(!condition(record, origin)?)),
             self.materialized,
         )
     }

@@ -128,7 +128,7 @@ tests:
 ";
 
     fn compile(&self, step: &mut StepCompiler<'_, '_>, flow: Flow) -> Option<Flow> {
-        step.ungrouped(&flow)?;
+        step.require_ungrouped(&flow)?;
         let key = step.expression(&self.key, "key", &flow.scope());
         let value = match &self.value {
             Some(source) => Some(step.expression(source, "value", &flow.scope())?),

@@ -32,7 +32,7 @@ tests:
 ";
 
     fn compile(&self, step: &mut StepCompiler<'_, '_>, flow: Flow) -> Option<Flow> {
-        step.ungrouped(&flow)?;
+        step.require_ungrouped(&flow)?;
         if flow.is_table() {
             let message = "a table has one row per key, there is nothing to group: use groupBy with another key";
             return step.reject("", message);

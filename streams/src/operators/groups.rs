@@ -19,9 +19,15 @@ impl StreamGroups {
         graph: &mut GraphBuilder,
         store: (&str, Format),
         parent: NodeId,
-        of: Aggregation,
+        aggregation: Aggregation,
     ) -> NodeId {
-        stored(graph, store, parent, processor::stream_aggregate(of.init, of.add), of.ty)
+        stored(
+            graph,
+            store,
+            parent,
+            processor::stream_aggregate(aggregation.init, aggregation.add),
+            aggregation.ty,
+        )
     }
 }
 
@@ -30,14 +36,14 @@ impl TableGroups {
         graph: &mut GraphBuilder,
         store: (&str, Format),
         parent: NodeId,
-        of: Aggregation,
+        aggregation: Aggregation,
     ) -> NodeId {
         stored(
             graph,
             store,
             parent,
-            processor::table_aggregate(of.init, of.add, of.subtract),
-            of.ty,
+            processor::table_aggregate(aggregation.init, aggregation.add, aggregation.subtract),
+            aggregation.ty,
         )
     }
 }
@@ -47,9 +53,16 @@ impl Groups for StreamGroups {
         "a grouped stream"
     }
 
-    fn aggregate(&self, graph: &mut GraphBuilder, name: &str, flow: Flow, of: Aggregation) -> Flow {
+    fn aggregate(
+        &self,
+        graph: &mut GraphBuilder,
+        name: &str,
+        flow: Flow,
+        aggregation: Aggregation,
+    ) -> Flow {
         let store = (name, Serde::for_type(&flow.key).into());
-        let (value, node) = (of.ty.clone(), StreamGroups::node(graph, store, flow.node, of));
+        let (value, node) =
+            (aggregation.ty.clone(), StreamGroups::node(graph, store, flow.node, aggregation));
         Flow { node, shape: Shape::Table, value, ..flow }
     }
 }
@@ -63,9 +76,16 @@ impl Groups for TableGroups {
         true
     }
 
-    fn aggregate(&self, graph: &mut GraphBuilder, name: &str, flow: Flow, of: Aggregation) -> Flow {
+    fn aggregate(
+        &self,
+        graph: &mut GraphBuilder,
+        name: &str,
+        flow: Flow,
+        aggregation: Aggregation,
+    ) -> Flow {
         let store = (name, Serde::for_type(&flow.key).into());
-        let (value, node) = (of.ty.clone(), TableGroups::node(graph, store, flow.node, of));
+        let (value, node) =
+            (aggregation.ty.clone(), TableGroups::node(graph, store, flow.node, aggregation));
         Flow { node, shape: Shape::Table, value, ..flow }
     }
 }

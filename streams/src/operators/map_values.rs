@@ -17,13 +17,13 @@ fn map_stream(f: ValueFn) -> Supplier {
 /// Preserves tombstones.
 fn map_table(f: ValueFn) -> Supplier {
     supply(move |context, record| {
-        let of = |value: &Value| {
+        let map_row = |value: &Value| {
             if value.is_null() {
                 return Ok(Value::Null);
             }
             f(&with_value(&record, value), context.origin())
         };
-        let (value, old) = (of(&record.value), of(&record.old));
+        let (value, old) = (map_row(&record.value), map_row(&record.old));
         if let Some((value, old)) = context.derived_change(value, old)? {
             context.forward(Record { value, old, ..record });
         }
@@ -92,7 +92,7 @@ tests:
 ";
 
     fn compile(&self, step: &mut StepCompiler<'_, '_>, flow: Flow) -> Option<Flow> {
-        step.ungrouped(&flow)?;
+        step.require_ungrouped(&flow)?;
         let f = step.expression(&self.value, "value", &flow.scope())?;
         let (value, f) = (f.type_of().clone(), expressions::value(f));
         if flow.is_table() {

@@ -12,11 +12,12 @@ impl<K: Datum, V: Datum> KStream<K, V> {
         let mut graph = self.graph.lock();
         let (name, types) = (graph.generated_name("merge"), graph.types_of(self.node));
         let node = graph.processor_of(&name, &[self.node, other.node], pass_through(), &[], types);
-        let [own, others] = [self, other].map(|of| graph.partition_key(of.node, K::format()));
+        let [left_key, right_key] =
+            [self, other].map(|stream| graph.partition_key(stream.node, K::format()));
         KStream::at(
             &self.graph,
             node,
-            self.key_changed || other.key_changed || own.partitions_differently(&others),
+            self.key_changed || other.key_changed || left_key.partitions_differently(&right_key),
         )
     }
 }
@@ -56,7 +57,8 @@ tests:
             if other.key_in_window != flow.key_in_window {
                 return step.reject(&field, format!("only one of `{name}` and this stream has such windowed keys: select other keys"));
             }
-            let Some(both) = types.0.join(&other.key).zip(types.1.join(&other.value)) else {
+            let Some(merged_types) = types.0.join(&other.key).zip(types.1.join(&other.value))
+            else {
                 let message = format!(
                     "`{name}` has {} keys and {} values, and this stream {} and {}: convert them in a step",
                     other.key, other.value, types.0, types.1
@@ -66,7 +68,7 @@ tests:
             // Equal keys of different types or formats serialize, and thus partition, differently.
             key_changed |= other_changed || other.key != flow.key;
             key_changed |= step.partition_key(&other) != step.partition_key(&flow);
-            types = both;
+            types = merged_types;
             parents.push(other.node);
         }
         let name = step.name();

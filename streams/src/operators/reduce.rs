@@ -10,15 +10,15 @@ use std::sync::Arc;
 
 /// The first value is the initial aggregate, and merging uses the same function as adding.
 fn reduction(next: AggregateFn, subtract: Option<AggregateFn>, ty: Type) -> Aggregation {
-    let add: AggregateFn = Arc::new(move |record, so_far, origin| {
-        if so_far.is_null() { Ok(record.value.clone()) } else { next(record, so_far, origin) }
+    let add: AggregateFn = Arc::new(move |record, current, origin| {
+        if current.is_null() { Ok(record.value.clone()) } else { next(record, current, origin) }
     });
     Aggregation { init: Value::Null, merge: Some(add.clone()), add, subtract, ty }
 }
 
 fn reducer<V: Datum>(f: impl Fn(V, V) -> V + Send + Sync + 'static) -> AggregateFn {
-    Arc::new(move |record, so_far, _| {
-        Ok(f(V::from_value(so_far)?, V::from_value(&record.value)?).into_value())
+    Arc::new(move |record, current, _| {
+        Ok(f(V::from_value(current)?, V::from_value(&record.value)?).into_value())
     })
 }
 
@@ -91,15 +91,15 @@ tests:
 
 /// Rejects a first value that `update` cannot read. As the aggregate, it would fail all others.
 fn checking_first_value(update: Expression, add: AggregateFn) -> AggregateFn {
-    Arc::new(move |record, so_far, origin| {
-        if so_far.is_null()
+    Arc::new(move |record, current, origin| {
+        if current.is_null()
             && !record.value.is_null()
             && let Err(error) = update.eval(&expressions::bindings(record, &record.value, origin))
             && error.is_invalid_input()
         {
             return Err(error.into());
         }
-        add(record, so_far, origin)
+        add(record, current, origin)
     })
 }
 

@@ -14,8 +14,8 @@ type Branch = (String, Predicate);
 
 fn split(branches: Vec<Branch>) -> Supplier {
     supply(move |context, record| {
-        for (child, holds) in &branches {
-            if holds(&record, context.origin())? {
+        for (child, condition) in &branches {
+            if condition(&record, context.origin())? {
                 return context.forward_to(child, record);
             }
         }
@@ -61,9 +61,9 @@ impl<K: Datum, V: Datum> BranchedKStream<K, V> {
         self.add(always())
     }
 
-    fn add(&self, holds: Predicate) -> KStream<K, V> {
+    fn add(&self, condition: Predicate) -> KStream<K, V> {
         let name = self.split.graph.lock().generated_name("branch");
-        self.branches.lock().push((name, holds));
+        self.branches.lock().push((name, condition));
         self.split.with_same_keys("branch", pass_through())
     }
 }
@@ -97,13 +97,13 @@ tests:
     const ENDING: Ending = Ending::May;
 
     fn compile(&self, step: &mut StepCompiler<'_, '_>, flow: Flow) -> Option<Flow> {
-        let mut is_right = step.stream(&flow).is_some();
+        let mut is_valid = step.stream(&flow).is_some();
         let mut branches = Vec::new();
         for (i, branch) in self.branches.iter().enumerate() {
-            let holds =
+            let condition =
                 step.condition(&branch.condition, &format!("branches[{i}].where"), &flow.scope());
-            is_right &= holds.is_some();
-            branches.extend(holds.map(|holds| (branch.name.to_string(), holds)));
+            is_valid &= condition.is_some();
+            branches.extend(condition.map(|condition| (branch.name.to_string(), condition)));
         }
         let rest = format!("{}-default", step.name());
         branches.push((rest.clone(), always()));
@@ -113,10 +113,10 @@ tests:
             Flow { node, ..flow.clone() }
         };
         for (i, branch) in self.branches.iter().enumerate() {
-            let records = is_right.then(|| child(step, &branch.name));
-            is_right &= step.define(&branch.name, &format!("branches[{i}]"), records).is_some();
+            let records = is_valid.then(|| child(step, &branch.name));
+            is_valid &= step.define(&branch.name, &format!("branches[{i}]"), records).is_some();
         }
-        is_right.then(|| child(step, &rest))
+        is_valid.then(|| child(step, &rest))
     }
 }
 

@@ -17,8 +17,8 @@ struct Settings {
     key: Serde,
     value: Format,
     after_ms: i64,
-    cancels: Option<Predicate>,
-    restarts: bool,
+    cancel_condition: Option<Predicate>,
+    should_restart: bool,
 }
 
 struct KeyTimers {
@@ -64,9 +64,9 @@ impl KeyTimers {
         key: Bytes,
         record: &Record,
     ) -> Result<(), ProcessError> {
-        let Settings { value, after_ms, cancels, restarts, .. } = &self.settings;
-        if let Some(cancels) = cancels
-            && cancels(record, context.origin())?
+        let Settings { value, after_ms, cancel_condition, should_restart, .. } = &self.settings;
+        if let Some(cancel_condition) = cancel_condition
+            && cancel_condition(record, context.origin())?
         {
             return self.running.set(context, key, None, record.timestamp_ms);
         }
@@ -75,7 +75,7 @@ impl KeyTimers {
         if self
             .running
             .get(context, &key)?
-            .is_some_and(|running_ms| !restarts || running_ms > due_ms)
+            .is_some_and(|running_ms| !should_restart || running_ms > due_ms)
         {
             return Ok(());
         }
@@ -130,7 +130,7 @@ tests:
 
     fn compile(&self, step: &mut StepCompiler<'_, '_>, flow: Flow) -> Option<Flow> {
         let flow = keyed(step, flow, self.key.as_deref())?;
-        let cancels = match &self.cancel_when {
+        let cancel_condition = match &self.cancel_when {
             Some(source) => Some(step.condition(source, "cancelWhen", &flow.scope())?),
             None => None,
         };
@@ -138,8 +138,8 @@ tests:
             key: Serde::for_type(&flow.key),
             value: Format::for_values(&flow.value),
             after_ms: period(step, &self.after, "after")?,
-            cancels,
-            restarts: self.restart != Some(false),
+            cancel_condition,
+            should_restart: self.restart != Some(false),
         };
         let after_ms = settings.after_ms;
         let supplier: Supplier = Arc::new(move || {

@@ -13,8 +13,8 @@ pub(crate) fn stream_aggregate(init: Value, add: AggregateFn) -> Supplier {
             return Ok(false);
         }
         let old = Row::find(context, record)?;
-        let so_far = old.as_ref().map_or(&init, |old| &old.value);
-        let value = add(record, so_far, context.origin())?;
+        let current = old.as_ref().map_or(&init, |old| &old.value);
+        let value = add(record, current, context.origin())?;
         store(context, record, old, value)
     })
 }
@@ -36,18 +36,18 @@ pub(crate) fn table_aggregate(
         // The two halves fail independently, so that a bad row does not take a good one with it.
         let mut has_failed = false;
         if !record.old.is_null()
-            && let (Some(so_far), Some(subtract)) = (&value, &subtract)
+            && let (Some(current), Some(subtract)) = (&value, &subtract)
         {
             let row = with_value(record, &record.old);
-            match context.or_fail(subtract(&row, so_far, context.origin()))? {
+            match context.or_fail(subtract(&row, current, context.origin()))? {
                 // Null means that the group is empty now.
                 Some(rest) => value = (!rest.is_null()).then_some(rest),
                 None => has_failed = true,
             }
         }
         if !record.value.is_null() {
-            let so_far = value.as_ref().unwrap_or(&init);
-            match context.or_fail(add(record, so_far, context.origin()))? {
+            let current = value.as_ref().unwrap_or(&init);
+            match context.or_fail(add(record, current, context.origin()))? {
                 Some(sum) => value = Some(sum),
                 None => has_failed = true,
             }

@@ -19,7 +19,7 @@ pub struct Context<'a> {
     pub(crate) stores: &'a mut TaskStores,
     pub(crate) timers: &'a mut Timers,
     /// The node, as an index into the task's.
-    pub(crate) unit: usize,
+    pub(crate) node_index: usize,
     pub(crate) name: &'a Str,
     pub(crate) children: &'a [Str],
     /// The node's stores, as indexes into the task's.
@@ -98,14 +98,14 @@ impl Context<'_> {
             Clock::WallClock => Some(self.wall_clock_ms()),
         };
         let due_ms = now_ms.map_or(start_ms, |now_ms| next_after(start_ms, interval_ms, now_ms));
-        let timer = self.timers.add(self.unit, clock, due_ms, interval_ms);
+        let timer = self.timers.add(self.node_index, clock, due_ms, interval_ms);
         timer.ok_or_else(|| ProcessError::Record(format!("a task may have {MAX_TIMERS} timers")))
     }
 
     /// Schedules [`super::Processor::on_timer`] after every record and watermark of the task.
     /// Upstream steps are called first.
     pub(crate) fn schedule_after_each_input(&mut self) {
-        self.timers.add_after_input(self.unit);
+        self.timers.add_after_input(self.node_index);
     }
 
     pub fn cancel(&mut self, timer: Timer) {

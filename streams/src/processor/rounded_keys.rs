@@ -39,13 +39,13 @@ impl Row {
         context: &mut Context<'_>,
         record: &Record,
     ) -> Result<Option<Row>, ProcessError> {
-        let Some(once) = record.key.replaced(&rounded) else { return Ok(None) };
+        let Some(parsed_once) = record.key.replaced(&rounded) else { return Ok(None) };
         if !context.has_json_keys(0)? {
             return Ok(None);
         }
         // After a repartition topic, the key was parsed twice.
-        let twice = once.replaced(&read_again);
-        for key in [Some(once), twice].into_iter().flatten() {
+        let parsed_twice = parsed_once.replaced(&reparse);
+        for key in [Some(parsed_once), parsed_twice].into_iter().flatten() {
             if let Some((value, timestamp_ms)) = context.get(0, &key)? {
                 return Ok(Some(Row { value, timestamp_ms, rounded_key: Some(key) }));
             }
@@ -77,8 +77,8 @@ fn rounded(value: &Value) -> Option<Value> {
     }
 }
 
-fn read_again(value: &Value) -> Option<Value> {
+fn reparse(value: &Value) -> Option<Value> {
     let Value::Double(double) = value else { return None };
     let text = serde_json::Number::from_f64(*double)?.to_string();
-    legacy::read(&text).filter(|again| again != double).map(Value::Double)
+    legacy::read(&text).filter(|reparsed| reparsed != double).map(Value::Double)
 }

@@ -21,7 +21,7 @@ pub(crate) const MAX_TIMERS: usize = 1_000;
 struct Entry {
     timer: Timer,
     /// The node whose processor is called.
-    unit: usize,
+    node_index: usize,
     clock: Clock,
     due_ms: i64,
     interval_ms: i64,
@@ -56,7 +56,7 @@ impl Timers {
     /// `None` when the task has too many. `interval_ms` is positive.
     pub(crate) fn add(
         &mut self,
-        unit: usize,
+        node_index: usize,
         clock: Clock,
         due_ms: i64,
         interval_ms: i64,
@@ -70,20 +70,20 @@ impl Timers {
         if !self.was_used(clock) {
             self.used.push(clock);
         }
-        self.entries.push(Entry { timer, unit, clock, due_ms, interval_ms });
+        self.entries.push(Entry { timer, node_index, clock, due_ms, interval_ms });
         Some(timer)
     }
 
-    pub(crate) fn add_after_input(&mut self, unit: usize) {
-        if let Err(at) = self.after_input.binary_search(&unit) {
-            self.after_input.insert(at, unit);
+    pub(crate) fn add_after_input(&mut self, node_index: usize) {
+        if let Err(at) = self.after_input.binary_search(&node_index) {
+            self.after_input.insert(at, node_index);
         }
     }
 
     fn next_after_input(&mut self) -> Option<(usize, Timer)> {
-        let unit = self.after_input.get(self.called).copied();
-        self.called = unit.map_or(0, |_| self.called + 1);
-        Some((unit?, AFTER_INPUT))
+        let node_index = self.after_input.get(self.called).copied();
+        self.called = node_index.map_or(0, |_| self.called + 1);
+        Some((node_index?, AFTER_INPUT))
     }
 
     pub(crate) fn was_used(&self, clock: Clock) -> bool {
@@ -103,13 +103,13 @@ impl Timers {
     /// missed firings. Call until it returns `None`, which ends the round for the current input.
     #[inline]
     pub(crate) fn take_due(&mut self, clock: Clock, now_ms: i64) -> Option<(usize, Timer)> {
-        let of_clock = self.entries.iter_mut().filter(|entry| entry.clock == clock);
+        let entries = self.entries.iter_mut().filter(|entry| entry.clock == clock);
         // A timer at `i64::MAX` cannot be rescheduled.
-        let due = of_clock.filter(|entry| entry.due_ms <= now_ms && entry.due_ms < i64::MAX);
+        let due = entries.filter(|entry| entry.due_ms <= now_ms && entry.due_ms < i64::MAX);
         let Some(entry) = due.min_by_key(|entry| entry.due_ms) else {
             return if clock == Clock::StreamTime { self.next_after_input() } else { None };
         };
         entry.due_ms = next_after(entry.due_ms, entry.interval_ms, now_ms);
-        Some((entry.unit, entry.timer))
+        Some((entry.node_index, entry.timer))
     }
 }

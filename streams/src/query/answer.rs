@@ -45,7 +45,7 @@ impl<K: Datum, V: Datum> Answer<K, V> {
         let Page { rows, has_more, mut positions } = page;
         positions.sort();
         let next = rows.last().filter(|_| has_more).map(|row| row.at.clone());
-        let (definition, is_of_tasks) = (&store.definition, store.subtopology.is_some());
+        let (definition, is_task_store) = (&store.definition, store.subtopology.is_some());
         let has_windows =
             matches!(definition.kind, StoreKind::Window { .. } | StoreKind::Session { .. });
         let typed = |PageRow { at, value, timestamp_ms }| -> Result<_, QueryError> {
@@ -54,8 +54,8 @@ impl<K: Datum, V: Datum> Answer<K, V> {
                 key: read(&definition.key, &at.key.0)?,
                 window: has_windows.then_some(Window { start_ms, end_ms }),
                 value: read(&definition.value, &value.0)?,
-                timestamp_ms: is_of_tasks.then_some(timestamp_ms),
-                partition: is_of_tasks.then_some(at.partition),
+                timestamp_ms: is_task_store.then_some(timestamp_ms),
+                partition: is_task_store.then_some(at.partition),
             })
         };
         Ok(Answer { rows: rows.into_iter().map(typed).collect::<Result<_, _>>()?, next, positions })

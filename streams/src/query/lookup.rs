@@ -55,7 +55,7 @@ impl<K> Selection<K> {
 
     /// Rejects a store of the wrong kind.
     pub(super) fn check(&self, store: &StoreDefinition) -> Result<(), QueryError> {
-        let (fits, queries) = match store.kind {
+        let (is_supported, queries) = match store.kind {
             StoreKind::KeyValue => {
                 (matches!(self, Selection::Key(_) | Selection::Range(..)), "a key or a range")
             }
@@ -70,7 +70,7 @@ impl<K> Selection<K> {
         let (name, kind) = (&store.name, kind_name(store.kind));
         let invalid =
             || QueryError::Invalid(format!("`{name}` is a {kind} store: query {queries}"));
-        fits.then_some(()).ok_or_else(invalid)
+        is_supported.then_some(()).ok_or_else(invalid)
     }
 }
 

@@ -60,10 +60,13 @@ fn partitions(assignment: Bytes) -> Option<Vec<TopicPartition>> {
     let mut decoder = Decoder::new(assignment);
     let version = decoder.i16().ok()?.min(*ConsumerProtocolAssignment::VERSIONS.end());
     let topics = ConsumerProtocolAssignment::decode(&mut decoder, version).ok()?;
-    let of_topics = topics.assigned_partitions.into_iter().flat_map(|of| {
-        of.partitions.into_iter().map(move |number| TopicPartition::new(of.topic.clone(), number))
+    let assigned = topics.assigned_partitions.into_iter().flat_map(|topic| {
+        topic
+            .partitions
+            .into_iter()
+            .map(move |number| TopicPartition::new(topic.topic.clone(), number))
     });
-    Some(of_topics.collect())
+    Some(assigned.collect())
 }
 
 /// Caches the assignment until it expires or proves stale.
@@ -71,27 +74,29 @@ fn partitions(assignment: Bytes) -> Option<Vec<TopicPartition>> {
 pub(super) struct Owners {
     admin: Admin,
     group: String,
-    known: Mutex<Option<Arc<Assignment>>>,
+    cached: Mutex<Option<Arc<Assignment>>>,
 }
 
 impl Owners {
     pub(super) fn new(admin: Admin, group: &str) -> Owners {
-        Owners { admin, group: group.to_owned(), known: Mutex::default() }
+        Owners { admin, group: group.to_owned(), cached: Mutex::default() }
     }
 
     /// Returns the assignment, fetched after `since` if that is set.
     pub(super) async fn get(&self, since: Option<Instant>) -> Result<Arc<Assignment>, QueryError> {
-        let mut known = self.known.lock().await;
-        if let Some(known) = known.as_ref().filter(|known| known.requested_at.elapsed() < MAX_AGE) {
-            if since.is_none_or(|since| known.requested_at > since) {
-                return Ok(known.clone());
+        let mut cached = self.cached.lock().await;
+        if let Some(cached) =
+            cached.as_ref().filter(|cached| cached.requested_at.elapsed() < MAX_AGE)
+        {
+            if since.is_none_or(|since| cached.requested_at > since) {
+                return Ok(cached.clone());
             }
-            tokio::time::sleep_until((known.requested_at + MIN_INTERVAL).into()).await;
+            tokio::time::sleep_until((cached.requested_at + MIN_INTERVAL).into()).await;
         }
         let requested_at = Instant::now();
         let group = self.admin.describe_group(&self.group).await.map_err(|error| {
             QueryError::Unavailable(format!("the app's workers are not known: {error}"))
         })?;
-        Ok(known.insert(Arc::new(Assignment::of(group, requested_at))).clone())
+        Ok(cached.insert(Arc::new(Assignment::of(group, requested_at))).clone())
     }
 }

@@ -120,13 +120,13 @@ impl Queries {
         lookup: &Lookup,
         since: Option<Instant>,
     ) -> Result<Page, QueryError> {
-        let (own, others): (Vec<i32>, Vec<i32>) =
+        let (local_partitions, remote_partitions): (Vec<i32>, Vec<i32>) =
             partitions.iter().partition(|partition| self.local.has(store, **partition));
         let mut by_owner: BTreeMap<Option<Arc<str>>, Vec<i32>> = BTreeMap::new();
-        by_owner.extend((!own.is_empty()).then_some((None, own)));
-        if !others.is_empty() {
+        by_owner.extend((!local_partitions.is_empty()).then_some((None, local_partitions)));
+        if !remote_partitions.is_empty() {
             let assignment = self.owners.get(since).await?;
-            for partition in others {
+            for partition in remote_partitions {
                 let owner =
                     assignment.address_of(&TopicPartition::new(input.clone(), partition))?;
                 by_owner.entry(Some(owner)).or_default().push(partition);
@@ -165,13 +165,13 @@ impl Queries {
 fn partitions(
     store: &Queryable,
     count: i32,
-    chosen: Option<i32>,
+    requested: Option<i32>,
     lookup: &Lookup,
 ) -> Result<Vec<i32>, QueryError> {
-    match (chosen, lookup.selection.key()) {
-        (Some(chosen), _) if (0..count).contains(&chosen) => Ok(vec![chosen]),
-        (Some(chosen), _) => Err(QueryError::Invalid(format!(
-            "`{}` has no partition {chosen}: it has 0 to {}",
+    match (requested, lookup.selection.key()) {
+        (Some(requested), _) if (0..count).contains(&requested) => Ok(vec![requested]),
+        (Some(requested), _) => Err(QueryError::Invalid(format!(
+            "`{}` has no partition {requested}: it has 0 to {}",
             store.definition.name,
             count - 1
         ))),

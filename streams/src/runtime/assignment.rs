@@ -23,17 +23,18 @@ pub(super) fn tasks(
     let is_planned =
         |id: &TopicPartition| planned.get(&id.topic).is_some_and(|n| id.partition < *n);
     let mut tasks = BTreeMap::new();
-    for (subtopology, part) in topology.subtopologies().iter().enumerate() {
-        let mut own = Inputs::new();
-        for topic in part.sources.iter().map(|topic| topic.full_name(application_id)) {
+    for (subtopology, definition) in topology.subtopologies().iter().enumerate() {
+        let mut subtopology_tasks = Inputs::new();
+        for topic in definition.sources.iter().map(|topic| topic.full_name(application_id)) {
             for input in assigned.iter().filter(|input| input.topic == topic) {
                 let id = TaskId { subtopology, partition: input.partition };
-                own.entry(id).or_default().push(input.clone());
+                subtopology_tasks.entry(id).or_default().push(input.clone());
             }
         }
-        for (id, inputs) in own {
-            let is_whole = inputs.len() == part.sources.len() && inputs.iter().all(is_planned);
-            if !is_whole && !part.stores.is_empty() {
+        for (id, inputs) in subtopology_tasks {
+            let has_all_inputs =
+                inputs.len() == definition.sources.len() && inputs.iter().all(is_planned);
+            if !has_all_inputs && !definition.stores.is_empty() {
                 return Err(SessionError::PartitionsChanged(id));
             }
             tasks.insert(id, inputs);

@@ -16,7 +16,7 @@ const MAX_HALVINGS: u32 = 20;
 #[derive(Debug, Default)]
 pub(super) struct CacheLimit {
     halvings: u32,
-    changed: Option<Instant>,
+    changed_at: Option<Instant>,
     /// When a commit was due, and how long the flushes that delay it have taken since the last
     /// halving.
     flushing: Option<(Instant, Duration)>,
@@ -25,23 +25,23 @@ pub(super) struct CacheLimit {
 impl CacheLimit {
     /// Halves the limit until a slow flush would have fit the budget. `due` is the next commit
     /// time.
-    pub(super) fn record_flush(&mut self, took: Duration, due: Instant, now: Instant) {
+    pub(super) fn record_flush(&mut self, elapsed: Duration, due: Instant, now: Instant) {
         let earlier = self.flushing.take().filter(|(delayed, _)| *delayed == due);
-        let took = took + earlier.map_or(Duration::ZERO, |(_, earlier)| earlier);
-        if took <= MAX_FLUSH_TIME {
-            self.flushing = (now >= due).then_some((due, took));
+        let elapsed = elapsed + earlier.map_or(Duration::ZERO, |(_, earlier)| earlier);
+        if elapsed <= MAX_FLUSH_TIME {
+            self.flushing = (now >= due).then_some((due, elapsed));
             return;
         }
-        let too_long = took.as_millis() / MAX_FLUSH_TIME.as_millis();
-        self.halvings = (self.halvings + too_long.ilog2() + 1).min(MAX_HALVINGS);
-        self.changed = Some(now);
+        let overrun_factor = elapsed.as_millis() / MAX_FLUSH_TIME.as_millis();
+        self.halvings = (self.halvings + overrun_factor.ilog2() + 1).min(MAX_HALVINGS);
+        self.changed_at = Some(now);
     }
 
     pub(super) fn bytes(&mut self, configured: usize, now: Instant) -> usize {
         if self.halvings > 0
-            && self.changed.is_some_and(|changed| now >= changed + RECOVERY_INTERVAL)
+            && self.changed_at.is_some_and(|changed_at| now >= changed_at + RECOVERY_INTERVAL)
         {
-            (self.halvings, self.changed) = (self.halvings - 1, Some(now));
+            (self.halvings, self.changed_at) = (self.halvings - 1, Some(now));
         }
         configured >> self.halvings
     }

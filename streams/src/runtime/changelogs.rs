@@ -223,17 +223,17 @@ impl WorkerContext {
             for (store, log) in changelogs.iter().enumerate() {
                 task.record_log_start(store, starts.get(&log.id).copied().unwrap_or(0))?;
             }
-            let mut short = Vec::new();
+            let mut truncated_stores = Vec::new();
             for (store, log) in changelogs.iter().enumerate() {
                 if self.has_lost(&log.id, (log.end, log.epoch), task.position(store))? {
-                    short.push(store);
+                    truncated_stores.push(store);
                 }
             }
             let retention_ms = retentions.shortest_ms(changelogs.iter().map(|log| &log.id));
             let mut reading = RestoringTask { task, changelogs, retention_ms };
-            match short.is_empty() {
+            match truncated_stores.is_empty() {
                 true => reading.clear_if_outdated()?,
-                false => reading.task.compare(short)?,
+                false => reading.task.compare(truncated_stores)?,
             }
             Ok(reading)
         };
@@ -302,9 +302,9 @@ impl ChangelogConsumer {
                 let row = (record.key?, record.value, record.timestamp_ms);
                 Some((record.offset, row, header.and_then(|(_, value)| value)))
             });
-            let place = self.store_indexes.get(&id);
-            let place = place.and_then(|(index, store)| Some((tasks.get_mut(*index)?, *store)));
-            if let Some((RestoringTask { task, .. }, store)) = place {
+            let target = self.store_indexes.get(&id);
+            let target = target.and_then(|(index, store)| Some((tasks.get_mut(*index)?, *store)));
+            if let Some((RestoringTask { task, .. }, store)) = target {
                 task.apply(store, rows)?;
                 task.record_epoch(store, self.consumer.leader_epoch(&id).unwrap_or(-1));
             }
@@ -329,13 +329,13 @@ impl ChangelogConsumer {
 
 /// Flushes the task with the most buffered rows if the total exceeds the limit.
 pub(super) fn limit_memory(tasks: &mut [RestoringTask]) -> Result<(), SessionError> {
-    let bytes = |of: &RestoringTask| of.task.unwritten_bytes() as u64;
-    let is_alone = tasks.len() == 1;
+    let bytes = |restoring: &RestoringTask| restoring.task.unwritten_bytes() as u64;
+    let is_only_task = tasks.len() == 1;
     if tasks.iter().map(bytes).sum::<u64>() > MAX_UNWRITTEN_BYTES.min(*CACHE_BYTES)
-        && let Some(largest) = tasks.iter_mut().max_by_key(|of| bytes(of))
+        && let Some(largest) = tasks.iter_mut().max_by_key(|restoring| bytes(restoring))
     {
         // The buffers of several tasks would add up to more than the limit.
-        match is_alone {
+        match is_only_task {
             true => largest.task.checkpoint_keeping_buffers()?,
             false => largest.task.checkpoint()?,
         }

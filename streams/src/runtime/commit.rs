@@ -76,17 +76,22 @@ impl StreamThread {
             self.context.shared_status.task_running(task.id(), task.counters());
         }
         self.report_positions(session);
-        self.context.shared_status.committed();
-        session.dead_letters.committed();
+        self.context.shared_status.on_commit();
+        session.dead_letters.on_commit();
     }
 
     /// Includes the unchanged offsets of any task that did work, so that the group confirms
     /// ownership.
     fn send_offsets(&self, session: &mut Session) -> Result<(), SessionError> {
         let mut offsets = session.uncommitted.clone();
-        let known = |id| session.processed.get_key_value(id);
-        offsets
-            .extend(session.tasks.dirty_inputs().filter_map(known).map(|(id, n)| (id.clone(), *n)));
+        let processed_offset = |id| session.processed.get_key_value(id);
+        offsets.extend(
+            session
+                .tasks
+                .dirty_inputs()
+                .filter_map(processed_offset)
+                .map(|(id, n)| (id.clone(), *n)),
+        );
         let mut group = session.consumer.group_metadata()?;
         for id in offsets.keys().filter(|id| session.tasks.first_queued(id).is_some()) {
             let task = session.tasks.of_input(id);
@@ -110,9 +115,9 @@ impl StreamThread {
     /// Marks the pending offsets as committed.
     fn record_offsets(&self, session: &mut Session) {
         for id in session.uncommitted.keys() {
-            self.cross_session.lock().new_topics.committed(id, session.plan.topic_id(&id.topic));
+            self.cross_session.lock().new_topics.on_commit(id, session.plan.topic_id(&id.topic));
         }
-        session.purge.committed(session.uncommitted.iter());
+        session.purge.on_commit(session.uncommitted.iter());
         session.purge.start(&self.context.runtime, &self.context.admin);
     }
 

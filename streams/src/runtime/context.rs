@@ -30,7 +30,7 @@ const STOP_GRACE: Duration = Duration::from_secs(5);
 /// Wait after which a slow cluster is reported.
 const LONG_WAIT: Duration = Duration::from_secs(10);
 /// Backoff between registry attempts.
-const PAUSE: Duration = Duration::from_millis(500);
+const REGISTRY_BACKOFF: Duration = Duration::from_millis(500);
 /// Wait after which a slow registry is reported.
 const SLOW_FETCH: Duration = Duration::from_secs(1);
 
@@ -69,16 +69,16 @@ impl WorkerContext {
             let done = self.runtime.block_on(self.stop.run_until_cancelled(work));
             return done.ok_or(SessionError::Stopped);
         }
-        let report_fetch = async {
+        let report_long_wait = async {
             sleep(LONG_WAIT).await;
-            let _shown = self.shared_status.report_long_wait();
+            let _long_wait = self.shared_status.report_long_wait();
             std::future::pending::<()>().await;
         };
         self.runtime.block_on(async {
             tokio::select! {
                 biased;
                 done = work => Ok(done),
-                () = report_fetch => Err(SessionError::Stopped),
+                () = report_long_wait => Err(SessionError::Stopped),
                 () = async {
                     self.stop.cancelled().await;
                     sleep(STOP_GRACE).await;
@@ -89,13 +89,13 @@ impl WorkerContext {
 
     /// Enables queries for a session, after the global tables are loaded.
     pub(super) fn serve_queries(&self, plan: &Plan) -> Result<QueryGuard<'_>, StoreError> {
-        let answering = QueryGuard(&self.queried);
+        let guard = QueryGuard(&self.queried);
         self.queried.set_partitions(plan.inputs.clone());
         for table in &self.topology.globals.tables {
             let Some(store) = self.topology.queryable.get(&table.name) else { continue };
             self.open_store(plan, (store, GLOBAL_PARTITION), [table.topic.clone()], None)?;
         }
-        Ok(answering)
+        Ok(guard)
     }
 
     /// Enables queries on restored tasks.
@@ -176,10 +176,11 @@ impl WorkerContext {
             self.shared_status.set_registry_wait(None);
             return Ok(records);
         }
-        let firsts: BTreeMap<_, _> =
+        let first_offsets: BTreeMap<_, _> =
             records.iter().rev().map(|r| (r.topic_partition(), r.offset)).collect();
         let assigned = session.consumer.assignment();
-        for (partition, offset) in firsts.into_iter().filter(|(id, _)| assigned.contains(id)) {
+        for (partition, offset) in first_offsets.into_iter().filter(|(id, _)| assigned.contains(id))
+        {
             session.consumer.seek(&partition, offset)?;
         }
         Ok(Vec::new())
@@ -212,7 +213,7 @@ impl WorkerContext {
         };
         self.shared_status.set_registry_wait(fetched.as_ref().err().map(String::as_str));
         if fetched.is_err() {
-            sleep(PAUSE).await;
+            sleep(REGISTRY_BACKOFF).await;
         }
         fetched.is_ok()
     }

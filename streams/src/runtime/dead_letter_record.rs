@@ -62,9 +62,9 @@ impl DeadLetter {
 
     pub(super) fn record(&self) -> Output {
         let DeadLetter { topic, input, reasons, form, needs_key } = self;
-        let is_bare = *form == LetterForm::Minimal;
-        let place = || format!("{}-{}@{}", input.topic, input.partition, input.offset).into();
-        let mut headers = if is_bare { Headers::new() } else { input.headers.clone() };
+        let is_minimal = *form == LetterForm::Minimal;
+        let location = || format!("{}-{}@{}", input.topic, input.partition, input.offset).into();
+        let mut headers = if is_minimal { Headers::new() } else { input.headers.clone() };
         headers.extend(reasons.iter().cloned());
         Output {
             topic: topic.clone(),
@@ -74,24 +74,28 @@ impl DeadLetter {
                 LetterForm::Full => input.timestamp_ms.min(now_ms()),
                 LetterForm::WithoutTimestamp | LetterForm::Minimal => SEND_TIME,
             },
-            key: input.key.clone().filter(|_| !is_bare).or_else(|| needs_key.then(place)),
+            key: input.key.clone().filter(|_| !is_minimal).or_else(|| needs_key.then(location)),
             // A null value would be a tombstone.
-            value: input.value.clone().filter(|_| !is_bare).or_else(|| needs_key.then(Bytes::new)),
+            value: input
+                .value
+                .clone()
+                .filter(|_| !is_minimal)
+                .or_else(|| needs_key.then(Bytes::new)),
             headers,
         }
     }
 
     /// Returns a reduced form of a rejected dead letter, or `None` if it cannot be reduced further.
     pub(super) fn after_rejection(mut self, error: &ProduceError) -> Option<DeadLetter> {
-        let is_about =
+        let has_code =
             |code| matches!(error, ProduceError::Refused { error, .. } if error.code == code);
         let has_key = self.form != LetterForm::Minimal && self.input.key.is_some();
-        if is_about(ErrorCode::INVALID_RECORD) && !has_key && !self.needs_key {
+        if has_code(ErrorCode::INVALID_RECORD) && !has_key && !self.needs_key {
             self.needs_key = true;
             return Some(self);
         }
         self.form = match self.form {
-            LetterForm::Full if is_about(ErrorCode::INVALID_TIMESTAMP) => {
+            LetterForm::Full if has_code(ErrorCode::INVALID_TIMESTAMP) => {
                 LetterForm::WithoutTimestamp
             }
             LetterForm::Full | LetterForm::WithoutTimestamp => {

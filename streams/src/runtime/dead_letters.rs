@@ -24,20 +24,20 @@ pub(super) struct DeadLetters {
 
 impl DeadLetters {
     pub(super) fn new(topology: &Topology, application_id: &str) -> DeadLetters {
-        let named = topology.dead_letter_topic();
-        let topic = named
+        let configured = topology.dead_letter_topic();
+        let topic = configured
             .cloned()
             .unwrap_or_else(|| Str::from(format!("{application_id}{DEFAULT_SUFFIX}")));
         DeadLetters {
             topic,
-            topic_exists: named.is_some(),
+            topic_exists: configured.is_some(),
             logged: 0,
             logs_causes: topology.logs_record_data,
         }
     }
 
     /// Resets the log limit.
-    pub(super) fn committed(&mut self) {
+    pub(super) fn on_commit(&mut self) {
         self.logged = 0;
     }
 

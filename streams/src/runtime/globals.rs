@@ -47,7 +47,7 @@ struct Reader {
     /// The last time at which the tables were up to date, or their initial load made progress.
     current_ms: i64,
     check: Check,
-    check_began_ms: i64,
+    check_started_ms: i64,
 }
 
 /// Progress of a check that the tables are up to date. The consumer's lag cannot show this, because
@@ -61,9 +61,9 @@ enum Check {
 impl Reader {
     /// Updates the positions, and returns the number of offsets that they have advanced.
     fn advance(&mut self) -> i64 {
-        let advance = |(id, known): (&TopicPartition, &mut i64)| {
-            let position = self.consumer.position(id).unwrap_or(*known);
-            position - std::mem::replace(known, position)
+        let advance = |(id, previous): (&TopicPartition, &mut i64)| {
+            let position = self.consumer.position(id).unwrap_or(*previous);
+            position - std::mem::replace(previous, position)
         };
         self.positions.iter_mut().map(advance).sum()
     }
@@ -84,14 +84,14 @@ impl WorkerContext {
         }
         let retentions =
             self.wait(limits::tombstone_retentions(&self.admin, partitions.keys()))??;
-        let began_ms = now_ms();
+        let started_ms = now_ms();
         let (mut positions, ends) = (self.log_starts(&partitions)?, self.ends(&partitions)?);
         for (id, end) in &ends {
             planted!(OutdatedGlobalKept, break);
             let offsets = positions.get(id).copied().unwrap_or(0)..=end.offset;
             stores.clear_if_outdated(id, offsets, now_ms() - retentions.shortest_ms([id]))?;
         }
-        stores.begin_load(began_ms);
+        stores.begin_load(started_ms);
         let config = ConsumerConfig {
             auto_offset_reset: AutoOffsetReset::Earliest,
             isolation: Isolation::ReadCommitted,
@@ -108,9 +108,9 @@ impl WorkerContext {
             consumer,
             positions,
             retention_ms: retentions.shortest_ms(partitions.keys()).max(MIN_OUTAGE_MS),
-            current_ms: began_ms,
+            current_ms: started_ms,
             check: Check::Idle,
-            check_began_ms: began_ms,
+            check_started_ms: started_ms,
         };
         for (id, end) in ends {
             // An open transaction is not waited for.
@@ -125,7 +125,7 @@ impl WorkerContext {
                 }
             }
         }
-        stores.mark_current(began_ms)?;
+        stores.mark_current(started_ms)?;
         Ok(Globals { stores, reader: Some(reader) })
     }
 
@@ -136,11 +136,11 @@ impl WorkerContext {
     ) -> Result<(), SessionError> {
         let Some(reader) = &mut globals.reader else { return Ok(()) };
         for _ in 0..MAX_POLLS {
-            let has_news = reader.positions.iter().any(|(id, known)| {
+            let has_updates = reader.positions.iter().any(|(id, previous)| {
                 reader.consumer.current_lag(id) != Some(0)
-                    || reader.consumer.position(id) != Some(*known)
+                    || reader.consumer.position(id) != Some(*previous)
             });
-            if !has_news || !self.read_globals(plan, reader, &globals.stores, Duration::ZERO)? {
+            if !has_updates || !self.read_globals(plan, reader, &globals.stores, Duration::ZERO)? {
                 break;
             }
         }
@@ -155,7 +155,7 @@ impl WorkerContext {
     ) -> Result<(), SessionError> {
         let interval_ms = (reader.retention_ms / 4).min(MAX_CHECK_INTERVAL_MS);
         match &mut reader.check {
-            Check::Idle if now_ms() - reader.check_began_ms >= interval_ms => {
+            Check::Idle if now_ms() - reader.check_started_ms >= interval_ms => {
                 let requests: Vec<_> =
                     reader.positions.keys().map(|id| (id.clone(), OffsetSpec::Latest)).collect();
                 let admin = self.admin.clone();
@@ -164,7 +164,7 @@ impl WorkerContext {
                     ends.map(|(id, end)| Some((id, end.ok()?.offset))).collect::<Option<Offsets>>()
                 });
                 reader.check = Check::Listing(ends.map(|ends| ends.ok().flatten()).boxed());
-                reader.check_began_ms = now_ms();
+                reader.check_started_ms = now_ms();
             }
             Check::Listing(ends) => {
                 if let Some(ends) = ends.now_or_never() {
@@ -174,7 +174,7 @@ impl WorkerContext {
             Check::ReadingTo(ends)
                 if ends.iter().all(|(id, end)| reader.positions.get(id) >= Some(end)) =>
             {
-                (reader.check, reader.current_ms) = (Check::Idle, reader.check_began_ms);
+                (reader.check, reader.current_ms) = (Check::Idle, reader.check_started_ms);
                 stores.mark_current(reader.current_ms)?;
             }
             Check::Idle | Check::ReadingTo(_) => {}
@@ -205,9 +205,9 @@ impl WorkerContext {
         let mut rest = records.as_slice();
         while let Some((first, others)) = rest.split_first() {
             self.await_schemas(first)?;
-            let known = others.iter().take_while(|next| self.schemas_of(next).next().is_none());
+            let readable = others.iter().take_while(|next| self.schemas_of(next).next().is_none());
             let part;
-            (part, rest) = rest.split_at(1 + known.count());
+            (part, rest) = rest.split_at(1 + readable.count());
             stores.apply(part)?;
         }
         Ok(!records.is_empty())

@@ -17,9 +17,9 @@ pub(super) fn describe(
 ) -> request::Topology {
     let describe = |(index, part): (usize, &Subtopology)| {
         let names = |topics: &[Topic], is_internal: bool| -> Vec<Str> {
-            let of_kind =
+            let matching =
                 topics.iter().filter(|t| matches!(t, Topic::Repartition(_)) == is_internal);
-            of_kind.map(|topic| topic.full_name(application_id)).collect()
+            matching.map(|topic| topic.full_name(application_id)).collect()
         };
         let repartitioned = names(&part.sources, true).into_iter().map(|name| TopicInfo {
             partitions: inputs.get(&name).copied().unwrap_or(0),

@@ -100,8 +100,8 @@ impl StreamThread {
         {
             return Ok(None);
         }
-        let old = self.context.wait(self.find_legacy_member())??;
-        if old.is_some() {
+        let legacy_name = self.context.wait(self.find_legacy_member())??;
+        if legacy_name.is_some() {
             session.producer_init.cancel();
         } else if !session.producer_init.is_running() {
             let config = producer_config(&session.plan);
@@ -111,7 +111,7 @@ impl StreamThread {
                 self.transaction_config(),
             );
         }
-        Ok(old)
+        Ok(legacy_name)
     }
 
     fn finish_producer_init(
@@ -183,8 +183,8 @@ impl StreamThread {
     /// group.
     pub(super) fn previous_name(&self) -> Result<String, SessionError> {
         let names = self.context.wait(self.legacy_members())?.unwrap_or_default();
-        let old = self.instance_id.strip_suffix(NAME_SUFFIX);
-        let found = names.into_iter().find(|name| Some(name.as_str()) == old);
+        let legacy_name = self.instance_id.strip_suffix(NAME_SUFFIX);
+        let found = names.into_iter().find(|name| Some(name.as_str()) == legacy_name);
         Ok(found.unwrap_or_else(|| self.instance_id.clone()))
     }
 
@@ -249,10 +249,10 @@ impl StreamThread {
     }
 
     pub(super) fn transaction_config(&self) -> TransactionConfig {
-        let mut identity = TransactionConfig::new(self.name());
-        identity.transaction_timeout_ms =
+        let mut config = TransactionConfig::new(self.name());
+        config.transaction_timeout_ms =
             self.transaction_timeout().as_millis().try_into().unwrap_or(u32::MAX);
-        identity
+        config
     }
 
     /// Creates a sender for the current guarantee, ending any transaction that this worker left
@@ -272,8 +272,8 @@ impl StreamThread {
             Guarantee::ExactlyOnceV2 => {
                 let init =
                     Transactions::init(client, producer_config(plan), self.transaction_config());
-                let made = self.context.wait(init)?;
-                Writer::Transactional(made.inspect_err(|error| self.lower_timeout(error))?)
+                let transactions = self.context.wait(init)?;
+                Writer::Transactional(transactions.inspect_err(|error| self.lower_timeout(error))?)
             }
         };
         Ok(self.sender_with(plan, writer))
@@ -309,7 +309,7 @@ pub(super) fn record(output: Output) -> ProducerRecord {
 }
 
 /// Builds the failure for an input whose result `topic` rejected.
-pub(super) fn rejected(topic: &Str, of: &Input, error: &ProduceError) -> Failure {
+pub(super) fn rejected(topic: &Str, input: &Input, error: &ProduceError) -> Failure {
     let message = format!("the topic `{topic}` rejected its result: {error}");
-    Failure { step: topic.clone(), message, input: of.clone() }
+    Failure { step: topic.clone(), message, input: input.clone() }
 }

@@ -29,8 +29,8 @@ pub(super) async fn ensure(
         topology.late_record_topic().filter(|late| Some(*late) != topology.dead_letter_topic());
     for topic in topology.dead_letter_topic().into_iter().chain(late) {
         let described = admin.describe_topics(&[topic.to_string()]).await?;
-        let there = described.iter().all(|topic| topic.error.is_none());
-        missing.extend((!there).then(|| NewTopic::new(topic.to_string())));
+        let exists = described.iter().all(|topic| topic.error.is_none());
+        missing.extend((!exists).then(|| NewTopic::new(topic.to_string())));
     }
     let names: Vec<String> = missing.iter().map(|topic| topic.name.clone()).collect();
     create(admin, missing).await?;
@@ -50,10 +50,11 @@ async fn correct_configs(admin: &Admin, desired: &[DesiredTopic]) -> Result<(), 
         return Ok(());
     }
     for (topic, configs) in admin.describe_topic_configs(&names).await? {
-        let own = desired.iter().find(|own| own.name.as_str() == topic);
-        let (Some(own), Ok(configs)) = (own, configs) else { continue };
+        let desired_topic =
+            desired.iter().find(|desired_topic| desired_topic.name.as_str() == topic);
+        let (Some(desired_topic), Ok(configs)) = (desired_topic, configs) else { continue };
         for (key, required) in
-            own.kind.configs().into_iter().filter(|(key, _)| *key != "segment.bytes")
+            desired_topic.kind.configs().into_iter().filter(|(key, _)| *key != "segment.bytes")
         {
             let Some(found) = limits::value(&configs, key).filter(|found| *found != required)
             else {

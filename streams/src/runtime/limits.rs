@@ -30,8 +30,9 @@ pub(super) async fn raise(
     if internal_topics.is_empty() {
         return Ok(());
     }
-    let any_time = MAX_TIMESTAMP_DIFFERENCES.map(|key| (key, i64::MAX.to_string()));
-    let desired: Vec<_> = any_time.into_iter().chain([internal(max_record_bytes)]).collect();
+    let timestamp_limits = MAX_TIMESTAMP_DIFFERENCES.map(|key| (key, i64::MAX.to_string()));
+    let desired: Vec<_> =
+        timestamp_limits.into_iter().chain([internal(max_record_bytes)]).collect();
     for (topic, configs) in admin.describe_topic_configs(internal_topics).await? {
         let Ok(configs) = configs else { continue };
         let low = desired.iter().filter(|(key, desired)| {
@@ -57,8 +58,8 @@ pub(super) struct TombstoneRetentions(BTreeMap<String, i64>);
 
 impl TombstoneRetentions {
     pub(super) fn shortest_ms<'a>(&self, ids: impl IntoIterator<Item = &'a TopicPartition>) -> i64 {
-        let known = ids.into_iter().map(|id| self.0.get(id.topic.as_str()).copied());
-        known.map(|ms| ms.unwrap_or(DEFAULT_DELETE_RETENTION_MS)).min().unwrap_or(i64::MAX)
+        let retentions = ids.into_iter().map(|id| self.0.get(id.topic.as_str()).copied());
+        retentions.map(|ms| ms.unwrap_or(DEFAULT_DELETE_RETENTION_MS)).min().unwrap_or(i64::MAX)
     }
 }
 
@@ -77,9 +78,9 @@ pub(super) async fn tombstone_retentions(
         _ => Some(i64::MAX),
     };
     let described = admin.describe_topic_configs(&Vec::from_iter(topics)).await?.into_iter();
-    let known =
+    let retentions =
         described.filter_map(|(topic, configs)| Some((topic, retention_ms(configs.ok()?)?)));
-    Ok(TombstoneRetentions(known.collect()))
+    Ok(TombstoneRetentions(retentions.collect()))
 }
 
 pub(super) fn value<'a>(configs: &'a TopicConfigs, key: &str) -> Option<&'a str> {

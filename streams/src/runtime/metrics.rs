@@ -16,10 +16,15 @@ const STATES: [WorkerState; 7] = [
 pub(super) fn render(application_id: &str, status: &WorkerStatus, unreadable: u64) -> String {
     let mut out = String::new();
     let app = escape(application_id);
-    head(&mut out, "vltava_streams_state", "gauge", "1 for the state that the worker is in.");
+    write_header(
+        &mut out,
+        "vltava_streams_state",
+        "gauge",
+        "1 for the state that the worker is in.",
+    );
     for state in STATES {
         let labels = format!("app=\"{app}\",state=\"{}\"", state.name());
-        sample(&mut out, "vltava_streams_state", &labels, u64::from(state == status.state));
+        write_sample(&mut out, "vltava_streams_state", &labels, u64::from(state == status.state));
     }
     let app = format!("app=\"{app}\"");
     let restoring = status.tasks.iter().filter(|task| task.restoring).count() as u64;
@@ -82,10 +87,10 @@ pub(super) fn render(application_id: &str, status: &WorkerStatus, unreadable: u6
             status.restarts,
         ),
     ] {
-        head(&mut out, name, kind, help);
-        sample(&mut out, name, &app, value);
+        write_header(&mut out, name, kind, help);
+        write_sample(&mut out, name, &app, value);
     }
-    head(
+    write_header(
         &mut out,
         "vltava_streams_input_lag_records",
         "gauge",
@@ -94,38 +99,38 @@ pub(super) fn render(application_id: &str, status: &WorkerStatus, unreadable: u6
     for input in status.tasks.iter().flat_map(|task| &task.inputs) {
         let labels =
             format!("{app},topic=\"{}\",partition=\"{}\"", escape(&input.topic), input.partition);
-        sample(&mut out, "vltava_streams_input_lag_records", &labels, input.lag());
+        write_sample(&mut out, "vltava_streams_input_lag_records", &labels, input.lag());
     }
     out
 }
 
 pub(super) fn add_late(out: &mut String, application_id: &str, late: u64) {
     let name = "vltava_streams_late_records_total";
-    head(out, name, "counter", "Records that missed their window or period.");
-    sample(out, name, &format!("app=\"{}\"", escape(application_id)), late);
+    write_header(out, name, "counter", "Records that missed their window or period.");
+    write_sample(out, name, &format!("app=\"{}\"", escape(application_id)), late);
 }
 
 pub(super) fn add_standbys(out: &mut String, application_id: &str, standbys: &StandbysStatus) {
     let app = format!("app=\"{}\"", escape(application_id));
     let name = "vltava_streams_standby_tasks";
-    head(out, name, "gauge", "Standby tasks of the worker.");
-    sample(out, name, &app, standbys.tasks.len() as u64);
+    write_header(out, name, "gauge", "Standby tasks of the worker.");
+    write_sample(out, name, &app, standbys.tasks.len() as u64);
     let name = "vltava_streams_standby_records_total";
-    head(out, name, "counter", "Changelog records that standby tasks have read.");
-    sample(out, name, &app, standbys.records);
+    write_header(out, name, "counter", "Changelog records that standby tasks have read.");
+    write_sample(out, name, &app, standbys.records);
     let name = "vltava_streams_standby_lag_records";
-    head(out, name, "gauge", "Changelog records that a standby task has not read yet.");
+    write_header(out, name, "gauge", "Changelog records that a standby task has not read yet.");
     for (id, lag) in standbys.tasks.iter().filter_map(|task| Some((&task.id, task.lag?))) {
-        sample(out, name, &format!("{app},task=\"{id}\""), lag);
+        write_sample(out, name, &format!("{app},task=\"{id}\""), lag);
     }
 }
 
 /// Writing to a `String` cannot fail.
-fn head(out: &mut String, name: &str, kind: &str, help: &str) {
+fn write_header(out: &mut String, name: &str, kind: &str, help: &str) {
     let _ = writeln!(out, "# HELP {name} {help}\n# TYPE {name} {kind}");
 }
 
-fn sample(out: &mut String, name: &str, labels: &str, value: u64) {
+fn write_sample(out: &mut String, name: &str, labels: &str, value: u64) {
     let _ = writeln!(out, "{name}{{{labels}}} {value}");
 }
 

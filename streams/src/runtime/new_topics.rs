@@ -28,17 +28,17 @@ impl NewTopics {
         *self.ids.entry(id.clone()).or_insert(topic_id) != topic_id
     }
 
-    pub(super) fn committed(&mut self, id: &TopicPartition, topic_id: Uuid) {
+    pub(super) fn on_commit(&mut self, id: &TopicPartition, topic_id: Uuid) {
         self.ids.insert(id.clone(), topic_id);
     }
 
     /// Records that a session stopped polling.
-    pub(super) fn stopped(&mut self, now: Instant) {
+    pub(super) fn on_session_end(&mut self, now: Instant) {
         self.absent_since.get_or_insert(now);
     }
 
     /// Records that the worker received an assignment.
-    pub(super) fn resumed(&mut self, now: Instant) {
+    pub(super) fn on_assignment(&mut self, now: Instant) {
         if self.absent_since.take().is_some_and(|since| now.duration_since(since) > MAX_SESSION_GAP)
         {
             self.ids.clear();
@@ -46,7 +46,7 @@ impl NewTopics {
     }
 
     /// Forgets all partitions except `assigned`.
-    pub(super) fn keep(&mut self, assigned: &[TopicPartition]) {
+    pub(super) fn retain_assigned(&mut self, assigned: &[TopicPartition]) {
         self.ids.retain(|id, _| assigned.contains(id));
     }
 }
@@ -63,8 +63,8 @@ mod tests {
         assert!(ids[..3].iter().all(|id| !topics.begin(id, old)));
         let are_new = |topics: &mut NewTopics| ids.each_ref().map(|id| topics.begin(id, new));
         assert_eq!(are_new(&mut topics), [true, true, true, false]);
-        topics.committed(&ids[0], new);
-        topics.keep(&ids[..2]);
+        topics.on_commit(&ids[0], new);
+        topics.retain_assigned(&ids[..2]);
         assert_eq!(are_new(&mut topics), [false, true, false, false]);
     }
 
@@ -73,13 +73,13 @@ mod tests {
         let (id, start) = (TopicPartition::new("lines", 0), Instant::now());
         let mut topics = NewTopics::default();
         topics.begin(&id, Uuid([1; 16]));
-        topics.stopped(start);
-        topics.resumed(start + MAX_SESSION_GAP);
-        topics.resumed(start + MAX_SESSION_GAP * 2);
+        topics.on_session_end(start);
+        topics.on_assignment(start + MAX_SESSION_GAP);
+        topics.on_assignment(start + MAX_SESSION_GAP * 2);
         assert!(topics.begin(&id, Uuid([2; 16])));
-        topics.stopped(start + MAX_SESSION_GAP * 2);
-        topics.stopped(start + MAX_SESSION_GAP * 3);
-        topics.resumed(start + MAX_SESSION_GAP * 4);
+        topics.on_session_end(start + MAX_SESSION_GAP * 2);
+        topics.on_session_end(start + MAX_SESSION_GAP * 3);
+        topics.on_assignment(start + MAX_SESSION_GAP * 4);
         assert!(!topics.begin(&id, Uuid([2; 16])));
     }
 }

@@ -20,8 +20,8 @@ pub(super) struct NonTransactional {
     lease: Lease,
     producer: Producer,
     /// Continues after a rejected dead letter, which is retried in a reduced form.
-    letters: Producer,
-    stops: bool,
+    dead_letter_producer: Producer,
+    stops_on_rejection: bool,
     /// In-flight results and their topics.
     pub pending: Pending<Str>,
 }
@@ -34,13 +34,19 @@ impl NonTransactional {
         lease: Lease,
         handler: ErrorHandler,
     ) -> NonTransactional {
-        let stops = handler == ErrorHandler::Stop;
-        let letters = Producer::leased(client, config.clone(), lease.clone());
-        let producer = match stops {
+        let stops_on_rejection = handler == ErrorHandler::Stop;
+        let dead_letter_producer = Producer::leased(client, config.clone(), lease.clone());
+        let producer = match stops_on_rejection {
             true => Producer::leased_until_failure(client, config, lease.clone()),
-            false => letters.clone(),
+            false => dead_letter_producer.clone(),
         };
-        NonTransactional { lease, producer, letters, stops, pending: Pending::new() }
+        NonTransactional {
+            lease,
+            producer,
+            dead_letter_producer,
+            stops_on_rejection,
+            pending: Pending::new(),
+        }
     }
 
     pub(super) fn has_ended(&self) -> bool {
@@ -50,34 +56,35 @@ impl NonTransactional {
     pub(super) async fn send(
         &mut self,
         results: &mut Results,
-        left_out: &mut Vec<Failure>,
+        skipped: &mut Vec<Failure>,
     ) -> Result<(), SessionError> {
         let (mut runs, mut next) = (Vec::new(), 0);
         while let Some(rest) = results.records.get(next..).filter(|rest| !rest.is_empty()) {
-            let (first, mut taken) = (next, Deliveries::default());
-            let sent = self.producer.send_all(rest, &mut taken).await;
-            next += taken.len();
-            runs.push((first, taken));
+            let (first, mut accepted) = (next, Deliveries::default());
+            let sent = self.producer.send_all(rest, &mut accepted).await;
+            next += accepted.len();
+            runs.push((first, accepted));
             if let Err(error) = sent
-                && let Some((record, of)) = results.records.get(next).zip(results.causes.of(next))
+                && let Some((record, input)) =
+                    results.records.get(next).zip(results.causes.of(next))
             {
-                left_out.push(self.skip_or_fail(&record.topic, of, error)?);
+                skipped.push(self.skip_or_fail(&record.topic, input, error)?);
                 next += 1;
             }
         }
         self.pending.push(results, runs, |record| record.topic);
-        self.check(Wait::ForCapacity, left_out).await
+        self.check(Wait::ForCapacity, skipped).await
     }
 
-    pub(super) async fn flush(&mut self, left_out: &mut Vec<Failure>) -> Result<(), SessionError> {
+    pub(super) async fn flush(&mut self, skipped: &mut Vec<Failure>) -> Result<(), SessionError> {
         // Errors are reported per delivery.
         let _ = self.producer.flush().await;
-        self.check(Wait::ForAll, left_out).await
+        self.check(Wait::ForAll, skipped).await
     }
 
-    async fn check(&mut self, wait: Wait, left_out: &mut Vec<Failure>) -> Result<(), SessionError> {
-        for (error, topic, of) in self.pending.take_failed(wait).await {
-            left_out.push(self.skip_or_fail(&topic, &of, error)?);
+    async fn check(&mut self, wait: Wait, skipped: &mut Vec<Failure>) -> Result<(), SessionError> {
+        for (error, topic, input) in self.pending.take_failed(wait).await {
+            skipped.push(self.skip_or_fail(&topic, &input, error)?);
         }
         Ok(())
     }
@@ -86,14 +93,18 @@ impl NonTransactional {
     fn skip_or_fail(
         &self,
         topic: &Str,
-        of: &Input,
+        input: &Input,
         error: ProduceError,
     ) -> Result<Failure, SessionError> {
         if !error.is_about_record() {
             return Err(error.into());
         }
-        let failure = rejected(topic, of, &error);
-        if self.stops { Err(SessionError::Record(Box::new(failure))) } else { Ok(failure) }
+        let failure = rejected(topic, input, &error);
+        if self.stops_on_rejection {
+            Err(SessionError::Record(Box::new(failure)))
+        } else {
+            Ok(failure)
+        }
     }
 
     /// Writes records and returns each one's rejection, if any.
@@ -103,13 +114,13 @@ impl NonTransactional {
     ) -> Result<Vec<Option<ProduceError>>, ProduceError> {
         let mut sent = Vec::with_capacity(outputs.len());
         for output in outputs {
-            sent.push(match self.letters.send(record(output)).await {
+            sent.push(match self.dead_letter_producer.send(record(output)).await {
                 Err(error) if error.is_about_record() => Err(error),
                 delivery => Ok(delivery?),
             });
         }
         // Errors are reported per delivery.
-        let _ = self.letters.flush().await;
+        let _ = self.dead_letter_producer.flush().await;
         let mut rejections = Vec::with_capacity(sent.len());
         for delivery in sent {
             let written = match delivery {

@@ -34,12 +34,12 @@ impl<'a> Counts<'a> {
         for part in topology.subtopologies().iter().filter(|part| !part.stores.is_empty()) {
             counts.follow_existing(part)?;
         }
-        let mut open = topology.internal_topics(application_id);
-        open.retain(|t| {
+        let mut unresolved = topology.internal_topics(application_id);
+        unresolved.retain(|t| {
             t.kind == InternalTopicKind::Repartition && !counts.partitions.contains_key(&t.name)
         });
         // Counts only increase, up to an existing count, so this terminates even with cycles.
-        while open.iter().filter(|topic| counts.follow_writer(topic)).count() > 0 {}
+        while unresolved.iter().filter(|topic| counts.follow_writer(topic)).count() > 0 {}
         Ok(counts)
     }
 
@@ -63,13 +63,13 @@ impl<'a> Counts<'a> {
     /// Gives all sources of `part` the partition count of the existing ones.
     fn follow_existing(&mut self, part: &Subtopology) -> Result<(), NotCopartitioned> {
         let sources = self.sources(part);
-        let known = |name| Some((name, *self.partitions.get(name)?));
-        let known: Vec<(&Str, i32)> = sources.iter().filter_map(known).collect();
-        let Some(&(_, count)) = known.first() else { return Ok(()) };
-        if known.iter().any(|(_, other)| *other != count) {
-            let named: Vec<String> =
-                known.iter().map(|(name, n)| format!("`{name}` ({n})")).collect();
-            return Err(NotCopartitioned(named.join(" and ")));
+        let existing = |name| Some((name, *self.partitions.get(name)?));
+        let existing: Vec<(&Str, i32)> = sources.iter().filter_map(existing).collect();
+        let Some(&(_, count)) = existing.first() else { return Ok(()) };
+        if existing.iter().any(|(_, other)| *other != count) {
+            let descriptions: Vec<String> =
+                existing.iter().map(|(name, n)| format!("`{name}` ({n})")).collect();
+            return Err(NotCopartitioned(descriptions.join(" and ")));
         }
         self.partitions.extend(sources.into_iter().map(|name| (name, count)));
         Ok(())
@@ -79,14 +79,14 @@ impl<'a> Counts<'a> {
     /// it changed.
     fn follow_writer(&mut self, topic: &InternalTopic) -> bool {
         let Some(count) = self.tasks(topic.subtopology) else { return false };
-        if self.partitions.get(&topic.name).is_some_and(|known| *known >= count) {
+        if self.partitions.get(&topic.name).is_some_and(|current| *current >= count) {
             return false;
         }
-        let with_state =
-            self.topology.subtopologies().iter().filter(|part| !part.stores.is_empty());
-        let together = with_state.map(|part| self.sources(part)).find(|s| s.contains(&topic.name));
-        let together = together.unwrap_or_else(|| vec![topic.name.clone()]);
-        self.partitions.extend(together.into_iter().map(|name| (name, count)));
+        let stateful = self.topology.subtopologies().iter().filter(|part| !part.stores.is_empty());
+        let copartitioned =
+            stateful.map(|part| self.sources(part)).find(|s| s.contains(&topic.name));
+        let copartitioned = copartitioned.unwrap_or_else(|| vec![topic.name.clone()]);
+        self.partitions.extend(copartitioned.into_iter().map(|name| (name, count)));
         true
     }
 }

@@ -80,10 +80,11 @@ pub(super) async fn prepare(
     let written: Vec<String> = topology.sink_topics().iter().map(ToString::to_string).collect();
     let max_batch_bytes = limits::smallest_batch(admin, &written).await?;
     let retention = OutputRetention::describe(admin, &written).await?;
-    let counted = |name: Str| known.get(&name).map(|(_, partitions)| (name, *partitions));
-    let inputs = topology.input_topics(application_id).into_iter().filter_map(counted).collect();
-    let globals = topology.globals.tables.iter().filter_map(|t| counted(t.topic.clone())).collect();
-    let partitions = known.keys().cloned().filter_map(counted).collect();
+    let with_count = |name: Str| known.get(&name).map(|(_, partitions)| (name, *partitions));
+    let inputs = topology.input_topics(application_id).into_iter().filter_map(with_count).collect();
+    let globals =
+        topology.globals.tables.iter().filter_map(|t| with_count(t.topic.clone())).collect();
+    let partitions = known.keys().cloned().filter_map(with_count).collect();
     let topic_ids = known.into_iter().map(|(name, (id, _))| (name, id)).collect();
     Ok(Plan {
         topic_ids: Arc::new(topic_ids),
@@ -120,13 +121,13 @@ async fn wait_for_topics(
             .iter()
             .filter(|topic| topic.error.is_some() || topic.partitions.is_empty())
             .map(|topic| {
-                let use_ = if sources.contains(topic.name.as_str()) { "reads" } else { "writes" };
+                let usage = if sources.contains(topic.name.as_str()) { "reads" } else { "writes" };
                 let cause = topic
                     .error
                     .as_ref()
                     .filter(|error| error.code != ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
                 let cause = cause.map(|error| format!(" ({error})")).unwrap_or_default();
-                format!("`{}`, which the app {use_}{cause}", topic.name)
+                format!("`{}`, which the app {usage}{cause}", topic.name)
             })
             .collect();
         if missing.is_empty() {

@@ -12,23 +12,23 @@ pub(super) fn is_same_partition(a: &ConsumerRecord, b: &ConsumerRecord) -> bool 
 pub(super) struct Polled {
     records: IntoIter<ConsumerRecord>,
     /// Number of records after the last returned group.
-    later: usize,
+    remaining: usize,
 }
 
 impl Polled {
     pub(super) fn new(records: Vec<ConsumerRecord>) -> Polled {
-        Polled { later: records.len(), records: records.into_iter() }
+        Polled { remaining: records.len(), records: records.into_iter() }
     }
 
     /// Returns the next partition's records. Unconsumed records are dropped.
     pub(super) fn next_partition(
         &mut self,
     ) -> Option<(TopicPartition, Take<&mut IntoIter<ConsumerRecord>>)> {
-        let untaken = self.records.len() - self.later;
-        self.records.by_ref().take(untaken).for_each(drop);
-        let same = self.records.as_slice().chunk_by(is_same_partition).next()?;
-        let (id, count) = (same.first()?.topic_partition(), same.len());
-        self.later -= count;
+        let unconsumed = self.records.len() - self.remaining;
+        self.records.by_ref().take(unconsumed).for_each(drop);
+        let chunk = self.records.as_slice().chunk_by(is_same_partition).next()?;
+        let (id, count) = (chunk.first()?.topic_partition(), chunk.len());
+        self.remaining -= count;
         Some((id, self.records.by_ref().take(count)))
     }
 }

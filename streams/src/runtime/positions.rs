@@ -107,9 +107,9 @@ impl Session {
     /// transaction markers and aborted records, so that the reported lag is accurate.
     pub(super) fn record_positions(&mut self) {
         for (id, processed) in &mut self.processed {
-            let of_task = || self.tasks.of_input(id)?.position(&id.topic, id.partition);
+            let task_position = || self.tasks.of_input(id)?.position(&id.topic, id.partition);
             let next = self.tasks.first_queued(id).or_else(|| self.consumer.position(id));
-            if let Some(next) = next.or_else(of_task).filter(|next| next != processed) {
+            if let Some(next) = next.or_else(task_position).filter(|next| next != processed) {
                 *processed = next;
                 self.uncommitted.insert(id.clone(), next);
             }

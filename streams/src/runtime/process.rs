@@ -62,9 +62,9 @@ impl StreamThread {
         let ids: Vec<TaskId> = session.tasks.tasks.keys().copied().collect();
         // A rejected result is identified by its input, which for a merged update depends on flush
         // timing.
-        let merges =
+        let can_merge =
             session.sender.transactions().is_none_or(|open| !open.rejections.affects_any_input());
-        let cache_bytes = if merges { self.context.topology.cache_max_bytes() } else { 0 };
+        let cache_bytes = if can_merge { self.context.topology.cache_max_bytes() } else { 0 };
         let cache_bytes = self.cross_session.lock().cache_limit.bytes(cache_bytes, Instant::now());
         session.sender.count_input(session.tasks.polled_bytes());
         session.tasks.share_caches(cache_bytes);
@@ -108,7 +108,8 @@ impl StreamThread {
         };
         let guarantee = sender.guarantee();
         let is_transactional = guarantee == Guarantee::ExactlyOnceV2;
-        let may_change = !is_transactional && self.context.topology.guarantee().is_none();
+        let can_enable_transactions =
+            !is_transactional && self.context.topology.guarantee().is_none();
         // Slow steps must not keep a transaction open until it times out.
         let due = is_transactional.then(|| *last_commit + self.commit_interval(guarantee));
         let (mut out, now_ms) = (Vec::new(), now_ms());
@@ -119,7 +120,7 @@ impl StreamThread {
             if task.has_more_results() {
                 return Ok(PauseReason::Send);
             }
-            if may_change && !task.is_repeatable() {
+            if can_enable_transactions && !task.is_repeatable() {
                 return Ok(PauseReason::Transactions);
             }
             let Some((input, leader_epoch)) = queues.next(now_ms) else {
@@ -160,12 +161,12 @@ impl StreamThread {
         session: &mut Session,
         flush: impl FnOnce(&mut Session) -> Result<(), SessionError>,
     ) -> Result<(), SessionError> {
-        let began = Instant::now();
+        let started = Instant::now();
         let flushed = flush(session);
         if session.sender.guarantee() == Guarantee::ExactlyOnceV2 {
             let now = Instant::now();
             let due = session.last_commit + self.commit_interval(Guarantee::ExactlyOnceV2);
-            self.cross_session.lock().cache_limit.record_flush(now - began, due, now);
+            self.cross_session.lock().cache_limit.record_flush(now - started, due, now);
         }
         flushed
     }
@@ -256,8 +257,9 @@ impl StreamThread {
                 check_topics(&session.consumer, &session.plan, &records).map(|()| records)
             }
             Err(ConsumeError::Corrupt { partition, offset, error }) => {
-                let again = session.unreadable.replace((partition.clone(), offset));
-                let failed_before = again.is_some_and(|again| again == (partition.clone(), offset));
+                let previous = session.unreadable.replace((partition.clone(), offset));
+                let failed_before =
+                    previous.is_some_and(|previous| previous == (partition.clone(), offset));
                 if failed_before {
                     let (topic, number) = (partition.topic.clone(), partition.partition);
                     let input = Input { topic, partition: number, offset, ..Input::default() };

@@ -35,11 +35,13 @@ impl PendingInit {
         &mut self,
         client: Client,
         config: ProducerConfig,
-        identity: TransactionConfig,
+        transaction_config: TransactionConfig,
     ) {
         self.0.spawn(async move {
-            find_coordinator(&client.admin(), &identity.transactional_id).await?;
-            Transactions::init(&client, config, identity).await.map_err(InitError::NoProducerId)
+            find_coordinator(&client.admin(), &transaction_config.transactional_id).await?;
+            Transactions::init(&client, config, transaction_config)
+                .await
+                .map_err(InitError::NoProducerId)
         });
     }
 

@@ -21,16 +21,17 @@ pub(super) struct Purge {
 impl Purge {
     pub(super) fn new(topology: &Topology, application_id: &str) -> Purge {
         let internal = topology.internal_topics(application_id).into_iter();
-        let own = internal.filter(|topic| topic.kind == InternalTopicKind::Repartition);
-        Purge { topics: own.map(|topic| topic.name).collect(), ..Purge::default() }
+        let repartition_topics =
+            internal.filter(|topic| topic.kind == InternalTopicKind::Repartition);
+        Purge { topics: repartition_topics.map(|topic| topic.name).collect(), ..Purge::default() }
     }
 
-    pub(super) fn committed<'a>(
+    pub(super) fn on_commit<'a>(
         &mut self,
         offsets: impl Iterator<Item = (&'a TopicPartition, &'a i64)>,
     ) {
-        let own = offsets.filter(|(id, next)| self.topics.contains(&id.topic) && **next > 0);
-        self.read.extend(own.map(|(id, next)| (id.clone(), *next)));
+        let purgeable = offsets.filter(|(id, next)| self.topics.contains(&id.topic) && **next > 0);
+        self.read.extend(purgeable.map(|(id, next)| (id.clone(), *next)));
     }
 
     /// Deletes in the background, one request at a time. A later request covers a failed one.
@@ -69,7 +70,7 @@ mod tests {
         let mut purge = Purge::new(&builder.build().unwrap(), "app");
         let names = ["other-repartition", "app-by-repartition", "app-counts-changelog", "out"];
         let offsets = names.map(|name| (TopicPartition::new(name, 0), 5));
-        purge.committed(offsets.iter().map(|(id, next)| (id, next)));
+        purge.on_commit(offsets.iter().map(|(id, next)| (id, next)));
         let expected = BTreeMap::from([(TopicPartition::new("app-by-repartition", 0), 5)]);
         assert_eq!(purge.read, expected);
     }

@@ -95,15 +95,15 @@ impl StreamThread {
     ) -> Result<(), SessionError> {
         for event in events {
             let message = match event {
-                RebalanceEvent::Revoked(gone) => {
+                RebalanceEvent::Revoked(revoked_partitions) => {
                     self.close_tasks(session, |_, inputs| {
-                        inputs.iter().any(|id| gone.contains(id))
+                        inputs.iter().any(|id| revoked_partitions.contains(id))
                     })?;
                     "the group is rebalancing"
                 }
                 RebalanceEvent::Lost(_) => {
                     tracing::warn!("the group has reassigned this worker's partitions");
-                    self.cross_session.lock().new_topics.keep(&[]);
+                    self.cross_session.lock().new_topics.retain_assigned(&[]);
                     self.revoke_tasks(session)?;
                     "joining the group again"
                 }
@@ -127,16 +127,16 @@ impl StreamThread {
         self.open_tasks(session, desired)
     }
 
-    /// Commits and closes the tasks that `is_going` selects. If the commit fails, abandons all
+    /// Commits and closes the tasks that `should_close` selects. If the commit fails, abandons all
     /// tasks, since a transaction cannot be partially aborted. The next assignment reopens the
     /// retained ones.
     fn close_tasks(
         &self,
         session: &mut Session,
-        is_going: impl Fn(TaskId, &[TopicPartition]) -> bool,
+        should_close: impl Fn(TaskId, &[TopicPartition]) -> bool,
     ) -> Result<(), SessionError> {
         let mut revoked = session.tasks.inputs();
-        revoked.retain(|id, inputs| is_going(*id, inputs));
+        revoked.retain(|id, inputs| should_close(*id, inputs));
         // A transaction must not time out while threads write their checkpoints and states are
         // opened.
         if !revoked.is_empty() || session.sender.is_in_transaction() {
@@ -148,7 +148,7 @@ impl StreamThread {
                 return self.revoke_tasks(session);
             }
         }
-        if session.restoration.tasks.iter().any(|(id, inputs)| is_going(*id, inputs)) {
+        if session.restoration.tasks.iter().any(|(id, inputs)| should_close(*id, inputs)) {
             session.restoration.stop(&self.context.shared_status);
         }
         for (id, inputs) in revoked {
@@ -189,10 +189,10 @@ impl StreamThread {
         session: &mut Session,
         assigned: &[TopicPartition],
     ) -> Result<(), SessionError> {
-        self.cross_session.lock().new_topics.resumed(Instant::now());
+        self.cross_session.lock().new_topics.on_assignment(Instant::now());
         let mut desired = self.tasks_of(session, assigned)?;
         self.close_tasks(session, |id, inputs| desired.get(&id).is_none_or(|now| now != inputs))?;
-        self.cross_session.lock().new_topics.keep(assigned);
+        self.cross_session.lock().new_topics.retain_assigned(assigned);
         session.sender.inherit_rejections(assigned);
         if session.tasks.is_empty() {
             self.renew_sender(session)?;
@@ -244,33 +244,33 @@ impl StreamThread {
         }
         self.set_standby_replicas()?;
         let (topology, application_id) = (&self.context.topology, &self.context.application_id);
-        let known = self.cross_session.lock().member_id.clone();
-        let mut who = StreamsMember::new(
-            known
+        let member_id = self.cross_session.lock().member_id.clone();
+        let mut member = StreamsMember::new(
+            member_id
                 .clone()
                 .unwrap_or_else(|| Uuid::from_random(fastrand::u128(..)).to_string().into()),
             Str::copy(&self.process_id),
             group_topology::describe(topology, application_id, &plan.inputs),
         );
-        if known.is_none() {
-            who.previous_member_id = self.context.volume.replace_member_id(&who.member_id);
-            who.previous_instance_id = Some(self.previous_name()?.into());
-            self.cross_session.lock().member_id = Some(who.member_id.clone());
+        if member_id.is_none() {
+            member.previous_member_id = self.context.volume.replace_member_id(&member.member_id);
+            member.previous_instance_id = Some(self.previous_name()?.into());
+            self.cross_session.lock().member_id = Some(member.member_id.clone());
         }
-        Ok(consumer.join_streams_group(who)?)
+        Ok(consumer.join_streams_group(member)?)
     }
 
     /// After a failed session, the worker keeps its tasks like a static member, since it may have
     /// the only complete state. A rejected member has none to keep. Best effort if the cluster is
     /// unreachable.
     pub(super) fn close_consumer(&self, consumer: &Consumer, outcome: &Result<(), SessionError>) {
-        let stays = match outcome {
+        let should_stay_in_group = match outcome {
             Ok(()) | Err(SessionError::Stopped | SessionError::Consume(ConsumeError::Group(_))) => {
                 false
             }
             Err(_) => self.is_in_streams_group(),
         };
-        if stays {
+        if should_stay_in_group {
             let _ = self.context.wait(consumer.close_without_leaving());
         } else {
             self.cross_session.lock().member_id = None;
@@ -351,8 +351,8 @@ impl StreamThread {
             return error;
         }
         self.context.shared_status.set_state(WorkerState::PendingError, Some(error.to_string()));
-        let failed = Instant::now();
-        while !self.context.stop.is_cancelled() && !consumer.is_confirmed_since(failed) {
+        let failed_at = Instant::now();
+        while !self.context.stop.is_cancelled() && !consumer.is_confirmed_since(failed_at) {
             self.sleep(RETRY_INTERVAL);
             if let Ok(Err(rejected @ ConsumeError::Group(_))) =
                 self.context.wait(consumer.poll(Duration::ZERO))
@@ -381,8 +381,8 @@ impl StreamThread {
         let mut states = Vec::new();
         for (id, inputs) in &desired {
             session.consumer.pause(inputs);
-            let shown = inputs.iter().map(|input| (input.topic.to_string(), input.partition));
-            context.shared_status.task_restoring(*id, shown.collect());
+            let partitions = inputs.iter().map(|input| (input.topic.to_string(), input.partition));
+            context.shared_status.task_restoring(*id, partitions.collect());
             states.push(context.open_state(&session.plan, *id)?);
         }
         let restore = |context: &WorkerContext, restored: &_| context.restore(states, restored);

@@ -45,8 +45,9 @@ impl SentRecord {
 
     /// Returns whether both have the same input and output topic.
     fn has_same_input_and_topic(&self, other: &SentRecord) -> bool {
-        let (own, others) = (self.result.as_ref(), other.result.as_ref());
-        self.is_from(&other.of) && own.map(|result| &result.0) == others.map(|result| &result.0)
+        let (this_result, other_result) = (self.result.as_ref(), other.result.as_ref());
+        self.is_from(&other.of)
+            && this_result.map(|result| &result.0) == other_result.map(|result| &result.0)
     }
 }
 
@@ -69,14 +70,13 @@ impl Rejections {
         let mut new: Vec<Rejection> = Vec::new();
         for (error, sent) in rejected.into_iter().take(MAX_REJECTIONS) {
             if sent.result.is_none()
-                && new.iter().any(|known| known.sent.has_same_input_and_topic(&sent))
+                && new.iter().any(|existing| existing.sent.has_same_input_and_topic(&sent))
             {
                 continue;
             }
-            let skips_all_results = self
-                .0
-                .iter()
-                .any(|known| known.sent.has_same_input_and_topic(&sent) && !known.is_reproduced);
+            let skips_all_results = self.0.iter().any(|existing| {
+                existing.sent.has_same_input_and_topic(&sent) && !existing.is_reproduced
+            });
             new.push(Rejection { sent, error, is_reproduced: false, skips_all_results });
         }
         self.0.extend(new);
@@ -99,10 +99,10 @@ impl Rejections {
 
     /// Returns the earlier rejection if the result must be skipped.
     pub(super) fn for_result(&mut self, sent: &SentRecord) -> Option<&ProduceError> {
-        let mut alike =
+        let mut matching =
             self.0.iter_mut().filter(|rejection| rejection.sent.has_same_input_and_topic(sent));
-        let rejection =
-            alike.find(|known| known.skips_all_results || known.sent.result == sent.result)?;
+        let rejection = matching
+            .find(|existing| existing.skips_all_results || existing.sent.result == sent.result)?;
         rejection.is_reproduced = true;
         Some(&rejection.error)
     }
@@ -113,20 +113,22 @@ impl Rejections {
         letters.filter(|rejection| rejection.sent.is_from(input)).map(|rejection| &rejection.error)
     }
 
-    pub(super) fn aborted(&mut self) {
+    pub(super) fn on_abort(&mut self) {
         self.0.iter_mut().for_each(|rejection| rejection.is_reproduced = false);
     }
 
     /// Forgets rejections of input before `processed`, and those of timers once one has recurred.
-    pub(super) fn committed(&mut self, processed: &BTreeMap<TopicPartition, i64>) {
-        let any_met = self.0.iter().any(|rejection| rejection.is_reproduced);
+    pub(super) fn on_commit(&mut self, processed: &BTreeMap<TopicPartition, i64>) {
+        let is_any_reproduced = self.0.iter().any(|rejection| rejection.is_reproduced);
         self.0.retain(|Rejection { sent, .. }| {
-            processed.get(&sent.partition()).map_or(!any_met, |next| sent.of.offset >= *next)
+            processed
+                .get(&sent.partition())
+                .map_or(!is_any_reproduced, |next| sent.of.offset >= *next)
         });
     }
 
     /// Forgets rejections of revoked partitions, and those of timers, whose tasks may have moved.
-    pub(super) fn assigned(&mut self, partitions: &[TopicPartition]) {
+    pub(super) fn retain_assigned(&mut self, partitions: &[TopicPartition]) {
         self.0.retain(|rejection| partitions.contains(&rejection.sent.partition()));
     }
 }
@@ -142,7 +144,7 @@ mod tests {
 
     fn reject(rejections: &mut Rejections, sent: SentRecord) {
         rejections.record(vec![(ProduceError::RecordTooLarge { bytes: 2, limit: 1 }, sent)]);
-        rejections.aborted();
+        rejections.on_abort();
     }
 
     #[test]
@@ -157,7 +159,7 @@ mod tests {
             assert_eq!(rejections.for_result(&sent(offset, value)).is_some(), is_left_out);
         }
         for (next, is_kept) in [(5, true), (6, false)] {
-            rejections.committed(&BTreeMap::from([(TopicPartition::new("in", 0), next)]));
+            rejections.on_commit(&BTreeMap::from([(TopicPartition::new("in", 0), next)]));
             assert_eq!(rejections.affects(&sent(5, "").of), is_kept);
         }
     }
@@ -167,10 +169,10 @@ mod tests {
         let (mut rejections, [own, other]) =
             (Rejections::default(), [0, 1].map(|number| TopicPartition::new("in", number)));
         reject(&mut rejections, sent(5, "first"));
-        rejections.assigned(&[own, other.clone()]);
-        rejections.committed(&BTreeMap::from([(other.clone(), 9)]));
+        rejections.retain_assigned(&[own, other.clone()]);
+        rejections.on_commit(&BTreeMap::from([(other.clone(), 9)]));
         assert!(rejections.affects_any_input());
-        rejections.assigned(&[other]);
+        rejections.retain_assigned(&[other]);
         assert!(rejections.is_empty());
     }
 
@@ -179,7 +181,7 @@ mod tests {
         let of_timer = || SentRecord::new(sent(0, "first").result, &Input::none());
         let mut rejections = Rejections::default();
         reject(&mut rejections, of_timer());
-        rejections.committed(&BTreeMap::new());
+        rejections.on_commit(&BTreeMap::new());
         assert!(!rejections.affects_any_input());
         assert!(rejections.for_result(&of_timer()).is_some());
     }

@@ -51,7 +51,12 @@ const ERROR_BACKOFF: Duration = Duration::from_secs(2);
 
 /// Returns how long the tasks can stop reading without missing a tombstone.
 fn max_outage_ms(tasks: &[RestoringTask]) -> i64 {
-    tasks.iter().map(|of| of.retention_ms).min().unwrap_or(i64::MAX).max(MIN_OUTAGE_MS)
+    tasks
+        .iter()
+        .map(|restoring| restoring.retention_ms)
+        .min()
+        .unwrap_or(i64::MAX)
+        .max(MIN_OUTAGE_MS)
 }
 
 /// Batches tasks by ascending lag. Up-to-date tasks do not wait for the others.
@@ -128,7 +133,9 @@ impl WorkerContext {
             while let Some(batch) = next_batch() {
                 // The receiver is gone if the restoration was stopped.
                 let sent = match self.restore_batch(batch) {
-                    Ok(tasks) => tasks.into_iter().all(|of| restored.send(Ok(of.task)).is_ok()),
+                    Ok(tasks) => {
+                        tasks.into_iter().all(|restoring| restored.send(Ok(restoring.task)).is_ok())
+                    }
                     Err(error) => restored.send(Err(error)).is_ok(),
                 };
                 if !sent || self.stop.is_cancelled() {
@@ -166,7 +173,7 @@ impl WorkerContext {
         for RestoringTask { task, changelogs, .. } in tasks.iter_mut() {
             // Empty changelogs are not read, so use the current leader epoch for the next write.
             for (store, log) in changelogs.iter().enumerate().filter(|(_, log)| log.end == 0) {
-                task.reached(store, log.end, log.epoch);
+                task.advance_to(store, log.end, log.epoch);
             }
         }
         loop {
@@ -217,7 +224,7 @@ impl WorkerContext {
                     .next_offset(store)
                     .max(changelog_consumer.consumer.position(id).unwrap_or(0));
                 let reached = changelogs.get(store).filter(|log| read >= log.end);
-                reached.inspect(|log| task.reached(store, read, log.epoch)).is_none()
+                reached.inspect(|log| task.advance_to(store, read, log.epoch)).is_none()
             });
         }
         Ok(())
@@ -268,11 +275,11 @@ impl WorkerContext {
         }
         if let Some(task) = ready.compensation() {
             let claims = task.changelog_outputs(task.claims(), &self.application_id).collect();
-            task.claimed(&self.write_claims(sender, claims)?)?;
+            task.record_claims(&self.write_claims(sender, claims)?)?;
         }
         while let Some(mut part) = ready.next_part()? {
             let ends = self.write_repair(sender, ready.task(), &mut part)?;
-            ready.written(&part, &ends)?;
+            ready.record_written(&part, &ends)?;
         }
         let (mut task, mut commit) = ready.begin();
         let ends = self.write_repair(sender, &task, &mut commit)?;
@@ -314,11 +321,11 @@ impl WorkerContext {
         let opened = ids.iter().map(|id| self.open_state(plan, *id)).collect::<Result<_, _>>()?;
         self.check_task_topics(plan)?;
         let mut tasks = self.begin_restoring(opened)?;
-        for of in tasks.iter_mut().filter(|of| !of.task.follows_changelogs()) {
-            self.read_to_ends(std::slice::from_mut(of))?;
+        for restoring in tasks.iter_mut().filter(|restoring| !restoring.task.follows_changelogs()) {
+            self.read_to_ends(std::slice::from_mut(restoring))?;
         }
         // Such state is ahead of its changelogs and may be the only copy.
-        tasks.retain(|of| of.task.follows_changelogs());
+        tasks.retain(|restoring| restoring.task.follows_changelogs());
         let until_ms = now_ms().saturating_add(PASS_MS.min(max_outage_ms(&tasks) / 4));
         let outcome = match self.open_changelog_consumer(&tasks, |_, _| true)? {
             Some(changelog_consumer) => self.read_pass(&changelog_consumer, &mut tasks, until_ms),
@@ -343,7 +350,8 @@ impl WorkerContext {
         tasks: &mut [RestoringTask],
         until_ms: i64,
     ) -> Result<(), SessionError> {
-        let mut behind: BTreeSet<TaskId> = tasks.iter().map(|of| of.task.id()).collect();
+        let mut behind: BTreeSet<TaskId> =
+            tasks.iter().map(|restoring| restoring.task.id()).collect();
         let mut written = Instant::now();
         loop {
             let records = changelog_consumer.poll(self, STANDBY_POLL)?;
@@ -352,18 +360,19 @@ impl WorkerContext {
             }
             self.shared_status.add_standby_records(records.len() as u64);
             changelog_consumer.apply(records, tasks)?;
-            if tasks.iter().any(|of| of.task.is_truncated()) {
+            if tasks.iter().any(|restoring| restoring.task.is_truncated()) {
                 return Ok(());
             }
             limit_memory(tasks)?;
             let is_due = written.elapsed() >= CHECKPOINT_INTERVAL;
-            for of in tasks.iter_mut() {
-                let (id, (to_ends, lag)) = (of.task.id(), lags(changelog_consumer, of));
-                if to_ends == 0 && behind.contains(&id) && of.task.record_caught_up() {
+            for restoring in tasks.iter_mut() {
+                let (id, (to_ends, lag)) =
+                    (restoring.task.id(), lags(changelog_consumer, restoring));
+                if to_ends == 0 && behind.contains(&id) && restoring.task.record_caught_up() {
                     behind.remove(&id);
                 }
                 if to_ends == 0 && is_due {
-                    of.task.checkpoint()?;
+                    restoring.task.checkpoint()?;
                 }
                 self.shared_status.set_standby_lag(id, Some(lag));
             }
@@ -375,8 +384,8 @@ impl WorkerContext {
 }
 
 /// Returns a task's lag against the end offsets from the start of the pass, and against the latest.
-fn lags(changelog_consumer: &ChangelogConsumer, of: &RestoringTask) -> (u64, u64) {
-    of.changelogs.iter().fold((0, 0), |(to_ends, lag), log| {
+fn lags(changelog_consumer: &ChangelogConsumer, restoring: &RestoringTask) -> (u64, u64) {
+    restoring.changelogs.iter().fold((0, 0), |(to_ends, lag), log| {
         let before = log.end - changelog_consumer.consumer.position(&log.id).unwrap_or(0);
         let now = changelog_consumer.consumer.current_lag(&log.id).unwrap_or(0).max(before);
         (to_ends + u64::try_from(before).unwrap_or(0), lag + u64::try_from(now).unwrap_or(0))

@@ -39,23 +39,23 @@ impl Causes {
 
     /// Takes the inputs, leaving the same capacity.
     pub(super) fn take(&mut self) -> Causes {
-        let room = Causes(Vec::with_capacity(self.0.len().min(MAX_RECORDS)));
-        std::mem::replace(self, room)
+        let empty = Causes(Vec::with_capacity(self.0.len().min(MAX_RECORDS)));
+        std::mem::replace(self, empty)
     }
 }
 
 impl Results {
     #[inline]
-    pub(super) fn add(&mut self, outputs: &mut Vec<Output>, of: Input) {
+    pub(super) fn add(&mut self, outputs: &mut Vec<Output>, input: Input) {
         if outputs.is_empty() {
             return;
         }
         if self.records.capacity() == 0 {
             self.records.reserve(MAX_RECORDS);
         }
-        self.bytes += of.bytes() + outputs.iter().map(Output::bytes).sum::<usize>();
+        self.bytes += input.bytes() + outputs.iter().map(Output::bytes).sum::<usize>();
         self.records.extend(outputs.drain(..).map(record));
-        self.causes.0.push((self.records.len(), of));
+        self.causes.0.push((self.records.len(), input));
     }
 
     /// Whether they should be sent before more are added.
@@ -66,8 +66,8 @@ impl Results {
     pub(super) fn retain(&mut self, mut keep: impl FnMut(&ProducerRecord, &Input) -> bool) {
         let (mut records, mut first) = (std::mem::take(&mut self.records).into_iter(), 0);
         for (end, input) in &mut self.causes.0 {
-            let own = records.by_ref().take(*end - first);
-            self.records.extend(own.filter(|record| keep(record, input)));
+            let input_records = records.by_ref().take(*end - first);
+            self.records.extend(input_records.filter(|record| keep(record, input)));
             first = std::mem::replace(end, self.records.len());
         }
     }

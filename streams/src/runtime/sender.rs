@@ -78,19 +78,19 @@ impl Sender {
     /// Forgets rejections for partitions outside `assigned`.
     pub(super) fn inherit_rejections(&mut self, assigned: &[TopicPartition]) {
         if let Writer::Transactional(transactions) = &mut self.writer {
-            transactions.rejections.assigned(assigned);
+            transactions.rejections.retain_assigned(assigned);
         }
     }
 
     /// Returns whether a non-transactional sender has stopped because its partitions were lost.
     pub(super) fn has_ended(&self) -> bool {
-        matches!(&self.writer, Writer::NonTransactional(plain) if plain.has_ended())
+        matches!(&self.writer, Writer::NonTransactional(sender) if sender.has_ended())
     }
 
     /// Counts polled bytes toward the limit on unacknowledged results.
     pub(super) fn count_input(&mut self, bytes: usize) {
         match &mut self.writer {
-            Writer::NonTransactional(plain) => plain.pending.count_input(bytes),
+            Writer::NonTransactional(sender) => sender.pending.count_input(bytes),
             Writer::Transactional(transactions) => transactions.pending.count_input(bytes),
         }
     }
@@ -98,7 +98,7 @@ impl Sender {
     /// Drains `results` and sends them in order.
     pub(super) async fn send(&mut self, results: &mut Results) -> Result<(), SessionError> {
         match &mut self.writer {
-            Writer::NonTransactional(plain) => plain.send(results, &mut self.rejected).await,
+            Writer::NonTransactional(sender) => sender.send(results, &mut self.rejected).await,
             Writer::Transactional(writer) => writer.send(results, &mut self.rejected).await,
         }
     }
@@ -106,7 +106,7 @@ impl Sender {
     /// Waits until all sent records are acknowledged or skipped.
     pub(super) async fn flush(&mut self) -> Result<(), SessionError> {
         match &mut self.writer {
-            Writer::NonTransactional(plain) => plain.flush(&mut self.rejected).await,
+            Writer::NonTransactional(sender) => sender.flush(&mut self.rejected).await,
             Writer::Transactional(transactions) => transactions.flush().await,
         }
     }
@@ -122,8 +122,8 @@ impl Sender {
         letters: Vec<(Output, &Input)>,
     ) -> Result<Vec<Option<ProduceError>>, SessionError> {
         match &mut self.writer {
-            Writer::NonTransactional(plain) => {
-                Ok(plain.write(letters.into_iter().map(|l| l.0).collect()).await?)
+            Writer::NonTransactional(sender) => {
+                Ok(sender.write(letters.into_iter().map(|l| l.0).collect()).await?)
             }
             Writer::Transactional(transactions) => transactions.send_dead_letters(letters).await,
         }
@@ -159,11 +159,11 @@ impl Sender {
         &mut self,
         processed: &BTreeMap<TopicPartition, i64>,
     ) -> Result<(), SessionError> {
-        let Some(transactions) = self.state_transactions_mut().filter(|of| of.is_open()) else {
+        let Some(transactions) = self.state_transactions_mut().filter(|open| open.is_open()) else {
             return Ok(());
         };
         transactions.commit().await?;
-        transactions.rejections.committed(processed);
+        transactions.rejections.on_commit(processed);
         Ok(())
     }
 

@@ -40,7 +40,7 @@ pub(super) struct SharedState {
     /// A warning that lasts while a particular member is in the group.
     group_warning: Option<String>,
     /// Whether the worker is waiting for the brokers.
-    waits: bool,
+    is_waiting_for_brokers: bool,
     /// Reason the worker is waiting for the schema registry.
     registry_wait: Option<String>,
     /// Counters of tasks that are gone.
@@ -63,7 +63,11 @@ impl SharedState {
             return None;
         }
         let notice = self.group_warning.as_ref().or(self.notice.as_ref());
-        if self.waits { Some(WAITING_FOR_BROKERS.to_owned()) } else { notice.cloned() }
+        if self.is_waiting_for_brokers {
+            Some(WAITING_FOR_BROKERS.to_owned())
+        } else {
+            notice.cloned()
+        }
     }
 }
 
@@ -73,7 +77,7 @@ pub(super) struct LongWait(SharedStatus);
 
 impl Drop for LongWait {
     fn drop(&mut self) {
-        self.0.0.lock().waits = false;
+        self.0.0.lock().is_waiting_for_brokers = false;
     }
 }
 
@@ -129,7 +133,7 @@ impl SharedStatus {
         self.0.lock().state
     }
 
-    pub(super) fn restarted(&self) {
+    pub(super) fn record_restart(&self) {
         self.0.lock().restarts += 1;
     }
 
@@ -170,7 +174,7 @@ impl SharedStatus {
     /// Reports unresponsive brokers until the returned guard is dropped.
     pub(super) fn report_long_wait(&self) -> LongWait {
         tracing::warn!("{WAITING_FOR_BROKERS}");
-        self.0.lock().waits = true;
+        self.0.lock().is_waiting_for_brokers = true;
         LongWait(self.clone())
     }
 
@@ -187,7 +191,7 @@ impl SharedStatus {
         self.0.lock().registry_wait.clone()
     }
 
-    pub(super) fn committed(&self) {
+    pub(super) fn on_commit(&self) {
         self.0.lock().commits += 1;
     }
 
@@ -237,8 +241,8 @@ impl SharedStatus {
     /// Records the next offset of an input partition.
     pub(super) fn set_position(&self, topic: &str, partition: i32, position: i64) {
         for entry in self.0.lock().tasks.values_mut() {
-            if let Some(known) = entry.inputs.get_mut(&(topic.to_owned(), partition)) {
-                *known = position;
+            if let Some(current) = entry.inputs.get_mut(&(topic.to_owned(), partition)) {
+                *current = position;
             }
         }
     }

@@ -27,7 +27,7 @@ pub(super) struct Tasks {
     /// Bytes enqueued since [`Task::release_input`].
     unreleased_bytes: usize,
     /// The cache size last distributed, or `None` if the task set has changed since.
-    shared: Option<usize>,
+    distributed_bytes: Option<usize>,
     /// Tasks that received a share of the update cache.
     pub cached: Vec<TaskId>,
 }
@@ -37,7 +37,7 @@ impl Tasks {
         self.by_input.extend(inputs.iter().map(|input| (input.clone(), task.id())));
         self.queues.insert(task.id(), task.input_queues(inputs, max_idle_ms, MAX_LANES_BYTES));
         self.tasks.insert(task.id(), task);
-        self.shared = None;
+        self.distributed_bytes = None;
     }
 
     /// Closes a task that has nothing to commit, and drops the records that wait for it.
@@ -45,7 +45,7 @@ impl Tasks {
         self.by_input.retain(|_, task| *task != id);
         self.queues.remove(&id);
         self.tasks.remove(&id);
-        self.shared = None;
+        self.distributed_bytes = None;
     }
 
     pub(super) fn is_empty(&self) -> bool {
@@ -103,11 +103,12 @@ impl Tasks {
 
     /// Divides the caches, and the polled bytes, evenly among the tasks that use them.
     pub(super) fn share_caches(&mut self, update_bytes: usize) {
-        if self.shared.replace(update_bytes) != Some(update_bytes) {
+        if self.distributed_bytes.replace(update_bytes) != Some(update_bytes) {
             let cached = self.tasks.values().filter(|task| task.can_cache());
             self.cached = cached.map(Task::id).collect();
-            let with_state = self.tasks.values().filter(|task| task.has_state()).count();
-            let row_bytes = usize::try_from(*CACHE_BYTES).unwrap_or_default() / with_state.max(1);
+            let stateful_tasks = self.tasks.values().filter(|task| task.has_state()).count();
+            let row_bytes =
+                usize::try_from(*CACHE_BYTES).unwrap_or_default() / stateful_tasks.max(1);
             for task in self.tasks.values_mut() {
                 task.set_cache(update_bytes / self.cached.len().max(1));
                 task.set_row_cache_bytes(row_bytes);
@@ -150,8 +151,8 @@ impl Tasks {
 
     /// The inputs of the tasks that have anything to commit.
     pub(super) fn dirty_inputs(&self) -> impl Iterator<Item = &TopicPartition> {
-        let both = self.tasks.values().zip(self.queues.values());
-        both.filter(|(task, _)| task.is_dirty()).flat_map(|(_, queues)| queues.partitions())
+        let tasks = self.tasks.values().zip(self.queues.values());
+        tasks.filter(|(task, _)| task.is_dirty()).flat_map(|(_, queues)| queues.partitions())
     }
 
     /// Drops the tasks, discarding uncommitted work.

@@ -99,7 +99,7 @@ impl StreamThread {
         tracing::info!(%app, guarantee = %shared_status.guarantee(), "the worker starts");
         let mut backoff = BACKOFF;
         while !self.context.stop.is_cancelled() {
-            let began = Instant::now();
+            let started = Instant::now();
             match self.session() {
                 Ok(()) | Err(SessionError::Stopped) => break,
                 Err(error) if error.is_final() => {
@@ -109,7 +109,7 @@ impl StreamThread {
                 }
                 Err(error) => self.prepare_next(error),
             }
-            if began.elapsed() > BACKOFF_RESET_AFTER {
+            if started.elapsed() > BACKOFF_RESET_AFTER {
                 backoff.reset();
             }
             self.sleep(backoff.next_delay());
@@ -136,7 +136,7 @@ impl StreamThread {
             shared_status.set_state(WorkerState::Created, Some(message));
             return;
         }
-        shared_status.restarted();
+        shared_status.record_restart();
         tracing::error!(app = %self.context.application_id, error = message,
             "the session failed; restarting from the last commit");
         shared_status.set_state(WorkerState::PendingError, Some(message));
@@ -164,7 +164,7 @@ impl StreamThread {
         let plan = runtime.block_on(plan).ok_or(SessionError::Stopped)??;
         self.context.await_written_schemas()?;
         let globals = self.context.open_globals(&plan)?;
-        let _answering = self.context.serve_queries(&plan)?;
+        let _query_guard = self.context.serve_queries(&plan)?;
         shared_status.set_state(WorkerState::Rebalancing, Some("joining the group".to_owned()));
         let consumer = self.new_consumer();
         let sender = self.new_sender(&plan, consumer.lease())?;
@@ -189,10 +189,10 @@ impl StreamThread {
         };
         let outcome = self.poll_loop(&mut session);
         session.producer_init.cancel();
-        self.cross_session.lock().new_topics.stopped(Instant::now());
+        self.cross_session.lock().new_topics.on_session_end(Instant::now());
         if !session.consumer.is_member() {
             // Other workers may already have owned the partitions.
-            self.cross_session.lock().new_topics.keep(&[]);
+            self.cross_session.lock().new_topics.retain_assigned(&[]);
         }
         if outcome.is_err() {
             self.raise_timeout(&session.sender);
@@ -217,7 +217,7 @@ impl StreamThread {
                 outcome.map_err(|error| self.classify_session_error(&session.consumer, error));
         } else if [&outcome, &aborted]
             .iter()
-            .any(|of| of.as_ref().is_err_and(SessionError::is_fenced))
+            .any(|result| result.as_ref().is_err_and(SessionError::is_fenced))
         {
             // A streams group cannot detect a copied state directory that shares the transactional
             // id.
@@ -279,7 +279,7 @@ impl StreamThread {
         }
         let records = self.records_or_error(session, polled)?;
         let records = self.context.with_schemas(session, records)?;
-        let idle = records.is_empty();
+        let is_idle = records.is_empty();
         session.tasks.enqueue(records, &session.consumer);
         session.standbys.check()?;
         self.start_restored(session)?;
@@ -287,12 +287,12 @@ impl StreamThread {
         let processed = self.process(session).and_then(|()| self.advance_watermarks(session));
         session.ignore_if_partitions_lost(processed)?;
         session.tasks.pause_full_queues(&session.consumer);
-        if idle && !session.tasks.is_dirty() {
+        if is_idle && !session.tasks.is_dirty() {
             session.record_positions();
             self.report_positions(session);
         }
-        let eager = idle && self.eager.load(Ordering::Relaxed);
-        if eager || self.is_commit_due(session) {
+        let is_eager = is_idle && self.eager.load(Ordering::Relaxed);
+        if is_eager || self.is_commit_due(session) {
             self.commit(session)?;
         }
         self.check_guarantee(session)

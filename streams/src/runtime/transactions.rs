@@ -20,7 +20,7 @@ use std::time::Duration;
 pub(super) struct Transactions {
     producer: TransactionalProducer,
     /// When the open transaction began.
-    began: Option<Instant>,
+    started_at: Option<Instant>,
     /// Dead letters have no fingerprint.
     pub pending: Pending<Option<Fingerprint>>,
     pub rejections: Rejections,
@@ -48,26 +48,26 @@ impl Transactions {
     pub(super) async fn init(
         client: &Client,
         config: ProducerConfig,
-        identity: TransactionConfig,
+        transaction_config: TransactionConfig,
     ) -> Result<Transactions, TransactionError> {
-        let producer = TransactionalProducer::new(client, config, identity);
+        let producer = TransactionalProducer::new(client, config, transaction_config);
         producer.init_transactions().await?;
         let (pending, rejections) = (Pending::new(), Rejections::default());
-        Ok(Transactions { producer, began: None, pending, rejections })
+        Ok(Transactions { producer, started_at: None, pending, rejections })
     }
 
     pub(super) fn is_open(&self) -> bool {
-        self.began.is_some()
+        self.started_at.is_some()
     }
 
     pub(super) fn is_open_longer_than(&self, limit: Duration) -> bool {
-        self.began.is_some_and(|began| began.elapsed() > limit)
+        self.started_at.is_some_and(|started_at| started_at.elapsed() > limit)
     }
 
     async fn begin(&mut self) -> Result<(), TransactionError> {
         if !self.is_open() {
             retry_until_resolved(async || self.producer.begin_transaction().await).await?;
-            self.began = Some(Instant::now());
+            self.started_at = Some(Instant::now());
         }
         Ok(())
     }
@@ -75,13 +75,13 @@ impl Transactions {
     pub(super) async fn send(
         &mut self,
         results: &mut Results,
-        left_out: &mut Vec<Failure>,
+        skipped: &mut Vec<Failure>,
     ) -> Result<(), SessionError> {
         if !self.rejections.is_empty() {
-            results.retain(|record, of| {
+            results.retain(|record, input| {
                 let error =
-                    self.rejections.for_result(&SentRecord::new(Some(fingerprint(record)), of));
-                left_out.extend(error.map(|error| rejected(&record.topic, of, error)));
+                    self.rejections.for_result(&SentRecord::new(Some(fingerprint(record)), input));
+                skipped.extend(error.map(|error| rejected(&record.topic, input, error)));
                 error.is_none()
             });
         }
@@ -95,8 +95,8 @@ impl Transactions {
         letters: Vec<(Output, &Input)>,
     ) -> Result<Vec<Option<ProduceError>>, SessionError> {
         let mut results = Results::default();
-        for (letter, of) in letters {
-            results.add(&mut vec![letter], of.clone());
+        for (letter, input) in letters {
+            results.add(&mut vec![letter], input.clone());
         }
         self.take(&mut results, |_| None).await?;
         Ok(Vec::new())
@@ -112,13 +112,14 @@ impl Transactions {
             return Ok(());
         }
         self.begin().await?;
-        let mut taken = Deliveries::default();
-        let sent = self.producer.send_all(&results.records, &mut taken).await;
+        let mut accepted = Deliveries::default();
+        let sent = self.producer.send_all(&results.records, &mut accepted).await;
         let failed = sent.as_ref().err().and_then(rejection).and_then(|error| {
-            let (record, of) = (results.records.get(taken.len())?, results.causes.of(taken.len())?);
-            Some((error, keep(record), of.clone()))
+            let (record, input) =
+                (results.records.get(accepted.len())?, results.causes.of(accepted.len())?);
+            Some((error, keep(record), input.clone()))
         });
-        self.pending.push(results, vec![(0, taken)], |record| keep(&record));
+        self.pending.push(results, vec![(0, accepted)], |record| keep(&record));
         let Some(failed) = failed else { return Ok(sent?) };
         // Flush first, since the rejection may belong to an earlier record.
         self.flush().await?;
@@ -126,7 +127,7 @@ impl Transactions {
     }
 
     fn record(&mut self, rejected: Vec<Failed<Option<Fingerprint>>>) -> Result<(), SessionError> {
-        let sent = |(error, result, of)| (error, SentRecord::new(result, &of));
+        let sent = |(error, result, input)| (error, SentRecord::new(result, &input));
         self.rejections.record(rejected.into_iter().map(sent).collect());
         Err(SessionError::RejectedInTransaction)
     }
@@ -151,16 +152,16 @@ impl Transactions {
         &mut self,
         outputs: impl Iterator<Item = Output>,
     ) -> Result<Vec<RecordMetadata>, SessionError> {
-        let failed =
+        let to_session_error =
             |error| rejection(&error).map_or(error.into(), SessionError::ChangelogRejected);
         let mut sent = Vec::new();
         for records in chunks(outputs) {
             self.begin().await?;
             let mut deliveries = Deliveries::default();
-            self.producer.send_all(&records, &mut deliveries).await.map_err(failed)?;
+            self.producer.send_all(&records, &mut deliveries).await.map_err(to_session_error)?;
             sent.push(deliveries);
         }
-        self.producer.flush().await.map_err(failed)?;
+        self.producer.flush().await.map_err(to_session_error)?;
         written(sent).await.map_err(SessionError::of_changelog)
     }
 
@@ -175,14 +176,14 @@ impl Transactions {
 
     pub(super) async fn commit(&mut self) -> Result<(), TransactionError> {
         retry_until_resolved(async || self.producer.commit_transaction().await).await?;
-        self.began = None;
+        self.started_at = None;
         Ok(())
     }
 
     pub(super) async fn abort(&mut self) -> Result<(), TransactionError> {
-        if self.began.take().is_some() {
+        if self.started_at.take().is_some() {
             self.pending = Pending::new();
-            self.rejections.aborted();
+            self.rejections.on_abort();
             retry_until_resolved(async || self.producer.abort_transaction().await).await?;
         }
         Ok(())

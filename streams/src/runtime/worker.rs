@@ -213,7 +213,7 @@ fn spawn(
 /// Opens the database (on a thread that may block) and reads the worker's name.
 async fn open_state(state_dir: &Path) -> Result<(FjallStores, String), StartError> {
     let path = state_dir.to_owned();
-    let shown = path.display().to_string();
+    let display_path = path.display().to_string();
     let opened = tokio::task::spawn_blocking(move || {
         std::fs::create_dir_all(&path).map_err(OpenError::Directory)?;
         let id = process_id(&path).map_err(OpenError::Directory)?;
@@ -226,11 +226,11 @@ async fn open_state(state_dir: &Path) -> Result<(FjallStores, String), StartErro
     match opened {
         Ok(opened) => Ok(opened),
         Err(OpenError::Store(StoreError::Engine(fjall::Error::Locked))) => {
-            Err(StartError::StateInUse { path: shown })
+            Err(StartError::StateInUse { path: display_path })
         }
-        Err(OpenError::Store(source)) => Err(StartError::State { path: shown, source }),
+        Err(OpenError::Store(source)) => Err(StartError::State { path: display_path, source }),
         Err(OpenError::Directory(source)) => {
-            Err(StartError::StateDirectory { path: shown, source })
+            Err(StartError::StateDirectory { path: display_path, source })
         }
     }
 }

@@ -15,9 +15,9 @@ impl Arena {
     #[inline]
     pub(crate) fn build(&mut self, max_bytes: usize, fill: impl FnOnce(&mut BytesMut)) -> Bytes {
         if max_bytes > CHUNK_BYTES / 4 {
-            let mut own = BytesMut::with_capacity(max_bytes);
-            fill(&mut own);
-            return own.freeze();
+            let mut buffer = BytesMut::with_capacity(max_bytes);
+            fill(&mut buffer);
+            return buffer.freeze();
         }
         if self.0.capacity() < max_bytes {
             self.0 = BytesMut::with_capacity(CHUNK_BYTES);

@@ -30,8 +30,8 @@ impl RowKey {
     #[inline]
     pub(super) fn append(&mut self, more: &[u8]) {
         let length = self.length + more.len();
-        if let Some(room) = self.short.get_mut(self.length..length) {
-            room.copy_from_slice(more);
+        if let Some(spare) = self.short.get_mut(self.length..length) {
+            spare.copy_from_slice(more);
         } else {
             self.long.extend_from_slice(self.short.get(..self.length).unwrap_or_default());
             self.long.extend_from_slice(more);

@@ -29,8 +29,8 @@ impl Default for Variables {
 
 impl Variables {
     pub(crate) fn named(&mut self, name: &str) -> Variable {
-        let known = self.names.iter().position(|known| known.as_str() == name);
-        Variable(known.unwrap_or_else(|| {
+        let existing = self.names.iter().position(|existing| existing.as_str() == name);
+        Variable(existing.unwrap_or_else(|| {
             self.names.push(Str::copy(name));
             self.values.push(None);
             self.names.len() - 1
@@ -49,7 +49,7 @@ impl Variables {
 
     /// Sets the variable to the maximum of itself and `value`, and returns the result.
     pub(crate) fn raise(&mut self, variable: Variable, value: i64) -> i64 {
-        let highest = self.get(variable).map_or(value, |known| known.max(value));
+        let highest = self.get(variable).map_or(value, |existing| existing.max(value));
         self.set(variable, Some(highest));
         highest
     }

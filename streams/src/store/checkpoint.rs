@@ -56,15 +56,15 @@ impl Checkpoint {
     }
 
     pub(crate) fn decode(mut input: Bytes) -> Result<Checkpoint, MetaError> {
-        let short = |_| MetaError::NotEnough;
-        input.try_copy_to_slice(&mut [0; MARK.len()]).map_err(short)?;
+        let truncated = |_| MetaError::NotEnough;
+        input.try_copy_to_slice(&mut [0; MARK.len()]).map_err(truncated)?;
         let mut resume = Resume {
-            offset: input.try_get_i64().map_err(short)?,
-            claim: input.try_get_i64().map_err(short)?,
-            highest: input.try_get_u64().map_err(short)?,
+            offset: input.try_get_i64().map_err(truncated)?,
+            claim: input.try_get_i64().map_err(truncated)?,
+            highest: input.try_get_u64().map_err(truncated)?,
             included: None,
         };
-        if input.try_get_u8().map_err(short)? != 0 {
+        if input.try_get_u8().map_err(truncated)? != 0 {
             let included = resume.included.insert(Progress::decode(&mut input)?);
             included.decode_epochs(&mut input)?;
             included.decode_variables(&mut input)?;

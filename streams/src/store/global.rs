@@ -58,16 +58,16 @@ impl GlobalStores {
             let GlobalTable { name, topic, .. } = definition;
             let mut store = engine.open(&[name], GLOBAL_PARTITION)?;
             let topic_id = topic_ids.get(topic).copied().unwrap_or(Uuid::ZERO);
-            let is_present = |progress: &Progress| {
+            let is_current = |progress: &Progress| {
                 progress
                     .positions
                     .iter()
-                    .all(|((of, _), at)| of == topic && at.topic_id == topic_id)
+                    .all(|((input_topic, _), at)| input_topic == topic && at.topic_id == topic_id)
             };
             let progress = store.meta(0)?.and_then(|mut meta| {
                 Progress::decode(&mut meta).ok().filter(|_| meta == definition.conversion())
             });
-            let progress = progress.filter(is_present);
+            let progress = progress.filter(is_current);
             if progress.is_none() {
                 store.clear()?;
             }
@@ -86,8 +86,8 @@ impl GlobalStores {
     /// Returns the offset to resume from, or `None` for the beginning.
     pub(crate) fn position(&self, topic: &Str, partition: i32) -> Option<i64> {
         let (tables, id) = (self.0.lock(), (topic.clone(), partition));
-        let of_topic = tables.iter().filter(|table| table.definition.topic == *topic);
-        of_topic.map(|table| Some(table.progress.positions.get(&id)?.next)).min()?
+        let topic_tables = tables.iter().filter(|table| table.definition.topic == *topic);
+        topic_tables.map(|table| Some(table.progress.positions.get(&id)?.next)).min()?
     }
 
     /// Clears the tables that cannot resume in a partition with these `offsets`, in which
@@ -132,12 +132,13 @@ impl GlobalStores {
         for table in self.0.lock().iter_mut() {
             let Table { definition, topic_id, progress, is_incomplete, .. } = &mut *table;
             let topic = &definition.topic;
-            let mut own = records.iter().filter(|record| record.topic == *topic).peekable();
-            if own.peek().is_none() {
+            let mut table_records =
+                records.iter().filter(|record| record.topic == *topic).peekable();
+            if table_records.peek().is_none() {
                 continue;
             }
             let (mut rows, mut has_failed) = (BTreeMap::new(), false);
-            for record in own {
+            for record in table_records {
                 let position = Position { topic_id: *topic_id, next: record.offset + 1, epoch: -1 };
                 progress.positions.insert((topic.clone(), record.partition), position);
                 rows.extend(row(definition, record, &mut has_failed));

@@ -105,11 +105,12 @@ impl Progress {
         let mut has_advanced = false;
         for (input, position) in &other.positions {
             let name = reset_variable(&input.0);
-            let [own_reset, reset] = [&*self, other].map(|of| of.variables.get(&name).copied());
-            let by_reset = reset.unwrap_or(0).cmp(&own_reset.unwrap_or(0));
-            if self.positions.get(input).is_none_or(|own| {
-                own.topic_id == position.topic_id
-                    && (by_reset.is_gt() || (by_reset.is_eq() && position.is_after(own)))
+            let [current_reset, reset] =
+                [&*self, other].map(|progress| progress.variables.get(&name).copied());
+            let by_reset = reset.unwrap_or(0).cmp(&current_reset.unwrap_or(0));
+            if self.positions.get(input).is_none_or(|current| {
+                current.topic_id == position.topic_id
+                    && (by_reset.is_gt() || (by_reset.is_eq() && position.is_after(current)))
             }) {
                 self.positions.insert(input.clone(), *position);
                 self.variables.extend(reset.map(|reset| (name, reset)));

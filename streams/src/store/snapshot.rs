@@ -38,7 +38,7 @@ impl StoreSnapshot {
     }
 }
 
-fn refusal(kind: ErrorKind) -> StoreError {
+fn io_error(kind: ErrorKind) -> StoreError {
     StoreError::Engine(fjall::Error::Io(kind.into()))
 }
 
@@ -67,7 +67,7 @@ impl StateStore for StoreSnapshot {
         limit: usize,
     ) -> Result<Vec<(Bytes, Bytes)>, StoreError> {
         if Instant::now() >= self.deadline {
-            return Err(refusal(ErrorKind::TimedOut));
+            return Err(io_error(ErrorKind::TimedOut));
         }
         let mut found = Vec::new();
         let rows = self.snapshot.range(&self.reader.keyspace, row_bounds(range));
@@ -83,11 +83,11 @@ impl StateStore for StoreSnapshot {
     }
 
     fn commit(&mut self, _: Vec<Write>, _: Option<Vec<Bytes>>) -> Result<(), StoreError> {
-        Err(refusal(ErrorKind::ReadOnlyFilesystem))
+        Err(io_error(ErrorKind::ReadOnlyFilesystem))
     }
 
     fn clear(&mut self) -> Result<(), StoreError> {
-        Err(refusal(ErrorKind::ReadOnlyFilesystem))
+        Err(io_error(ErrorKind::ReadOnlyFilesystem))
     }
 }
 

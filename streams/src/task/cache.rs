@@ -34,7 +34,7 @@ pub(super) struct Cache {
 impl Cache {
     /// Returns whether changes are cached. A disabled cache still accepts them while flushing, to
     /// preserve order.
-    pub(super) fn takes_changes(&self) -> bool {
+    pub(super) fn accepts_changes(&self) -> bool {
         self.max_bytes > 0 || self.has_released()
     }
 
@@ -46,14 +46,14 @@ impl Cache {
     /// Merges `change` into its key's entry. The caller must then drop `change`.
     pub(super) fn put(
         &mut self,
-        unit: usize,
+        node_index: usize,
         change: &mut Forwarded,
         input: Option<&Input>,
         json: Option<&JsonText>,
     ) {
         let Some(record) = &change.record else { return };
         self.key.clear();
-        self.key.extend_from_slice(&(unit as u32).to_le_bytes());
+        self.key.extend_from_slice(&(node_index as u32).to_le_bytes());
         write_key(&record.key, &mut self.key);
         if let Some(window) = change.window {
             self.key.extend_from_slice(&window.start_ms.to_le_bytes());
@@ -69,7 +69,7 @@ impl Cache {
             None => {
                 self.bytes += ENTRY_BYTES + 2 * self.key.len();
                 add_size(&record.old, &mut self.bytes, self.max_bytes);
-                let update = Box::new(Update::new(unit, change, self.max_bytes));
+                let update = Box::new(Update::new(node_index, change, self.max_bytes));
                 self.updates.entry(Key::new(&self.key)).or_insert(update)
             }
         };

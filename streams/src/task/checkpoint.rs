@@ -51,7 +51,7 @@ impl Restoring {
 
     /// Writes a checkpoint and keeps the buffers' capacity.
     pub(crate) fn checkpoint_keeping_buffers(&mut self) -> Result<(), StoreError> {
-        if !matches!(self.mode, Local::Followed) || !std::mem::take(&mut self.has_moved) {
+        if !matches!(self.mode, Local::Followed) || !std::mem::take(&mut self.has_changes) {
             return Ok(());
         }
         if self.is_truncated {
@@ -86,7 +86,7 @@ impl Restoring {
         let has_all = self.readers.iter().all(|reader| reader.held_rows() == 0);
         if has_all {
             self.local_written_ms = Some(self.timers.wall_clock_ms);
-            self.has_moved |= self.is_partial;
+            self.has_changes |= self.is_partial;
         }
         has_all
     }
@@ -133,7 +133,7 @@ pub(super) fn read_metas(
     stores: &mut TaskStores,
     changelog_ids: &[Uuid],
 ) -> Result<Result<LocalMetadata, UnusableState>, StoreError> {
-    let of_commit = |meta: StoreMeta| Checkpoint {
+    let to_checkpoint = |meta: StoreMeta| Checkpoint {
         resume: Resume::at(meta.changelog_next, meta.claim.unwrap_or(-1)),
         meta,
     };
@@ -143,13 +143,13 @@ pub(super) fn read_metas(
         found.is_partial |= Checkpoint::is(&bytes);
         let decoded = match Checkpoint::is(&bytes) {
             true => Checkpoint::decode(bytes),
-            false => StoreMeta::decode(bytes).map(of_commit),
+            false => StoreMeta::decode(bytes).map(to_checkpoint),
         };
         match decoded {
-            Ok(of) if of.meta.changelog_id != *id => {
+            Ok(checkpoint) if checkpoint.meta.changelog_id != *id => {
                 return Ok(Err(UnusableState::ChangelogRecreated));
             }
-            Ok(of) => found.stores.push(of),
+            Ok(checkpoint) => found.stores.push(checkpoint),
             Err(error) => return Ok(Err(UnusableState::Metadata(error))),
         }
     }
@@ -158,8 +158,9 @@ pub(super) fn read_metas(
         stores.engine().clear()?;
         return Ok(Ok(found));
     };
-    let agree = found.stores.iter().all(|of| of.meta.progress == first.meta.progress);
-    if found.stores.len() < changelog_ids.len() || !agree {
+    let is_consistent =
+        found.stores.iter().all(|checkpoint| checkpoint.meta.progress == first.meta.progress);
+    if found.stores.len() < changelog_ids.len() || !is_consistent {
         return Ok(Err(UnusableState::DifferentCommits));
     }
     Ok(Ok(found))

@@ -159,7 +159,7 @@ impl Task {
         commit: Commit,
         ends: &[Option<i64>],
     ) -> Result<(), FinishError> {
-        self.follow(&commit, ends)?;
+        self.advance_changelogs(&commit, ends)?;
         Ok(self.apply(&commit, Guarantee::AtLeastOnce)?)
     }
 
@@ -185,7 +185,7 @@ impl Task {
     }
 
     /// Advances the changelog positions past the written records.
-    pub(super) fn follow(
+    pub(super) fn advance_changelogs(
         &mut self,
         commit: &Commit,
         ends: &[Option<i64>],
@@ -229,7 +229,7 @@ impl Task {
     /// Returns one claim record per store, or none if already claimed. They must be acknowledged
     /// before the first commit.
     pub(crate) fn claims(&self) -> Vec<ChangelogRecord> {
-        let stores = if self.claimed { 0 } else { self.changelogs.len() };
+        let stores = if self.has_claimed { 0 } else { self.changelogs.len() };
         let next = self.progress.commit + 1;
         (0..stores)
             .map(|store| claim_record(store, self.progress.incarnation, next, self.compensates))
@@ -246,7 +246,7 @@ impl Task {
 
     /// Records the claims' offsets. Fails if another worker has written since the changelogs were
     /// read.
-    pub(crate) fn claimed(&mut self, offsets: &[i64]) -> Result<(), FinishError> {
+    pub(crate) fn record_claims(&mut self, offsets: &[i64]) -> Result<(), FinishError> {
         for (store, offset) in offsets.iter().enumerate() {
             self.check_written(store, *offset)?;
             if let Some(changelog) = self.changelogs.get_mut(store) {
@@ -254,7 +254,7 @@ impl Task {
                 changelog.next = offset + 1;
             }
         }
-        self.claimed = true;
+        self.has_claimed = true;
         Ok(())
     }
 

@@ -91,14 +91,15 @@ impl Committer {
             Stage::FlushResults => (Stage::WriteClaims, Some(self.claims(tasks))),
             Stage::WriteClaims => {
                 for task in dirty(tasks) {
-                    let own: Vec<i64> = offsets.by_ref().take(task.claims().len()).collect();
-                    task.claimed(&own)?;
+                    let claim_offsets: Vec<i64> =
+                        offsets.by_ref().take(task.claims().len()).collect();
+                    task.record_claims(&claim_offsets)?;
                 }
                 (Stage::WriteChangelogs, Some(self.changelogs(tasks)))
             }
             Stage::WriteChangelogs => {
                 for (task, commit) in dirty(tasks).zip(&self.commits) {
-                    task.follow(commit, &commit.ends(&mut offsets))?;
+                    task.advance_changelogs(commit, &commit.ends(&mut offsets))?;
                 }
                 match (self.guarantee, self.state_guarantee) {
                     (Guarantee::ExactlyOnceV2, _) => (Stage::SendOffsets, Some(Step::SendOffsets)),

@@ -29,21 +29,21 @@ pub(super) enum Local {
 #[derive(Debug)]
 pub(super) struct Comparison {
     /// Stores whose changelogs end before the local state.
-    short: Vec<usize>,
+    truncated_stores: Vec<usize>,
     /// Keys that are in the changelogs, and not in the state.
     missing_keys: BTreeSet<(usize, Bytes)>,
 }
 
 impl Restoring {
-    /// Starts a comparison because the `short` stores are ahead of their changelogs. All changelogs
+    /// Starts a comparison because `truncated_stores` are ahead of their changelogs. All changelogs
     /// must be read from the beginning. Checkpointed state cannot replace them and is discarded.
-    pub(crate) fn compare(&mut self, short: Vec<usize>) -> Result<(), StoreError> {
+    pub(crate) fn compare(&mut self, truncated_stores: Vec<usize>) -> Result<(), StoreError> {
         tracing::warn!(task = %self.id, "a changelog ends before the local state");
         if self.is_partial {
             return self.clear_local();
         }
         self.read_from_beginning();
-        self.mode = Local::Compared(Comparison { short, missing_keys: BTreeSet::new() });
+        self.mode = Local::Compared(Comparison { truncated_stores, missing_keys: BTreeSet::new() });
         Ok(())
     }
 
@@ -66,11 +66,11 @@ impl Restoring {
         }
         self.readers = self.changelogs.iter().map(|_| ChangelogReader::new(-1)).collect();
         self.loading.fill_with(|| Loading::new(Resume::at(0, -1), 0));
-        self.has_moved = false;
+        self.has_changes = false;
     }
 
     /// Records keys missing from the local state. Returns `false` if no comparison is in progress.
-    pub(super) fn has_compared(
+    pub(super) fn compare_keys(
         &mut self,
         rows: impl IntoIterator<Item = (usize, Bytes)>,
     ) -> Result<bool, StoreError> {
@@ -86,13 +86,15 @@ impl Restoring {
     /// Concludes the comparison. Returns `true` if the changelogs are newer, in which case the
     /// local state is discarded and they must be reread.
     pub(crate) fn must_reread(&mut self) -> Result<bool, StoreError> {
-        let Local::Compared(Comparison { short, .. }) = &self.mode else { return Ok(false) };
+        let Local::Compared(Comparison { truncated_stores, .. }) = &self.mode else {
+            return Ok(false);
+        };
         let local_commit = self.local.as_ref().map_or(0, |local| local.commit);
         // Another worker that had the whole state has written every changelog since.
         let has_later = |store: &usize| {
             self.readers.get(*store).is_some_and(|reader| reader.highest() > local_commit)
         };
-        let all_have_later = short.iter().all(has_later);
+        let all_have_later = truncated_stores.iter().all(has_later);
         for (changelog, reader) in self.changelogs.iter_mut().zip(&self.readers) {
             changelog.claim = reader.claim();
         }
@@ -100,7 +102,7 @@ impl Restoring {
         let read = finish(&names, std::mem::take(&mut self.readers));
         let unfinished = read.unfinished.into_iter().flat_map(|(_, keys)| keys);
         let rows = read.rows.into_iter().map(|(store, (key, _, _)): (usize, Row)| (store, key));
-        self.has_compared(rows.chain(read.stale).chain(unfinished))?;
+        self.compare_keys(rows.chain(read.stale).chain(unfinished))?;
         let mode = std::mem::take(&mut self.mode);
         // An incomplete state rewrite has no input positions.
         let is_later = |read: Progress| read.commit > local_commit && !read.positions.is_empty();

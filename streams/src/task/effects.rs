@@ -105,8 +105,9 @@ impl Effects<'_> {
         });
         let mut headers = Vec::with_capacity(record.headers.len() + usize::from(origin.is_some()));
         // A record from a user topic may already have these headers.
-        let is_users = |(name, _): &&(Str, _)| *name != ORIGIN_HEADER && *name != WATERMARK_HEADER;
-        headers.extend(record.headers.iter().filter(is_users).cloned());
+        let is_user_header =
+            |(name, _): &&(Str, _)| *name != ORIGIN_HEADER && *name != WATERMARK_HEADER;
+        headers.extend(record.headers.iter().filter(is_user_header).cloned());
         headers.extend(origin);
         headers
     }

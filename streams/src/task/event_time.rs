@@ -57,8 +57,8 @@ impl Task {
         app: &str,
         partitions: &BTreeMap<Str, i32>,
     ) {
-        let (time, own) = (&mut self.event_time, self.id.subtopology);
-        let Some(part) = topology.subtopologies().get(own) else { return };
+        let (time, subtopology) = (&mut self.event_time, self.id.subtopology);
+        let Some(part) = topology.subtopologies().get(subtopology) else { return };
         let name = |topic: &Topic| topic.full_name(app);
         time.repartition_sinks =
             part.sinks.iter().filter(|t| t.is_repartition()).map(name).collect();
@@ -66,7 +66,7 @@ impl Task {
             topology.tie_ranks(part).into_iter().map(|(topic, rank)| (name(topic), rank)).collect();
         time.late_topic = topology.late_record_topic().cloned();
         for link in topology.links_needing_transactions() {
-            if link.reader == own && self.id.partition == 0 {
+            if link.reader == subtopology && self.id.partition == 0 {
                 let topic = name(&link.topic);
                 tracing::warn!(%app, %topic,
                     "at_least_once disables watermarks in this topic, so a backlog can make ordered \
@@ -76,9 +76,9 @@ impl Task {
         for link in topology.ordered_links() {
             let topic = name(&link.topic);
             let Some(&count) = partitions.get(&topic) else { continue };
-            if link.writer == own {
+            if link.writer == subtopology {
                 time.stampers.push(Stamper::new(topic, count, self.id.partition));
-            } else if link.reader == own {
+            } else if link.reader == subtopology {
                 let writers = topology.task_count(link.writer, app, partitions);
                 time.ordered.push(OrderedInput { topic, writers, highest: None });
             }
@@ -162,7 +162,9 @@ impl Task {
         {
             return Ok(());
         }
-        let Some(source) = self.graph.source(&input.topic).map(|s| s.unit) else { return Ok(()) };
+        let Some(source) = self.graph.source(&input.topic).map(|s| s.node_index) else {
+            return Ok(());
+        };
         let now_ms = self.stores.variables.raise(Variable::STREAM_TIME, watermark_ms);
         self.run(Trigger { input: Some(input), ..NO_INPUT }, out, failures, |graph, effects| {
             graph.advance_watermark(source, watermark_ms, effects)?;

@@ -40,14 +40,14 @@ struct TaskNode {
 }
 
 pub(super) struct Graph {
-    units: Vec<TaskNode>,
+    nodes: Vec<TaskNode>,
     pub(super) sources: Vec<Source>,
     windowed_keys: WindowedKeys,
-    /// The units that have requested [`Resume::AfterParents`].
+    /// The nodes that have requested [`Resume::AfterParents`].
     deferred: BTreeSet<usize>,
-    /// The units that have requested [`Resume::AfterSending`].
+    /// The nodes that have requested [`Resume::AfterSending`].
     unfinished: BTreeSet<usize>,
-    /// By unit, the watermark that must not overtake the updates in the task's cache.
+    /// By node index, the watermark that must not overtake the updates in the task's cache.
     pub(super) delayed_watermarks: BTreeMap<usize, i64>,
     /// Whether the processors' `init` was called.
     is_open: bool,
@@ -60,8 +60,8 @@ impl Drop for Graph {
         if !self.is_open || std::thread::panicking() {
             return;
         }
-        for unit in &mut self.units {
-            if let Kind::Processor(processor) = &mut unit.kind {
+        for node in &mut self.nodes {
+            if let Kind::Processor(processor) = &mut node.kind {
                 processor.close();
             }
         }
@@ -70,7 +70,7 @@ impl Drop for Graph {
 
 impl std::fmt::Debug for Graph {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_struct("Graph").field("units", &self.units.len()).finish_non_exhaustive()
+        f.debug_struct("Graph").field("units", &self.nodes.len()).finish_non_exhaustive()
     }
 }
 
@@ -79,8 +79,8 @@ impl Graph {
         let index: HashMap<NodeId, usize> = part.nodes.iter().copied().zip(0..).collect();
         let store_index: HashMap<usize, usize> = part.stores.iter().copied().zip(0..).collect();
         let mut sources = Vec::new();
-        let mut units = Vec::with_capacity(part.nodes.len());
-        for (unit, id) in part.nodes.iter().enumerate() {
+        let mut nodes = Vec::with_capacity(part.nodes.len());
+        for (node_index, id) in part.nodes.iter().enumerate() {
             let (node, details) = (topology.node(*id), topology.details(*id));
             let format = |topic: &Topic, changes| TopicFormat {
                 topic: topic.full_name(application_id),
@@ -95,7 +95,7 @@ impl Graph {
                 NodeKind::Source(source) => {
                     let format = format(&source.topic, source.changes);
                     sources.push(Source {
-                        unit,
+                        node_index,
                         format,
                         timestamp: details.timestamp.clone(),
                         json: RefCell::default(),
@@ -105,7 +105,7 @@ impl Graph {
                 NodeKind::Processor(supplier) => Kind::Processor(supplier()),
                 NodeKind::Sink(sink) => Kind::Sink(format(&sink.topic, sink.changes)),
             };
-            units.push(TaskNode {
+            nodes.push(TaskNode {
                 node: *id,
                 name: Str::copy(&node.name),
                 records: 0,
@@ -123,7 +123,7 @@ impl Graph {
         }
         let has_custom_repartitioner = topology.has_custom_repartitioner(part);
         Graph {
-            units,
+            nodes,
             sources,
             windowed_keys: WindowedKeys::default(),
             deferred: BTreeSet::new(),
@@ -139,7 +139,7 @@ impl Graph {
     }
 
     pub(super) fn sinks_mut(&mut self) -> impl Iterator<Item = &mut TopicFormat> {
-        self.units.iter_mut().filter_map(|unit| match &mut unit.kind {
+        self.nodes.iter_mut().filter_map(|node| match &mut node.kind {
             Kind::Sink(sink) => Some(sink),
             _ => None,
         })
@@ -152,7 +152,7 @@ impl Graph {
     }
 
     pub(super) fn take_step_counts(&mut self) -> impl Iterator<Item = (NodeId, u64)> {
-        self.units.iter_mut().map(|unit| (unit.node, std::mem::take(&mut unit.records)))
+        self.nodes.iter_mut().map(|node| (node.node, std::mem::take(&mut node.records)))
     }
 
     pub(super) fn has_one_source(&self) -> bool {
@@ -163,24 +163,24 @@ impl Graph {
         self.sources.iter().filter(|source| source.format.internal).count() > 1
     }
 
-    pub(super) fn has_cached_units(&self) -> bool {
-        self.units.iter().any(|unit| unit.is_cached)
+    pub(super) fn has_cached_nodes(&self) -> bool {
+        self.nodes.iter().any(|node| node.is_cached)
     }
 
     pub(super) fn is_sink(&self, name: &Str) -> bool {
-        self.units.iter().any(|unit| matches!(unit.kind, Kind::Sink(_)) && unit.name == *name)
+        self.nodes.iter().any(|node| matches!(node.kind, Kind::Sink(_)) && node.name == *name)
     }
 
-    pub(super) fn name(&self, unit: usize) -> Str {
-        self.units.get(unit).map(|u| u.name.clone()).unwrap_or_default()
+    pub(super) fn name(&self, node_index: usize) -> Str {
+        self.nodes.get(node_index).map(|node| node.name.clone()).unwrap_or_default()
     }
 
     /// Initializes processors children first, so that forwarded records reach initialized ones.
     pub(super) fn init(&mut self, effects: &mut Effects<'_>) -> Result<(), StoreError> {
         self.is_open = true;
-        let mut units = (0..self.units.len()).rev();
-        units.try_for_each(|unit| {
-            self.call(unit, effects, |processor, context| processor.init(context))
+        let mut nodes = (0..self.nodes.len()).rev();
+        nodes.try_for_each(|node_index| {
+            self.call(node_index, effects, |processor, context| processor.init(context))
         })
     }
 
@@ -190,22 +190,22 @@ impl Graph {
 
     /// Resumes one of the processors that have asked for it.
     pub(super) fn resume(&mut self, effects: &mut Effects<'_>) -> Result<(), StoreError> {
-        let Some(unit) = self.unfinished.pop_first() else { return Ok(()) };
-        self.call(unit, effects, |processor, context| processor.resume(context))
+        let Some(node_index) = self.unfinished.pop_first() else { return Ok(()) };
+        self.call(node_index, effects, |processor, context| processor.resume(context))
     }
 
     /// Resumes the processors that wait for their parents, which have lower indexes.
     #[inline]
     pub(super) fn run_deferred(&mut self, effects: &mut Effects<'_>) -> Result<(), StoreError> {
         while !self.deferred.is_empty()
-            && let Some(unit) = self.deferred.pop_first()
+            && let Some(node_index) = self.deferred.pop_first()
         {
-            self.call(unit, effects, |processor, context| processor.resume(context))?;
+            self.call(node_index, effects, |processor, context| processor.resume(context))?;
         }
         Ok(())
     }
 
-    /// Passes a watermark to the unit `source` and the steps that its records reach without delay.
+    /// Passes a watermark to the node `source` and the steps that its records reach without delay.
     pub(super) fn advance_watermark(
         &mut self,
         source: usize,
@@ -214,13 +214,15 @@ impl Graph {
     ) -> Result<(), StoreError> {
         // Parents have lower indexes than their children.
         let mut reached = BTreeSet::from([source]);
-        while let Some(unit) = reached.pop_first() {
-            let mut passes = unit == source;
-            self.call(unit, effects, |processor, context| {
-                processor.on_watermark(context, watermark_ms).map(|passed| passes = passed)
+        while let Some(node_index) = reached.pop_first() {
+            let mut should_propagate = node_index == source;
+            self.call(node_index, effects, |processor, context| {
+                processor
+                    .on_watermark(context, watermark_ms)
+                    .map(|passed| should_propagate = passed)
             })?;
-            for &child in self.units[unit].children.iter().filter(|_| passes) {
-                if self.units[child].is_cached && !effects.cache.is_empty() {
+            for &child in self.nodes[node_index].children.iter().filter(|_| should_propagate) {
+                if self.nodes[child].is_cached && !effects.cache.is_empty() {
                     self.delayed_watermarks.insert(child, watermark_ms);
                 } else {
                     reached.insert(child);
@@ -232,9 +234,9 @@ impl Graph {
 
     /// Flushes the first step that has buffered results. Returns `false` if none has any.
     pub(super) fn flush(&mut self, effects: &mut Effects<'_>) -> Result<bool, StoreError> {
-        for unit in 0..self.units.len() {
+        for node_index in 0..self.nodes.len() {
             let mut has_released = false;
-            self.call(unit, effects, |processor, context| {
+            self.call(node_index, effects, |processor, context| {
                 processor.flush(context).map(|released| has_released = released)
             })?;
             if has_released {
@@ -244,27 +246,27 @@ impl Graph {
         Ok(false)
     }
 
-    /// Runs a record through `unit` and its descendants.
+    /// Runs a record through a node and its descendants.
     pub(super) fn run(
         &mut self,
-        mut unit: usize,
+        mut node_index: usize,
         next: &mut Forwarded,
         effects: &mut Effects<'_>,
     ) -> Result<(), StoreError> {
         next.complete_key(&mut self.windowed_keys);
         next.child = None;
         loop {
-            let this = &mut self.units[unit];
-            this.records += 1;
-            match &this.kind {
+            let task_node = &mut self.nodes[node_index];
+            task_node.records += 1;
+            match &task_node.kind {
                 Kind::Source => {}
                 Kind::Sink(sink) => {
                     if let Some(record) = &next.record {
-                        effects.write(&this.name, sink, record);
+                        effects.write(&task_node.name, sink, record);
                     }
                     return Ok(());
                 }
-                Kind::Processor(_) => self.call(unit, effects, |processor, context| {
+                Kind::Processor(_) => self.call(node_index, effects, |processor, context| {
                     let processed = processor.process_in_place(context, &mut next.record);
                     processed.inspect_err(|_| next.record = None)
                 })?,
@@ -272,33 +274,33 @@ impl Graph {
             if next.record.is_none() {
                 return Ok(());
             }
-            match *self.units[unit].children {
+            match *self.nodes[node_index].children {
                 [child] if self.intercept(child, next, effects) => return Ok(()),
-                [child] => unit = child,
-                _ => return self.forward(unit, next, effects),
+                [child] => node_index = child,
+                _ => return self.forward(node_index, next, effects),
             }
         }
     }
 
-    /// Calls the processor of `unit`, then processes its output.
+    /// Calls the processor of a node, then processes its output.
     #[inline]
     pub(super) fn call(
         &mut self,
-        unit: usize,
+        node_index: usize,
         effects: &mut Effects<'_>,
         method: impl FnOnce(&mut dyn Processor, &mut Context<'_>) -> Result<(), ProcessError>,
     ) -> Result<(), StoreError> {
-        let Some(this) = self.units.get_mut(unit) else { return Ok(()) };
-        let Kind::Processor(processor) = &mut this.kind else { return Ok(()) };
+        let Some(task_node) = self.nodes.get_mut(node_index) else { return Ok(()) };
+        let Kind::Processor(processor) = &mut task_node.kind else { return Ok(()) };
         let mut resume = None;
         let mut context = Context {
-            out: &mut this.buffer,
+            out: &mut task_node.buffer,
             stores: effects.stores,
             timers: effects.timers,
-            unit,
-            name: &this.name,
-            children: &this.child_names,
-            connected: &this.stores,
+            node_index,
+            name: &task_node.name,
+            children: &task_node.child_names,
+            connected: &task_node.stores,
             origin: effects.origin,
             dropped: effects.dropped,
             failures: effects.failures,
@@ -306,29 +308,29 @@ impl Graph {
             resume: &mut resume,
         };
         match method(&mut **processor, &mut context) {
-            Ok(()) if this.buffer.is_empty() && resume.is_none() => Ok(()),
-            outcome => self.finish_call(unit, outcome, resume, effects),
+            Ok(()) if task_node.buffer.is_empty() && resume.is_none() => Ok(()),
+            outcome => self.finish_call(node_index, outcome, resume, effects),
         }
     }
 
     fn finish_call(
         &mut self,
-        unit: usize,
+        node_index: usize,
         outcome: Result<(), ProcessError>,
         resume: Option<Resume>,
         effects: &mut Effects<'_>,
     ) -> Result<(), StoreError> {
-        let this = &mut self.units[unit];
-        let mut out = std::mem::take(&mut this.buffer);
+        let task_node = &mut self.nodes[node_index];
+        let mut out = std::mem::take(&mut task_node.buffer);
         match outcome {
             Ok(()) => {
                 for next in &mut out {
                     let (earlier, held) = (effects.failures.len(), next.held.take());
-                    self.forward(unit, next, effects)?;
+                    self.forward(node_index, next, effects)?;
                     next.record = None;
                     if let Some(held) = held {
                         self.attribute_failures(
-                            unit,
+                            node_index,
                             &held,
                             effects.failures.iter_mut().skip(earlier),
                         );
@@ -336,19 +338,19 @@ impl Graph {
                 }
             }
             Err(ProcessError::Record(message)) => {
-                effects.failures.push(StepFailure::new(&this.name, message));
+                effects.failures.push(StepFailure::new(&task_node.name, message));
             }
             Err(ProcessError::Store(error)) => return Err(error),
         }
         match resume {
-            Some(Resume::AfterParents) => _ = self.deferred.insert(unit),
-            Some(Resume::AfterSending) => _ = self.unfinished.insert(unit),
+            Some(Resume::AfterParents) => _ = self.deferred.insert(node_index),
+            Some(Resume::AfterSending) => _ = self.unfinished.insert(node_index),
             None => {}
         }
         out.clear();
         out.shrink_to(RETAINED_RECORDS);
-        if let Some(this) = self.units.get_mut(unit) {
-            this.buffer = out;
+        if let Some(task_node) = self.nodes.get_mut(node_index) {
+            task_node.buffer = out;
         }
         Ok(())
     }
@@ -356,55 +358,60 @@ impl Graph {
     /// Attributes downstream failures to the buffered record that caused them.
     fn attribute_failures<'f>(
         &self,
-        unit: usize,
+        node_index: usize,
         held: &HeldRecord,
         failures: impl Iterator<Item = &'f mut StepFailure>,
     ) {
         for failure in failures {
-            failure.held.get_or_insert_with(|| (self.name(unit), held.clone()));
+            failure.held.get_or_insert_with(|| (self.name(node_index), held.clone()));
         }
     }
 
-    /// Passes the output of `unit` to its children.
+    /// Passes the output of a node to its children.
     fn forward(
         &mut self,
-        unit: usize,
+        node_index: usize,
         next: &mut Forwarded,
         effects: &mut Effects<'_>,
     ) -> Result<(), StoreError> {
-        let children = self.units.get(unit).map_or(0, |this| this.children.len());
+        let children = self.nodes.get(node_index).map_or(0, |task_node| task_node.children.len());
         let Some(last) = next.child.or(children.checked_sub(1)) else { return Ok(()) };
         for position in next.child.unwrap_or(0)..last {
             let mut copy = Forwarded { record: next.record.clone(), held: None, ..*next };
-            self.deliver((unit, position), &mut copy, effects)?;
+            self.deliver((node_index, position), &mut copy, effects)?;
         }
-        self.deliver((unit, last), next, effects)
+        self.deliver((node_index, last), next, effects)
     }
 
-    /// Passes a record to the child of `unit` at `position`, or caches it for that child.
+    /// Passes a record to a node's child at `position`, or caches it for that child.
     #[inline]
     fn deliver(
         &mut self,
-        (unit, position): (usize, usize),
+        (node_index, position): (usize, usize),
         next: &mut Forwarded,
         effects: &mut Effects<'_>,
     ) -> Result<(), StoreError> {
-        match self.units[unit].children.get(position) {
+        match self.nodes[node_index].children.get(position) {
             Some(&child) if !self.intercept(child, next, effects) => self.run(child, next, effects),
             _ => Ok(()),
         }
     }
 
-    /// Returns whether `unit` must not process the record now, because it was cached or the result
+    /// Returns whether the node must not process the record now, because it was cached or the result
     /// budget is exceeded.
     #[inline]
-    fn intercept(&self, unit: usize, next: &mut Forwarded, effects: &mut Effects<'_>) -> bool {
+    fn intercept(
+        &self,
+        node_index: usize,
+        next: &mut Forwarded,
+        effects: &mut Effects<'_>,
+    ) -> bool {
         if effects.result_budget.is_exceeded() {
             return true;
         }
-        let is_cached = self.units[unit].is_cached && effects.cache.takes_changes();
+        let is_cached = self.nodes[node_index].is_cached && effects.cache.accepts_changes();
         if is_cached {
-            effects.cache.put(unit, next, effects.input, effects.json);
+            effects.cache.put(node_index, next, effects.input, effects.json);
         }
         is_cached
     }

@@ -66,7 +66,7 @@ pub struct Task {
     resets: BTreeMap<Str, u64>,
     changelogs: Vec<Changelog>,
     /// Whether the latest claims are the task's.
-    claimed: bool,
+    has_claimed: bool,
     /// The unfinished commit that the next one rolls back.
     compensates: Option<CommitId>,
     is_dirty: bool,

@@ -118,14 +118,15 @@ impl InputState {
             epoch: committed.leader_epoch,
         };
         let from_group = |basis, reset| Some(Start { basis, position, reset });
-        planted!(StateOverridesGroup if self.position.is_some() && Receipt::of(committed).is_some_and(|of| of.reset == reset) => return Ok(from_state(Basis::OffsetBehind)));
+        planted!(StateOverridesGroup if self.position.is_some() && Receipt::of(committed).is_some_and(|parsed| parsed.reset == reset) => return Ok(from_state(Basis::OffsetBehind)));
         planted!(ResetIgnored if self.position.is_some() && is_reset(committed) => return Ok(from_state(Basis::OffsetBehind)));
-        let is_state_ahead = self.position.is_some_and(|own| own.is_after(&position));
+        let is_state_ahead = self.position.is_some_and(|stored| stored.is_after(&position));
         // The first release commits no leader epoch, so its interrupted commit resembles a rewind.
         if is_reset(committed) && (self.reset.is_some() || !is_state_ahead) {
             return Ok(from_group(Basis::Reset, now_ms.max(reset.saturating_add(1))));
         }
-        let receipt = Receipt::of(committed).filter(|of| of.topic_id == self.topic_id.to_string());
+        let receipt =
+            Receipt::of(committed).filter(|parsed| parsed.topic_id == self.topic_id.to_string());
         let Some(receipt) = receipt else {
             return Ok(match is_state_ahead || self.is_recreated {
                 true => from_state(Basis::OffsetBehind),
@@ -133,16 +134,17 @@ impl InputState {
             });
         };
         let names = self.stores.map(|stores| stores.names);
-        let own = receipt.state.filter(|state| Some(state.stores.names) == names);
-        if own.is_some_and(|own| {
-            own.position.is_some() && (self.position.is_none() || Some(own.stores) != self.stores)
+        let stored = receipt.state.filter(|state| Some(state.stores.names) == names);
+        if stored.is_some_and(|stored| {
+            stored.position.is_some()
+                && (self.position.is_none() || Some(stored.stores) != self.stores)
         }) {
             return Err(StateLost);
         }
-        Ok(match own {
+        Ok(match stored {
             _ if receipt.reset != reset => from_group(Basis::Edit, receipt.reset),
             _ if is_state_ahead => from_state(Basis::OffsetBehind),
-            Some(own) if own.position > self.position.map(|own| own.next) => {
+            Some(stored) if stored.position > self.position.map(|stored| stored.next) => {
                 from_state(Basis::StateBehind)
             }
             Some(_) => from_group(Basis::Group, reset),
@@ -171,8 +173,8 @@ impl InputState {
 impl Task {
     pub(crate) fn input_state(&self, id: &TopicPartition) -> InputState {
         let topic_id = self.topic_ids.get(&id.topic).copied().unwrap_or(Uuid::ZERO);
-        let known = self.progress.positions.get(&(id.topic.clone(), id.partition)).copied();
-        let position = known.filter(|position| position.topic_id == topic_id);
+        let recorded = self.progress.positions.get(&(id.topic.clone(), id.partition)).copied();
+        let position = recorded.filter(|position| position.topic_id == topic_id);
         let stores = self.has_state().then(|| StoreSet {
             names: self
                 .stores
@@ -182,7 +184,7 @@ impl Task {
             changelogs: self.changelogs.iter().fold(0, |all, log| all ^ xxh3_64(&log.id.0)),
         });
         let reset = self.progress.variables.get(&reset_variable(&id.topic)).copied();
-        InputState { topic_id, stores, position, reset, is_recreated: known != position }
+        InputState { topic_id, stores, position, reset, is_recreated: recorded != position }
     }
 
     /// Applies a decision. The next commit records a position that the state does not have yet.

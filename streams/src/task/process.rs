@@ -34,10 +34,11 @@ pub(super) fn fire_timers(
     now_ms: i64,
     effects: &mut Effects<'_>,
 ) -> Result<(), StoreError> {
-    while let Some((unit, timer)) = effects.timers.take_due(clock, now_ms) {
+    while let Some((node_index, timer)) = effects.timers.take_due(clock, now_ms) {
         graph.run_deferred(effects)?;
-        graph
-            .call(unit, effects, |processor, context| processor.on_timer(context, timer, now_ms))?;
+        graph.call(node_index, effects, |processor, context| {
+            processor.on_timer(context, timer, now_ms)
+        })?;
     }
     Ok(())
 }
@@ -170,7 +171,7 @@ impl Task {
         let Some(source) = source.filter(|_| !is_marker).map(|at| &self.graph.sources[at]) else {
             return Ok(());
         };
-        let unit = source.unit;
+        let node_index = source.node_index;
         self.counters.processed += 1;
         self.event_time.counts.read += u64::from(!is_internal);
         let mut next = Forwarded::new(Record::default());
@@ -179,7 +180,8 @@ impl Task {
         if let Some(message) =
             read_error.or_else(|| self.check_timestamp_ahead(record.timestamp_ms))
         {
-            let failure = Failure { step: self.graph.name(unit), message, input: input.clone() };
+            let failure =
+                Failure { step: self.graph.name(node_index), message, input: input.clone() };
             self.handle_failure(self.handlers.deserialization, failure, failures);
             return Ok(());
         }
@@ -199,7 +201,7 @@ impl Task {
         });
         let trigger = Trigger { input: Some(input), json: json.as_ref(), lineage };
         self.run(trigger, out, failures, |graph, effects| {
-            graph.run(unit, &mut next, effects)?;
+            graph.run(node_index, &mut next, effects)?;
             now_ms.map_or(Ok(()), |now_ms| fire_timers(graph, Clock::StreamTime, now_ms, effects))
         })
     }
@@ -305,7 +307,7 @@ impl Task {
 
     /// Whether any of its updates can be merged.
     pub(crate) fn can_cache(&self) -> bool {
-        self.graph.has_cached_units()
+        self.graph.has_cached_nodes()
     }
 
     /// Sets the cache size. If enabled, the caller must call [`Task::flush_cache`] before each
@@ -339,7 +341,7 @@ impl Task {
             return Ok(Some(input));
         }
         if self.cache.is_empty()
-            && let Some((unit, watermark_ms)) = self.graph.delayed_watermarks.pop_first()
+            && let Some((node_index, watermark_ms)) = self.graph.delayed_watermarks.pop_first()
         {
             // A foreign-key join addresses its responses to the input's partition.
             let input = Input { partition: self.id.partition, ..Input::none() };
@@ -347,7 +349,7 @@ impl Task {
                 Trigger { input: Some(&input), ..NO_INPUT },
                 out,
                 failures,
-                |graph, effects| graph.advance_watermark(unit, watermark_ms, effects),
+                |graph, effects| graph.advance_watermark(node_index, watermark_ms, effects),
             )?;
             return Ok(Some(input));
         }
@@ -355,7 +357,7 @@ impl Task {
         let json = update.json();
         let trigger = Trigger { input: Some(&update.input), json: json.as_ref(), lineage: None };
         self.run(trigger, out, failures, |graph, effects| {
-            graph.run(update.unit, &mut update.change, effects)
+            graph.run(update.node_index, &mut update.change, effects)
         })?;
         Ok(Some(update.input))
     }

@@ -131,7 +131,7 @@ impl InputQueues {
         self.lanes().filter_map(|(id, lanes)| Some((id, lanes.take_seek()?)))
     }
 
-    fn has_several(&self) -> bool {
+    fn has_multiple_inputs(&self) -> bool {
         self.queues.len() > 1
     }
 
@@ -156,7 +156,7 @@ impl InputQueues {
         leader_epoch: Option<i32>,
         timestamp_of: impl Fn(&Input) -> i64,
     ) {
-        let has_several = self.has_several();
+        let has_multiple_inputs = self.has_multiple_inputs();
         let Some(queue) = self.queues.iter_mut().find(|q| q.partition == *partition) else {
             return;
         };
@@ -166,7 +166,7 @@ impl InputQueues {
         queue.idle_since_ms = None;
         let first = queue.records.len();
         queue.records.extend(inputs.map(|input| Queued { input, leader_epoch, timestamp_ms: 0 }));
-        if has_several {
+        if has_multiple_inputs {
             for queued in queue.records.range_mut(first..) {
                 queued.timestamp_ms = timestamp_of(&queued.input);
                 queue.bytes += size(&queued.input);
@@ -176,7 +176,7 @@ impl InputQueues {
 
     /// Updates the lags from the consumer, after a poll's records are enqueued.
     pub(crate) fn set_lags(&mut self, lag_of: impl Fn(&TopicPartition) -> Option<i64>) {
-        if self.has_several() {
+        if self.has_multiple_inputs() {
             self.queues.iter_mut().for_each(|queue| queue.lag = lag_of(&queue.partition));
         }
     }
@@ -189,11 +189,11 @@ impl InputQueues {
             [Queue { lanes: None, .. }] => 0,
             _ => self.select(now_ms)?,
         };
-        let (has_several, queue) = (self.has_several(), &mut self.queues[input]);
+        let (has_multiple_inputs, queue) = (self.has_multiple_inputs(), &mut self.queues[input]);
         if let Some(lanes) = &mut queue.lanes {
             return lanes.pop();
         }
-        if has_several {
+        if has_multiple_inputs {
             queue.bytes -= size(&queue.records.front()?.input);
         }
         queue.records.pop_front().map(|queued| (queued.input, queued.leader_epoch))
@@ -201,7 +201,7 @@ impl InputQueues {
 
     /// Returns the index of the queue with the next record.
     fn select(&mut self, now_ms: i64) -> Option<usize> {
-        let (has_several, max_idle_ms) = (self.has_several(), self.max_idle_ms);
+        let (has_multiple_inputs, max_idle_ms) = (self.has_multiple_inputs(), self.max_idle_ms);
         let (mut next, mut lowest) = (None, (i64::MAX, usize::MAX));
         for (input, queue) in self.queues.iter().enumerate() {
             if let Some((time_ms, offset)) = queue.peek()
@@ -214,7 +214,9 @@ impl InputQueues {
         for queue in &mut self.queues {
             must_wait |= match &mut queue.lanes {
                 Some(lanes) => lanes.holds_back(next),
-                None => has_several && max_idle_ms >= 0 && queue.is_awaited(max_idle_ms, now_ms),
+                None => {
+                    has_multiple_inputs && max_idle_ms >= 0 && queue.is_awaited(max_idle_ms, now_ms)
+                }
             };
         }
         next.filter(|_| !must_wait).map(|(input, _)| input)

@@ -42,7 +42,7 @@ pub(crate) struct Restoring {
     /// The local state is at a checkpoint.
     pub(super) is_partial: bool,
     /// Whether there are changes since the last checkpoint.
-    pub(super) has_moved: bool,
+    pub(super) has_changes: bool,
     /// The log start offset of each store whose changelog has had records deleted.
     log_starts: BTreeMap<Str, i64>,
 }
@@ -72,15 +72,20 @@ impl Restoring {
         let (mut changelogs, mut readers, mut loading) = (Vec::new(), Vec::new(), Vec::new());
         for (store, id) in ids.into_iter().enumerate() {
             let (resume, read_to, epoch) = match found.get(store) {
-                Some(of) => (of.resume.clone(), of.meta.changelog_next, of.meta.changelog_epoch),
+                Some(checkpoint) => (
+                    checkpoint.resume.clone(),
+                    checkpoint.meta.changelog_next,
+                    checkpoint.meta.changelog_epoch,
+                ),
                 None => (Resume::at(0, -1), 0, UNKNOWN),
             };
             changelogs.push(Changelog::new(id, resume.offset, epoch));
             readers.push(ChangelogReader::resumed(&resume));
             loading.push(Loading::new(resume, read_to));
         }
-        let local_written_ms = found.iter().filter_map(|of| of.meta.written_ms).min();
-        let local = found.into_iter().next().map(|of| of.meta.progress);
+        let local_written_ms =
+            found.iter().filter_map(|checkpoint| checkpoint.meta.written_ms).min();
+        let local = found.into_iter().next().map(|checkpoint| checkpoint.meta.progress);
         Ok(Restoring {
             id,
             graph,
@@ -98,7 +103,7 @@ impl Restoring {
             is_truncated: false,
             loading,
             is_partial,
-            has_moved: false,
+            has_changes: false,
             log_starts: BTreeMap::new(),
         })
     }
@@ -129,8 +134,8 @@ impl Restoring {
     /// Returns the offset after the last changelog record that the state may include, and that
     /// record's leader epoch if known.
     pub(crate) fn position(&self, store: usize) -> (i64, i32) {
-        let both = self.changelogs.get(store).zip(self.loading.get(store));
-        both.map_or((0, UNKNOWN), |(log, loading)| (log.next.max(loading.read_to), log.epoch))
+        let entry = self.changelogs.get(store).zip(self.loading.get(store));
+        entry.map_or((0, UNKNOWN), |(log, loading)| (log.next.max(loading.read_to), log.epoch))
     }
 
     /// Records the leader epoch of the last applied records. Reread records do not affect the
@@ -169,7 +174,7 @@ impl Restoring {
 
     /// Advances to `end` at leader epoch `epoch`, since compaction may have removed the last
     /// records.
-    pub(crate) fn reached(&mut self, store: usize, end: i64, epoch: i32) {
+    pub(crate) fn advance_to(&mut self, store: usize, end: i64, epoch: i32) {
         if let Some(changelog) = self.changelogs.get_mut(store) {
             changelog.next = changelog.next.max(end);
             changelog.epoch = epoch;
@@ -206,10 +211,10 @@ impl Restoring {
             // A lower offset means that the changelog was truncated.
             self.is_truncated |= offset < changelog.next;
             changelog.next = offset + 1;
-            self.has_moved = true;
+            self.has_changes = true;
             reader.read(offset, row, header, &mut rows);
         }
-        if !self.has_compared(rows.iter().map(|(key, _, _)| (store, key.clone())))?
+        if !self.compare_keys(rows.iter().map(|(key, _, _)| (store, key.clone())))?
             && let Some(loading) = self.loading.get_mut(store)
         {
             loading.add(rows);
@@ -290,7 +295,7 @@ impl Restoring {
             progress: Progress { incarnation: self.incarnation, ..progress },
             changelogs: self.changelogs,
             resets: BTreeMap::new(),
-            claimed: false,
+            has_claimed: false,
             compensates,
             is_dirty: false,
             current: Default::default(),
@@ -338,8 +343,8 @@ impl Ready {
     /// match.
     pub(crate) fn begin(mut self) -> (Task, Commit) {
         let changes = std::mem::take(&mut self.changes);
-        let is_commit_of_its_own = !changes.is_empty() && self.task.compensates.is_none();
-        self.task.progress.commit += u64::from(is_commit_of_its_own);
+        let is_separate_commit = !changes.is_empty() && self.task.compensates.is_none();
+        self.task.progress.commit += u64::from(is_separate_commit);
         let commit = self.task.commit_of(changes);
         (self.task, commit)
     }

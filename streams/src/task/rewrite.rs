@@ -25,7 +25,7 @@ pub(super) struct Rewriting {
 
 impl Ready {
     /// Returns the next part of a rewrite, or `None` if only the final commit remains. Each part
-    /// must be acknowledged and passed to [`Ready::written`] before the next.
+    /// must be acknowledged and passed to [`Ready::record_written`] before the next.
     pub(crate) fn next_part(&mut self) -> Result<Option<Commit>, StoreError> {
         let Some(rewriting) = &mut self.rewriting else { return Ok(None) };
         let task = &mut self.task;
@@ -74,11 +74,11 @@ impl Ready {
     }
 
     /// Records the offsets of a written part.
-    pub(crate) fn written(
+    pub(crate) fn record_written(
         &mut self,
         part: &Commit,
         ends: &[Option<i64>],
     ) -> Result<(), FinishError> {
-        self.task.follow(part, ends)
+        self.task.advance_changelogs(part, ends)
     }
 }

@@ -24,7 +24,7 @@ pub(super) enum SourceError {
 }
 
 pub(super) struct Source {
-    pub unit: usize,
+    pub node_index: usize,
     pub format: TopicFormat,
     pub timestamp: Option<TimestampExtractor>,
     pub json: RefCell<LayoutReader>,
@@ -41,11 +41,11 @@ impl Source {
         let format = &self.format;
         record.key = format.key.read(input.key.as_ref()).map_err(SourceError::Key)?;
         (record.old, record.value) = self.read_value(input).map_err(SourceError::Value)?;
-        let is_users = |(name, _): &&(Str, _)| {
+        let is_user_header = |(name, _): &&(Str, _)| {
             !format.internal || (*name != ORIGIN_HEADER && *name != WATERMARK_HEADER)
         };
-        if input.headers.iter().any(|header| is_users(&header)) {
-            record.headers = input.headers.iter().filter(is_users).cloned().collect();
+        if input.headers.iter().any(|header| is_user_header(&header)) {
+            record.headers = input.headers.iter().filter(is_user_header).cloned().collect();
         }
         record.timestamp_ms = input.timestamp_ms;
         if let Some(extract) = &self.timestamp {

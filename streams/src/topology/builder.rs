@@ -42,12 +42,12 @@ pub enum TopologyError {
 
 /// Checks that `name` can be part of a topic name.
 pub fn check_name(name: &str) -> Result<(), TopologyError> {
-    let fits = !name.is_empty()
+    let is_valid = !name.is_empty()
         && name.len() <= MAX_NAME_CHARS
         && name != "."
         && name != ".."
         && name.chars().all(|c| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-'));
-    if fits { Ok(()) } else { Err(TopologyError::BadName(name.to_owned())) }
+    if is_valid { Ok(()) } else { Err(TopologyError::BadName(name.to_owned())) }
 }
 
 /// A topology under construction.

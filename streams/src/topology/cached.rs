@@ -14,7 +14,9 @@ impl Topology {
         let is_table = |node| self.details(node).view.is_some();
         let leaves_table = !is_table(id)
             && self.node(id).stores.is_empty()
-            && self.only_parent(id).is_some_and(|parent| is_table(parent) && self.updates(parent));
+            && self
+                .only_parent(id)
+                .is_some_and(|parent| is_table(parent) && self.forwards_every_update(parent));
         leaves_table
             && (self.leads_to_no_state(id) || self.initial_guarantee() == Guarantee::ExactlyOnceV2)
     }
@@ -27,23 +29,23 @@ impl Topology {
 
     /// Whether `table` forwards every update of a store's rows. `suppress` and windows that emit
     /// when they close have merged theirs.
-    fn updates(&self, table: NodeId) -> bool {
-        let mut above = std::iter::successors(Some(table), |node| self.only_parent(*node));
-        above
+    fn forwards_every_update(&self, table: NodeId) -> bool {
+        let mut ancestors = std::iter::successors(Some(table), |node| self.only_parent(*node));
+        ancestors
             .find(|node| !self.node(*node).stores.is_empty())
             .is_some_and(|node| self.details(node).stores_rows && self.node(node).stores.len() == 1)
     }
 
     fn leads_to_no_state(&self, id: NodeId) -> bool {
-        let (mut open, mut seen) = (vec![id], std::collections::BTreeSet::new());
-        while let Some(id) = open.pop() {
+        let (mut stack, mut seen) = (vec![id], std::collections::BTreeSet::new());
+        while let Some(id) = stack.pop() {
             let node = self.node(id);
             let repartitions = matches!(&node.kind,
                 NodeKind::Sink(sink) if matches!(sink.topic, Topic::Repartition(_)));
             if repartitions || !node.stores.is_empty() {
                 return false;
             }
-            open.extend(node.children.iter().filter(|child| seen.insert(**child)));
+            stack.extend(node.children.iter().filter(|child| seen.insert(**child)));
         }
         true
     }

@@ -142,10 +142,10 @@ impl Topology {
         self.topics(|s| &s.sinks)
     }
 
-    fn topics(&self, of: impl Fn(&Subtopology) -> &Vec<Topic>) -> BTreeSet<Str> {
+    fn topics(&self, select: impl Fn(&Subtopology) -> &Vec<Topic>) -> BTreeSet<Str> {
         self.subtopologies
             .iter()
-            .flat_map(|s| of(s).iter())
+            .flat_map(|s| select(s).iter())
             .filter_map(|topic| match topic {
                 Topic::External(name) => Some(name.clone()),
                 Topic::Repartition(_) => None,

@@ -157,12 +157,12 @@ impl Topology {
         app: &str,
         partitions: &BTreeMap<Str, i32>,
     ) -> Vec<TopicPartition> {
-        let of_topic = |topic: &Topic| {
+        let topic_partitions = |topic: &Topic| {
             let name = topic.full_name(app);
             let numbers = 0..partitions.get(&name).copied().unwrap_or(0);
             numbers.map(move |number| TopicPartition::new(name.clone(), number))
         };
-        self.subtopologies[part].sources.iter().flat_map(of_topic).collect()
+        self.subtopologies[part].sources.iter().flat_map(topic_partitions).collect()
     }
 
     pub(crate) fn task_count(

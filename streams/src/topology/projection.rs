@@ -52,14 +52,16 @@ impl Topology {
     fn fields_read(&self, source: NodeId) -> Fields {
         // A value from a repartition topic is serialized again if it contains a decimal.
         let keeps_text = matches!(&self.node(source).kind, NodeKind::Source(read) if !read.topic.is_repartition());
-        let (mut fields, mut open) = (Fields::none(), BTreeSet::from([source]));
+        let (mut fields, mut pending) = (Fields::none(), BTreeSet::from([source]));
         // Parents have lower ids than their children, so each node is visited once.
-        while let Some(id) = open.pop_first() {
+        while let Some(id) = pending.pop_first() {
             let (node, details) = (self.node(id), self.details(id));
             let is_partitioned_by_key =
                 details.partitioner.is_none() && details.custom_partitioner.is_none();
             match &node.kind {
-                NodeKind::Source(_) if details.timestamp.is_none() => open.extend(&node.children),
+                NodeKind::Source(_) if details.timestamp.is_none() => {
+                    pending.extend(&node.children)
+                }
                 // The sink writes the text that was read.
                 NodeKind::Sink(sink)
                     if keeps_text
@@ -68,7 +70,7 @@ impl Topology {
                         && is_partitioned_by_key => {}
                 _ => {
                     fields.add(&details.value_use.reads);
-                    open.extend(node.children.iter().filter(|_| details.value_use.is_forwarded));
+                    pending.extend(node.children.iter().filter(|_| details.value_use.is_forwarded));
                 }
             }
         }

@@ -129,9 +129,11 @@ impl Topology {
     /// Returns the guarantee that a worker starts with. If none is configured, it enables
     /// transactions before opening a task of a stateful app, or when a timer requires them.
     pub fn initial_guarantee(&self) -> Guarantee {
-        let of_part = |part| needs_transactions(part) || self.has_custom_repartitioner(part);
-        let needs_transactions =
-            || !self.globals.readers.is_empty() || self.subtopologies.iter().any(of_part);
+        let requires_transactions =
+            |part| needs_transactions(part) || self.has_custom_repartitioner(part);
+        let needs_transactions = || {
+            !self.globals.readers.is_empty() || self.subtopologies.iter().any(requires_transactions)
+        };
         match self.settings.guarantee {
             Some(chosen) => chosen,
             None if needs_transactions() => Guarantee::ExactlyOnceV2,

@@ -111,8 +111,8 @@ impl GraphBuilder {
     /// Returns how far one aggregation of a buffered join may trail another by default. It covers
     /// any lag at which a lookup would still find the window, and the lag that earlier steps cause.
     pub(crate) fn default_join_grace_ms(&self, timing: &WindowTiming) -> i64 {
-        let largest = |of: fn(&GraphBuilder, NodeId) -> i64| {
-            timing.aggregations.iter().map(|node| of(self, *node)).max().unwrap_or(0)
+        let largest = |measure: fn(&GraphBuilder, NodeId) -> i64| {
+            timing.aggregations.iter().map(|node| measure(self, *node)).max().unwrap_or(0)
         };
         let open_ms = self.windowings(timing).map(Windowing::final_after_ms).min().unwrap_or(0);
         let slack_ms = largest(GraphBuilder::retention_after_end_ms).saturating_sub(open_ms);
@@ -125,13 +125,16 @@ impl GraphBuilder {
     pub(crate) fn held_aggregations(&self, timing: &WindowTiming) -> BTreeSet<NodeId> {
         let upstream: Vec<_> = timing.aggregations.iter().map(|id| self.ancestors(*id)).collect();
         let advanced = [&timing.aggregations, &timing.suppressions, &timing.buffered_joins];
-        let holds = |id: &NodeId| {
+        let holds_records = |id: &NodeId| {
             self.details[id.0].delay_ms > 0
                 && !advanced.iter().any(|steps| steps.contains(id))
                 && !upstream.iter().all(|steps| steps.contains(id))
         };
         let aggregations = timing.aggregations.iter().zip(&upstream);
-        aggregations.filter(|(_, steps)| steps.iter().any(holds)).map(|(id, _)| *id).collect()
+        aggregations
+            .filter(|(_, steps)| steps.iter().any(holds_records))
+            .map(|(id, _)| *id)
+            .collect()
     }
 
     fn retention_after_end_ms(&self, aggregation: NodeId) -> i64 {

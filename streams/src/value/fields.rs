@@ -32,12 +32,12 @@ impl Fields {
     }
 
     pub(crate) fn add(&mut self, other: &Fields) {
-        let (Fields::Only(own), Fields::Only(other)) = (&mut *self, other) else {
+        let (Fields::Only(fields), Fields::Only(other)) = (&mut *self, other) else {
             *self = Fields::All;
             return;
         };
         for (name, inner) in other.iter() {
-            Arc::make_mut(own).entry(name.clone()).or_insert_with(Fields::none).add(inner);
+            Arc::make_mut(fields).entry(name.clone()).or_insert_with(Fields::none).add(inner);
         }
     }
 
@@ -46,7 +46,7 @@ impl Fields {
     pub(crate) fn is_same(&self, other: &Fields) -> bool {
         match (self, other) {
             (Fields::All, Fields::All) => true,
-            (Fields::Only(own), Fields::Only(other)) => Arc::ptr_eq(own, other),
+            (Fields::Only(fields), Fields::Only(other)) => Arc::ptr_eq(fields, other),
             _ => false,
         }
     }

@@ -50,7 +50,8 @@ impl MapTemplate {
     /// Returns `None` if a name repeats.
     pub(crate) fn new(names: &[impl AsRef<str>]) -> Option<MapTemplate> {
         let names = names.iter().map(AsRef::as_ref);
-        let nulls: Map = names.clone().map(|name| (super::names::own(name), Value::Null)).collect();
+        let nulls: Map =
+            names.clone().map(|name| (super::names::intern_or_copy(name), Value::Null)).collect();
         let sorted: Vec<&str> = nulls.keys().map(|name| name.as_str()).collect();
         let positions: Box<[_]> =
             names.filter_map(|name| sorted.binary_search(&name).ok()).collect();

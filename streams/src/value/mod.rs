@@ -227,7 +227,7 @@ fn common_type<'a>(values: impl Iterator<Item = &'a Value>) -> Type {
         let next = value.type_of();
         common = match common {
             None => Some(next),
-            Some(known) => known.join(&next),
+            Some(current) => current.join(&next),
         };
         if common.is_none() {
             return Type::Dyn;

@@ -12,24 +12,24 @@ static NAMES: [OnceLock<Box<str>>; 2048] = [const { OnceLock::new() }; 2048];
 
 /// Interns a name. Returns `None` if it is too long, is not UTF-8, or its slot is taken.
 #[inline]
-pub(crate) fn shared(name: &[u8]) -> Option<Str> {
+pub(crate) fn intern(name: &[u8]) -> Option<Str> {
     if name.len() > MAX_NAME_BYTES {
         return None;
     }
     let hash = foldhash::fast::FixedState::default().hash_one(name);
-    let place = NAMES.get(hash as usize % NAMES.len())?;
-    let known = match place.get() {
-        Some(known) => known,
+    let slot = NAMES.get(hash as usize % NAMES.len())?;
+    let interned = match slot.get() {
+        Some(interned) => interned,
         None => {
             let name = str::from_utf8(name).ok()?;
-            place.get_or_init(|| name.into())
+            slot.get_or_init(|| name.into())
         }
     };
-    (known.as_bytes() == name).then(|| Str::from_static(known))
+    (interned.as_bytes() == name).then(|| Str::from_static(interned))
 }
 
 /// Returns the interned name, or else a copy.
-pub(crate) fn own(name: &str) -> Str {
+pub(crate) fn intern_or_copy(name: &str) -> Str {
     shared(name.as_bytes()).unwrap_or_else(|| Str::copy(name))
 }
 

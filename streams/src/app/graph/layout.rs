@@ -27,7 +27,7 @@ pub(super) struct Cell {
     pub column: usize,
 }
 
-pub(super) fn shortened(text: &str) -> String {
+pub(super) fn truncate(text: &str) -> String {
     if text.chars().count() <= MAX_LINE_CHARS {
         return text.to_owned();
     }
@@ -43,8 +43,8 @@ pub(super) fn cells(topology: &Topology) -> Vec<Cell> {
     // A node comes after its parents.
     for (i, node) in topology.nodes().iter().enumerate() {
         let read = topology.globals.readers.iter().find(|(reader, _)| reader.0 == i);
-        if let Some((table, drawn)) = read.and_then(|(_, table)| globals.get_mut(*table)) {
-            let index = *drawn.get_or_insert_with(|| add_global_table(table, &mut cells));
+        if let Some((table, cell_index)) = read.and_then(|(_, table)| globals.get_mut(*table)) {
+            let index = *cell_index.get_or_insert_with(|| add_global_table(table, &mut cells));
             parents.entry(i).or_default().push(index);
         }
         let shared = match &node.kind {
@@ -69,7 +69,7 @@ pub(super) fn cells(topology: &Topology) -> Vec<Cell> {
         }
     }
     // Global tables that are used only by queries.
-    for (table, _) in globals.iter().filter(|(_, drawn)| drawn.is_none()) {
+    for (table, _) in globals.iter().filter(|(_, cell_index)| cell_index.is_none()) {
         add_global_table(table, &mut cells);
     }
     cells
@@ -88,14 +88,15 @@ fn add_global_table(table: &GlobalTable, cells: &mut Vec<Cell>) -> usize {
 
 fn cell(described: (Kind, String, String), parents: Vec<usize>, earlier: &[Cell]) -> Cell {
     let (kind, name, detail) = described;
-    let above = || parents.iter().filter_map(|parent| earlier.get(*parent));
-    let row = above().map(|parent| parent.row + 1).max().unwrap_or(0);
+    let parent_cells = || parents.iter().filter_map(|parent| earlier.get(*parent));
+    let row = parent_cells().map(|parent| parent.row + 1).max().unwrap_or(0);
     // Place a node below its leftmost parent if that is free, and a source in a new column, so that
     // long arrows do not cross other chains.
-    let beside_all = earlier.iter().map(|cell| cell.column + 1).max().unwrap_or(0);
+    let new_column = earlier.iter().map(|cell| cell.column + 1).max().unwrap_or(0);
     let is_free =
         |column: &usize| earlier.iter().all(|cell| cell.column != *column || cell.row < row);
-    let column = above().map(|parent| parent.column).filter(is_free).min().unwrap_or(beside_all);
+    let column =
+        parent_cells().map(|parent| parent.column).filter(is_free).min().unwrap_or(new_column);
     Cell { kind, name, detail, parents, row, column }
 }
 

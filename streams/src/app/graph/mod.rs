@@ -3,7 +3,7 @@
 mod layout;
 
 use crate::Topology;
-use layout::{Cell, Kind, shortened};
+use layout::{Cell, Kind, truncate};
 
 const BOX_WIDTH: usize = 240;
 const BOX_HEIGHT: usize = 46;
@@ -49,7 +49,7 @@ fn arrow(from: &Cell, to: &Cell) -> String {
 }
 
 fn draw(cell: &Cell) -> String {
-    let look = match cell.kind {
+    let style = match cell.kind {
         Kind::Topic => r##"fill="#dbeafe""##,
         Kind::RepartitionTopic => r##"fill="#eff6ff" stroke-dasharray="5 3""##,
         Kind::Step => r##"fill="#f4f4f5" rx="12""##,
@@ -57,10 +57,10 @@ fn draw(cell: &Cell) -> String {
         Kind::GlobalTable => r##"fill="#dcfce7" rx="12""##,
     };
     let (x, y) = corner(cell);
-    let (middle, whole) = (BOX_WIDTH / 2, escape(&format!("{} ({})", cell.name, cell.detail)));
-    let (name, detail) = (escape(&shortened(&cell.name)), escape(&shortened(&cell.detail)));
+    let (middle, tooltip) = (BOX_WIDTH / 2, escape(&format!("{} ({})", cell.name, cell.detail)));
+    let (name, detail) = (escape(&truncate(&cell.name)), escape(&truncate(&cell.detail)));
     format!(
-        r##"<g transform="translate({x} {y})"><title>{whole}</title><rect width="{BOX_WIDTH}" height="{BOX_HEIGHT}" stroke="#555" {look}/><text x="{middle}" y="19" font-size="13" font-weight="bold">{name}</text><text x="{middle}" y="36" font-size="11" fill="#444">{detail}</text></g>
+        r##"<g transform="translate({x} {y})"><title>{tooltip}</title><rect width="{BOX_WIDTH}" height="{BOX_HEIGHT}" stroke="#555" {style}/><text x="{middle}" y="19" font-size="13" font-weight="bold">{name}</text><text x="{middle}" y="36" font-size="11" fill="#444">{detail}</text></g>
 "##
     )
 }

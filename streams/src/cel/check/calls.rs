@@ -3,7 +3,7 @@
 use super::{Checked, Checker, closest};
 use crate::Value;
 use crate::cel::Problem;
-use crate::cel::budget::{all_bytes, own_bytes};
+use crate::cel::budget::{deep_size, shallow_size};
 use crate::cel::functions::{FUNCTIONS, Function, MACROS, Style};
 use crate::cel::op::Op;
 use crate::cel::param::Param;
@@ -30,17 +30,17 @@ impl Checker<'_> {
             Some(namespace) => (format!("{namespace}.{}", call.func_name), None),
             None => (call.func_name.clone(), call.target.as_deref()),
         };
-        let named: Vec<&Function> = FUNCTIONS.iter().filter(|f| f.name == name).collect();
-        if named.is_empty() {
+        let overloads: Vec<&Function> = FUNCTIONS.iter().filter(|f| f.name == name).collect();
+        if overloads.is_empty() {
             return Err(self.unknown_function(expr, &name));
         }
         let args: Vec<&IdedExpr> = target.into_iter().chain(&call.args).collect();
         let style = if target.is_some() { Style::Method } else { Style::Global };
-        let found = named
+        let found = overloads
             .iter()
-            .find(|f| f.takes(args.len()) && (f.style == style || f.style == Style::Both));
+            .find(|f| f.accepts(args.len()) && (f.style == style || f.style == Style::Both));
         let Some(function) = found else {
-            let usages: Vec<&str> = named.iter().map(|f| f.usage).collect();
+            let usages: Vec<&str> = overloads.iter().map(|f| f.usage).collect();
             return Err(self.problem(expr, format!("write {}", usages.join(" or "))));
         };
         let mut ops = Vec::new();
@@ -53,7 +53,7 @@ impl Checker<'_> {
             }
             let (op, ty) = self.check(arg)?;
             let first = types.first().cloned().unwrap_or(Type::Dyn);
-            if !param.takes(&ty, &first) {
+            if !param.accepts(&ty, &first) {
                 let needs = param.needs(&first);
                 return Err(self.needs(expr, arg, &ty, &needs, param.expected(&first).as_ref()));
             }
@@ -77,25 +77,28 @@ impl Checker<'_> {
         }
         sample_arguments(function, &ops).map(run).transpose()?;
         // Only parsers return values that share no elements with their arguments.
-        let size = if function.name.starts_with("parse") { all_bytes } else { own_bytes };
+        let size = if function.name.starts_with("parse") { deep_size } else { shallow_size };
         Ok((Op::Call { run: function.run, size, args: ops.into(), pattern }, result))
     }
 
     fn unknown_function(&self, expr: &IdedExpr, name: &str) -> Problem {
         let usages = FUNCTIONS.iter().map(|f| (f.name, f.usage)).chain(MACROS.iter().copied());
-        let exact =
-            usages.clone().find(|(known, _)| known.rsplit('.').next() == name.rsplit('.').next());
-        let near = exact.or_else(|| {
-            let near = closest(name, usages.clone().map(|(known, _)| known))?;
-            usages.clone().find(|(known, _)| *known == near)
+        let exact = usages
+            .clone()
+            .find(|(candidate, _)| candidate.rsplit('.').next() == name.rsplit('.').next());
+        let suggestion = exact.or_else(|| {
+            let suggestion = closest(name, usages.clone().map(|(candidate, _)| candidate))?;
+            usages.clone().find(|(candidate, _)| *candidate == suggestion)
         });
-        let text = match (near, exact) {
+        let text = match (suggestion, exact) {
             (Some((_, usage)), Some(_)) => format!("write {usage}"),
-            (Some((near, usage)), None) => {
-                format!("there is no function `{name}`; did you mean `{near}`, as in {usage}?")
+            (Some((suggestion, usage)), None) => {
+                format!(
+                    "there is no function `{name}`; did you mean `{suggestion}`, as in {usage}?"
+                )
             }
             (None, _) => {
-                let mut names: Vec<&str> = usages.map(|(known, _)| known).collect();
+                let mut names: Vec<&str> = usages.map(|(candidate, _)| candidate).collect();
                 names.dedup();
                 format!("there is no function `{name}`, there are {}", names.join(", "))
             }
@@ -116,7 +119,9 @@ impl Checker<'_> {
             return Err(self.problem(arg, text));
         };
         let pattern = match param {
-            Param::Separator if is_text(pattern.inner()) => regex::escape(pattern.inner()),
+            Param::Separator if is_literal_separator(pattern.inner()) => {
+                regex::escape(pattern.inner())
+            }
             _ => pattern.inner().to_owned(),
         };
         RegexBuilder::new(&pattern)
@@ -146,7 +151,7 @@ fn sample_arguments(function: &Function, args: &[Op]) -> Option<Vec<Value>> {
 
 /// Returns whether a separator must be literal: it consists of regex metacharacters and is invalid
 /// or matches anything as a regex, such as `.` and `|`.
-fn is_text(separator: &str) -> bool {
-    let signs = separator.chars().all(|c| r".|*+?^$()[]{}\".contains(c));
-    signs && (!separator.contains(['[', '\\']) || Regex::new(separator).is_err())
+fn is_literal_separator(separator: &str) -> bool {
+    let has_only_metacharacters = separator.chars().all(|c| r".|*+?^$()[]{}\".contains(c));
+    has_only_metacharacters && (!separator.contains(['[', '\\']) || Regex::new(separator).is_err())
 }

@@ -87,7 +87,7 @@ impl Checker<'_> {
                     let name = Op::Const(Value::text(&select.field));
                     return Ok((Op::OptionalIndex(Box::new((op, name))), result));
                 }
-                Ok((Op::Field(Box::new(op), names::own(&select.field)), result))
+                Ok((Op::Field(Box::new(op), names::intern_or_copy(&select.field)), result))
             }
             Expr::Call(call) => self.call(expr, call),
             Expr::List(list) if !list.optional_indices.is_empty() => {
@@ -150,19 +150,19 @@ impl Checker<'_> {
         if let Some(name) = type_name(name) {
             return Ok((Op::Const(Value::text(name)), Type::String));
         }
-        let known = self.scope.names();
+        let names = self.scope.names();
         let hint = match name {
             "agg" | "aggregate" => {
                 "; `agg` is known only in aggregate's and reduce's expressions".to_owned()
             }
-            _ => closest(name, known.iter().copied())
-                .map_or(String::new(), |near| format!("; did you mean `{near}`?")),
+            _ => closest(name, names.iter().copied())
+                .map_or(String::new(), |suggestion| format!("; did you mean `{suggestion}`?")),
         };
-        let known = match known.as_slice() {
+        let names = match names.as_slice() {
             [] => "and none at all".to_owned(),
-            known => format!("there are {}", known.join(", ")),
+            names => format!("there are {}", names.join(", ")),
         };
-        let text = format!("there is no variable `{name}` here, {known}{hint}");
+        let text = format!("there is no variable `{name}` here, {names}{hint}");
         Err(self.problem(expr, text))
     }
 
@@ -322,7 +322,12 @@ impl Checker<'_> {
         let (a_op, a_type) = self.check(a)?;
         let (b_op, b_type) = self.check(b)?;
         if !a_type.is_comparable(&b_type) {
-            return Err(self.differ(expr, (a, &a_type), (b, &b_type), "they are never equal"));
+            return Err(self.operand_mismatch(
+                expr,
+                (a, &a_type),
+                (b, &b_type),
+                "they are never equal",
+            ));
         }
         Ok((Op::Equal { negated, sides: Box::new((a_op, b_op)) }, Type::Bool))
     }
@@ -332,7 +337,7 @@ impl Checker<'_> {
         expr: &IdedExpr,
         a: &IdedExpr,
         b: &IdedExpr,
-        which: Compare,
+        operator: Compare,
     ) -> Checked {
         let (a_op, a_type) = self.check(a)?;
         let (b_op, b_type) = self.check(b)?;
@@ -343,9 +348,14 @@ impl Checker<'_> {
             }
         }
         if !a_type.is_comparable(&b_type) {
-            return Err(self.differ(expr, (a, &a_type), (b, &b_type), "they cannot be compared"));
+            return Err(self.operand_mismatch(
+                expr,
+                (a, &a_type),
+                (b, &b_type),
+                "they cannot be compared",
+            ));
         }
-        Ok((Op::Compare(which, Box::new((a_op, b_op))), Type::Bool))
+        Ok((Op::Compare(operator, Box::new((a_op, b_op))), Type::Bool))
     }
 
     fn arithmetic(
@@ -353,36 +363,36 @@ impl Checker<'_> {
         expr: &IdedExpr,
         a: &IdedExpr,
         b: &IdedExpr,
-        which: Arithmetic,
+        operator: Arithmetic,
     ) -> Checked {
         let (a_op, a_type) = self.check(a)?;
         let (b_op, b_type) = self.check(b)?;
-        if let Some(ty) = times::result(which, &a_type, &b_type) {
-            return Ok((Op::Arithmetic(which, Box::new((a_op, b_op))), ty));
+        if let Some(ty) = times::result(operator, &a_type, &b_type) {
+            return Ok((Op::Arithmetic(operator, Box::new((a_op, b_op))), ty));
         }
         let types = [&a_type, &b_type];
         if types.contains(&&Type::Decimal)
             && types.iter().all(|ty| ty.is_number() || **ty == Type::Dyn)
         {
-            return Ok((Op::Arithmetic(which, Box::new((a_op, b_op))), Type::Decimal));
+            return Ok((Op::Arithmetic(operator, Box::new((a_op, b_op))), Type::Decimal));
         }
-        let add = which == Arithmetic::Add;
+        let is_addition = operator == Arithmetic::Add;
         for (side, ty) in [(a, &a_type), (b, &b_type)] {
-            let possible = match ty {
+            let is_supported = match ty {
                 Type::Dyn | Type::Int | Type::Decimal => true,
-                Type::Double => which != Arithmetic::Modulo,
-                Type::String | Type::Bytes | Type::List(_) => add,
+                Type::Double => operator != Arithmetic::Modulo,
+                Type::String | Type::Bytes | Type::List(_) => is_addition,
                 Type::Null | Type::Bool | Type::Map(_) | Type::Timestamp | Type::Duration => false,
             };
-            if !possible {
-                let needs = if which == Arithmetic::Modulo { "int" } else { "a number" };
+            if !is_supported {
+                let needs = if operator == Arithmetic::Modulo { "int" } else { "a number" };
                 return Err(self.needs(expr, side, ty, needs, Some(&Type::Int)));
             }
         }
         let Some(ty) = a_type.join(&b_type) else {
-            return Err(self.differ(expr, (a, &a_type), (b, &b_type), ""));
+            return Err(self.operand_mismatch(expr, (a, &a_type), (b, &b_type), ""));
         };
-        Ok((Op::Arithmetic(which, Box::new((a_op, b_op))), ty))
+        Ok((Op::Arithmetic(operator, Box::new((a_op, b_op))), ty))
     }
 
     fn index(&mut self, expr: &IdedExpr, a: &IdedExpr, b: &IdedExpr) -> Checked {
@@ -447,7 +457,7 @@ impl Checker<'_> {
         };
         let (op, ty) = self.check(&select.operand)?;
         self.field_type(field, &select.operand, &ty, &select.field)?;
-        Ok((Op::Has(Box::new(op), names::own(&select.field)), Type::Bool))
+        Ok((Op::Has(Box::new(op), names::intern_or_copy(&select.field)), Type::Bool))
     }
 
     fn bind(&mut self, variable: &IdedExpr, value: &IdedExpr, body: &IdedExpr) -> Checked {
@@ -495,7 +505,9 @@ impl Checker<'_> {
         let (yields, yield_type) = yields.map_or((None, None), |(op, ty)| (Some(op), Some(ty)));
         let result = match kind {
             Loop::All | Loop::Exists | Loop::ExistsOne => Type::Bool,
-            Loop::SortBy if yield_type.as_ref().is_some_and(|ty| !Param::Ordered.takes(ty, ty)) => {
+            Loop::SortBy
+                if yield_type.as_ref().is_some_and(|ty| !Param::Ordered.accepts(ty, ty)) =>
+            {
                 return Err(self.problem(
                     variable,
                     "the sort key has no order: use a number, a string or a time",
@@ -537,7 +549,7 @@ impl Checker<'_> {
     }
 
     /// Reports incompatible operand types.
-    fn differ(
+    fn operand_mismatch(
         &self,
         expr: &IdedExpr,
         (a, a_type): (&IdedExpr, &Type),
@@ -607,23 +619,26 @@ pub(crate) fn convert(shown: &str, ty: &Type, expected: &Type) -> Option<String>
 /// The leftmost character of `expr`: an operator's node is placed at its sign, not at its first
 /// operand.
 fn start_of(info: &SourceInfo, expr: &IdedExpr) -> Option<u32> {
-    let own = info.offset_for(expr.id).map(|(start, _)| start);
+    let offset = info.offset_for(expr.id).map(|(start, _)| start);
     let first = match &expr.expr {
         Expr::Call(call) => call.target.as_deref().or_else(|| call.args.first()),
         Expr::Select(select) => Some(&*select.operand),
         _ => None,
     };
-    match (own, first.and_then(|first| start_of(info, first))) {
-        (Some(own), Some(first)) => Some(own.min(first)),
-        (own, first) => own.or(first),
+    match (offset, first.and_then(|first| start_of(info, first))) {
+        (Some(offset), Some(first)) => Some(offset.min(first)),
+        (offset, first) => offset.or(first),
     }
 }
 
 /// Returns the closest known name.
-pub(crate) fn closest<'n>(name: &str, known: impl Iterator<Item = &'n str>) -> Option<&'n str> {
+pub(crate) fn closest<'n>(
+    name: &str,
+    candidates: impl Iterator<Item = &'n str>,
+) -> Option<&'n str> {
     /// Maximum edit distance for a suggestion.
     const MAX_TYPOS: usize = 2;
-    known
+    candidates
         .map(|candidate| (distance(&name.to_lowercase(), &candidate.to_lowercase()), candidate))
         .filter(|(typos, candidate)| *typos <= MAX_TYPOS && *typos * 2 < candidate.len())
         .min_by_key(|(typos, _)| *typos)

@@ -43,10 +43,10 @@ impl Layouts {
 
     #[inline]
     pub(super) fn put_back(&mut self, slot_index: usize, layout: Box<Layout>, was_hit: bool) {
-        let slot_index = &mut self.0[slot_index];
-        slot_index.layout = Some(layout);
+        let slot = &mut self.0[slot_index];
+        slot.layout = Some(layout);
         if was_hit {
-            slot_index.misses_left = MISSES_TO_LEARN;
+            slot.misses_left = MISSES_TO_LEARN;
         }
     }
 
@@ -57,16 +57,16 @@ impl Layouts {
         projection: &Fields,
     ) {
         self.0.resize_with(SLOTS, Slot::default);
-        let slot_index = &mut self.0[slot_index];
-        slot_index.misses_left = slot_index.misses_left.saturating_sub(1);
-        if slot_index.misses_left == 0 {
+        let slot = &mut self.0[slot_index];
+        slot.misses_left = slot.misses_left.saturating_sub(1);
+        if slot.misses_left == 0 {
             let layout = Layout::of(object, projection).map(Box::new);
-            *slot_index = Slot { layout, misses_left: MISSES_TO_LEARN };
+            *slot = Slot { layout, misses_left: MISSES_TO_LEARN };
         }
     }
 
     pub(super) fn drop_values(&mut self) {
-        let layouts = self.0.iter_mut().filter_map(|slot_index| slot_index.layout.as_mut());
+        let layouts = self.0.iter_mut().filter_map(|slot| slot.layout.as_mut());
         layouts.for_each(|layout| layout.last = None);
     }
 }
@@ -110,7 +110,7 @@ impl Layout {
             remaining = remaining.checked_sub(before.len())?;
             fields.push(Field {
                 before: before.into(),
-                name: names::own(&name),
+                name: names::intern_or_copy(&name),
                 projection,
                 position: 0,
             });

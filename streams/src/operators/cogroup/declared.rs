@@ -86,18 +86,18 @@ fn member(
         );
         return step.reject(&field, message);
     }
-    let (key, own_key) = (step.partition_key(first), step.partition_key(&flow));
+    let (key, member_key) = (step.partition_key(first), step.partition_key(&flow));
     let node = match &flow.shape {
-        Shape::Stream { key_changed } if *key_changed || own_key != key => {
+        Shape::Stream { key_changed } if *key_changed || member_key != key => {
             let topic = format!("{}-{from}", step.name());
             // Windowed keys are repartitioned with their windows.
             let key = if first.key_in_window.is_some() { Serde::Json.into() } else { key };
             step.graph().repartition_stream_with(&topic, flow.node, key)
         }
         Shape::Stream { .. } => flow.node,
-        Shape::Grouped(_) if own_key != key => {
+        Shape::Grouped(_) if member_key != key => {
             let message = format!(
-                "the keys of `{from}` are written as {own_key}, and those of the groups as {key}: name the stream before its grouping"
+                "the keys of `{from}` are written as {member_key}, and those of the groups as {key}: name the stream before its grouping"
             );
             return step.reject(&field, message);
         }

@@ -46,9 +46,9 @@ impl Members {
     fn copartitioned(mut self, graph: &mut GraphBuilder, name: &str, key: &Format) -> Members {
         let mut first = None;
         for (i, (node, _)) in self.streams.iter_mut().enumerate() {
-            let own = graph.partition_key(*node, key.clone());
-            let first = first.get_or_insert_with(|| own.clone());
-            if own.partitions_differently(first) {
+            let member_key = graph.partition_key(*node, key.clone());
+            let first = first.get_or_insert_with(|| member_key.clone());
+            if member_key.partitions_differently(first) {
                 *node = graph.repartition_stream_with(&format!("{name}-{i}"), *node, first.clone());
             }
         }
@@ -72,13 +72,19 @@ impl Members {
         let mut types = (key.type_of(), ty.clone());
         let mut nodes = Vec::new();
         for (i, (parent, add)) in self.streams.into_iter().enumerate() {
-            let (own, init) = (format!("{name}-cogroup-agg-{i}"), init.clone());
+            let (node_name, init) = (format!("{name}-cogroup-agg-{i}"), init.clone());
             let node = if let Some(windowed) = self.windowed {
-                let of =
+                let aggregation =
                     Aggregation { init, add, subtract: None, merge: merge.clone(), ty: ty.clone() };
-                windowed.processor(graph, &own, parent, &[name], of)
+                windowed.processor(graph, &node_name, parent, &[name], aggregation)
             } else {
-                graph.processor(&own, parent, stream_aggregate(init, add), &[name], types.clone())
+                graph.processor(
+                    &node_name,
+                    parent,
+                    stream_aggregate(init, add),
+                    &[name],
+                    types.clone(),
+                )
             };
             types = graph.types_of(node);
             nodes.push(node);
@@ -170,7 +176,7 @@ impl<K: Datum, A: Datum> CogroupedKStream<K, A, SessionWindows> {
         self.table(
             name,
             init,
-            Some(aggregate_fn(move |key, session, so_far| merge(key, so_far, session))),
+            Some(aggregate_fn(move |key, session, current| merge(key, current, session))),
         )
     }
 }

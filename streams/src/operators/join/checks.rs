@@ -12,7 +12,7 @@ impl Declared<'_> {
         fields: &[&str],
         what: &str,
     ) -> Option<()> {
-        let given = [
+        let optional_fields = [
             ("within", self.within.is_some()),
             ("before", self.before.is_some()),
             ("after", self.after.is_some()),
@@ -20,7 +20,8 @@ impl Declared<'_> {
             ("foreignKey", self.foreign_key.is_some()),
             ("materialized", self.materialized),
         ];
-        match given.into_iter().find(|(field, is_given)| *is_given && !fields.contains(field)) {
+        match optional_fields.into_iter().find(|(field, is_set)| *is_set && !fields.contains(field))
+        {
             Some((field, _)) => {
                 step.reject(field, format!("a join of {what} has no `{field}`: remove it"))
             }
@@ -36,14 +37,15 @@ impl Declared<'_> {
         left: Flow,
         right: &Flow,
     ) -> Option<Flow> {
-        let adapts = |flow: &Flow| flow.key == Type::Dyn && is_key_changed(flow);
+        let can_adopt_key = |flow: &Flow| flow.key == Type::Dyn && is_key_changed(flow);
         let formats = (step.partition_key(&left), step.partition_key(right));
-        let meet = formats.0 == formats.1 || is_key_changed(&left) || is_key_changed(right);
-        let is_same = Serde::for_type(&left.key) == Serde::for_type(&right.key)
+        let is_copartitioned =
+            formats.0 == formats.1 || is_key_changed(&left) || is_key_changed(right);
+        let has_same_key_type = Serde::for_type(&left.key) == Serde::for_type(&right.key)
             && left.key.fits(&right.key)
             && left.key_in_window.as_ref().map(Serde::for_type)
                 == right.key_in_window.as_ref().map(Serde::for_type);
-        if is_same && !meet {
+        if has_same_key_type && !is_copartitioned {
             let (with, (left, right)) = (self.with, formats);
             let message = format!(
                 "the keys are written as {left} here and as {right} in `{with}`, so equal ones \
@@ -51,10 +53,10 @@ impl Declared<'_> {
             );
             return step.reject("with", message);
         }
-        if is_same || adapts(right) {
+        if has_same_key_type || can_adopt_key(right) {
             return Some(left);
         }
-        if adapts(&left) {
+        if can_adopt_key(&left) {
             return Some(Flow {
                 key: right.key.clone(),
                 key_in_window: right.key_in_window.clone(),

@@ -32,7 +32,7 @@ impl Declared<'_> {
             return self.stream_and_global_table(step, left, table);
         }
         let right = step.flow(self.with, "with")?;
-        step.ungrouped(&left)?;
+        step.require_ungrouped(&left)?;
         let with = self.with;
         if let Shape::Grouped(_) = right.shape {
             return step.reject(

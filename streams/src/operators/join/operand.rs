@@ -41,8 +41,8 @@ impl Operand {
 
     /// Returns the key format that co-partitions with this side.
     pub(super) fn topic_key(&self, graph: &GraphBuilder) -> Format {
-        let own = self.key.clone();
-        if self.key_changed { own } else { graph.partition_key(self.node, own) }
+        let key = self.key.clone();
+        if self.key_changed { key } else { graph.partition_key(self.node, key) }
     }
 
     /// Marks this stream for repartitioning if its key format differs from that of `other`.

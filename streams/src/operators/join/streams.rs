@@ -25,12 +25,12 @@ pub(super) fn add(
     joiner: Joiner,
 ) -> NodeId {
     let (sides, kind) = ([(Side::Left, left), (Side::Right, right)], joiner.kind);
-    let mut stores = Vec::from(sides.map(|(side, of)| {
+    let mut stores = Vec::from(sides.map(|(side, operand)| {
         StoreDefinition::new(
             &side.name(name),
             windows.store_kind(),
-            of.key.clone(),
-            of.value.clone(),
+            operand.key.clone(),
+            operand.value.clone(),
         )
     }));
     stores.extend((kind != Kind::Inner).then(|| Buffer::store(&format!("{name}-unmatched"))));
@@ -38,10 +38,16 @@ pub(super) fn add(
         graph.add_store(store.clone());
     }
     let stores: Vec<&str> = stores.iter().map(|store| store.name.as_str()).collect();
-    let nodes = sides.map(|(side, of)| {
-        let parent = of.partitioned(graph, &side.name(name), side.pick((right, left)), kind);
+    let nodes = sides.map(|(side, operand)| {
+        let parent = operand.partitioned(graph, &side.name(name), side.pick((right, left)), kind);
         let supplier = Pairs::supplier(name, side, kind, windows, (left, right));
-        graph.processor(&side.name(name), parent, supplier, &stores, (of.key.type_of(), Type::Dyn))
+        graph.processor(
+            &side.name(name),
+            parent,
+            supplier,
+            &stores,
+            (operand.key.type_of(), Type::Dyn),
+        )
     });
     let types = joiner.types(left);
     let node = graph.processor_of(name, &nodes, join_pairs(joiner), &[], types);

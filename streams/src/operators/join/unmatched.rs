@@ -66,10 +66,10 @@ impl Unmatched {
         }
         closed.sort_by_key(|(_, entry)| entry.time_ms);
         // Closed events beyond the per-record limit are released by the next record.
-        let left_over = |side| {
+        let has_closed_events = |side| {
             self.of(side).times_ms(context).is_some_and(|times| *times.start() < open_from_ms(side))
         };
-        let minimum_ms = if left_over(Side::Left) || left_over(Side::Right) {
+        let minimum_ms = if has_closed_events(Side::Left) || has_closed_events(Side::Right) {
             Some(i64::MIN)
         } else {
             self.next_minimum_ms(context, &closed)?

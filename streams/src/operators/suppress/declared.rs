@@ -46,8 +46,8 @@ tests:
             windowed,
         ) {
             (Some(wait), false, _) => {
-                let fails = self.when_full == Some(operations::WhenFull::Fail);
-                let when_full = if fails { WhenFull::Fail } else { WhenFull::EmitEarly };
+                let should_fail = self.when_full == Some(operations::WhenFull::Fail);
+                let when_full = if should_fail { WhenFull::Fail } else { WhenFull::EmitEarly };
                 Suppression::until_time_limit(
                     step.duration(wait, "untilTimeLimit")?,
                     limits,
@@ -75,8 +75,12 @@ tests:
 }
 
 /// `Some(None)` for no limit.
-fn limit(step: &mut StepCompiler<'_, '_>, given: Option<i64>, field: &str) -> Option<Option<u64>> {
-    given
+fn limit(
+    step: &mut StepCompiler<'_, '_>,
+    configured: Option<i64>,
+    field: &str,
+) -> Option<Option<u64>> {
+    configured
         .map(u64::try_from)
         .transpose()
         .map_or_else(|_| step.reject(field, "a limit is 0 or more"), Some)

@@ -69,7 +69,7 @@ pub enum WhenFull {
 
 /// Start of a key's wait.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Since {
+enum WaitStart {
     /// The timestamp of the first buffered update.
     FirstUpdate,
     /// The end of the window. Tombstones are dropped, since nothing was emitted for the key.
@@ -78,7 +78,7 @@ enum Since {
 
 #[derive(Clone)]
 struct Suppression {
-    since: Since,
+    wait_start: WaitStart,
     wait_ms: i64,
     limits: BufferLimits,
     when_full: WhenFull,
@@ -94,7 +94,7 @@ impl Suppression {
         (key, value): (Format, Format),
     ) -> Suppression {
         let wait_ms = i64::try_from(wait.as_millis()).unwrap_or(i64::MAX);
-        Suppression { since: Since::FirstUpdate, wait_ms, limits, when_full, key, value }
+        Suppression { wait_start: WaitStart::FirstUpdate, wait_ms, limits, when_full, key, value }
     }
 
     fn until_window_closes(
@@ -103,7 +103,7 @@ impl Suppression {
         (key, value): (Format, Format),
     ) -> Suppression {
         Suppression {
-            since: Since::WindowEnd,
+            wait_start: WaitStart::WindowEnd,
             wait_ms,
             limits,
             when_full: WhenFull::Fail,
@@ -117,11 +117,14 @@ impl Suppression {
         graph.add_store(StoreDefinition::key_value(name, Serde::Bytes, Serde::Long));
         let (queue, types) = (TimeQueue::add_store(graph, name), graph.types_of(parent));
         let view = graph.view_of(parent).map(|rows| view::view(self.clone(), [name, &queue], rows));
-        let emission =
-            if self.since == Since::WindowEnd { Emission::Final } else { Emission::Delayed };
+        let emission = if self.wait_start == WaitStart::WindowEnd {
+            Emission::Final
+        } else {
+            Emission::Delayed
+        };
         let timing = graph.timing(&[parent]).map(|timing| timing.delayed(emission, self.wait_ms));
-        let span_ms = match (&timing, self.since) {
-            (_, Since::FirstUpdate) => None,
+        let span_ms = match (&timing, self.wait_start) {
+            (_, WaitStart::FirstUpdate) => None,
             (Some(timing), _) => Some(timing.span_ms),
             (None, _) => graph.windowing(parent).and_then(|windows| windows.size_ms),
         };

@@ -1,7 +1,7 @@
 //! The buffer of `suppress` (`KTableSuppressProcessorSupplier`).
 
 use super::held::Held;
-use super::{BufferLimits, Since, Suppression, WhenFull};
+use super::{BufferLimits, Suppression, WaitStart, WhenFull};
 use crate::operators::time_queue::{Queued, TimeQueue};
 use crate::operators::windows::event_time;
 use crate::processor::HeldRecord;
@@ -27,12 +27,12 @@ impl Usage {
     }
 
     /// The limit that is exceeded, and its unit.
-    fn exceeds(self, limits: BufferLimits) -> Option<(u64, &'static str)> {
-        let over = |used: i64, limit: Option<u64>| {
+    fn exceeded_limit(self, limits: BufferLimits) -> Option<(u64, &'static str)> {
+        let exceeded = |used: i64, limit: Option<u64>| {
             limit.filter(|limit| u64::try_from(used).is_ok_and(|used| used > *limit))
         };
-        let records = over(self.records, limits.max_records).map(|limit| (limit, "records"));
-        records.or(over(self.bytes, limits.max_bytes).map(|limit| (limit, "bytes")))
+        let records = exceeded(self.records, limits.max_records).map(|limit| (limit, "records"));
+        records.or(exceeded(self.bytes, limits.max_bytes).map(|limit| (limit, "bytes")))
     }
 }
 
@@ -49,8 +49,8 @@ impl Suppressor {
     }
 
     fn variables(&mut self, context: &mut Context<'_>) -> [Variable; 3] {
-        let named = || ["observed", "records", "bytes"].map(|name| context.node_variable(name));
-        *self.variables.get_or_insert_with(named)
+        let create = || ["observed", "records", "bytes"].map(|name| context.node_variable(name));
+        *self.variables.get_or_insert_with(create)
     }
 
     /// Advances the node's stream time, and returns the latest buffer time that is due.
@@ -94,12 +94,12 @@ impl Suppressor {
         let value = self.settings.value.write(&record.value).map_err(ProcessError::from);
         let value = context.or_fail(value)?.flatten();
         let (time_ms, row) =
-            match (context.get(TIMES, &Value::Bytes(key.clone()))?, self.settings.since) {
+            match (context.get(TIMES, &Value::Bytes(key.clone()))?, self.settings.wait_start) {
                 (Some((Value::Int(time_ms), _)), _) => {
                     (time_ms, self.updates.get(context, (time_ms, &key))?)
                 }
-                (_, Since::FirstUpdate) => (record.timestamp_ms, None),
-                (_, Since::WindowEnd) => {
+                (_, WaitStart::FirstUpdate) => (record.timestamp_ms, None),
+                (_, WaitStart::WindowEnd) => {
                     (Window::split_key(&record.key).map_or(0, |(_, window)| window.end_ms), None)
                 }
             };
@@ -129,23 +129,25 @@ impl Suppressor {
         due_ms: i64,
         usage: &mut Usage,
     ) -> Result<(), ProcessError> {
-        let Suppression { since, limits, when_full, .. } = &self.settings;
+        let Suppression { wait_start, limits, when_full, .. } = &self.settings;
         let mut front = self.updates.front();
         loop {
-            let is_early = *when_full == WhenFull::EmitEarly && usage.exceeds(*limits).is_some();
+            let is_early =
+                *when_full == WhenFull::EmitEarly && usage.exceeded_limit(*limits).is_some();
             let next = front.take(context, if is_early { i64::MAX } else { due_ms })?;
             let Some(Queued { id: key, value: row, timestamp_ms, .. }) = next else { break };
             let held = Held::decode(row)?;
             usage.change(-1, &held);
             context.put(TIMES, &Value::Bytes(key.clone()), &Value::Null, timestamp_ms)?;
-            if held.value.is_some() || *since == Since::FirstUpdate {
+            if held.value.is_some() || *wait_start == WaitStart::FirstUpdate {
                 let update = read(&self.settings, &key, &held, timestamp_ms);
                 let Held { value, headers, .. } = held;
                 context.release(HeldRecord { key, value, timestamp_ms, headers }, update);
             }
         }
-        if let Some((limit, unit)) =
-            usage.exceeds(*limits).filter(|_| *when_full == WhenFull::Fail && !front.is_exhausted())
+        if let Some((limit, unit)) = usage
+            .exceeded_limit(*limits)
+            .filter(|_| *when_full == WhenFull::Fail && !front.is_exhausted())
         {
             return Err(ProcessError::Record(format!(
                 "the buffer of suppress is full: it may hold {limit} {unit}"

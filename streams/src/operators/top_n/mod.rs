@@ -61,15 +61,15 @@ tests:
         let ranking = Ranking { by, is_ascending: self.ascending == Some(true), limit };
         let ty = Type::list(flow.value.clone());
         Some(if groups.subtracts() {
-            of_table(step.graph(), name, Flow { value: ty, ..flow }, ranking)
+            add_table_node(step.graph(), name, Flow { value: ty, ..flow }, ranking)
         } else {
-            groups.aggregate(step.graph(), name, flow, of_stream(ranking, ty))
+            groups.aggregate(step.graph(), name, flow, stream_aggregation(ranking, ty))
         })
     }
 }
 
 /// Records never leave a stream's group, so the list is all the state.
-fn of_stream(ranking: Ranking, ty: Type) -> Aggregation {
+fn stream_aggregation(ranking: Ranking, ty: Type) -> Aggregation {
     let merging = ranking.clone();
     Aggregation {
         init: Value::list(Vec::new()),
@@ -84,7 +84,7 @@ fn of_stream(ranking: Ranking, ty: Type) -> Aggregation {
     }
 }
 
-fn of_table(graph: &mut GraphBuilder, name: &str, flow: Flow, ranking: Ranking) -> Flow {
+fn add_table_node(graph: &mut GraphBuilder, name: &str, flow: Flow, ranking: Ranking) -> Flow {
     let reserve = format!("{name}-reserve");
     graph.add_store(StoreDefinition::key_value(name, Serde::for_type(&flow.key), Serde::Json));
     graph.add_store(StoreDefinition::key_value(&reserve, Serde::Bytes, Serde::Json));

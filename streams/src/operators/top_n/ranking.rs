@@ -62,8 +62,8 @@ impl Ranking {
     ) -> Result<Value, ProcessError> {
         let mut top = elements(top).to_vec();
         for value in values.iter().filter(|value| !value.is_null()) {
-            let (Ok(at) | Err(at)) = self.search(record, &top, &self.rank(record, value)?);
-            top.insert(at, value.clone());
+            let (Ok(index) | Err(index)) = self.search(record, &top, &self.rank(record, value)?);
+            top.insert(index, value.clone());
         }
         top.truncate(self.limit);
         Ok(Value::list(top))

@@ -21,16 +21,16 @@ pub(super) fn update(
     // Adding first means that a row that stays in the list never touches the reserve.
     if let Some(rank) = added {
         match ranking.search(&change, &top, &rank) {
-            Err(at) if at == top.len() => {
+            Err(index) if index == top.len() => {
                 let stored = reserve.change(context, &rank, &change.value, 1);
                 context.or_fail(stored)?;
             }
-            Ok(at) | Err(at) => top.insert(at, change.value.clone()),
+            Ok(index) | Err(index) => top.insert(index, change.value.clone()),
         }
     }
     if let Some(rank) = removed {
         match ranking.search(&change, &top, &rank) {
-            Ok(at) => drop(top.remove(at)),
+            Ok(index) => drop(top.remove(index)),
             Err(_) => reserve.change(context, &rank, &change.old, -1)?,
         }
     }
@@ -75,13 +75,13 @@ impl Reserve {
         context: &mut Context<'_>,
         rank: &Rank,
         row: &Value,
-        by: i64,
+        delta: i64,
     ) -> Result<(), ProcessError> {
         let key = Value::Bytes([&self.prefix[..], rank].concat().into());
         let (entry, _) = context.get(RESERVE, &key)?.unwrap_or_default();
         match elements(&entry) {
-            [Value::Int(copies), _] => self.put(context, &key, row, copies + by),
-            _ if by > 0 => self.put(context, &key, row, by),
+            [Value::Int(copies), _] => self.put(context, &key, row, copies + delta),
+            _ if delta > 0 => self.put(context, &key, row, delta),
             _ => Ok(()),
         }
     }

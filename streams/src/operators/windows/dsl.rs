@@ -58,9 +58,14 @@ impl<K: Datum, V: Datum, W> WindowedKStream<K, V, W> {
         self.aggregated(name, Aggregation::reduce(add))
     }
 
-    fn aggregated<A: Datum>(&self, name: &str, of: Aggregation) -> KTable<Windowed<K>, A> {
+    fn aggregated<A: Datum>(&self, name: &str, aggregation: Aggregation) -> KTable<Windowed<K>, A> {
         let graph = &self.grouped.graph;
-        let node = self.groups.node(&mut graph.lock(), (name, K::format()), self.grouped.node, of);
+        let node = self.groups.node(
+            &mut graph.lock(),
+            (name, K::format()),
+            self.grouped.node,
+            aggregation,
+        );
         KTable::stored(graph, node, name)
     }
 }
@@ -87,7 +92,7 @@ impl<K: Datum, V: Datum> WindowedKStream<K, V, SessionWindows> {
         add: impl Fn(K, V, A) -> A + Send + Sync + 'static,
         merge: impl Fn(K, A, A) -> A + Send + Sync + 'static,
     ) -> KTable<Windowed<K>, A> {
-        let merge = Some(aggregate_fn(move |key, session, so_far| merge(key, so_far, session)));
+        let merge = Some(aggregate_fn(move |key, session, current| merge(key, current, session)));
         self.aggregated(name, Aggregation { merge, ..Aggregation::of(init, add) })
     }
 }

@@ -91,14 +91,14 @@ impl WindowedGroups {
         graph: &mut GraphBuilder,
         (name, key): (&str, Format),
         parent: NodeId,
-        of: Aggregation,
+        aggregation: Aggregation,
     ) -> NodeId {
-        graph.add_store(self.store(name, key, Serde::for_type(&of.ty)));
+        graph.add_store(self.store(name, key, Serde::for_type(&aggregation.ty)));
         if self.emit == EmitStrategy::OnWindowUpdate {
-            return self.processor(graph, name, parent, &[name], of);
+            return self.processor(graph, name, parent, &[name], aggregation);
         }
         let queue = TimeQueue::add_store(graph, name);
-        self.processor(graph, name, parent, &[name, &queue], of)
+        self.processor(graph, name, parent, &[name, &queue], aggregation)
     }
 
     pub(crate) fn processor(
@@ -107,10 +107,11 @@ impl WindowedGroups {
         name: &str,
         parent: NodeId,
         stores: &[&str],
-        of: Aggregation,
+        aggregation: Aggregation,
     ) -> NodeId {
-        let types = (Window::key_type(), of.ty.clone());
-        let supplier: Supplier = Arc::new(move || Box::new(WindowAggregate::new(self, of.clone())));
+        let types = (Window::key_type(), aggregation.ty.clone());
+        let supplier: Supplier =
+            Arc::new(move || Box::new(WindowAggregate::new(self, aggregation.clone())));
         let node = graph.processor(name, parent, supplier, stores, types);
         graph.set_windowing(node, Some(self.windows.windowing()));
         graph.set_stored_view(node, name);
@@ -143,9 +144,15 @@ impl Groups for WindowedGroups {
         matches!(self.windows, Windows::Session(_))
     }
 
-    fn aggregate(&self, graph: &mut GraphBuilder, name: &str, flow: Flow, of: Aggregation) -> Flow {
-        let (key, value) = (Serde::for_type(&flow.key).into(), of.ty.clone());
-        let node = self.node(graph, (name, key), flow.node, of);
+    fn aggregate(
+        &self,
+        graph: &mut GraphBuilder,
+        name: &str,
+        flow: Flow,
+        aggregation: Aggregation,
+    ) -> Flow {
+        let (key, value) = (Serde::for_type(&flow.key).into(), aggregation.ty.clone());
+        let node = self.node(graph, (name, key), flow.node, aggregation);
         WindowedGroups::table(node, flow, value)
     }
 }

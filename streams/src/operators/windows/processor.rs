@@ -31,10 +31,10 @@ pub(super) struct Arrival<'a> {
 impl Arrival<'_> {
     pub(super) fn added_to(
         &self,
-        so_far: &Value,
+        current: &Value,
         context: &Context<'_>,
     ) -> Result<Value, ProcessError> {
-        (self.aggregation.add)(self.record, so_far, context.origin())
+        (self.aggregation.add)(self.record, current, context.origin())
     }
 
     /// Adds the record to a window's aggregate and updates its timestamp.
@@ -42,10 +42,10 @@ impl Arrival<'_> {
     pub(super) fn update(
         &self,
         window: Window,
-        so_far: Option<(Value, i64)>,
+        current: Option<(Value, i64)>,
         context: &Context<'_>,
     ) -> Result<Update, ProcessError> {
-        let (old, latest_ms) = so_far.unwrap_or_default();
+        let (old, latest_ms) = current.unwrap_or_default();
         let value =
             self.added_to(if old.is_null() { &self.aggregation.init } else { &old }, context)?;
         Ok(Update { window, old, value, timestamp_ms: latest_ms.max(self.record.timestamp_ms) })

@@ -14,13 +14,13 @@ pub(super) fn aggregate(
     updates: &mut Vec<Update>,
 ) -> Result<(), ProcessError> {
     let Arrival { record, aggregation, .. } = *arrival;
-    let alone = Window { start_ms: record.timestamp_ms, end_ms: record.timestamp_ms };
-    let (mut window, mut so_far) = (alone, aggregation.init.clone());
-    let mut near = sessions_within_gap(windows, arrival, context)?;
-    for (session, value) in near.iter().rev() {
+    let record_window = Window { start_ms: record.timestamp_ms, end_ms: record.timestamp_ms };
+    let (mut window, mut current) = (record_window, aggregation.init.clone());
+    let mut adjacent = sessions_within_gap(windows, arrival, context)?;
+    for (session, value) in adjacent.iter().rev() {
         let no_merger = || ProcessError::Record("sessions need a merger".to_owned());
         let merge = aggregation.merge.as_ref().ok_or_else(no_merger)?;
-        so_far = merge(&with_value(record, value), &so_far, context.origin())?;
+        current = merge(&with_value(record, value), &current, context.origin())?;
         window.start_ms = window.start_ms.min(session.start_ms);
         window.end_ms = window.end_ms.max(session.end_ms);
     }
@@ -31,9 +31,10 @@ pub(super) fn aggregate(
     let change =
         |window: Window, old, value| Update { window, old, value, timestamp_ms: window.end_ms };
     // A session of a single instant is updated in place.
-    let old = near.pop_if(|_| window == alone).map(|(_, old)| old).unwrap_or_default();
-    updates.extend(near.into_iter().rev().map(|(session, old)| change(session, old, Value::Null)));
-    updates.push(change(window, old, arrival.added_to(&so_far, context)?));
+    let old = adjacent.pop_if(|_| window == record_window).map(|(_, old)| old).unwrap_or_default();
+    updates
+        .extend(adjacent.into_iter().rev().map(|(session, old)| change(session, old, Value::Null)));
+    updates.push(change(window, old, arrival.added_to(&current, context)?));
     Ok(())
 }
 
@@ -51,12 +52,12 @@ fn sessions_within_gap(
     let first_end_ms = (now_ms - windows.gap_ms).max(arrival.first_open_end_ms);
     let times_ms = first_end_ms..=now_ms.saturating_add(windows.gap_ms);
     let mut rows = context.session_store(AGGREGATES)?.backward_find_sessions(key, times_ms)?;
-    let mut near = Vec::new();
+    let mut adjacent = Vec::new();
     while let Some(row) = rows.next(context)? {
-        near.extend(row.window.map(|session| (session, row.value)));
+        adjacent.extend(row.window.map(|session| (session, row.value)));
         if row.window.is_some_and(|session| session.start_ms <= now_ms) {
             break;
         }
     }
-    Ok(near)
+    Ok(adjacent)
 }

@@ -46,20 +46,20 @@ pub(super) fn aggregate(
             Step::Add(start_ms, _) if window(start_ms).end_ms < arrival.first_open_end_ms => {
                 context.drop_late_record();
             }
-            Step::Add(start_ms, so_far) => {
-                let row = so_far.map(|stored| (stored.value.clone(), stored.latest_ms));
+            Step::Add(start_ms, current) => {
+                let row = current.map(|stored| (stored.value.clone(), stored.latest_ms));
                 let mut update = arrival.update(window(start_ms), row, context)?;
                 // A new window starts from the aggregate of another, but does not replace it.
-                if so_far.is_some_and(|stored| stored.start_ms != start_ms) {
+                if current.is_some_and(|stored| stored.start_ms != start_ms) {
                     update.old = Value::Null;
                 }
                 updates.push(update);
             }
-            Step::Copy(start_ms, of) => updates.push(Update {
+            Step::Copy(start_ms, source) => updates.push(Update {
                 window: window(start_ms),
                 old: Value::Null,
-                value: of.value.clone(),
-                timestamp_ms: of.latest_ms,
+                value: source.value.clone(),
+                timestamp_ms: source.latest_ms,
             }),
         }
     }

@@ -17,8 +17,8 @@ pub(super) fn aggregate(
             context.drop_late_record();
             continue;
         }
-        let so_far = store.get(&arrival.record.key, window.start_ms)?;
-        updates.push(arrival.update(window, so_far, context)?);
+        let current = store.get(&arrival.record.key, window.start_ms)?;
+        updates.push(arrival.update(window, current, context)?);
     }
     Ok(())
 }

@@ -60,8 +60,8 @@ pub(super) fn aggregate(
             context.drop_late_record();
             continue;
         }
-        let so_far = store.get(key, window)?.map(|value| (value, time_ms));
-        updates.push(arrival.update(window, so_far, context)?);
+        let current = store.get(key, window)?.map(|value| (value, time_ms));
+        updates.push(arrival.update(window, current, context)?);
     }
     Ok(())
 }

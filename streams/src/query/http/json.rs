@@ -52,11 +52,11 @@ fn row(row: &AnswerRow<Value, Value>) -> Map {
 }
 
 fn positions(positions: &[InputPosition]) -> Value {
-    let position = |at: &InputPosition| {
+    let position = |input: &InputPosition| {
         object([
-            ("topic", Value::text(&at.topic)),
-            ("partition", Value::Int(at.partition.into())),
-            ("offset", Value::Int(at.offset)),
+            ("topic", Value::text(&input.topic)),
+            ("partition", Value::Int(input.partition.into())),
+            ("offset", Value::Int(input.offset)),
         ])
     };
     Value::list(positions.iter().map(position).collect())

@@ -59,9 +59,9 @@ impl QueryListener {
             None if addr.ip().is_unspecified() => return Err(ListenError::NotAdvertised(addr)),
             _ => {}
         }
-        let failed = |source| ListenError::Bind { addr, source };
-        let listener = TcpListener::bind(addr).await.map_err(failed)?;
-        let addr = listener.local_addr().map_err(failed)?;
+        let bind_error = |source| ListenError::Bind { addr, source };
+        let listener = TcpListener::bind(addr).await.map_err(bind_error)?;
+        let addr = listener.local_addr().map_err(bind_error)?;
         let advertised = advertised.map_or_else(|| addr.to_string(), str::to_owned);
         Ok(QueryListener { listener, addr, advertised, access: None, peers: Peers::plain() })
     }
@@ -109,8 +109,8 @@ impl QueryListener {
 }
 
 fn is_address(text: &str) -> bool {
-    let is_of_name = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_');
+    let is_hostname_char = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '-' | '_');
     let Some((host, port)) = text.rsplit_once(':') else { return false };
-    let is_name = !host.is_empty() && host.chars().all(is_of_name);
+    let is_name = !host.is_empty() && host.chars().all(is_hostname_char);
     port.parse().is_ok_and(|port: u16| port > 0) && (is_name || text.parse::<SocketAddr>().is_ok())
 }

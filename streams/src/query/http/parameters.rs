@@ -18,8 +18,8 @@ impl Parameters {
         let Some(unknown) = self.0.keys().find(|name| !names.contains(&name.as_str())) else {
             return Ok(());
         };
-        let known = names.join(", ");
-        Err(QueryError::Invalid(format!("there is no parameter `{unknown}`, there are {known}")))
+        let allowed = names.join(", ");
+        Err(QueryError::Invalid(format!("there is no parameter `{unknown}`, there are {allowed}")))
     }
 
     fn get(&self, name: &str) -> Option<&str> {

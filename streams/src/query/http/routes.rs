@@ -32,7 +32,7 @@ pub(super) fn router(queries: Arc<Queries>, guard: Guard, access: Option<Arc<Acc
     let checks = AccessChecks { guard, access, group: queries.application_id.clone() };
     routes()
         .fallback(async || json::error(StatusCode::NOT_FOUND, ROUTES))
-        .layer(middleware::from_fn_with_state(Arc::new(checks), guarded))
+        .layer(middleware::from_fn_with_state(Arc::new(checks), authorize))
         .with_state(queries)
 }
 
@@ -46,7 +46,7 @@ fn routes() -> Router<Arc<Queries>> {
         .route(peer::PATH, post(read_for_peer))
 }
 
-async fn guarded(
+async fn authorize(
     State(checks): State<Arc<AccessChecks>>,
     request: Request,
     next: Next,
@@ -71,47 +71,47 @@ async fn stores(State(queries): State<Arc<Queries>>) -> Response {
 async fn key(
     State(queries): State<Arc<Queries>>,
     Path((store, key)): Path<(String, String)>,
-    Query(given): Query<Parameters>,
+    Query(params): Query<Parameters>,
 ) -> Reply {
-    given.allow(&["asOf", "partition"])?;
+    params.allow(&["asOf", "partition"])?;
     let key = parameters::key(&key, &queries.store(&store)?.definition)?;
-    let selection = match given.time_ms("asOf")? {
+    let selection = match params.time_ms("asOf")? {
         Some(time_ms) => Selection::KeyAsOf(key, time_ms),
         None => Selection::Key(key),
     };
-    Ok(json::one_row(&queries.run(&store, given.query(selection)?).await?))
+    Ok(json::one_row(&queries.run(&store, params.query(selection)?).await?))
 }
 
 async fn range(
     State(queries): State<Arc<Queries>>,
     Path(store): Path<String>,
-    Query(given): Query<Parameters>,
+    Query(params): Query<Parameters>,
 ) -> Reply {
-    given.allow(RANGE_PARAMETERS)?;
+    params.allow(RANGE_PARAMETERS)?;
     let definition = &queries.store(&store)?.definition;
-    let keys = Selection::Range(given.bound("from", definition)?, given.bound("to", definition)?);
-    Ok(json::rows(&queries.run(&store, given.query(keys)?).await?))
+    let keys = Selection::Range(params.bound("from", definition)?, params.bound("to", definition)?);
+    Ok(json::rows(&queries.run(&store, params.query(keys)?).await?))
 }
 
 async fn windows(
     State(queries): State<Arc<Queries>>,
     Path((store, key)): Path<(String, String)>,
-    Query(given): Query<Parameters>,
+    Query(params): Query<Parameters>,
 ) -> Reply {
-    given.allow(RANGE_PARAMETERS)?;
+    params.allow(RANGE_PARAMETERS)?;
     let key = parameters::key(&key, &queries.store(&store)?.definition)?;
-    let query = given.query(Selection::Windows(key, given.times_ms()?))?;
+    let query = params.query(Selection::Windows(key, params.times_ms()?))?;
     Ok(json::rows(&queries.run(&store, query).await?))
 }
 
 async fn sessions(
     State(queries): State<Arc<Queries>>,
     Path((store, key)): Path<(String, String)>,
-    Query(given): Query<Parameters>,
+    Query(params): Query<Parameters>,
 ) -> Reply {
-    given.allow(RANGE_PARAMETERS)?;
+    params.allow(RANGE_PARAMETERS)?;
     let key = parameters::key(&key, &queries.store(&store)?.definition)?;
-    let query = given.query(Selection::Sessions(key, given.times_ms()?))?;
+    let query = params.query(Selection::Sessions(key, params.times_ms()?))?;
     Ok(json::rows(&queries.run(&store, query).await?))
 }
 

@@ -37,7 +37,7 @@ impl Footprint {
     }
 
     fn add(&mut self, value: &Value, depth: u32) -> bool {
-        let mut fits = depth < MAX_DEPTH;
+        let mut is_within_limits = depth < MAX_DEPTH;
         match value {
             Value::Null | Value::Bool(_) | Value::Int(_) => {}
             Value::Double(double) => self.round_trips &= double.is_finite(),
@@ -45,17 +45,18 @@ impl Footprint {
             Value::String(text) => self.add_text(text),
             Value::List(elements) => {
                 self.bytes += (elements.capacity() + 1) * size_of::<Value>();
-                fits = fits && elements.iter().all(|element| self.add(element, depth + 1));
+                is_within_limits =
+                    is_within_limits && elements.iter().all(|element| self.add(element, depth + 1));
             }
             Value::Map(map) => {
                 self.bytes += (map.len() + NODE_ENTRIES) * size_of::<(Str, Value)>();
-                fits = fits
+                is_within_limits = is_within_limits
                     && map.iter().all(|(name, value)| {
                         self.add_text(name);
                         self.add(value, depth + 1)
                     });
             }
         }
-        fits && self.bytes <= MAX_BYTES
+        is_within_limits && self.bytes <= MAX_BYTES
     }
 }

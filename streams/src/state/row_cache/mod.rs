@@ -114,7 +114,7 @@ impl RowCache {
 
     fn insert(&mut self, key: &[u8], text: Text, timestamp_ms: i64, may_be_stored: bool) -> usize {
         self.clock += 1;
-        let (own, used) = (Key::new(key), self.clock);
+        let (owned_key, used) = (Key::new(key), self.clock);
         let row = Row {
             text,
             timestamp_ms,
@@ -124,11 +124,11 @@ impl RowCache {
             is_dirty: false,
             may_be_stored,
         };
-        self.clean_bytes += size(&own, &row);
+        self.clean_bytes += size(&owned_key, &row);
         if let Some(windows) = self.windows.as_mut().filter(|_| row.affects_scans()) {
             windows.insert(self.layout.split(key), self.rows.len() as u32);
         }
-        self.rows.insert_full(own, row).0
+        self.rows.insert_full(owned_key, row).0
     }
 
     /// Changes a row, and updates the sizes and the window index.
@@ -235,9 +235,9 @@ impl RowCache {
         timestamp_ms: i64,
         max_text_bytes: usize,
     ) -> bool {
-        let Some(known) = self.typed_value(index) else { return false };
+        let Some(cached) = self.typed_value(index) else { return false };
         // The limit may have been lowered since the row was written.
-        if !known.is_same_object(value) || self.rows[index].text.heap_bytes() > max_text_bytes {
+        if !cached.is_same_object(value) || self.rows[index].text.heap_bytes() > max_text_bytes {
             // A sink recognizes the input's value by identity, which must not depend on the cache.
             let is_new = match value {
                 Value::List(list) => Arc::strong_count(list) == 1,

@@ -121,10 +121,10 @@ impl TaskStores {
 
     #[cold]
     fn too_large(&self, store: usize, key: usize, bytes: usize) -> ProcessError {
-        let (name, most) = (self.name(store), self.max_row_bytes);
-        ProcessError::Record(match bytes > most {
+        let (name, max_bytes) = (self.name(store), self.max_row_bytes);
+        ProcessError::Record(match bytes > max_bytes {
             true => format!(
-                "its row in the store `{name}` would take {bytes} bytes, more than the {most} that processing.maxRecordBytes \
+                "its row in the store `{name}` would take {bytes} bytes, more than the {max_bytes} that processing.maxRecordBytes \
                  allows"
             ),
             false => format!(

@@ -22,7 +22,7 @@ pub(super) struct Header {
     pub incarnation: u64,
     /// The incarnation whose commit attempt is rolled back.
     pub compensates: Option<u64>,
-    pub ending: Option<CommitTrailer>,
+    pub trailer: Option<CommitTrailer>,
     /// Offset of the writer's claim in this changelog.
     pub claim: Option<i64>,
     /// The record is a claim, not a row.
@@ -33,11 +33,11 @@ impl Header {
     pub(super) fn encode(&self) -> Bytes {
         let mut out = BytesMut::new();
         let flag = |set: bool, flag: u8| if set { flag } else { 0 };
-        let progress = self.ending.as_ref().map(|ending| &ending.progress);
+        let progress = self.trailer.as_ref().map(|trailer| &trailer.progress);
         let epochs = progress.filter(|progress| progress.has_epochs());
         let variables = progress.filter(|progress| !progress.variables.is_empty());
         out.put_u8(
-            flag(self.ending.is_some(), FLAG_LAST)
+            flag(self.trailer.is_some(), FLAG_LAST)
                 | flag(self.compensates.is_some(), FLAG_COMPENSATION)
                 | flag(self.claim.is_some(), FLAG_CLAIMED)
                 | flag(self.is_claim, FLAG_IS_CLAIM)
@@ -49,12 +49,12 @@ impl Header {
         if let Some(incarnation) = self.compensates {
             out.put_u64(incarnation);
         }
-        if let Some(ending) = &self.ending {
-            out.put_u16(u16::try_from(ending.stores.len()).unwrap_or(u16::MAX));
-            for store in &ending.stores {
+        if let Some(trailer) = &self.trailer {
+            out.put_u16(u16::try_from(trailer.stores.len()).unwrap_or(u16::MAX));
+            for store in &trailer.stores {
                 put_text(&mut out, store);
             }
-            ending.progress.encode(&mut out);
+            trailer.progress.encode(&mut out);
         }
         if let Some(claim) = self.claim {
             out.put_i64(claim);
@@ -69,19 +69,19 @@ impl Header {
     }
 
     pub(super) fn decode(mut input: Bytes) -> Result<Header, MetaError> {
-        let short = |_| MetaError::NotEnough;
-        let flags = input.try_get_u8().map_err(short)?;
-        let commit = input.try_get_u64().map_err(short)?;
-        let incarnation = input.try_get_u64().map_err(short)?;
+        let truncated = |_| MetaError::NotEnough;
+        let flags = input.try_get_u8().map_err(truncated)?;
+        let commit = input.try_get_u64().map_err(truncated)?;
+        let incarnation = input.try_get_u64().map_err(truncated)?;
         let compensates = match flags & FLAG_COMPENSATION {
             0 => None,
-            _ => Some(input.try_get_u64().map_err(short)?),
+            _ => Some(input.try_get_u64().map_err(truncated)?),
         };
-        let mut ending = match flags & FLAG_LAST {
+        let mut trailer = match flags & FLAG_LAST {
             0 => None,
             _ => {
                 let mut stores = BTreeSet::new();
-                for _ in 0..input.try_get_u16().map_err(short)? {
+                for _ in 0..input.try_get_u16().map_err(truncated)? {
                     stores.insert(get_text(&mut input)?);
                 }
                 Some(CommitTrailer { stores, progress: Progress::decode(&mut input)? })
@@ -89,15 +89,15 @@ impl Header {
         };
         let claim = match flags & FLAG_CLAIMED {
             0 => None,
-            _ => Some(input.try_get_i64().map_err(short)?),
+            _ => Some(input.try_get_i64().map_err(truncated)?),
         };
-        if let Some(ending) = ending.as_mut().filter(|_| flags & FLAG_EPOCHS != 0) {
-            ending.progress.decode_epochs(&mut input)?;
+        if let Some(trailer) = trailer.as_mut().filter(|_| flags & FLAG_EPOCHS != 0) {
+            trailer.progress.decode_epochs(&mut input)?;
         }
-        if let Some(ending) = ending.as_mut().filter(|_| flags & FLAG_VARIABLES != 0) {
-            ending.progress.decode_variables(&mut input)?;
+        if let Some(trailer) = trailer.as_mut().filter(|_| flags & FLAG_VARIABLES != 0) {
+            trailer.progress.decode_variables(&mut input)?;
         }
         let is_claim = flags & FLAG_IS_CLAIM != 0;
-        Ok(Header { commit, incarnation, compensates, ending, claim, is_claim })
+        Ok(Header { commit, incarnation, compensates, trailer, claim, is_claim })
     }
 }

@@ -108,25 +108,26 @@ pub(crate) fn commit_records(
     changes.sort_by(|a, b| order(a).cmp(&order(b)).then_with(|| a.key.cmp(&b.key)));
     let stores: BTreeSet<Str> =
         changes.iter().filter_map(|change| names.get(change.store).cloned()).collect();
-    let ending = CommitTrailer { stores, progress: progress.clone() };
+    let trailer = CommitTrailer { stores, progress: progress.clone() };
     // A compensation reuses the compensated commit's number, so a higher number always means a
     // later commit.
     let commit = compensates.map_or(progress.commit, |id| id.0);
-    let header = |store: usize, ending: Option<CommitTrailer>| {
+    let header = |store: usize, trailer: Option<CommitTrailer>| {
         let (incarnation, compensates) = (progress.incarnation, compensates.map(|id| id.1));
         let claim = claims.get(store).copied().filter(|claim| *claim >= 0);
-        Header { commit, incarnation, compensates, ending, claim, is_claim: false }.encode()
+        Header { commit, incarnation, compensates, trailer, claim, is_claim: false }.encode()
     };
     let mut records: Vec<ChangelogRecord> = Vec::with_capacity(changes.len());
-    let mut plain = Bytes::new();
+    let mut row_header = Bytes::new();
     let mut changes = changes.into_iter().peekable();
-    let mut before = None;
+    let mut previous_store = None;
     while let Some(Change { store, key, value, timestamp_ms }) = changes.next() {
-        if before.replace(store) != Some(store) {
-            plain = header(store, None);
+        if previous_store.replace(store) != Some(store) {
+            row_header = header(store, None);
         }
         let is_last = changes.peek().is_none_or(|next| next.store != store);
-        let header = if is_last { header(store, Some(ending.clone())) } else { plain.clone() };
+        let header =
+            if is_last { header(store, Some(trailer.clone())) } else { row_header.clone() };
         records.push(ChangelogRecord { store, key, value, timestamp_ms, header });
     }
     records
@@ -205,8 +206,8 @@ fn latest_progress(mut included: Vec<(&Str, Progress)>) -> Option<Progress> {
     }
     for (store, mut other) in included.into_iter().rev() {
         if !latest.advance_to(&other) {
-            let of_store = [layout_variable(store), log_start_variable(store)];
-            other.variables.retain(|name, _| of_store.contains(name));
+            let store_variables = [layout_variable(store), log_start_variable(store)];
+            other.variables.retain(|name, _| store_variables.contains(name));
         }
         latest.variables = other.variables.into_iter().chain(latest.variables).collect();
         for (origin, at) in other.origins {
@@ -227,10 +228,10 @@ fn unfinished_commit(names: &[Str], readers: &[ChangelogReader]) -> Option<Commi
 /// complete, since each starts only after its predecessor is in all changelogs.
 fn partial_commit(names: &[Str], readers: &[ChangelogReader]) -> Option<CommitId> {
     let latest = readers.iter().filter_map(ChangelogReader::open_commit).max()?;
-    let ending = readers.iter().find_map(|reader| reader.ending(latest));
-    let is_complete = ending.is_some_and(|ending| {
+    let trailer = readers.iter().find_map(|reader| reader.trailer(latest));
+    let is_complete = trailer.is_some_and(|trailer| {
         let stores = names.iter().zip(readers);
-        let mut touched = stores.filter(|(name, _)| ending.stores.contains(*name));
+        let mut touched = stores.filter(|(name, _)| trailer.stores.contains(*name));
         touched.all(|(_, reader)| reader.has_complete_commit(latest))
     });
     (!is_complete).then_some(latest)

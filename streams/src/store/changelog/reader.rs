@@ -14,7 +14,7 @@ pub(super) struct Group {
     commit: u64,
     incarnation: u64,
     rows: Vec<Row>,
-    ending: Option<CommitTrailer>,
+    trailer: Option<CommitTrailer>,
     ends_with_progress: bool,
     /// Positions to reread these rows from, and of the group's last record, as (offset, latest
     /// claim).
@@ -31,7 +31,7 @@ impl Group {
         (self.commit, self.incarnation) = (header.commit, header.incarnation);
         self.ends_with_progress = has_progress_prefix(&row.0);
         self.rows.push(row);
-        self.ending = header.ending.or(self.ending.take());
+        self.trailer = header.trailer.or(self.trailer.take());
     }
 }
 
@@ -150,8 +150,8 @@ impl ChangelogReader {
 
     /// Returns the start offset of the commit with a record at `offset`.
     fn start_offset_of(&mut self, commit: CommitId, offset: i64) -> i64 {
-        let known = self.run.filter(|(known, _)| *known == commit);
-        let (_, begin) = *self.run.insert(known.unwrap_or((commit, offset)));
+        let current = self.run.filter(|(current, _)| *current == commit);
+        let (_, begin) = *self.run.insert(current.unwrap_or((commit, offset)));
         begin
     }
 
@@ -188,8 +188,8 @@ impl ChangelogReader {
     fn pass_compensation(&mut self, row: Row, header: Header, out: &mut Vec<Row>) {
         self.release(out);
         out.push(row);
-        if let Some(ending) = header.ending {
-            self.included = Some(ending.progress);
+        if let Some(trailer) = header.trailer {
+            self.included = Some(trailer.progress);
         }
     }
 
@@ -204,8 +204,8 @@ impl ChangelogReader {
     pub(super) fn release(&mut self, out: &mut Vec<Row>) {
         for mut group in [self.tail.take(), self.compensation.take()].into_iter().flatten() {
             out.append(&mut group.rows);
-            if let Some(ending) = group.ending {
-                self.included = Some(ending.progress);
+            if let Some(trailer) = group.trailer {
+                self.included = Some(trailer.progress);
             }
         }
     }
@@ -216,8 +216,8 @@ impl ChangelogReader {
         let is_finished =
             self.compensation.is_none() && self.end(unfinished) == LastCommit::Complete;
         let Some(tail) = self.tail.as_mut().filter(|_| is_finished) else { return Vec::new() };
-        let Some(ending) = &tail.ending else { return Vec::new() };
-        self.included = Some(ending.progress.clone());
+        let Some(trailer) = &tail.trailer else { return Vec::new() };
+        self.included = Some(trailer.progress.clone());
         tail.from = tail.last;
         std::mem::take(&mut tail.rows)
     }
@@ -243,28 +243,28 @@ impl ChangelogReader {
 
     /// Returns the buffered tail commit, unless it was compensated.
     pub(super) fn open_commit(&self) -> Option<CommitId> {
-        if self.compensation.as_ref().is_some_and(|c| c.ending.is_some()) {
+        if self.compensation.as_ref().is_some_and(|c| c.trailer.is_some()) {
             return None;
         }
         self.tail.as_ref().map(Group::id)
     }
 
-    pub(super) fn ending(&self, id: CommitId) -> Option<&CommitTrailer> {
+    pub(super) fn trailer(&self, id: CommitId) -> Option<&CommitTrailer> {
         if self.open_commit() != Some(id) || self.compensation.is_some() {
             return None;
         }
-        self.tail.as_ref().and_then(|tail| tail.ending.as_ref())
+        self.tail.as_ref().and_then(|tail| tail.trailer.as_ref())
     }
 
     /// Returns whether the commit ends with a progress record. It was then a transaction or changed
     /// no row, so it is complete even if another store's changelog has been recreated since.
     pub(super) fn is_atomic(&self, id: CommitId) -> bool {
-        self.ending(id).is_some() && self.tail.as_ref().is_some_and(|tail| tail.ends_with_progress)
+        self.trailer(id).is_some() && self.tail.as_ref().is_some_and(|tail| tail.ends_with_progress)
     }
 
     /// Returns whether this changelog has all its records of the commit. A later commit implies
     /// this.
     pub(super) fn has_complete_commit(&self, id: CommitId) -> bool {
-        self.ending(id).is_some() || self.highest > id.0
+        self.trailer(id).is_some() || self.highest > id.0
     }
 }

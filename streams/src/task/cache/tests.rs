@@ -2,10 +2,10 @@ use super::*;
 use crate::record::Record;
 use crate::{Value, Window};
 
-fn put(cache: &mut Cache, unit: usize, key: Value, value: i64) {
+fn put(cache: &mut Cache, node_index: usize, key: Value, value: i64) {
     let input = Input { offset: value, value: Some(vec![0; 100].into()), ..Input::default() };
     let record = Record { key, value: value.into(), old: (value - 1).into(), ..Record::default() };
-    cache.put(unit, &mut Forwarded::new(record), Some(&input), None);
+    cache.put(node_index, &mut Forwarded::new(record), Some(&input), None);
     cache.count_input(input.bytes());
 }
 
@@ -32,8 +32,8 @@ fn releases_last_update_per_key_and_node_in_order() {
         (0, list(["a", "bc"])),
         (0, "a".into()),
     ];
-    for ((unit, key), value) in updates.into_iter().zip(0..) {
-        put(&mut cache, unit, key, value);
+    for ((node_index, key), value) in updates.into_iter().zip(0..) {
+        put(&mut cache, node_index, key, value);
     }
     assert!(!cache.has_released());
     cache.flush();
@@ -59,10 +59,10 @@ fn disabling_releases_cached_updates() {
     let mut cache = Cache { max_bytes: 1 << 20, ..Cache::default() };
     put(&mut cache, 0, "a".into(), 1);
     cache.set_max_bytes(0);
-    assert!(cache.takes_changes());
+    assert!(cache.accepts_changes());
     put(&mut cache, 0, "a".into(), 2);
     assert_eq!(released(&mut cache), [1, 2]);
-    assert!(!cache.takes_changes());
+    assert!(!cache.accepts_changes());
 }
 
 #[test]

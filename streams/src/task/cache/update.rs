@@ -10,7 +10,7 @@ use std::mem::swap;
 #[derive(Debug)]
 pub(in crate::task) struct Update {
     /// The destination node.
-    pub unit: usize,
+    pub node_index: usize,
     /// From the row before the first change to the row after the last one.
     pub change: Forwarded,
     /// Input of the last change, passed to the error handler if the update fails.
@@ -24,43 +24,46 @@ pub(in crate::task) struct Update {
 
 impl Update {
     /// Takes the record of `first`.
-    pub(super) fn new(unit: usize, first: &mut Forwarded, max_bytes: usize) -> Update {
+    pub(super) fn new(node_index: usize, first: &mut Forwarded, max_bytes: usize) -> Update {
         let change = Forwarded { record: first.record.take(), held: None, ..*first };
         let mut value_bytes = 0;
         if let Some(record) = &change.record {
             add_size(&record.value, &mut value_bytes, max_bytes);
         }
-        Update { unit, change, input: Input::none(), text: None, sequence: 0, value_bytes }
+        Update { node_index, change, input: Input::none(), text: None, sequence: 0, value_bytes }
     }
 
     /// Takes the new row of a later change.
     pub(super) fn merge(&mut self, later: &mut Forwarded, max_bytes: usize) {
-        let (Some(own), Some(later)) = (&mut self.change.record, &mut later.record) else { return };
-        if !own.value.is_same_object(&later.value) {
-            swap(&mut own.value, &mut later.value);
+        let (Some(merged), Some(later)) = (&mut self.change.record, &mut later.record) else {
+            return;
+        };
+        if !merged.value.is_same_object(&later.value) {
+            swap(&mut merged.value, &mut later.value);
             self.value_bytes = 0;
-            add_size(&own.value, &mut self.value_bytes, max_bytes);
+            add_size(&merged.value, &mut self.value_bytes, max_bytes);
         }
-        swap(&mut own.headers, &mut later.headers);
-        own.timestamp_ms = later.timestamp_ms;
+        swap(&mut merged.headers, &mut later.headers);
+        merged.timestamp_ms = later.timestamp_ms;
     }
 
     /// Copies `input` without the repartition origin header.
     pub(super) fn set_input(&mut self, input: Option<&Input>) {
-        let own = &mut self.input;
+        let stored = &mut self.input;
         let Some(input) = input else {
-            *own = Input::none();
+            *stored = Input::none();
             return;
         };
-        if own.topic != input.topic {
-            own.topic.clone_from(&input.topic);
+        if stored.topic != input.topic {
+            stored.topic.clone_from(&input.topic);
         }
-        (own.partition, own.offset) = (input.partition, input.offset);
-        own.timestamp_ms = input.timestamp_ms;
-        own.key.clone_from(&input.key);
-        own.value.clone_from(&input.value);
-        own.headers.clear();
-        own.headers
+        (stored.partition, stored.offset) = (input.partition, input.offset);
+        stored.timestamp_ms = input.timestamp_ms;
+        stored.key.clone_from(&input.key);
+        stored.value.clone_from(&input.value);
+        stored.headers.clear();
+        stored
+            .headers
             .extend(input.headers.iter().filter(|(name, _)| *name != ORIGIN_HEADER).cloned());
     }
 

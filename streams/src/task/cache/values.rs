@@ -36,13 +36,13 @@ pub(super) fn write_key(key: &Value, out: &mut Vec<u8>) {
     }
 }
 
-/// Adds a value's approximate size to `bytes`. Stops above `most`, since shared parts can repeat
-/// many times.
-pub(super) fn add_size(value: &Value, bytes: &mut usize, most: usize) {
+/// Adds a value's approximate size to `bytes`. Stops above `max_bytes`, since shared parts can
+/// repeat many times.
+pub(super) fn add_size(value: &Value, bytes: &mut usize, max_bytes: usize) {
     let mut add_part = |name: usize, part: &Value| {
         *bytes += name + size_of::<Value>();
-        add_size(part, bytes, most);
-        *bytes <= most
+        add_size(part, bytes, max_bytes);
+        *bytes <= max_bytes
     };
     match value {
         Value::List(elements) => _ = elements.iter().all(|element| add_part(0, element)),
@@ -50,7 +50,7 @@ pub(super) fn add_size(value: &Value, bytes: &mut usize, most: usize) {
             _ = map.iter().all(|(name, part)| add_part(size_of_val(name) + name.len(), part));
         }
         Value::String(text) => *bytes += text.len(),
-        Value::Bytes(own) => *bytes += own.len(),
+        Value::Bytes(data) => *bytes += data.len(),
         Value::Null | Value::Bool(_) | Value::Int(_) | Value::Double(_) => {}
     }
 }

@@ -71,7 +71,7 @@ impl Subscription {
         let (subscriber, byte, left_key) = read(message).ok_or_else(unreadable)?;
         let all = [Unsubscribe, UnsubscribeAndRespond, SubscribeAndRespond, Subscribe];
         let instruction =
-            all.into_iter().find(|known| *known as u8 == byte).ok_or_else(unreadable)?;
+            all.into_iter().find(|candidate| *candidate as u8 == byte).ok_or_else(unreadable)?;
         Ok(Subscription { subscriber, instruction, left_key })
     }
 }

@@ -33,9 +33,9 @@ impl Right {
         let subscription = Subscription::read(&record.value)?;
         let mut row = None;
         if let Some(key) = bytes_of(&record.key) {
-            let stays = matches!(subscription.instruction, Subscribe | SubscribeAndRespond);
+            let is_subscribed = matches!(subscription.instruction, Subscribe | SubscribeAndRespond);
             let stored = Value::Bytes(store_key(key, &subscription.left_key));
-            let value = if stays { &record.value } else { &Value::Null };
+            let value = if is_subscribed { &record.value } else { &Value::Null };
             context.put(SUBSCRIPTIONS, &stored, value, record.timestamp_ms)?;
             row = self.table.get(context, Lookup::latest(TABLE, &self.key.read(Some(key))?))?;
         }
@@ -98,8 +98,10 @@ impl Processor for Notifier {
                 self.unfinished.pop_front();
                 continue;
             };
-            let Some(to) = context.or_fail(Subscription::read(&found.value))? else { continue };
-            let response = response(to, row.clone(), change.clone());
+            let Some(subscription) = context.or_fail(Subscription::read(&found.value))? else {
+                continue;
+            };
+            let response = response(subscription, row.clone(), change.clone());
             let parts = [&response.key, &response.value].into_iter().filter_map(bytes_of);
             if let Err(error) = context.result_budget.take(parts.map(Bytes::len).sum()) {
                 context.stop(error.to_string());
@@ -110,10 +112,10 @@ impl Processor for Notifier {
     }
 }
 
-/// Builds a response with the timestamp and headers of `cause`.
-fn response(to: Subscription, right: RightRow, cause: Record) -> Record {
-    let value = Value::Bytes(Response { subscriber: to.subscriber, right }.write());
-    Record { key: Value::Bytes(to.left_key), value, old: Value::Null, ..cause }
+/// Builds a response with the timestamp and headers of `trigger`.
+fn response(subscription: Subscription, right: RightRow, trigger: Record) -> Record {
+    let value = Value::Bytes(Response { subscriber: subscription.subscriber, right }.write());
+    Record { key: Value::Bytes(subscription.left_key), value, old: Value::Null, ..trigger }
 }
 
 fn store_key(foreign_key: &[u8], left_key: &[u8]) -> Bytes {
