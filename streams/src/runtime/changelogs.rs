@@ -1,6 +1,5 @@
-//! Writes changelogs, and queries their end offsets and truncation.
-//!
-//! Applies committed changelog records to task state, prefetching the next batch.
+//! Changelog I/O: writes commits, queries end offsets, detects truncation, and applies committed
+//! records to the state of restoring tasks.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

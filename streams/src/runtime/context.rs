@@ -1,10 +1,7 @@
-//! Shared task resources, and blocking waits on the cluster.
+//! The resources that a worker's tasks share, and blocking waits on the cluster.
 //!
-//! Opens stores to interactive queries.
-//!
-//! Prefetches schemas, so that an unavailable registry never fails a record.
-//!
-//! Detects topics that are recreated during a session.
+//! [`WorkerContext`] also opens stores to interactive queries and detects topics that are recreated
+//! during a session. It prefetches schemas, so that an unavailable registry never fails a record.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

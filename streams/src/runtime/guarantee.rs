@@ -1,13 +1,12 @@
-//! Enables transactions automatically for an app with state.
+//! Chooses a worker's processing guarantee, and the producers and commit interval for it.
 //!
 //! State needs transactions. Without them, records from an unfinished commit or a zombie worker can
 //! supersede valid ones during compaction. The worker therefore enables them before opening its
 //! first task, unless the group or the brokers prevent it. Under an explicit `at_least_once`, they
 //! cover only the changelogs.
 //!
-//! Workers of release 0.1 in the group, which read aborted changelog records as state.
-//!
-//! The producers and the commit interval for the guarantee in use.
+//! A worker of release 0.1 in the group prevents this, because it reads aborted changelog records
+//! as state.
 
 use std::time::Duration;
 

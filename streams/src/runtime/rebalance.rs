@@ -1,13 +1,10 @@
-//! Opens and closes tasks on rebalances and transaction rollbacks.
+//! Group membership under either protocol, and the tasks that follow from it.
 //!
-//! How a worker joins and leaves its group, under either protocol.
+//! Rebalances and transaction rollbacks open and close tasks. Partitions can also be lost while
+//! their results are in flight.
 //!
-//! Handles partitions that are lost while their results are in flight.
-//!
-//! Restores, repairs and starts the tasks for assigned partitions.
-//!
-//! The loop keeps polling, so other tasks and the group are not blocked. Each task starts as soon
-//! as it is restored.
+//! Newly assigned tasks are restored in the background. The loop keeps polling, so other tasks and
+//! the group are not blocked. Each task is repaired and started as soon as it is restored.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,15 +1,12 @@
-//! Restores task state from changelogs on a small thread pool.
+//! Restores active and standby tasks from their changelogs.
 //!
-//! Restoration reads committed records up to the high watermark. It thus waits for any transaction
-//! that the previous owner left open, which may still commit.
+//! Active tasks are restored on a small thread pool, which reads committed records up to the high
+//! watermark. It thus waits for any transaction that the previous owner left open, which may still
+//! commit. Changelogs that a crash left inconsistent are repaired before the task starts.
 //!
-//! Repairs a restored task's changelogs after a crash.
-//!
-//! Standby tasks. One thread replicates their changelogs into local stores and writes checkpoints.
-//! A promoted task is opened normally and has little left to restore.
-//!
-//! The thread works in passes. Each pass reopens the state, which detects truncated changelogs and
-//! outdated state.
+//! For standby tasks, one thread replicates the changelogs into local stores and writes
+//! checkpoints. A promoted task is opened normally and has little left to restore. The thread works
+//! in passes. Each pass reopens the state, which detects truncated changelogs and outdated state.
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;

@@ -1,7 +1,7 @@
 //! The worker thread, which runs sessions until it is stopped.
 //!
-//! One membership in the group: poll, process, commit, until something fails or the worker is
-//! stopped.
+//! A session is one membership in the group. It polls, processes and commits until something fails
+//! or the worker is stopped.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

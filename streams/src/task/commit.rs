@@ -1,9 +1,11 @@
 //! One task's part of a commit: the records for its changelogs, and the batch for its local store.
 //!
-//! Detects other changelog writers. Each write must land at the task's expected next offset.
+//! Two checks protect the state:
 //!
-//! Stops a task if an edit changed a store's kind but not its name, since every row would be
-//! misread.
+//! * Each changelog write must land at the task's expected next offset, which detects other
+//!   writers.
+//! * A task stops if an edit changed a store's kind but not its name, since every row would be
+//!   misread.
 
 use bytes::Bytes;
 use protocol::{Str, Uuid};

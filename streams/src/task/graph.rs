@@ -397,8 +397,8 @@ impl Graph {
         }
     }
 
-    /// Returns whether the node must not process the record now, because it was cached or the result
-    /// budget is exceeded.
+    /// Returns whether the node must not process the record now, because it was cached or the
+    /// result budget is exceeded.
     #[inline]
     fn intercept(
         &self,

@@ -1,6 +1,5 @@
-//! Inspection and adjustment of a join's upstream nodes.
-//!
-//! Window metadata for nodes downstream of a windowed aggregation.
+//! Properties that a node inherits from upstream nodes, such as its windows and partitioning key,
+//! and the adjustments that joins make to those nodes.
 
 use std::collections::BTreeSet;
 

@@ -1,8 +1,5 @@
-//! Runtime settings of a topology: processing guarantee, task idling and error handlers.
-//!
-//! State engine selection.
-//!
-//! Task distribution among an app's workers.
+//! Runtime settings of a topology: processing guarantee, task idling, limits, error handlers, state
+//! engine and group protocol.
 
 use std::fmt;
 use std::sync::Arc;
