@@ -91,9 +91,14 @@ impl Metrics {
     }
 
     /// Counts a reconcile; `result` is `ready`, `working`, `stalled`, `deleted` or `error`.
-    pub(crate) fn reconciled(&self, kind: &'static str, result: &'static str, took: Duration) {
+    pub(crate) fn record_reconcile(
+        &self,
+        kind: &'static str,
+        result: &'static str,
+        elapsed: Duration,
+    ) {
         self.reconciles.get_or_create(&ResultLabels { kind, result }).inc();
-        self.seconds.get_or_create(&KindLabel { kind }).observe(took.as_secs_f64());
+        self.seconds.get_or_create(&KindLabel { kind }).observe(elapsed.as_secs_f64());
     }
 
     /// Adjusts the number of `ready`, `working` or `stalled` objects of a kind.
@@ -101,7 +106,7 @@ impl Metrics {
         self.objects.get_or_create(&StateLabels { kind, state }).inc_by(difference);
     }
 
-    pub(crate) fn wrote_status(&self, kind: &'static str) {
+    pub(crate) fn record_status_write(&self, kind: &'static str) {
         self.status_writes.get_or_create(&KindLabel { kind }).inc();
     }
 
@@ -115,11 +120,13 @@ impl Metrics {
         &self,
         namespace: &str,
         cluster: &str,
-        ends: [Option<Timestamp>; 2],
+        expiry_times: [Option<Timestamp>; 2],
     ) {
-        for (labels, end) in CertificateLabels::of(namespace, cluster).iter().zip(ends) {
-            if let Some(end) = end {
-                self.expiry.get_or_create(labels).set(end.as_second());
+        for (labels, expiry_time) in
+            CertificateLabels::of(namespace, cluster).iter().zip(expiry_times)
+        {
+            if let Some(expiry_time) = expiry_time {
+                self.expiry.get_or_create(labels).set(expiry_time.as_second());
             }
         }
     }
@@ -131,8 +138,8 @@ impl Metrics {
         }
     }
 
-    pub(crate) fn set_leading(&self, leads: bool) {
-        self.leading.set(if leads { 1.0 } else { 0.0 });
+    pub(crate) fn set_leading(&self, is_leader: bool) {
+        self.leading.set(if is_leader { 1.0 } else { 0.0 });
     }
 
     /// The metrics in Prometheus' text format.
@@ -152,7 +159,7 @@ mod tests {
     #[test]
     fn metrics_are_written_with_their_labels() {
         let metrics = Metrics::new();
-        metrics.reconciled("Topic", "ready", Duration::from_millis(3));
+        metrics.record_reconcile("Topic", "ready", Duration::from_millis(3));
         metrics.set_leading(true);
         let text = metrics.render();
         assert!(

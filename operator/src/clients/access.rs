@@ -65,7 +65,7 @@ async fn authority(
     (name, namespace): (&str, &str),
     identity: Option<&ConfigMap>,
 ) -> Result<Option<Authority>, KubeError> {
-    unless_open(Authority::load(client, namespace, name).await, identity)
+    ignore_rejection_if_unsecured(Authority::load(client, namespace, name).await, identity)
 }
 
 /// Returns the CA Secret without parsing it.
@@ -74,17 +74,17 @@ pub(crate) async fn authority_secret(
     (name, namespace): (&str, &str),
     identity: Option<&ConfigMap>,
 ) -> Result<Option<Secret>, KubeError> {
-    unless_open(api::get(client, namespace, &secret_name(name)).await, identity)
+    ignore_rejection_if_unsecured(api::get(client, namespace, &secret_name(name)).await, identity)
 }
 
 /// A cluster that was never secured does not need access to Secrets, which older roles lack.
-fn unless_open<T>(
-    read: Result<Option<T>, KubeError>,
+fn ignore_rejection_if_unsecured<T>(
+    result: Result<Option<T>, KubeError>,
     identity: Option<&ConfigMap>,
 ) -> Result<Option<T>, KubeError> {
-    match read {
+    match result {
         Err(failure) if failure.is_rejection() && stage(identity).is_none() => Ok(None),
-        read => read,
+        result => result,
     }
 }
 

@@ -132,7 +132,10 @@ impl ConnectRest {
         let text =
             |(key, value): (String, serde_json::Value)| Some((key, value.as_str()?.to_owned()));
         let config = |info: ListedInfo| info.config.into_iter().filter_map(text).collect();
-        Ok(listed.into_iter().filter_map(|(name, one)| Some((name, config(one.info?)))).collect())
+        Ok(listed
+            .into_iter()
+            .filter_map(|(name, connector)| Some((name, config(connector.info?))))
+            .collect())
     }
 
     /// A connector's configuration, or `None` if there is none of that name.
@@ -273,8 +276,8 @@ impl ConnectRest {
         let Some(https) = &self.https else {
             return self.plain.execute(request).await.map_err(transport_error);
         };
-        if let Some(first) = request.try_clone().filter(|_| !self.is_https_only) {
-            let response = self.plain.execute(first).await.map_err(transport_error)?;
+        if let Some(plain_request) = request.try_clone().filter(|_| !self.is_https_only) {
+            let response = self.plain.execute(plain_request).await.map_err(transport_error)?;
             if response.status() != StatusCode::UPGRADE_REQUIRED {
                 return Ok(response);
             }

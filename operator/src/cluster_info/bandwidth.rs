@@ -16,6 +16,6 @@ pub(crate) fn of_cluster(object: &Cluster) -> Result<Option<u64>, InvalidBandwid
 }
 
 pub(crate) fn bytes_per_second(text: &str) -> Result<u64, InvalidBandwidth> {
-    let read = whole_units(text).filter(|bytes| i64::try_from(*bytes).is_ok());
-    read.ok_or_else(|| InvalidBandwidth(text.to_owned()))
+    let parsed = whole_units(text).filter(|bytes| i64::try_from(*bytes).is_ok());
+    parsed.ok_or_else(|| InvalidBandwidth(text.to_owned()))
 }

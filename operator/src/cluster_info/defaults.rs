@@ -17,11 +17,11 @@ pub(crate) const MIN_REPLICATED_BROKERS: usize = DEFAULT_REPLICATION_FACTOR;
 /// Returns the internal topics and their replication factors, using Kafka's defaults for unset
 /// keys.
 pub(crate) fn internal_topics(config: &BTreeMap<String, String>) -> Vec<InternalTopic> {
-    let own = CLUSTER_TOPICS.iter().map(|(name, key)| {
+    let topics = CLUSTER_TOPICS.iter().map(|(name, key)| {
         let provided = config.get(*key).and_then(|replicas| replicas.trim().parse().ok());
         InternalTopic { name, replicas: provided.unwrap_or(DEFAULT_REPLICATION_FACTOR) }
     });
-    own.collect()
+    topics.collect()
 }
 
 /// Returns the default replication factor implied by the spec.
@@ -60,10 +60,10 @@ pub(crate) fn with_defaults(
     brokers: usize,
     history: DurabilityHistory,
 ) -> BTreeMap<String, String> {
-    let mut all = config.clone();
+    let mut merged = config.clone();
     // An explicit replication factor disables the related defaults.
     if (is_replicated(brokers) || history.is_replicated)
-        && !all.contains_key(REPLICATION_FACTOR_KEY)
+        && !merged.contains_key(REPLICATION_FACTOR_KEY)
     {
         let replicas = brokers.min(DEFAULT_REPLICATION_FACTOR);
         let min_isr = brokers.min(DEFAULT_MIN_ISR);
@@ -73,10 +73,10 @@ pub(crate) fn with_defaults(
                 .into_iter()
                 .chain(min_isr)
         {
-            all.entry(key.to_owned()).or_insert_with(|| value.to_string());
+            merged.entry(key.to_owned()).or_insert_with(|| value.to_string());
         }
     }
-    all
+    merged
 }
 
 /// An internal topic.

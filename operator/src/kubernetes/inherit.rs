@@ -64,16 +64,16 @@ impl Inherited {
 
     fn add_to(&self, object: &mut ObjectMeta) {
         let previous: Vec<_> = listed(object).chain([INHERIT]).map(str::to_owned).collect();
-        for (all, more) in
+        for (target, inherited) in
             [(&mut object.labels, &self.labels), (&mut object.annotations, &self.annotations)]
         {
-            if let Some(all) = all {
-                all.retain(|key, _| {
+            if let Some(target) = target {
+                target.retain(|key, _| {
                     !previous.contains(key) || (is_reserved(key) && key != INHERIT)
                 });
             }
-            if !more.is_empty() {
-                all.get_or_insert_default().extend(more.clone());
+            if !inherited.is_empty() {
+                target.get_or_insert_default().extend(inherited.clone());
             }
         }
     }

@@ -134,7 +134,7 @@ impl Owner {
 
 /// Returns the keys of the labels that name an owner of this kind.
 pub(crate) fn owner_keys(kind: &str) -> impl Iterator<Item = &'static str> {
-    OWNER_LABELS.into_iter().filter(move |(_, of)| *of == kind).map(|(key, _)| key)
+    OWNER_LABELS.into_iter().filter(move |(_, owner_kind)| *owner_kind == kind).map(|(key, _)| key)
 }
 
 /// Returns the kind and name of an object's owner, also before the owner has adopted it.

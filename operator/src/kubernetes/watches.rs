@@ -89,9 +89,9 @@ where
     move |changed: Guarded<O>| {
         let (namespace, name) = (changed.namespace(), changed.name_any());
         let state = store.state();
-        let refers = |k: &K| k.meta().namespace == namespace && reference(k) == name;
-        let hits = state.iter().filter(|guard| guard.0.as_ref().is_ok_and(refers));
-        hits.map(|guard| ObjectRef::from_obj(guard.as_ref())).collect()
+        let is_dependent = |k: &K| k.meta().namespace == namespace && reference(k) == name;
+        let dependents = state.iter().filter(|guard| guard.0.as_ref().is_ok_and(is_dependent));
+        dependents.map(|guard| ObjectRef::from_obj(guard.as_ref())).collect()
     }
 }
 

@@ -71,7 +71,9 @@ impl Election {
 
     fn is_expired(&mut self, lease: &LeaseSpec, now: Instant) -> bool {
         match &self.seen {
-            Some((known, since)) if known == lease => now.duration_since(*since) > LEASE_DURATION,
+            Some((observed, since)) if observed == lease => {
+                now.duration_since(*since) > LEASE_DURATION
+            }
             _ => {
                 self.seen = Some((lease.clone(), now));
                 false

@@ -39,9 +39,9 @@ pub(crate) enum Manager {
 #[derive(Debug, Default)]
 struct LeaseState {
     /// When the Lease last named this installation.
-    ours: Option<Instant>,
+    held_at: Option<Instant>,
     /// A foreign Lease's version and when it was first seen locally, which avoids comparing clocks.
-    theirs: Option<(Option<String>, Instant)>,
+    foreign_lease: Option<(Option<String>, Instant)>,
 }
 
 pub(crate) struct Installation {
@@ -71,27 +71,32 @@ impl Installation {
         }
     }
 
-    /// Returns the installation that manages a namespace. `now` bypasses the cache.
+    /// Returns the installation that manages a namespace. Uses a recent result unless
+    /// `bypass_cache` is set.
     ///
     /// # Errors
     /// If the check fails. The operator must not act then either.
-    pub(crate) async fn manager(&self, namespace: &str, now: bool) -> Result<Manager, KubeError> {
+    pub(crate) async fn manager(
+        &self,
+        namespace: &str,
+        bypass_cache: bool,
+    ) -> Result<Manager, KubeError> {
         let Some(client) = &self.client else { return Ok(Manager::This) };
         let seen = self.seen(namespace);
         let mut seen = seen.lock().await;
-        let is_fresh = seen.ours.is_some_and(|at| at.elapsed() < RENEW_INTERVAL);
-        if is_fresh && !now {
+        let is_fresh = seen.held_at.is_some_and(|at| at.elapsed() < RENEW_INTERVAL);
+        if is_fresh && !bypass_cache {
             return Ok(Manager::This);
         }
         let leases = Api::<Lease>::namespaced(client.clone(), namespace);
-        let failed = |e| KubeError::new(format!("use Lease {NAME} of namespace {namespace}"), e);
+        let to_error = |e| KubeError::new(format!("use Lease {NAME} of namespace {namespace}"), e);
         for _ in 0..MAX_ATTEMPTS {
-            let begun = Instant::now();
+            let started = Instant::now();
             let found = match leases.get_opt(NAME).await {
-                Err(e) if is_forbidden(&e) => return Ok(seen.keep(begun)),
-                found => found.map_err(failed)?,
+                Err(e) if is_forbidden(&e) => return Ok(seen.mark_held(started)),
+                found => found.map_err(to_error)?,
             };
-            if let Step::Yield(other) = self.step(&mut seen, found.as_ref(), begun) {
+            if let Step::Yield(other) = self.step(&mut seen, found.as_ref(), started) {
                 return Ok(Manager::Other(other));
             }
             if is_fresh && found.is_some() {
@@ -106,10 +111,10 @@ impl Installation {
                 None => leases.create(&params, &lease).await,
             };
             match written {
-                Ok(_) => return Ok(seen.keep(begun)),
+                Ok(_) => return Ok(seen.mark_held(started)),
                 Err(kube::Error::Api(e)) if matches!(e.code, 404 | 409) => {}
-                Err(e) if is_forbidden(&e) => return Ok(seen.keep(begun)),
-                Err(e) => return Err(failed(e)),
+                Err(e) if is_forbidden(&e) => return Ok(seen.mark_held(started)),
+                Err(e) => return Err(to_error(e)),
             }
         }
         Ok(Manager::Other("(unknown: the Lease changed concurrently)".to_owned()))
@@ -119,9 +124,9 @@ impl Installation {
         let holder = lease.and_then(|lease| lease.spec.as_ref()?.holder_identity.clone());
         let Some(other) = holder.filter(|holder| *holder != self.name) else { return Step::Write };
         let version = lease.and_then(|lease| lease.metadata.resource_version.clone());
-        seen.ours = None;
-        match &seen.theirs {
-            Some((known, since)) if *known == version => {
+        seen.held_at = None;
+        match &seen.foreign_lease {
+            Some((observed, since)) if *observed == version => {
                 if now.duration_since(*since) > LEASE_DURATION {
                     Step::Write
                 } else {
@@ -129,7 +134,7 @@ impl Installation {
                 }
             }
             _ => {
-                seen.theirs = Some((version, now));
+                seen.foreign_lease = Some((version, now));
                 Step::Yield(other)
             }
         }
@@ -156,8 +161,8 @@ impl Installation {
 }
 
 impl LeaseState {
-    fn keep(&mut self, at: Instant) -> Manager {
-        *self = Self { ours: Some(at), theirs: None };
+    fn mark_held(&mut self, at: Instant) -> Manager {
+        *self = Self { held_at: Some(at), foreign_lease: None };
         Manager::This
     }
 }

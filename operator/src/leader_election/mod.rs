@@ -49,10 +49,10 @@ impl Leadership {
         let mut candidate = Candidate {
             leases: Api::namespaced(client, &config.own_namespace),
             election: Election::new(&config.identity),
-            leads: false,
+            is_leader: false,
         };
         candidate.poll().await.map_err(|e| LeaseError::Lease(Box::new(e)))?;
-        let (sender, state) = watch::channel(candidate.leads);
+        let (sender, state) = watch::channel(candidate.is_leader);
         let task = tokio::spawn(candidate.run(sender));
         Ok(Self { state, task })
     }
@@ -61,7 +61,7 @@ impl Leadership {
     pub(crate) async fn acquired(&mut self, stop: &CancellationToken) -> Result<bool, LeaseError> {
         tokio::select! {
             () = stop.cancelled() => Ok(false),
-            result = self.state.wait_for(|leads| *leads) => match result {
+            result = self.state.wait_for(|is_leader| *is_leader) => match result {
                 Ok(_) => Ok(true),
                 Err(_) => Err(LeaseError::Lost),
             },
@@ -70,7 +70,7 @@ impl Leadership {
 
     /// Completes when leadership is lost.
     pub(crate) async fn lost(&mut self) -> LeaseError {
-        let _ = self.state.wait_for(|leads| !*leads).await;
+        let _ = self.state.wait_for(|is_leader| !*is_leader).await;
         LeaseError::Lost
     }
 
@@ -87,24 +87,26 @@ impl Leadership {
 struct Candidate {
     leases: Api<Lease>,
     election: Election,
-    leads: bool,
+    is_leader: bool,
 }
 
 impl Candidate {
     /// Polls the lease until all receivers are dropped.
-    async fn run(mut self, leads: watch::Sender<bool>) {
+    async fn run(mut self, is_leader: watch::Sender<bool>) {
         loop {
             tokio::select! {
-                () = leads.closed() => break,
+                () = is_leader.closed() => break,
                 () = tokio::time::sleep(RETRY_PERIOD) => {}
             }
             if let Err(error) = self.poll().await {
                 self.election.reset_expiry();
                 tracing::warn!(%error, "failed to use the lease {LEASE_NAME}");
             }
-            leads.send_if_modified(|before| std::mem::replace(before, self.leads) != self.leads);
+            is_leader.send_if_modified(|before| {
+                std::mem::replace(before, self.is_leader) != self.is_leader
+            });
         }
-        if self.leads
+        if self.is_leader
             && let Err(error) = self.release().await
         {
             tracing::warn!(%error, "failed to release the lease");
@@ -118,11 +120,11 @@ impl Candidate {
             let spec = found.as_ref().and_then(|lease| lease.spec.clone()).unwrap_or_default();
             let Step::Hold(spec) = self.election.poll(&spec, Instant::now(), Timestamp::now())
             else {
-                self.leads = false;
+                self.is_leader = false;
                 return Ok(());
             };
             if self.write(found, *spec).await? {
-                self.leads = true;
+                self.is_leader = true;
                 return Ok(());
             }
         }

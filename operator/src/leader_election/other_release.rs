@@ -19,12 +19,13 @@ const POLL_INTERVAL: Duration = Duration::from_secs(30);
 pub(crate) async fn warn(client: Client, config: &OperatorConfig) -> Infallible {
     let namespace = &config.own_namespace;
     let leases = Api::<Lease>::namespaced(client, namespace);
-    let mut known = None;
+    let mut last_leader = None;
     loop {
         let lease = leases.get_opt(LEASE_NAME).await.ok().flatten();
         let leader = lease.and_then(|lease| lease.spec?.holder_identity);
-        if leader != known
-            && let Some(leader) = leader.as_deref().filter(|l| is_another(&config.identity, l))
+        if leader != last_leader
+            && let Some(leader) =
+                leader.as_deref().filter(|l| is_other_deployment(&config.identity, l))
         {
             tracing::warn!(
                 namespace,
@@ -33,13 +34,13 @@ pub(crate) async fn warn(client: Client, config: &OperatorConfig) -> Infallible 
                  release into a separate namespace"
             );
         }
-        known = leader;
+        last_leader = leader;
         tokio::time::sleep(POLL_INTERVAL).await;
     }
 }
 
 /// Whether two pods belong to different Deployments.
-fn is_another(pod: &str, leader: &str) -> bool {
+fn is_other_deployment(pod: &str, leader: &str) -> bool {
     let (own, leading) = (deployment(pod), deployment(leader));
     own.is_some() && leading.is_some() && own != leading
 }
@@ -55,8 +56,8 @@ mod tests {
 
     #[test]
     fn upgrade_is_not_a_different_release() {
-        assert!(!is_another("a-vltava-6d5f9c-x2k4j", "a-vltava-7bfc9d-q8wlz"));
-        assert!(is_another("a-vltava-6d5f9c-x2k4j", "b-vltava-6d5f9c-q8wlz"));
-        assert!(!is_another("laptop", "a-vltava-6d5f9c-x2k4j"), "it was started by hand");
+        assert!(!is_other_deployment("a-vltava-6d5f9c-x2k4j", "a-vltava-7bfc9d-q8wlz"));
+        assert!(is_other_deployment("a-vltava-6d5f9c-x2k4j", "b-vltava-6d5f9c-q8wlz"));
+        assert!(!is_other_deployment("laptop", "a-vltava-6d5f9c-x2k4j"), "it was started by hand");
     }
 }

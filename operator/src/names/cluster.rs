@@ -76,8 +76,8 @@ pub(crate) fn trusted(cluster: &str) -> String {
 
 /// Per-broker or bootstrap Service of a custom listener.
 pub(crate) fn listener_service(cluster: &str, listener: &str, id: Option<i32>) -> String {
-    let end = id.map_or_else(|| "bootstrap".to_owned(), |id| id.to_string());
-    format!("{cluster}-{listener}-{end}")
+    let suffix = id.map_or_else(|| "bootstrap".to_owned(), |id| id.to_string());
+    format!("{cluster}-{listener}-{suffix}")
 }
 
 /// ServiceAccount, PodDisruptionBudget and NetworkPolicy.

@@ -30,6 +30,6 @@ pub(crate) fn url(cluster: &str, namespace: &str) -> String {
 pub(crate) fn hosts(cluster: &str, namespace: &str) -> Vec<String> {
     let service = common(cluster);
     let qualified =
-        ["", ".svc", ".svc.cluster.local"].map(|end| format!("{service}.{namespace}{end}"));
+        ["", ".svc", ".svc.cluster.local"].map(|suffix| format!("{service}.{namespace}{suffix}"));
     [qualified, [service, "localhost".to_owned(), "127.0.0.1".to_owned()]].concat()
 }

@@ -77,8 +77,8 @@ fn sign(
     server.use_authority_key_identifier_extension = true;
     let key = KeyPair::generate()?;
     let certificate = server.signed_by(&key, &Issuer::new(ca, &ca_key))?.pem();
-    let lines = |pem: String| pem.replace("\r\n", "\n");
-    Ok((lines(ca_certificate), lines(certificate), key.serialize_pem()))
+    let normalize = |pem: String| pem.replace("\r\n", "\n");
+    Ok((normalize(ca_certificate), normalize(certificate), key.serialize_pem()))
 }
 
 fn params(

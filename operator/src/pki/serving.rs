@@ -29,7 +29,7 @@ pub(crate) struct Serving(Arc<Mutex<Option<(Material, TlsAcceptor)>>>);
 impl Serving {
     /// Uses `material` for new connections. Does nothing if it is unchanged.
     pub(crate) fn set(&self, material: Material) -> Result<(), ServingError> {
-        if self.lock().as_ref().is_some_and(|(now, _)| *now == material) {
+        if self.lock().as_ref().is_some_and(|(current, _)| *current == material) {
             return Ok(());
         }
         let certificates: Result<Vec<_>, _> =

@@ -16,13 +16,13 @@ pub(crate) struct Backoff(Mutex<HashMap<String, u32>>);
 impl Backoff {
     /// Records a failure. Returns the consecutive failure count and the delay, with up to 25%
     /// jitter.
-    pub(crate) fn failed(&self, uid: &str) -> (u32, Duration) {
+    pub(crate) fn record_failure(&self, uid: &str) -> (u32, Duration) {
         let failures = self.count(uid);
         let wait = backoff::Backoff::new(BASE, MAX).delay(failures - 1);
         (failures, backoff::jitter(wait, 1.0..1.25))
     }
 
-    pub(crate) fn succeeded(&self, uid: &str) {
+    pub(crate) fn record_success(&self, uid: &str) {
         self.lock().remove(uid);
     }
 
@@ -51,13 +51,13 @@ mod tests {
     #[test]
     fn delay_grows_to_limit_and_resets() {
         let backoff = Backoff::default();
-        let (_, first) = backoff.failed("a");
-        let (_, second) = backoff.failed("a");
+        let (_, first) = backoff.record_failure("a");
+        let (_, second) = backoff.record_failure("a");
         assert!(first < second);
-        let last = (0..100).map(|_| backoff.failed("a").1).last().unwrap();
+        let last = (0..100).map(|_| backoff.record_failure("a").1).last().unwrap();
         assert!(last >= MAX && last <= MAX.mul_f64(1.25));
-        assert_eq!(backoff.failed("b").0, 1);
-        backoff.succeeded("a");
-        assert_eq!(backoff.failed("a").0, 1);
+        assert_eq!(backoff.record_failure("b").0, 1);
+        backoff.record_success("a");
+        assert_eq!(backoff.record_failure("a").0, 1);
     }
 }

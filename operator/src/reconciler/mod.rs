@@ -194,30 +194,30 @@ pub(crate) async fn reconcile_object<K: Reconcile>(
         Ok(object) => object,
         Err(invalid) => {
             report_invalid::<K>(invalid, ctx).await?;
-            ctx.metrics.reconciled(K::KIND, "stalled", started.elapsed());
+            ctx.metrics.record_reconcile(K::KIND, "stalled", started.elapsed());
             return Ok(Action::await_change());
         }
     };
     let uid = object.uid().unwrap_or_default();
     if pause::is_requested(object) {
         Inherited::of(object.meta()).scope(Box::pin(pause::reconcile_paused(object, ctx))).await?;
-        ctx.backoff.succeeded(&uid);
-        ctx.metrics.reconciled(K::KIND, "paused", started.elapsed());
+        ctx.backoff.record_success(&uid);
+        ctx.metrics.record_reconcile(K::KIND, "paused", started.elapsed());
         return Ok(Action::requeue(PAUSED_INTERVAL));
     }
     let (result, action) = match reconcile(object, ctx).await {
         Ok(Outcome::Deleted) => {
-            ctx.backoff.succeeded(&uid);
+            ctx.backoff.record_success(&uid);
             ("deleted", Action::await_change())
         }
         Ok(Outcome::Reconciled { health, status, requeue }) => {
-            ctx.backoff.succeeded(&uid);
+            ctx.backoff.record_success(&uid);
             write(object, ctx, &health, status).await?;
             (state_label(&health), Action::requeue(requeue))
         }
         Err(failure) => ("error", fail(object, ctx, &uid, &failure).await),
     };
-    ctx.metrics.reconciled(K::KIND, result, started.elapsed());
+    ctx.metrics.record_reconcile(K::KIND, result, started.elapsed());
     Ok(action)
 }
 
@@ -286,7 +286,7 @@ async fn read_uncached<K: Reconcile>(cached: &K, ctx: &Context) -> Result<Option
 /// Records a failure and returns the count and delay. The delay stays short for API server outages,
 /// which end abruptly, and for conflicts, whose resolution causes no event.
 pub(crate) fn record_failure(ctx: &Context, uid: &str, failure: &KubeError) -> (u32, Duration) {
-    let (failures, wait) = ctx.backoff.failed(uid);
+    let (failures, wait) = ctx.backoff.record_failure(uid);
     (failures, if failure.code().is_some() { wait } else { wait.min(MAX_UNREACHABLE_BACKOFF) })
 }
 
@@ -306,7 +306,7 @@ async fn write<K: Reconcile>(
         return Ok(());
     }
     api::apply_status(&ctx.client, K::MANAGER, object, &status).await?;
-    ctx.metrics.wrote_status(K::KIND);
+    ctx.metrics.record_status_write(K::KIND);
     if readiness_changed {
         publish(object, ctx, health).await;
     }

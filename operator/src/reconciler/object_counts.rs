@@ -21,8 +21,8 @@ pub(super) async fn publish<K: Reconcile>(
     loop {
         let states: Vec<_> = store.state().iter().map(|object| state(object)).collect();
         for (state, before) in &mut counted {
-            let now: i64 = states.iter().map(|s| i64::from(s == state)).sum();
-            metrics.add_objects(K::KIND, state, now - std::mem::replace(before, now));
+            let count: i64 = states.iter().map(|s| i64::from(s == state)).sum();
+            metrics.add_objects(K::KIND, state, count - std::mem::replace(before, count));
         }
         tokio::time::sleep(INTERVAL).await;
     }

@@ -30,7 +30,7 @@ pub(crate) struct ResolvedCluster {
     /// Whether all brokers are serving and none is being changed.
     pub(crate) ready: bool,
     /// Whether any broker is serving, which suffices for dependent objects.
-    pub(crate) serves: bool,
+    pub(crate) is_serving: bool,
     pub(crate) deleting: bool,
     /// The reason of its `Ready` condition.
     pub(crate) reason: String,
@@ -57,7 +57,7 @@ impl ResolvedCluster {
         Ok(Some(Self {
             address,
             ready,
-            serves: ready || serves(&found, Timestamp::now()),
+            is_serving: ready || has_serving_broker(&found, Timestamp::now()),
             deleting: api::is_deleted(&found),
             reason: if is_hibernated { "hibernated".to_owned() } else { ready_reason(conditions) },
             stalled: conditions::is_stalled(conditions),
@@ -82,7 +82,7 @@ impl ResolvedCluster {
         Ok(Some(Self {
             address: remote::client_key(&found),
             ready,
-            serves: ready,
+            is_serving: ready,
             deleting: api::is_deleted(&found),
             reason: ready_reason(conditions),
             stalled: false,
@@ -148,7 +148,7 @@ fn is_stalled_intact(cluster: &Cluster) -> bool {
 }
 
 /// Returns whether a broker is serving and the initial wait is over.
-fn serves(cluster: &Cluster, now: Timestamp) -> bool {
+fn has_serving_broker(cluster: &Cluster, now: Timestamp) -> bool {
     let created = cluster.metadata.creation_timestamp.as_ref();
     let is_new = created.is_some_and(|created| now.duration_since(created.0) < INITIAL_WAIT);
     !is_new && cluster.status.as_ref().is_some_and(|status| status.ready_replicas > 0)
@@ -175,7 +175,7 @@ pub(crate) fn cluster_serving<'a, K: Resource>(
     name: &str,
 ) -> Result<&'a ResolvedCluster, Health> {
     let cluster = cluster_exists(object, cluster, name)?;
-    if cluster.serves { Ok(cluster) } else { Err(unready(name, cluster, None)) }
+    if cluster.is_serving { Ok(cluster) } else { Err(unready(name, cluster, None)) }
 }
 
 /// Returns the health status for an unready cluster. `cause` describes the blocked operation.
@@ -258,7 +258,7 @@ mod tests {
             remote: None,
             address: "a:1".into(),
             ready: false,
-            serves: true,
+            is_serving: true,
             deleting: false,
             reason: "PodsNotReady".into(),
             stalled: false,
@@ -283,9 +283,9 @@ mod tests {
                 "spec": {}, "status": {"readyReplicas": ready}}))
             .unwrap()
         };
-        let serves = |ready, at: &str| serves(&cluster(ready), at.parse().unwrap());
-        assert!(!serves(2, "2026-01-01T00:01:00Z"));
-        assert!(serves(2, "2026-01-01T00:02:00Z"));
-        assert!(!serves(0, "2026-01-01T00:02:00Z"));
+        let is_serving = |ready, at: &str| has_serving_broker(&cluster(ready), at.parse().unwrap());
+        assert!(!is_serving(2, "2026-01-01T00:01:00Z"));
+        assert!(is_serving(2, "2026-01-01T00:02:00Z"));
+        assert!(!is_serving(0, "2026-01-01T00:02:00Z"));
     }
 }

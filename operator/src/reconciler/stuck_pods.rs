@@ -31,19 +31,19 @@ pub(crate) async fn delete(
 /// Returns the stuck pod with the highest ordinal, unless a pod is being replaced. This matches
 /// Kubernetes and limits a broken template to one pod.
 fn next<'a>(set: &StatefulSet, pods: &'a [Pod]) -> Option<&'a Pod> {
-    let own: Vec<&Pod> = pods.iter().filter(|pod| is_of_set(set, pod)).collect();
+    let set_pods: Vec<&Pod> = pods.iter().filter(|pod| is_of_set(set, pod)).collect();
     let is_being_replaced = |pod: &&Pod| {
         api::is_deleted(*pod) || (!is_old(set, pod) && pod_state(pod) != PodState::Ready)
     };
-    if own.iter().any(is_being_replaced) {
+    if set_pods.iter().any(is_being_replaced) {
         return None;
     }
     let replicas = set.spec.as_ref().and_then(|spec| spec.replicas).unwrap_or(1);
-    let is_one_missing = i32::try_from(own.len()).is_ok_and(|count| count < replicas);
+    let is_one_missing = i32::try_from(set_pods.len()).is_ok_and(|count| count < replicas);
     // The API server may be rejecting the missing pod because of its template, or because pods that
     // cannot start have exhausted a quota.
     let is_deletable = |pod: &&Pod| is_stuck(set, pod) && !(is_one_missing && has_started(pod));
-    own.into_iter().filter(is_deletable).max_by_key(|pod| ordinal(pod))
+    set_pods.into_iter().filter(is_deletable).max_by_key(|pod| ordinal(pod))
 }
 
 fn is_of_set(set: &StatefulSet, pod: &Pod) -> bool {
@@ -72,8 +72,8 @@ fn is_stuck(set: &StatefulSet, pod: &Pod) -> bool {
 /// Whether the pod's container runs or has run.
 fn has_started(pod: &Pod) -> bool {
     let Some(container) = main_container(pod) else { return false };
-    let began = |state: &ContainerState| state.running.is_some() || state.terminated.is_some();
-    [&container.state, &container.last_state].into_iter().flatten().any(began)
+    let is_started = |state: &ContainerState| state.running.is_some() || state.terminated.is_some();
+    [&container.state, &container.last_state].into_iter().flatten().any(is_started)
 }
 
 fn ordinal(pod: &Pod) -> Option<u32> {

@@ -33,9 +33,9 @@ pub(crate) async fn serve(
     metrics: Arc<Metrics>,
     stop: CancellationToken,
 ) -> Result<SocketAddr, HealthError> {
-    let failed = |source| HealthError { address, source };
-    let listener = TcpListener::bind(address).await.map_err(failed)?;
-    let bound = listener.local_addr().map_err(failed)?;
+    let to_error = |source| HealthError { address, source };
+    let listener = TcpListener::bind(address).await.map_err(to_error)?;
+    let bound = listener.local_addr().map_err(to_error)?;
     let router = routes().with_state(metrics);
     tokio::spawn(http_server::serve(listener, router, LIMITS, stop));
     Ok(bound)

@@ -152,7 +152,7 @@ async fn serve(
     let address = health::serve(config.health_listen, Arc::clone(&metrics), ports.clone()).await?;
     let port = webhook.as_ref().map(|webhook| webhook.address);
     tracing::info!(%address, webhook = ?port, namespace = config.namespace.as_deref().unwrap_or("all"), image = config.image, "the operator runs");
-    let result = lead(client, config, extensions, metrics, webhook.as_ref(), &stop).await;
+    let result = run_as_leader(client, config, extensions, metrics, webhook.as_ref(), &stop).await;
     if webhook.is_some() && result.is_ok() {
         // The API server may still route requests here, for example during a node drain.
         tokio::time::sleep(LINGER).await;
@@ -169,7 +169,7 @@ async fn serve(
 }
 
 /// Waits for the lease, runs the controllers, and ends on `stop` or when the lease is lost.
-async fn lead(
+async fn run_as_leader(
     client: Client,
     config: OperatorConfig,
     extensions: Extensions,
@@ -178,7 +178,7 @@ async fn lead(
     stop: &CancellationToken,
 ) -> Result<(), RunError> {
     if !config.leader_election {
-        return control(client, config, extensions, metrics, webhook, stop.clone()).await;
+        return run_controllers(client, config, extensions, metrics, webhook, stop.clone()).await;
     }
     let mut leadership = Leadership::start(client.clone(), &config).await?;
     let acquired = tokio::select! {
@@ -192,7 +192,9 @@ async fn lead(
     tracing::info!(identity = config.identity, "this operator leads");
     metrics.set_leading(true);
     let result = tokio::select! {
-        result = control(client, config, extensions, Arc::clone(&metrics), webhook, stop.clone()) => result,
+        result = run_controllers(
+            client, config, extensions, Arc::clone(&metrics), webhook, stop.clone()
+        ) => result,
         error = leadership.lost() => Err(error.into()),
     };
     metrics.set_leading(false);
@@ -200,7 +202,7 @@ async fn lead(
     result
 }
 
-async fn control(
+async fn run_controllers(
     client: Client,
     config: OperatorConfig,
     extensions: Extensions,
@@ -227,15 +229,15 @@ async fn control(
             ..Context::new(client.clone(), config.clone(), Arc::clone(&metrics), topics)?
         })
     };
-    let runs: Vec<_> = scopes
+    let tasks: Vec<_> = scopes
         .iter()
-        .map(|scope| control_scope(scope, &scopes, context, webhook, stop.clone()))
+        .map(|scope| run_scope(scope, &scopes, context, webhook, stop.clone()))
         .collect();
-    try_join_all(runs).await.map(drop)
+    try_join_all(tasks).await.map(drop)
 }
 
 /// Runs the controllers of one scope. A watch covers either one namespace or all of them.
-async fn control_scope(
+async fn run_scope(
     scope: &Scope,
     all_scopes: &[Scope],
     context: impl FnOnce(TopicCache) -> Result<Context, reqwest::Error>,
@@ -257,7 +259,7 @@ async fn control_scope(
         connectors: connectors.store(),
         apps: apps.store(),
     };
-    let known_clusters = clusters.store();
+    let cluster_store = clusters.store();
     let brokers = watcher::Config::default().labels(CLUSTER_KEY);
     let clusters = scope
         .owning_workers(clusters)
@@ -267,48 +269,48 @@ async fn control_scope(
             brokers,
             of_cluster::<Guarded<PersistentVolumeClaim>>,
         );
-    let (known_topics, writer) = TopicCache::with_writer();
+    let (topic_cache, writer) = TopicCache::with_writer();
     let topics = topic::triggers(scope, writer);
-    let known = connects.store();
+    let store = connects.store();
     let connects = scope.owning_workers(connects).watches(
         scope.api::<Cluster>(),
         any(),
-        on_change(known, |c: &Connect| &c.spec.cluster_ref.name),
+        on_change(store, |c: &Connect| &c.spec.cluster_ref.name),
     );
     let connects = connects.watches(scope.api::<Connector>(), any(), of_connector);
-    let known = connectors.store();
-    let connectors = connectors.watches(scope.api::<Connect>(), any(), on_connect(known));
-    let known = apps.store();
+    let store = connectors.store();
+    let connectors = connectors.watches(scope.api::<Connect>(), any(), on_connect(store));
+    let store = apps.store();
     let apps = scope
         .owning_workers(apps)
         .watches(
             scope.api::<Cluster>(),
             any(),
-            on_change(known.clone(), |a: &StreamsApp| &a.spec.cluster_ref.name),
+            on_change(store.clone(), |a: &StreamsApp| &a.spec.cluster_ref.name),
         )
-        .watches(scope.api::<Topic>(), any(), on_topic(known));
-    let known = rebalances.store();
+        .watches(scope.api::<Topic>(), any(), on_topic(store));
+    let store = rebalances.store();
     let rebalances = rebalances.watches(
         scope.api::<Cluster>(),
         any(),
-        on_change(known, |r: &Rebalance| &r.spec.cluster_ref.name),
+        on_change(store, |r: &Rebalance| &r.spec.cluster_ref.name),
     );
-    let known = users.store();
+    let store = users.store();
     let mut users =
         users.owns(scope.api::<Secret>(), watcher::Config::default().labels(MANAGED_SELECTOR));
     for home in all_scopes {
-        users = users.watches(home.api::<Cluster>(), any(), users_of(known.clone()));
+        users = users.watches(home.api::<Cluster>(), any(), users_of(store.clone()));
     }
     let webhook_sync = webhook.map(|webhook| {
         let (service_ref, serving) = (webhook.service_ref.clone(), webhook.serving.clone());
-        webhook::reconcile(scope.client.clone(), service_ref, known_clusters, serving)
+        webhook::reconcile(scope.client.clone(), service_ref, cluster_store, serving)
     });
-    let ctx = Arc::new(context(known_topics)?);
-    let runs: [BoxFuture<'_, ()>; 11] = [
+    let ctx = Arc::new(context(topic_cache)?);
+    let tasks: [BoxFuture<'_, ()>; 11] = [
         Box::pin(async { stop.run_until_cancelled(lag.run(&ctx)).await.unwrap_or(()) }),
-        Box::pin(control_registries(scope, Arc::clone(&ctx), stop.clone())),
-        Box::pin(control_schemas(scope, Arc::clone(&ctx), stop.clone())),
-        Box::pin(control_remote_clusters(scope, Arc::clone(&ctx), stop.clone())),
+        Box::pin(run_registry_controller(scope, Arc::clone(&ctx), stop.clone())),
+        Box::pin(run_schema_controller(scope, Arc::clone(&ctx), stop.clone())),
+        Box::pin(run_remote_cluster_controller(scope, Arc::clone(&ctx), stop.clone())),
         Box::pin(reconciler::run(clusters, Arc::clone(&ctx), stop.clone())),
         Box::pin(controller::run(topics, Arc::clone(&ctx), stop.clone())),
         Box::pin(reconciler::run(connects, Arc::clone(&ctx), stop.clone())),
@@ -319,16 +321,16 @@ async fn control_scope(
     ];
     match webhook_sync {
         Some(webhook_sync) => tokio::select! {
-            _ = join_all(runs) => {}
+            _ = join_all(tasks) => {}
             () = forever(webhook_sync) => {}
         },
-        None => drop(join_all(runs).await),
+        None => drop(join_all(tasks).await),
     }
     Ok(())
 }
 
 /// Runs the SchemaRegistry controller once its CRD is installed.
-async fn control_registries(scope: &Scope, ctx: Arc<Context>, stop: CancellationToken) {
+async fn run_registry_controller(scope: &Scope, ctx: Arc<Context>, stop: CancellationToken) {
     if stop.run_until_cancelled(definitions::wait_for::<SchemaRegistry>(scope)).await.is_none() {
         return;
     }
@@ -340,14 +342,14 @@ async fn control_registries(scope: &Scope, ctx: Arc<Context>, stop: Cancellation
 }
 
 /// Runs the Schema controller once its CRD is installed.
-async fn control_schemas(scope: &Scope, ctx: Arc<Context>, stop: CancellationToken) {
+async fn run_schema_controller(scope: &Scope, ctx: Arc<Context>, stop: CancellationToken) {
     if stop.run_until_cancelled(definitions::wait_for::<Schema>(scope)).await.is_some() {
         reconciler::run(scope.controller::<Schema>(), ctx, stop).await;
     }
 }
 
 /// Runs the RemoteCluster controller once its CRD is installed.
-async fn control_remote_clusters(scope: &Scope, ctx: Arc<Context>, stop: CancellationToken) {
+async fn run_remote_cluster_controller(scope: &Scope, ctx: Arc<Context>, stop: CancellationToken) {
     if stop.run_until_cancelled(definitions::wait_for::<RemoteCluster>(scope)).await.is_some() {
         reconciler::run(scope.controller::<RemoteCluster>(), ctx, stop).await;
     }

@@ -17,7 +17,7 @@ async fn reconciles_each_listed_namespace_while_schema_registries_cannot_be_list
     let config = OperatorConfig { namespace: Some("shop, lab".to_owned()), ..ctx.config };
     let stop = CancellationToken::new();
     let controllers =
-        control(ctx.client, config, Extensions::default(), ctx.metrics, None, stop.clone());
+        run_controllers(ctx.client, config, Extensions::default(), ctx.metrics, None, stop.clone());
     let status_written = async {
         while [TOPIC, &other].iter().any(|at| api.get(at).unwrap()["status"].is_null()) {
             tokio::time::sleep(Duration::from_millis(10)).await;

@@ -36,8 +36,8 @@ pub(crate) fn on_connect(
         let (namespace, name) = (connect.namespace(), Some(connect.name_any()));
         let state = store.state();
         let runs_on = |c: &Connector| c.namespace() == namespace && c.connect_name() == name;
-        let hits = state.iter().filter(|guard| guard.0.as_ref().is_ok_and(runs_on));
-        hits.map(|guard| ObjectRef::from_obj(guard.as_ref())).collect()
+        let dependents = state.iter().filter(|guard| guard.0.as_ref().is_ok_and(runs_on));
+        dependents.map(|guard| ObjectRef::from_obj(guard.as_ref())).collect()
     }
 }
 
@@ -48,10 +48,10 @@ pub(crate) fn users_of(
     move |cluster: Guarded<Cluster>| {
         let (namespace, name) = (cluster.namespace().unwrap_or_default(), cluster.name_any());
         let state = store.state();
-        let refers =
+        let is_dependent =
             |u: &User| u.spec.cluster_ref.name == name && cluster_namespace(u) == namespace;
-        let hits = state.iter().filter(|guard| guard.0.as_ref().is_ok_and(refers));
-        hits.map(|guard| ObjectRef::from_obj(guard.as_ref())).collect()
+        let dependents = state.iter().filter(|guard| guard.0.as_ref().is_ok_and(is_dependent));
+        dependents.map(|guard| ObjectRef::from_obj(guard.as_ref())).collect()
     }
 }
 
@@ -62,11 +62,11 @@ pub(crate) fn on_topic(
     move |topic: Guarded<Topic>| {
         let Ok(topic) = topic.0 else { return Vec::new() };
         let state = store.state();
-        let names = |app: &StreamsApp| {
+        let uses_topic = |app: &StreamsApp| {
             app.namespace() == topic.namespace()
                 && app.spec.topics().any(|name| name == topic.kafka_name())
         };
-        let hits = state.iter().filter(|guard| guard.0.as_ref().is_ok_and(names));
-        hits.map(|guard| ObjectRef::from_obj(guard.as_ref())).collect()
+        let dependents = state.iter().filter(|guard| guard.0.as_ref().is_ok_and(uses_topic));
+        dependents.map(|guard| ObjectRef::from_obj(guard.as_ref())).collect()
     }
 }

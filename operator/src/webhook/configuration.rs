@@ -58,10 +58,10 @@ pub(crate) async fn reconcile(
     let mut last_sync: Option<(BTreeSet<String>, Instant)> = None;
     loop {
         let names = names(&clusters);
-        let due = last_sync
+        let is_due = last_sync
             .as_ref()
             .is_none_or(|(old, at)| *old != names || at.elapsed() > RESYNC_INTERVAL);
-        if due {
+        if is_due {
             match sync(&client, &service_ref, &names, &serving).await {
                 Ok(()) => last_sync = Some((names, Instant::now())),
                 Err(failure) => tracing::warn!(%failure, "failed to reconcile the webhook"),

@@ -33,8 +33,8 @@ pub(super) const EVICT: &str = "/evict";
 pub(super) const PREVIEW: &str = "/preview";
 pub(super) const VALIDATE: &str = "/validate";
 /// Certificate reload intervals before and after the first successful read.
-const FIRST_READ: Duration = Duration::from_secs(2);
-const NEXT_READ: Duration = Duration::from_secs(30);
+const INITIAL_RELOAD_INTERVAL: Duration = Duration::from_secs(2);
+const RELOAD_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Connection limits. API servers keep their connections alive between requests.
 const LIMITS: Limits = Limits { connections: 256, request_timeout: Duration::from_secs(30) };
@@ -82,9 +82,9 @@ impl WebhookServer {
         stop: CancellationToken,
     ) -> Result<Self, ServerError> {
         let serving = Serving::default();
-        let failed = |source| ServerError::Listen { address: webhook.listen, source };
-        let listener = TcpListener::bind(webhook.listen).await.map_err(failed)?;
-        let address = listener.local_addr().map_err(failed)?;
+        let to_error = |source| ServerError::Listen { address: webhook.listen, source };
+        let listener = TcpListener::bind(webhook.listen).await.map_err(to_error)?;
+        let address = listener.local_addr().map_err(to_error)?;
         let http = transport::http::plain().build()?;
         let previewer = Previewer {
             client: client.clone(),
@@ -108,7 +108,12 @@ impl WebhookServer {
         }));
         let service_ref =
             ServiceRef { namespace: config.own_namespace.clone(), name: webhook.name.clone() };
-        tokio::spawn(follow(client.clone(), service_ref.clone(), serving.clone(), stop.clone()));
+        tokio::spawn(reload_certificate(
+            client.clone(),
+            service_ref.clone(),
+            serving.clone(),
+            stop.clone(),
+        ));
         let secured = serving.clone();
         let handshake = move |stream| secured.clone().handshake(stream);
         let task =
@@ -118,7 +123,7 @@ impl WebhookServer {
 }
 
 /// Reads the certificate that the leader has written.
-async fn follow(
+async fn reload_certificate(
     client: Client,
     service_ref: ServiceRef,
     serving: Serving,
@@ -135,7 +140,7 @@ async fn follow(
             Ok(None) => tracing::debug!("there is no certificate for the webhook yet"),
             Err(failure) => tracing::warn!(%failure, "the webhook has no certificate"),
         }
-        let pause = if serving.is_set() { NEXT_READ } else { FIRST_READ };
+        let pause = if serving.is_set() { RELOAD_INTERVAL } else { INITIAL_RELOAD_INTERVAL };
         tokio::select! {
             () = stop.cancelled() => return,
             () = tokio::time::sleep(pause) => {}

@@ -101,7 +101,7 @@ fn container_state(container: &ContainerStatus) -> PodState {
     let reason = waiting.map(|waiting| waiting.reason.as_deref().unwrap_or("waiting"));
     let is_down = has_ended || reason == Some("CrashLoopBackOff");
     if is_down && container.restart_count >= RESTARTS_TO_FAIL {
-        return PodState::Failing(crashes(container));
+        return PodState::Failing(describe_crash_loop(container));
     }
     if let (Some(waiting), Some(reason)) = (waiting, reason) {
         let message = waiting.message.as_deref().unwrap_or_default();
@@ -115,8 +115,8 @@ fn container_state(container: &ContainerStatus) -> PodState {
             },
             _ => format!("{reason}: {message}"),
         };
-        let fails = FAILING.contains(&reason);
-        return if fails { PodState::Failing(text) } else { PodState::Waiting(text) };
+        let is_failing = FAILING.contains(&reason);
+        return if is_failing { PodState::Failing(text) } else { PodState::Waiting(text) };
     }
     if has_ended {
         return PodState::Waiting(format!("ended: {}", termination_cause(container)));
@@ -129,7 +129,7 @@ fn container_state(container: &ContainerStatus) -> PodState {
 
 /// Describes a crash loop with a stable message. Updating it on every crash would cause status
 /// writes that conflict with the user's edits.
-fn crashes(container: &ContainerStatus) -> String {
+fn describe_crash_loop(container: &ContainerStatus) -> String {
     let times = 1_u32 << container.restart_count.max(1).ilog2();
     format!("has crashed {times} times or more: {}", termination_cause(container))
 }
@@ -162,7 +162,7 @@ fn condition<'a>(status: &'a PodStatus, type_: &str) -> Option<(&'a str, Option<
 /// Returns the health status for a StatefulSet's pods, or `None` if there are some and all are
 /// ready and up to date.
 pub(crate) fn pods_health(
-    what: &str,
+    noun: &str,
     names: &[String],
     pods: &[Pod],
     set: SetState,
@@ -170,28 +170,28 @@ pub(crate) fn pods_health(
     if names.is_empty() {
         return Some(match pods {
             [] => Health::ready("scaled to zero"),
-            _ => Health::reconciling(Reason::Applying, format!("the {what} are stopping")),
+            _ => Health::reconciling(Reason::Applying, format!("the {noun} are stopping")),
         });
     }
     let state =
         |name: &String| pods.iter().find(|p| p.metadata.name.as_ref() == Some(name)).map(pod_state);
     let waiting =
         names.iter().map(|name| (name, state(name))).find(|(_, s)| *s != Some(PodState::Ready));
-    let head = format!("{} of {} {what} ready", set.ready.min(set.replicas), names.len());
+    let prefix = format!("{} of {} {noun} ready", set.ready.min(set.replicas), names.len());
     match waiting {
         Some((name, Some(PodState::Failing(text)))) => {
-            Some(Health::stalled(Reason::PodFailing, format!("{head}; pod {name} {text}")))
+            Some(Health::stalled(Reason::PodFailing, format!("{prefix}; pod {name} {text}")))
         }
         Some((name, Some(PodState::Waiting(text)))) => {
-            Some(Health::reconciling(Reason::PodsNotReady, format!("{head}; pod {name} {text}")))
+            Some(Health::reconciling(Reason::PodsNotReady, format!("{prefix}; pod {name} {text}")))
         }
         Some((name, _)) => Some(Health::reconciling(
             Reason::PodsNotReady,
-            format!("{head}; pod {name} is about to be created"),
+            format!("{prefix}; pod {name} is about to be created"),
         )),
         None if !set.rolled_out => Some(Health::reconciling(
             Reason::PodsNotReady,
-            format!("{head}; pods are being replaced"),
+            format!("{prefix}; pods are being replaced"),
         )),
         None => None,
     }

@@ -9,8 +9,8 @@ const BLANKS: [char; 3] = [' ', '\t', '\u{c}'];
 #[must_use]
 pub fn text(config: &BTreeMap<String, String>) -> String {
     let line = |(key, value): (&String, &String)| {
-        let first = if value.starts_with(BLANKS) { "\\" } else { "" };
-        format!("{key}={first}{}\n", escaped(value))
+        let escape = if value.starts_with(BLANKS) { "\\" } else { "" };
+        format!("{key}={escape}{}\n", escaped(value))
     };
     config.iter().map(line).collect()
 }
@@ -36,8 +36,8 @@ pub(crate) fn invalid_entry(config: &BTreeMap<String, String>) -> Option<String>
                 "{key:?} is not a valid configuration key: use letters, digits, '.', '_' and '-'"
             ));
         }
-        let broken = value.contains(['\n', '\r']);
-        broken.then(|| format!("the value of {key} has a line break: write it on one line"))
+        let has_line_break = value.contains(['\n', '\r']);
+        has_line_break.then(|| format!("the value of {key} has a line break: write it on one line"))
     })
 }
 

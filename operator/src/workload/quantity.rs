@@ -39,8 +39,8 @@ pub(crate) type Quantities = BTreeMap<String, Quantity>;
 
 /// Compares quantities by value, treating `None` as an empty map.
 pub(crate) fn same_quantities(a: Option<&Quantities>, b: Option<&Quantities>) -> bool {
-    let none = Quantities::new();
-    let (a, b) = (a.unwrap_or(&none), b.unwrap_or(&none));
+    let empty = Quantities::new();
+    let (a, b) = (a.unwrap_or(&empty), b.unwrap_or(&empty));
     a.len() == b.len()
         && a.iter().all(|(key, a)| b.get(key).is_some_and(|b| same_quantity(&a.0, &b.0)))
 }

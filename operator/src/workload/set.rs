@@ -140,18 +140,18 @@ pub(crate) fn set_state(set: &StatefulSet) -> SetState {
     let desired = set.spec.as_ref().and_then(|s| s.replicas).unwrap_or(1);
     let Some(status) = &set.status else { return SetState::NEW };
     let ready = status.ready_replicas.unwrap_or(0);
-    let seen =
+    let is_observed =
         set.metadata.generation.is_some() && status.observed_generation == set.metadata.generation;
-    let one_template =
+    let is_updated =
         status.update_revision.is_some() && status.current_revision == status.update_revision;
     let all_ready = status.replicas == desired && ready == desired;
     let keeps_pods = is_on_delete(set);
     SetState {
         replicas: status.replicas,
         ready,
-        rolled_out: all_ready && (keeps_pods || (seen && one_template)),
-        keeps_pods: keeps_pods && seen,
-        outdated: keeps_pods && seen && !one_template,
+        rolled_out: all_ready && (keeps_pods || (is_observed && is_updated)),
+        keeps_pods: keeps_pods && is_observed,
+        outdated: keeps_pods && is_observed && !is_updated,
     }
 }
 

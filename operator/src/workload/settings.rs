@@ -123,23 +123,24 @@ impl PodExtras {
         let metadata = template.metadata.get_or_insert_default();
         metadata.labels.get_or_insert_default().extend(self.labels.clone());
         metadata.annotations.get_or_insert_default().extend(self.annotations.clone());
-        let (pod, mut more) = (template.spec.get_or_insert_default(), PodSpec::clone(&self.spec));
-        if let Some(mut affinity) = more.affinity.take() {
-            let own = pod.affinity.take().and_then(|own| own.pod_anti_affinity);
-            affinity.pod_anti_affinity = affinity.pod_anti_affinity.or(own);
+        let (pod, mut overrides) =
+            (template.spec.get_or_insert_default(), PodSpec::clone(&self.spec));
+        if let Some(mut affinity) = overrides.affinity.take() {
+            let default = pod.affinity.take().and_then(|default| default.pod_anti_affinity);
+            affinity.pod_anti_affinity = affinity.pod_anti_affinity.or(default);
             pod.affinity = Some(affinity);
         }
-        if let Some(constraints) = more.topology_spread_constraints.take() {
+        if let Some(constraints) = overrides.topology_spread_constraints.take() {
             pod.topology_spread_constraints = Some(constraints);
         }
         if let Some(audience) = &self.account.token_audience {
             mount_token(pod, audience);
         }
         // Containers are merged by name.
-        for (extra, main) in more.containers.iter_mut().zip(&pod.containers) {
+        for (extra, main) in overrides.containers.iter_mut().zip(&pod.containers) {
             extra.name.clone_from(&main.name);
         }
-        pod.merge_from(more);
+        pod.merge_from(overrides);
         template
     }
 

@@ -142,7 +142,7 @@ impl PodPlan<'_> {
         };
         let pod =
             [field("POD_NAME", "metadata.name"), field("POD_NAMESPACE", "metadata.namespace")];
-        let Probes { port: at, live, ready } = self.probes;
+        let Probes { port: probe_port, live, ready } = self.probes;
         Container {
             name: self.container.to_owned(),
             image: Some(self.image),
@@ -153,9 +153,9 @@ impl PodPlan<'_> {
             ports: Some(self.ports.into_iter().map(port).collect()),
             // A broker is live during log recovery, so the 10-minute limit only catches a hung
             // start.
-            startup_probe: Some(probe(live, at, 1, 600)),
-            liveness_probe: Some(probe(live, at, 10, 6)),
-            readiness_probe: Some(probe(ready, at, 2, 3)),
+            startup_probe: Some(probe(live, probe_port, 1, 600)),
+            liveness_probe: Some(probe(live, probe_port, 10, 6)),
+            readiness_probe: Some(probe(ready, probe_port, 2, 3)),
             resources: Some(self.resources),
             security_context: Some(container_security()),
             volume_mounts: Some(self.mounts.into_iter().chain([scratch]).collect()),
@@ -180,8 +180,8 @@ pub(crate) fn keeps_legacy_template(
     let is_unchanged = |live: &PodTemplateSpec| {
         let worker = live.spec.as_ref()?.containers.first()?;
         let hash = config_hash_of(live.metadata.as_ref()?)?;
-        let is_first = worker.termination_message_policy.as_deref() != Some(LOGS_ON_ERROR);
-        Some(is_first && hash == config_hash && worker.image.as_deref() == Some(image))
+        let is_legacy = worker.termination_message_policy.as_deref() != Some(LOGS_ON_ERROR);
+        Some(is_legacy && hash == config_hash && worker.image.as_deref() == Some(image))
     };
     live.and_then(is_unchanged) == Some(true)
 }
@@ -278,15 +278,15 @@ pub(crate) fn resources(
     requests: [&str; 2],
     memory_limit: &str,
 ) -> ResourceRequirements {
-    let all = |map: &BTreeMap<String, String>| {
+    let to_quantities = |map: &BTreeMap<String, String>| {
         let quantities: BTreeMap<_, _> =
             map.iter().map(|(k, v)| (k.clone(), quantity(v))).collect();
         (!quantities.is_empty()).then_some(quantities)
     };
     match spec {
         Some(spec) => ResourceRequirements {
-            requests: all(&spec.requests),
-            limits: all(&spec.limits),
+            requests: to_quantities(&spec.requests),
+            limits: to_quantities(&spec.limits),
             ..Default::default()
         },
         None => ResourceRequirements {

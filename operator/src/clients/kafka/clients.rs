@@ -32,7 +32,7 @@ pub(crate) struct KafkaClients {
 
 impl Default for KafkaClients {
     fn default() -> Self {
-        Self::retrying_for(RETRY_TIMEOUT_MS)
+        Self::with_retry_timeout(RETRY_TIMEOUT_MS)
     }
 }
 
@@ -54,7 +54,7 @@ impl Entry {
 }
 
 impl KafkaClients {
-    pub(crate) fn retrying_for(retry_timeout_ms: u32) -> Self {
+    pub(crate) fn with_retry_timeout(retry_timeout_ms: u32) -> Self {
         Self { entries: Arc::default(), retry_timeout_ms }
     }
 

@@ -53,7 +53,7 @@ pub(crate) fn operator_subject() -> Subject {
 
 /// Kafka's client keys for mutual TLS.
 pub(crate) fn client_properties(issued: &Issued, trusted_pem: &str) -> Properties {
-    let all = [
+    let entries = [
         ("security.protocol", "SSL"),
         ("ssl.keystore.type", "PEM"),
         ("ssl.keystore.key", &issued.key_pem),
@@ -61,5 +61,5 @@ pub(crate) fn client_properties(issued: &Issued, trusted_pem: &str) -> Propertie
         ("ssl.truststore.type", "PEM"),
         ("ssl.truststore.certificates", trusted_pem),
     ];
-    all.into_iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect()
+    entries.into_iter().map(|(key, value)| (key.to_owned(), value.to_owned())).collect()
 }

@@ -78,9 +78,9 @@ pub(crate) struct LiveTopic {
     /// Minimum replica count of any partition, including replicas being added or removed.
     pub(crate) replicas: i32,
     /// Maximum replica count of any partition.
-    pub(crate) most_replicas: i32,
+    pub(crate) max_replicas: i32,
     /// Number of under-replicated partitions, which may be reassigning.
-    pub(crate) incomplete: usize,
+    pub(crate) under_replicated: usize,
     /// Partitions without a leader.
     pub(crate) leaderless: usize,
     /// Keys that are set on the topic itself.
@@ -125,15 +125,19 @@ impl KafkaClients {
         let described = with_timeout(admin.describe_topics(&names)).await?;
         let Some(topic) = described.into_iter().next() else { return Ok(None) };
         if let Some(error) = topic.error {
-            let missing = error.code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
-            return if missing { Ok(None) } else { Err(error.into()) };
+            let is_missing = error.code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
+            return if is_missing { Ok(None) } else { Err(error.into()) };
         }
         let mut live = LiveTopic {
             id: topic.topic_id.to_string(),
             partitions: count(Some(topic.partitions.len())),
             replicas: count(topic.partitions.iter().map(|p| p.replicas.len()).min()),
-            most_replicas: count(topic.partitions.iter().map(|p| p.replicas.len()).max()),
-            incomplete: topic.partitions.iter().filter(|p| p.isr.len() < p.replicas.len()).count(),
+            max_replicas: count(topic.partitions.iter().map(|p| p.replicas.len()).max()),
+            under_replicated: topic
+                .partitions
+                .iter()
+                .filter(|p| p.isr.len() < p.replicas.len())
+                .count(),
             leaderless: topic.partitions.iter().filter(|p| p.leader < 0).count(),
             overrides: BTreeMap::new(),
         };
@@ -249,8 +253,8 @@ impl KafkaClients {
     ) -> Result<BTreeMap<String, String>, KafkaError> {
         let described = with_timeout(admin.describe_topic_configs(names)).await?;
         let Some((_, entries)) = described.into_iter().next() else { return Ok(BTreeMap::new()) };
-        let own = entries?.into_iter().filter(client::ConfigEntry::is_of_topic);
-        Ok(own.map(|e| (e.name, e.value.unwrap_or_default())).collect())
+        let topic_entries = entries?.into_iter().filter(client::ConfigEntry::is_of_topic);
+        Ok(topic_entries.map(|e| (e.name, e.value.unwrap_or_default())).collect())
     }
 }
 
@@ -282,10 +286,10 @@ pub(crate) async fn with_timeout<T, E: Into<KafkaError>>(
 /// Treats an "already done" error as success.
 async fn ignore_error(
     operation: impl Future<Output = Result<(), ClientError>>,
-    done: ErrorCode,
+    ignored: ErrorCode,
 ) -> Result<(), ClientError> {
     match operation.await {
-        Err(ClientError::Api(error)) if error.code == done => Ok(()),
+        Err(ClientError::Api(error)) if error.code == ignored => Ok(()),
         result => result,
     }
 }

@@ -55,7 +55,7 @@ pub(crate) enum Response {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct ReplicaCounts {
     pub(crate) min: usize,
-    pub(crate) most: usize,
+    pub(crate) max: usize,
 }
 
 /// An idempotent command for the brokers.

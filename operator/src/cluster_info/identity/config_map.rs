@@ -44,9 +44,9 @@ impl Identity {
                 .get(POOLS)
                 .and_then(|it| serde_json::from_str(it).ok())
                 .unwrap_or_default(),
-            strict: is_true(STRICT),
+            enforces_min_isr: is_true(STRICT),
             replicated: is_true(REPLICATED),
-            limited: is_true(LIMITED),
+            has_throttle: is_true(LIMITED),
             security: data.get(SECURITY).map(|text| Stage::read(text)),
         };
         Some(Self { cluster_id, voters, recorded })
@@ -54,7 +54,7 @@ impl Identity {
 
     fn data(&self) -> Data {
         let recorded = &self.recorded;
-        let all = [
+        let entries = [
             (CLUSTER_ID, Some(self.cluster_id.clone())),
             (VOTERS, Some(text(&self.voters))),
             (BOOTSTRAPPED, recorded.bootstrapped.then(|| TRUE.to_owned())),
@@ -70,12 +70,12 @@ impl Identity {
                     .ok()
                     .filter(|_| !recorded.members.is_empty()),
             ),
-            (STRICT, recorded.strict.then(|| TRUE.to_owned())),
+            (STRICT, recorded.enforces_min_isr.then(|| TRUE.to_owned())),
             (REPLICATED, recorded.replicated.then(|| TRUE.to_owned())),
-            (LIMITED, recorded.limited.then(|| TRUE.to_owned())),
+            (LIMITED, recorded.has_throttle.then(|| TRUE.to_owned())),
             (SECURITY, recorded.security.map(Stage::text)),
         ];
-        all.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?))).collect()
+        entries.into_iter().filter_map(|(key, value)| Some((key.to_owned(), value?))).collect()
     }
 
     /// Builds the ConfigMap. It has no owner, so it outlives the Cluster.
@@ -89,9 +89,9 @@ impl Identity {
 
     /// Returns the keys to set or remove to bring `config_map` up to date.
     pub(crate) fn changes(&self, config_map: &ConfigMap) -> BTreeMap<String, Option<String>> {
-        let (desired, none) = (self.data(), Data::new());
-        let existing = config_map.data.as_ref().unwrap_or(&none);
-        let own = [
+        let (desired, empty) = (self.data(), Data::new());
+        let existing = config_map.data.as_ref().unwrap_or(&empty);
+        let mutable_keys = [
             BOOTSTRAPPED,
             METADATA_OFFSET,
             CURRENT_VOTERS,
@@ -102,12 +102,12 @@ impl Identity {
             LIMITED,
             SECURITY,
         ];
-        let gone = own.into_iter().filter(|key| existing.contains_key(*key));
-        let gone = gone.filter(|key| !desired.contains_key(*key));
+        let removed = mutable_keys.into_iter().filter(|key| existing.contains_key(*key));
+        let removed = removed.filter(|key| !desired.contains_key(*key));
         let mut changes: BTreeMap<String, Option<String>> =
-            gone.map(|key| (key.to_owned(), None)).collect();
-        let set = desired.into_iter().filter(|(key, value)| existing.get(key) != Some(value));
-        changes.extend(set.map(|(key, value)| (key, Some(value))));
+            removed.map(|key| (key.to_owned(), None)).collect();
+        let updated = desired.into_iter().filter(|(key, value)| existing.get(key) != Some(value));
+        changes.extend(updated.map(|(key, value)| (key, Some(value))));
         changes
     }
 }

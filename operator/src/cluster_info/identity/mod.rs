@@ -81,44 +81,48 @@ pub(crate) struct Evidence<'a> {
 
 /// Finds the identity, or creates one for a new cluster.
 pub(crate) fn find(cluster: &str, evidence: &Evidence<'_>) -> Result<IdentityState, Health> {
-    let first =
+    let initial_voters =
         || evidence.desired.iter().copied().take(voter_count(evidence.desired.len())).collect();
     if let Some(config_map) = evidence.config_map {
-        let mut written = Identity::read(config_map).ok_or_else(|| unreadable(cluster))?;
+        let mut stored = Identity::read(config_map).ok_or_else(|| unreadable(cluster))?;
         if !evidence.sets.is_empty() || !evidence.volumes.is_empty() {
-            written.recorded.bootstrapped |= written.has_lost_a_volume(evidence.volumes);
-            return Ok(IdentityState::Persisted(written));
+            stored.recorded.bootstrapped |= stored.has_lost_a_volume(evidence.volumes);
+            return Ok(IdentityState::Persisted(stored));
         }
         let recreated = Identity {
-            cluster_id: written.cluster_id.clone(),
-            voters: first(),
+            cluster_id: stored.cluster_id.clone(),
+            voters: initial_voters(),
             recorded: Recorded::default(),
         };
-        return Ok(if written == recreated {
-            IdentityState::Persisted(written)
+        return Ok(if stored == recreated {
+            IdentityState::Persisted(stored)
         } else {
             IdentityState::Recreated(recreated)
         });
     }
-    if let Some(mut identity) = evidence.sets.iter().find_map(of_set) {
+    if let Some(mut identity) = evidence.sets.iter().find_map(identity_from_args) {
         identity.recorded.bootstrapped = identity.has_lost_a_volume(evidence.volumes);
         return Ok(IdentityState::New(identity));
     }
     let is_single = !evidence.volumes.is_empty() && evidence.volumes.iter().all(|id| *id == 0);
     if !evidence.sets.is_empty() || is_single {
         // The cluster predates identities, so it has one broker.
-        let known = evidence.cluster_id.map(|id| Identity {
+        let legacy = evidence.cluster_id.map(|id| Identity {
             cluster_id: id.to_owned(),
             voters: vec![0],
             recorded: Recorded::default(),
         });
-        return Ok(known.map_or(IdentityState::Pending, IdentityState::New));
+        return Ok(legacy.map_or(IdentityState::Pending, IdentityState::New));
     }
     if !evidence.volumes.is_empty() {
         return Err(missing(cluster));
     }
     let cluster_id = evidence.random_id.to_owned();
-    Ok(IdentityState::New(Identity { cluster_id, voters: first(), recorded: Recorded::default() }))
+    Ok(IdentityState::New(Identity {
+        cluster_id,
+        voters: initial_voters(),
+        recorded: Recorded::default(),
+    }))
 }
 
 fn unreadable(cluster: &str) -> Health {
@@ -143,7 +147,7 @@ fn missing(cluster: &str) -> Health {
 }
 
 /// Recovers the identity from a broker's arguments.
-fn of_set(set: &StatefulSet) -> Option<Identity> {
+fn identity_from_args(set: &StatefulSet) -> Option<Identity> {
     let args = set.spec.as_ref()?.template.spec.as_ref()?.containers.first()?.args.as_ref()?;
     let cluster_id = args.iter().find_map(|arg| arg.strip_prefix(CLUSTER_ID_FLAG))?;
     let voters = voters_of(args)?;
@@ -205,8 +209,13 @@ impl Identity {
     /// voters instead, since an older release would otherwise bootstrap again on an empty disk.
     /// Brokers with data use the voters in their log.
     fn voters_for(&self, id: i32) -> Vec<i32> {
-        let others: Vec<i32> = self.recorded.voters.iter().copied().filter(|v| *v != id).collect();
-        if self.voters == [id] && !others.is_empty() { others } else { self.voters.clone() }
+        let other_voters: Vec<i32> =
+            self.recorded.voters.iter().copied().filter(|v| *v != id).collect();
+        if self.voters == [id] && !other_voters.is_empty() {
+            other_voters
+        } else {
+            self.voters.clone()
+        }
     }
 
     /// Returns whether broker `id` would look for other voters when starting with an empty disk.

@@ -18,12 +18,12 @@ pub(crate) struct Recorded {
     pub(crate) members: Members,
     /// Whether brokers reject writes to topics with fewer replicas than `min.insync.replicas`, as
     /// older releases do.
-    pub(crate) strict: bool,
+    pub(crate) enforces_min_isr: bool,
     /// Whether the cluster was ever large enough for three replicas. Writes then always require
     /// two.
     pub(crate) replicated: bool,
     /// Whether the operator has set a reassignment throttle from the spec.
-    pub(crate) limited: bool,
+    pub(crate) has_throttle: bool,
     /// The brokers' security modes, once security has been enabled.
     pub(crate) security: Option<Stage>,
 }

@@ -55,9 +55,9 @@ fn persisted_identity_overrides_spec() {
         metadata_offset: 7,
         voters: vec![1, 2],
         brokers: vec![0, 1, 2],
-        strict: true,
+        enforces_min_isr: true,
         replicated: true,
-        limited: true,
+        has_throttle: true,
         security: Some(Stage::read("optional,required")),
     };
     for recorded in [Recorded::default(), recorded] {

@@ -90,9 +90,9 @@ async fn repair_set(ctx: &Context, desired: &Desired, set: &StatefulSet) -> Resu
 /// unreadable zone only disables rack awareness.
 pub(crate) async fn copy_zones(ctx: &Context, live: &Live) {
     for pod in &live.pods {
-        let known = pod.metadata.labels.as_ref().is_some_and(|l| l.contains_key(ZONE));
+        let has_zone = pod.metadata.labels.as_ref().is_some_and(|l| l.contains_key(ZONE));
         let node = pod.spec.as_ref().and_then(|s| s.node_name.as_deref());
-        let (false, Some(node)) = (known || api::is_deleted(pod), node) else { continue };
+        let (false, Some(node)) = (has_zone || api::is_deleted(pod), node) else { continue };
         if let Err(error) = copy_zone(ctx, pod, node).await {
             tracing::debug!(pod = pod.name_any(), node, %error, "failed to copy a node's zone to a pod");
         }

@@ -46,7 +46,7 @@ pub(super) async fn record_quorum(
     let Some(quorum) = reported.filter(|quorum| quorum.leader.is_some_and(|id| id >= 0)) else {
         return Ok(false);
     };
-    let deletes = matches!(
+    let may_delete = matches!(
         step,
         Step::Execute(
             Action::RecordIntent(_)
@@ -57,9 +57,9 @@ pub(super) async fn record_quorum(
         )
     );
     let recorded = Recorded {
-        strict: brokers.enforce_min_isr(),
+        enforces_min_isr: brokers.enforce_min_isr(),
         brokers: data_brokers(desired, live, &identity.recorded),
-        ..identity.with_quorum(&quorum, deletes)
+        ..identity.with_quorum(&quorum, may_delete)
     };
     let is_first = identity.recorded.metadata_offset == 0 && recorded.metadata_offset > 0;
     let identity = Identity { recorded, ..identity };
@@ -80,11 +80,12 @@ pub(super) fn block_if_old_volumes(step: Step, desired: &Desired, live: &Live) -
     let Step::Execute(Action::DeleteVolume { id, rebootstrap: true, .. }, _) = &step else {
         return step;
     };
-    let others: BTreeSet<i32> = volume_ids(live).into_iter().filter(|other| other != id).collect();
-    if others.is_empty() {
+    let former_ids: BTreeSet<i32> =
+        volume_ids(live).into_iter().filter(|other| other != id).collect();
+    if former_ids.is_empty() {
         return step;
     }
-    let claims = others.iter().flat_map(|id| desired.claims(live, *id).present);
+    let claims = former_ids.iter().flat_map(|id| desired.claims(live, *id).present);
     let claims: Vec<_> = claims.map(ResourceExt::name_any).collect();
     let text = format!(
         "the cluster cannot be recreated while volumes of its former brokers exist, as their \
@@ -107,14 +108,16 @@ pub(super) async fn allow_rebootstrap(
         // The broker predates identities and has no other voters.
         return Ok(());
     };
-    let alone =
+    let rebootstrapped =
         Identity { recorded: desired.recorded.clone(), ..identity.clone() }.rebootstrapped_by(id);
-    let desired =
-        Desired { identity_state: IdentityState::Persisted(alone.clone()), ..desired.clone() };
+    let desired = Desired {
+        identity_state: IdentityState::Persisted(rebootstrapped.clone()),
+        ..desired.clone()
+    };
     if let Some(set) = build::set(&desired, id) {
         apply_set(ctx, crds::cluster::resource::Cluster::MANAGER, &set).await?;
     }
-    api::set_data(&ctx.client, config_map, &alone.changes(config_map)).await.map(drop)
+    api::set_data(&ctx.client, config_map, &rebootstrapped.changes(config_map)).await.map(drop)
 }
 
 fn is_ready(pod: &Pod) -> bool {
@@ -128,20 +131,24 @@ fn persisted_identity(live: &Live) -> Option<(&ConfigMap, Identity)> {
 
 /// Returns whether the only broker's volume is being replaced, which makes its responses obsolete.
 fn is_data_discarded(desired: &Desired, live: &Live) -> bool {
-    let replaces = live.status.scaling.as_ref().is_some_and(|s| s.replacing.is_some());
-    replaces && desired.brokers.len() == 1 && live.sets.len() == 1
+    let is_replacing = live.status.scaling.as_ref().is_some_and(|s| s.replacing.is_some());
+    is_replacing && desired.brokers.len() == 1 && live.sets.len() == 1
 }
 
 impl Identity {
     /// Returns the facts updated from a quorum response. The log offset is recorded precisely with
-    /// `exactly`, as needed before a deletion, and otherwise only when it has doubled.
-    pub(crate) fn with_quorum(&self, quorum: &QuorumResponse, exactly: bool) -> Recorded {
-        let identity_state = self.recorded.metadata_offset;
-        let now = quorum.high_watermark;
-        let should_record = if exactly { now > identity_state } else { now / 2 >= identity_state };
+    /// `is_exact`, as needed before a deletion, and otherwise only when it has doubled.
+    pub(crate) fn with_quorum(&self, quorum: &QuorumResponse, is_exact: bool) -> Recorded {
+        let recorded_offset = self.recorded.metadata_offset;
+        let high_watermark = quorum.high_watermark;
+        let should_record = if is_exact {
+            high_watermark > recorded_offset
+        } else {
+            high_watermark / 2 >= recorded_offset
+        };
         Recorded {
             bootstrapped: true,
-            metadata_offset: if should_record { now } else { identity_state },
+            metadata_offset: if should_record { high_watermark } else { recorded_offset },
             voters: self.committed_voters(quorum),
             ..self.recorded.clone()
         }
@@ -150,12 +157,12 @@ impl Identity {
     /// Returns the current voters once the log is certain to record a voter set. Changes commit one
     /// at a time, so two differences imply one committed change.
     fn committed_voters(&self, quorum: &QuorumResponse) -> Vec<i32> {
-        let now: BTreeSet<i32> = quorum.voters.iter().map(|voter| voter.id).collect();
-        let first: BTreeSet<i32> = self.voters.iter().copied().collect();
-        let has_changed = first.symmetric_difference(&now).count() >= 2;
-        if now.is_empty() || (!has_changed && self.recorded.voters.is_empty()) {
+        let current: BTreeSet<i32> = quorum.voters.iter().map(|voter| voter.id).collect();
+        let initial: BTreeSet<i32> = self.voters.iter().copied().collect();
+        let has_changed = initial.symmetric_difference(&current).count() >= 2;
+        if current.is_empty() || (!has_changed && self.recorded.voters.is_empty()) {
             return self.recorded.voters.clone();
         }
-        now.into_iter().collect()
+        current.into_iter().collect()
     }
 }

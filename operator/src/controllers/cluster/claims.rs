@@ -81,11 +81,11 @@ impl FailedClaim {
     /// Merges this failure into the overall status. A failed creation is reported immediately,
     /// since it blocks a broker. A failed update, such as a resize, is reported once everything
     /// else has converged.
-    pub(super) fn merge_into(&self, rest: Health) -> Health {
+    pub(super) fn merge_into(&self, health: Health) -> Health {
         let failure = self.failure.describe();
-        let text = match &rest {
+        let text = match &health {
             Health::Ready(..) => failure,
-            _ if !self.is_missing => return rest,
+            _ if !self.is_missing => return health,
             // Both problems require user action.
             Health::Stalled(reason, text) => {
                 return Health::stalled(*reason, format!("{text}; {failure}"));

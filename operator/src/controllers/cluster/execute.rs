@@ -40,15 +40,15 @@ pub(crate) async fn execute(
             }
         }
         Action::Restart(ids) => {
-            if let Some(pod) = evicted(ctx, desired, ids).await? {
+            if let Some(pod) = find_evicted_pod(ctx, desired, ids).await? {
                 return Ok(Err(SafetyError::Rejected(format!("pod {pod} is being evicted"))));
             }
-            if let Some(claim) = deleted_since(ctx, desired, live, ids).await? {
+            if let Some(claim) = find_newly_deleted_claim(ctx, desired, live, ids).await? {
                 let text = format!("PersistentVolumeClaim {claim} has just been deleted");
                 return Ok(Err(SafetyError::Rejected(text)));
             }
-            for (nth, id) in ids.iter().enumerate() {
-                if nth > 0 {
+            for (index, id) in ids.iter().enumerate() {
+                if index > 0 {
                     ctx.fail_points.reach(action.name(), Moment::Within);
                 }
                 apply_set(ctx, desired, *id).await?;
@@ -120,7 +120,7 @@ async fn delete_node_volumes(
         // each other.
         api::annotate(&ctx.client, pod, EVICTING, &Timestamp::now().to_string()).await?;
     }
-    if let Some(pod) = evicted(ctx, desired, &[id]).await? {
+    if let Some(pod) = find_evicted_pod(ctx, desired, &[id]).await? {
         return Ok(Err(SafetyError::Rejected(format!("pod {pod} is being evicted"))));
     }
     for claim in desired.claims(live, id).to_delete(claim_uid) {
@@ -134,23 +134,24 @@ async fn delete_node_volumes(
 }
 
 /// Returns any other broker whose eviction was granted since the pods were read.
-async fn evicted(
+async fn find_evicted_pod(
     ctx: &Context,
     desired: &Desired,
     ids: &[i32],
 ) -> Result<Option<String>, KubeError> {
     let labels = names::labels(&desired.name).query();
     let pods = api::list::<Pod>(&ctx.client, &desired.namespace, &labels).await?;
-    let own: Vec<String> = ids.iter().map(|id| names::pod(&desired.name, *id)).collect();
+    let target_pods: Vec<String> = ids.iter().map(|id| names::pod(&desired.name, *id)).collect();
     let now = Timestamp::now();
-    let other =
-        pods.iter().find(|pod| !own.contains(&pod.name_any()) && is_being_evicted(pod, now));
+    let other = pods
+        .iter()
+        .find(|pod| !target_pods.contains(&pod.name_any()) && is_being_evicted(pod, now));
     Ok(other.map(|pod| pod.name_any()))
 }
 
 /// Returns a claim of these brokers that was deleted since it was read, and would disappear with
 /// its pod.
-async fn deleted_since(
+async fn find_newly_deleted_claim(
     ctx: &Context,
     desired: &Desired,
     live: &Live,

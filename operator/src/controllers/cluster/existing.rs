@@ -94,12 +94,13 @@ fn stranded(live: &Live, recorded: &Recorded) -> impl Iterator<Item = i32> {
 pub(super) fn data_brokers(desired: &[i32], live: &Live, recorded: &Recorded) -> Vec<i32> {
     let all: BTreeSet<i32> = desired.iter().copied().chain(set_ids(live)).collect();
     // There is no data before bootstrap, and older releases did not record brokers.
-    let is_known = recorded.bootstrapped && !recorded.brokers.is_empty();
+    let has_recorded_brokers = recorded.bootstrapped && !recorded.brokers.is_empty();
     let unbound = live.claims.iter().filter(|claim| !has_volume(claim));
     let unbound: Vec<i32> = unbound.filter_map(node_id).collect();
     let mut volumes = ids_with_all_volumes(live, &recorded.members);
     volumes.retain(|id| !unbound.contains(id));
-    let has_data = |id: &i32| !is_known || volumes.contains(id) || recorded.brokers.contains(id);
+    let has_data =
+        |id: &i32| !has_recorded_brokers || volumes.contains(id) || recorded.brokers.contains(id);
     all.into_iter().filter(has_data).collect()
 }
 
@@ -124,8 +125,12 @@ pub(super) fn history(
 ) -> DurabilityHistory {
     let recorded = identity.map(|identity| identity.recorded.clone()).unwrap_or_default();
     let is_small = (1..MIN_REPLICATED_BROKERS).contains(&reported_ids(live).len());
-    let grows = !recorded.bootstrapped && is_small && peak_broker_count >= MIN_REPLICATED_BROKERS;
-    DurabilityHistory { is_replicated: recorded.replicated, is_strict: recorded.strict || grows }
+    let is_growing =
+        !recorded.bootstrapped && is_small && peak_broker_count >= MIN_REPLICATED_BROKERS;
+    DurabilityHistory {
+        is_replicated: recorded.replicated,
+        is_strict: recorded.enforces_min_isr || is_growing,
+    }
 }
 
 pub(super) fn set_ids(live: &Live) -> Vec<i32> {

@@ -36,8 +36,8 @@ pub(super) fn variable(cluster: &str) -> EnvVar {
 pub(super) fn joins(id: i32, pod: Option<&Pod>, set: &StatefulSet) -> bool {
     let template = set.spec.as_ref().and_then(|spec| spec.template.spec.as_ref());
     let is_observed = |set: &StatefulSet| {
-        let seen = set.status.as_ref().and_then(|status| status.observed_generation);
-        seen.is_some() && seen == set.metadata.generation
+        let observed_generation = set.status.as_ref().and_then(|status| status.observed_generation);
+        observed_generation.is_some() && observed_generation == set.metadata.generation
     };
     // The next pod's template is at least as new as the current pod's.
     let next_pod_joins = match pod {

@@ -109,11 +109,11 @@ async fn reconcile_brokers(
     let desired = validate::validate(object, &live, &ctx.config.image, &random_id);
     let mut desired = match desired.and_then(|desired| security::check_upgrade(desired, &live)) {
         Ok(desired) => desired,
-        Err(health) => return blocked(object, ctx, &live, health).await,
+        Err(health) => return reconcile_blocked(object, ctx, &live, health).await,
     };
     let (check, image) = (ctx.check_broker_config, &ctx.config.image);
     if let Some(health) = preflight::config(&ctx.client, check, image, (&desired, &live)).await? {
-        return blocked(object, ctx, &live, health).await;
+        return reconcile_blocked(object, ctx, &live, health).await;
     }
     claims::check_owners(ctx, &desired, &live).await?;
     // Do this first, since new brokers wait for it.
@@ -134,7 +134,7 @@ async fn reconcile_brokers(
 }
 
 /// Finishes a reconcile that cannot apply the spec, keeping the brokers running.
-async fn blocked(
+async fn reconcile_blocked(
     object: &Cluster,
     ctx: &Context,
     live: &Live,
@@ -217,7 +217,7 @@ async fn converged_health(
     note: Option<String>,
     configs: Option<Health>,
 ) -> Health {
-    let health = status::serves(ctx, desired, status).await;
+    let health = status::check_serving(ctx, desired, status).await;
     if !matches!(health, Health::Ready(..)) {
         return health;
     }
@@ -240,9 +240,9 @@ async fn revoke_deleted_users(
     health: Health,
 ) -> Health {
     let is_ready = matches!(health, Health::Ready(..));
-    let is_at_rest =
+    let is_stable =
         is_ready || (matches!(health, Health::Stalled(..)) && desired.recorded.bootstrapped);
-    if !is_at_rest || !desired.security.stage.is_tls() {
+    if !is_stable || !desired.security.stage.is_tls() {
         return health;
     }
     match user::revoke_orphans(object, ctx).await {
@@ -298,7 +298,7 @@ async fn step(
     for _ in 0..MAX_QUERIES + broker_queries {
         let step = plan::next(&observed, &responses);
         let step = bootstrap::block_if_old_volumes(step, desired, live);
-        let step = desired.security.addresses.before_moving(step, changes_pools);
+        let step = desired.security.addresses.delay_moves_until_reachable(step, changes_pools);
         if let Step::Query(query) = step {
             let response = brokers.query(&query).await;
             responses.insert(query, response);

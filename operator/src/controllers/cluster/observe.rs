@@ -46,7 +46,7 @@ pub(crate) fn observed(desired: &Desired, live: &Live, now: Timestamp) -> Cluste
                 .and_then(running_since)
                 .is_some_and(|since| now.duration_since(since) < RECOVERY_LIMIT),
             evicted: pod.is_some_and(|pod| is_being_evicted(pod, now)),
-            runs: pod.and_then(running_since).is_some(),
+            container_running: pod.and_then(running_since).is_some(),
             node_unreachable: pod.is_some_and(is_node_unreachable),
             pod: pod.map(pod_state),
             holds_volume: pod.is_some_and(holds_volume),

@@ -85,13 +85,17 @@ fn count_ready(status: &mut ClusterStatus) {
     common.ready_replicas = common.brokers.iter().map(|broker| i32::from(broker.ready)).sum();
     for pool in pools {
         let nodes = common.brokers.iter().chain(controllers.iter());
-        let own = nodes.filter(|node| pool.node_ids.contains(&node.id));
-        pool.ready_replicas = own.map(|node| i32::from(node.ready)).sum();
+        let members = nodes.filter(|node| pool.node_ids.contains(&node.id));
+        pool.ready_replicas = members.map(|node| i32::from(node.ready)).sum();
     }
 }
 
 /// Checks that the ready, up-to-date brokers are serving.
-pub(crate) async fn serves(ctx: &Context, desired: &Desired, status: &mut ClusterStatus) -> Health {
+pub(crate) async fn check_serving(
+    ctx: &Context,
+    desired: &Desired,
+    status: &mut ClusterStatus,
+) -> Health {
     let address = names::bootstrap(&desired.name, &desired.namespace);
     match ctx.kafka.cluster(&address).await {
         Ok(cluster) => {
@@ -114,20 +118,20 @@ pub(crate) fn with_note(note: Option<String>, health: Health) -> Health {
 /// Requires all brokers to be registered.
 fn ready(desired: &Desired, registered: &[i32]) -> Health {
     let brokers = desired.broker_ids();
-    let all = brokers.len();
+    let total = brokers.len();
     let joined = brokers.iter().filter(|id| registered.contains(id)).count();
-    if joined < all {
-        let text = format!("{joined} of {all} brokers have joined the cluster");
+    if joined < total {
+        let text = format!("{joined} of {total} brokers have joined the cluster");
         return Health::reconciling(Reason::EndpointNotReady, text);
     }
     if !desired.complete {
         let text = "the first broker has reported the cluster id, and the others can join";
         return Health::reconciling(Reason::Applying, text);
     }
-    Health::ready(if all == 1 {
+    Health::ready(if total == 1 {
         "1 broker serves".to_owned()
     } else {
-        format!("{all} brokers serve")
+        format!("{total} brokers serve")
     })
 }
 

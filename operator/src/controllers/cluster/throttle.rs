@@ -17,7 +17,7 @@ pub(super) async fn remove(
     live: &Live,
     brokers: &impl Brokers,
 ) -> Result<(), KubeError> {
-    if desired.bandwidth.is_some() || !desired.recorded.limited {
+    if desired.bandwidth.is_some() || !desired.recorded.has_throttle {
         return Ok(());
     }
     let Some(config_map) = &live.identity else { return Ok(()) };
@@ -30,7 +30,7 @@ pub(super) async fn remove(
         tracing::debug!(cluster = desired.name, %failure, "failed to remove the reassignment throttle");
         return Ok(());
     }
-    let recorded = Recorded { limited: false, ..identity.recorded.clone() };
+    let recorded = Recorded { has_throttle: false, ..identity.recorded.clone() };
     let changes = Identity { recorded, ..identity }.changes(config_map);
     api::set_data(&ctx.client, config_map, &changes).await.map(drop)
 }

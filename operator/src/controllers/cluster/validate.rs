@@ -153,31 +153,34 @@ pub(crate) fn validate(
             random_id,
         },
     )?;
-    let (all, most) = (ids.len(), existing::peak_broker_count(&ids, live, &members));
+    let (node_count, peak_brokers) = (ids.len(), existing::peak_broker_count(&ids, live, &members));
     if identity_state == IdentityState::Pending {
         // Joining requires the cluster ID, which only the first broker can report.
         ids = vec![0];
     }
-    let upgrades =
+    let is_upgrade_requested =
         object.annotations().get(UPGRADE_TO).is_some_and(|to| to.trim() == default_image);
     let broker = |id: &i32| {
-        let others = live.sets.iter().filter(|set| !api::is_deleted(*set));
-        let sets =
-            live.set(&names::broker(&name, *id)).into_iter().chain(others).filter(|_| !upgrades);
+        let live_sets = live.sets.iter().filter(|set| !api::is_deleted(*set));
+        let sets = live
+            .set(&names::broker(&name, *id))
+            .into_iter()
+            .chain(live_sets)
+            .filter(|_| !is_upgrade_requested);
         Broker { id: *id, image: Image::choose(spec.image.as_deref(), sets, default_image) }
     };
     let withheld = joining::withheld(&name, live, identity_state.identity(), &members);
-    let history = existing::history(live, identity_state.identity(), most);
+    let history = existing::history(live, identity_state.identity(), peak_brokers);
     let recorded =
         identity_state.identity().map(|identity| identity.recorded.clone()).unwrap_or_default();
     let recorded = Recorded { members, ..recorded };
-    let config = with_defaults(&spec.config, most, history);
+    let config = with_defaults(&spec.config, peak_brokers, history);
     let dynamic_config = Record::next(dynamic_config::read(live).as_ref(), &config);
     Ok(Desired {
         namespace: object.namespace().unwrap_or_default(),
         owner: object.controller_owner_ref(&()),
         brokers: ids.iter().map(broker).collect(),
-        complete: ids.len() == all,
+        complete: ids.len() == node_count,
         identity_state,
         config: dynamic_config.file(config),
         dynamic_config,
@@ -187,9 +190,9 @@ pub(crate) fn validate(
         withheld,
         recorded: Recorded {
             brokers: existing::data_brokers(&ids, live, &recorded),
-            replicated: history.requires_replication(most),
-            strict: history.is_strict,
-            limited: bandwidth.is_some() || recorded.limited,
+            replicated: history.requires_replication(peak_brokers),
+            enforces_min_isr: history.is_strict,
+            has_throttle: bandwidth.is_some() || recorded.has_throttle,
             security: security.recorded(),
             ..recorded
         },

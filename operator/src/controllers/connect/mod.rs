@@ -42,10 +42,10 @@ async fn reconcile(object: &Connect, ctx: &Context) -> Result<Outcome<ConnectSta
         return Ok(Outcome::Deleted);
     }
     let live = dereference::dereference(object, ctx).await?;
-    let found = execute(object, &live, ctx).await;
+    let result = execute(object, &live, ctx).await;
     // Do this even if the change is blocked, since existing workers keep running these connectors.
     let deleted = delete_orphans(object, &live, ctx).await;
-    let (health, status, requeue) = found?;
+    let (health, status, requeue) = result?;
     let all_deleted = deleted?;
     let requeue = match &health {
         Health::Ready(..) if all_deleted => RESYNC_INTERVAL,

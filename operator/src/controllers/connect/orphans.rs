@@ -44,8 +44,8 @@ pub(super) async fn delete(
     if marked.is_empty() {
         return Ok(Ok(()));
     }
-    let objects_left = objects(&connect, &namespace, ctx).await?;
-    marked.retain(|(name, _)| !objects_left.contains(name));
+    let live_names = objects(&connect, &namespace, ctx).await?;
+    marked.retain(|(name, _)| !live_names.contains(name));
     for (name, _) in marked {
         if let Err(cause) = ctx.may_act(&namespace).await? {
             return Ok(Err(cause.into()));

@@ -28,14 +28,15 @@ pub(super) async fn of(
     ctx: &Context,
 ) -> Result<Result<Permissions, Health>, KubeError> {
     let Some(login) = &desired.login else { return Ok(Ok(Permissions::default())) };
-    let (mut permissions, mut problem, mut declared) = (own(desired), None, BTreeSet::new());
+    let (mut permissions, mut problem, mut declared) =
+        (worker_permissions(desired), None, BTreeSet::new());
     permissions.add_access(object.spec.access.as_ref());
     api::for_each::<Connector>(&ctx.client, &desired.namespace, |found| {
         let connector = found.clone().try_parse::<Connector>().ok();
         if let Some(connector) = connector.filter(|connector| runs_on(connector, object)) {
-            let needs = RequiredAccess::of(&connector);
-            permissions.add(&needs.permissions);
-            problem = problem.take().or_else(|| needs.problem(&connector));
+            let required = RequiredAccess::of(&connector);
+            permissions.add(&required.permissions);
+            problem = problem.take().or_else(|| required.problem(&connector));
             declared.insert(connector.name_any());
         }
     })
@@ -63,7 +64,7 @@ pub(super) async fn of(
     Ok(Ok(permissions))
 }
 
-fn own(desired: &Desired) -> Permissions {
+fn worker_permissions(desired: &Desired) -> Permissions {
     let mut permissions = Permissions::of_workers();
     let topic = |kind: &str| {
         desired.config.get(&format!("{kind}.storage.topic")).map_or("", |topic| topic.trim())

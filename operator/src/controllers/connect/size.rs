@@ -46,8 +46,8 @@ pub(super) fn check_scale_up(replicas: i32, image: &str, live: &Live) -> Option<
         container.is_some_and(|container| container.image.as_deref() == Some(image))
             && pod_state(pod) == PodState::Ready
     };
-    let is_of_image = !live.pods.is_empty() && live.pods.iter().all(runs_image);
-    match live.version.as_deref().filter(|_| is_of_image) {
+    let all_run_image = !live.pods.is_empty() && live.pods.iter().all(runs_image);
+    match live.version.as_deref().filter(|_| all_run_image) {
         Some(version) if is_first_release(version) => Some(unsupported_image(image)),
         Some(_) => None,
         None => Some(Health::reconciling(

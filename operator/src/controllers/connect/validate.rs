@@ -98,8 +98,8 @@ pub(crate) fn validate(
         );
         return Err(Health::invalid_spec(text));
     }
-    let kept = live.login.image_source(live.set.as_ref());
-    let image = Image::choose(spec.image.as_deref(), kept, default_image);
+    let image_source = live.login.image_source(live.set.as_ref());
+    let image = Image::choose(spec.image.as_deref(), image_source, default_image);
     let scale_up_blocker = size::check_scale_up(spec.replicas, &image.name, live);
     let replicas = if scale_up_blocker.is_some() { 1 } else { spec.replicas };
     Ok(Desired {
@@ -126,8 +126,8 @@ pub(crate) fn validate(
 
 /// Returns whether a key would override the User's login and break worker or operator access.
 fn overrides_login(key: &str) -> bool {
-    let of_client = ["admin.", "consumer.", "producer."].iter().find_map(|c| key.strip_prefix(c));
-    let key = of_client.unwrap_or(key);
+    let unprefixed = ["admin.", "consumer.", "producer."].iter().find_map(|c| key.strip_prefix(c));
+    let key = unprefixed.unwrap_or(key);
     matches!(key, "rest.authentication" | "rest.super.users" | "security.protocol")
         || ["ssl.keystore.", "ssl.truststore."].iter().any(|store| key.starts_with(store))
 }

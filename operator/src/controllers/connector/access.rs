@@ -13,14 +13,14 @@ use crate::kubernetes::Health;
 const REJECTED: &str = "_AUTHORIZATION_FAILED";
 
 /// Returns a health status if the configuration cannot be sent yet.
-pub(super) fn check_acls(object: &Connector, found: &WorkerAuth) -> Option<Health> {
-    let user = found.user.as_ref().filter(|user| Kind::of_user(user).is_some())?;
-    let needs = RequiredAccess::of(object);
-    if let Some(problem) = needs.problem(object) {
+pub(super) fn check_acls(object: &Connector, auth: &WorkerAuth) -> Option<Health> {
+    let user = auth.user.as_ref().filter(|user| Kind::of_user(user).is_some())?;
+    let required = RequiredAccess::of(object);
+    if let Some(problem) = required.problem(object) {
         return Some(Health::invalid_spec(problem));
     }
     let text = format!("waiting for User {} to get the connector's ACLs", user.name_any());
-    (!worker::has_permissions(user, &needs.permissions))
+    (!worker::has_permissions(user, &required.permissions))
         .then(|| Health::reconciling(Reason::Applying, text))
 }
 

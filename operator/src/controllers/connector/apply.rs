@@ -41,10 +41,13 @@ async fn add_messages(rest: &ConnectRest, name: &str, connect: &Connect, tasks: 
     let responses = join_all(urls.iter().map(|url| rest.status(url, name))).await;
     for (pod, response) in pods.iter().zip(responses) {
         // The group reassigns the tasks of a worker that does not respond.
-        let Ok(Some(own)) = response else { continue };
+        let Ok(Some(reported)) = response else { continue };
         for task in tasks.iter_mut().filter(|task| runs_on(task, pod)) {
-            task.message =
-                own.tasks.iter().find(|own| own.id == task.id).and_then(|own| own.message.clone());
+            task.message = reported
+                .tasks
+                .iter()
+                .find(|reported| reported.id == task.id)
+                .and_then(|reported| reported.message.clone());
         }
     }
 }

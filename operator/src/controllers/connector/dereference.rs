@@ -27,12 +27,12 @@ pub(super) async fn workers(
     ctx: &Context,
 ) -> Result<(ConnectRest, WorkerAuth), KubeError> {
     let (namespace, name) = (connect.namespace().unwrap_or_default(), connect.name_any());
-    let found =
+    let auth =
         WorkerAuth::read(ctx, Kind::Connect, &namespace, &name, &connect.spec.cluster_ref.name)
             .await?;
     let url = connect.status.as_ref().and_then(|status| status.url.as_deref());
     let is_https_only = url.is_some_and(|url| url.starts_with("https:"));
-    Ok((ctx.connect.with_login(found.https(ctx).await?, is_https_only), found))
+    Ok((ctx.connect.with_login(auth.https(ctx).await?, is_https_only), auth))
 }
 
 /// Returns a health status if the connector cannot work with its Connect's RemoteCluster.
@@ -49,8 +49,8 @@ pub(super) async fn remote_problem(
     let cluster = ResolvedCluster::get(ctx, &namespace, name).await?;
     Ok(cluster.and_then(|cluster| {
         // A sink's group is derived from its name.
-        let named = cluster.check_prefix("metadata.name", &object.name_any());
-        named.and(cluster.check_autoscaling(object.spec.autoscaling.as_ref())).err()
+        let prefix_check = cluster.check_prefix("metadata.name", &object.name_any());
+        prefix_check.and(cluster.check_autoscaling(object.spec.autoscaling.as_ref())).err()
     }))
 }
 
@@ -58,17 +58,17 @@ pub(super) async fn remote_problem(
 /// Workers can protect only their own group.
 pub(super) async fn group_conflict(
     object: &Connector,
-    own: &Connect,
+    connect: &Connect,
     ctx: &Context,
 ) -> Result<Option<Health>, KubeError> {
     let (namespace, name) = (object.namespace().unwrap_or_default(), object.name_any());
-    if !is_sink(&object.spec.config) || name == own.name_any() {
+    if !is_sink(&object.spec.config) || name == connect.name_any() {
         return Ok(None);
     }
     let other = api::get_dynamic::<Connect>(&ctx.client, &namespace, &name).await?;
     let cluster =
         other.as_ref().and_then(|other| other.data["spec"]["clusterRef"]["name"].as_str());
-    if cluster != Some(own.spec.cluster_ref.name.as_str()) {
+    if cluster != Some(connect.spec.cluster_ref.name.as_str()) {
         return Ok(None);
     }
     let group = group_id(&name);

@@ -40,8 +40,9 @@ pub(super) async fn run_requests(
     let next = request::next(&stored.annotations, &mut details, observed);
     let may_restart = wants_auto_restart(&stored) || access::was_rejected(live);
     let has_failed = matches_spec && may_restart && has_failed(desired, live);
-    let restarts = auto_restart::is_due(&mut details.auto_restart, has_failed, Timestamp::now());
-    if next.is_some() || restarts {
+    let should_restart =
+        auto_restart::is_due(&mut details.auto_restart, has_failed, Timestamp::now());
+    if next.is_some() || should_restart {
         if let Err(cause) = ctx.may_act(&object.namespace().unwrap_or_default()).await? {
             return Ok(Some(Health::reconciling(Reason::Applying, cause.to_string())));
         }
@@ -49,7 +50,7 @@ pub(super) async fn run_requests(
             return Ok(Some(not_recorded()));
         }
     }
-    if restarts && let Err(failure) = rest.restart(&desired.url, &desired.name, true).await {
+    if should_restart && let Err(failure) = rest.restart(&desired.url, &desired.name, true).await {
         tracing::warn!(connector = desired.name, %failure, "failed to restart a failed connector");
     }
     if let Some((kind, call)) = &next
@@ -65,9 +66,9 @@ pub(super) async fn run_requests(
     let is_suspended = matches_spec && desired.state != ConnectorState::Running;
     let unchanged = details.offsets.take().filter(|_| next.is_none());
     details.offsets = if is_suspended { offsets(rest, desired).await.or(unchanged) } else { None };
-    let is_kept = stored.write(object, ctx, &details).await?;
+    let is_stored = stored.write(object, ctx, &details).await?;
     let skipped = request::skipped(&stored.annotations, &mut details);
-    if !is_kept && skipped.is_some() {
+    if !is_stored && skipped.is_some() {
         return Ok(Some(not_recorded()));
     }
     let sent = next.map(|(kind, _)| format!("acting on annotation {}", kind.annotation()));

@@ -23,9 +23,9 @@ pub(crate) struct RequiredAccess {
 
 impl RequiredAccess {
     pub(crate) fn of(object: &Connector) -> Self {
-        let mut needs = Self::of_config(&object.name_any(), &object.spec.config);
-        needs.permissions.add_access(object.spec.access.as_ref());
-        needs
+        let mut required = Self::of_config(&object.name_any(), &object.spec.config);
+        required.permissions.add_access(object.spec.access.as_ref());
+        required
     }
 
     pub(crate) fn of_config(name: &str, config: &Config) -> Self {
@@ -56,10 +56,10 @@ impl RequiredAccess {
     /// Explains what the user must add for the connector to work.
     pub(crate) fn problem(&self, object: &Connector) -> Option<String> {
         let field = self.unknown?;
-        let names = |access: &Access| {
+        let lists_topics = |access: &Access| {
             !(if field == "reads" { &access.reads } else { &access.writes }).is_empty()
         };
-        let is_provided = object.spec.access.as_ref().is_some_and(names);
+        let is_provided = object.spec.access.as_ref().is_some_and(lists_topics);
         (!is_provided).then(|| {
             format!(
                 "the config of Connector {} does not show all topics that it {field}, and the cluster allows only those that are \

@@ -48,9 +48,9 @@ pub(crate) fn plan(desired: &Desired, live: &Live) -> Option<Change> {
 /// Plans the change of state, which does not depend on the configuration.
 pub(super) fn state_change(desired: &Desired, live: &Live) -> Option<Change> {
     let state = live.info.as_ref()?.connector.state.as_str();
-    let suspended = matches!(state, "PAUSED" | "STOPPED");
+    let is_suspended = matches!(state, "PAUSED" | "STOPPED");
     match desired.state {
-        ConnectorState::Running if suspended => Some(Change::SetState("resume")),
+        ConnectorState::Running if is_suspended => Some(Change::SetState("resume")),
         ConnectorState::Paused if state != "PAUSED" && state != "FAILED" => {
             Some(Change::SetState("pause"))
         }

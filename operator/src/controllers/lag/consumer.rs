@@ -58,13 +58,18 @@ impl Consumer {
     }
 
     pub(super) fn of_sink(sink: &Connector, group: String) -> Self {
-        let runs = sink.spec.state == ConnectorState::Running;
+        let is_running = sink.spec.state == ConnectorState::Running;
         let listed = sink.spec.config.get("topics").into_iter().flat_map(|list| list.split(','));
         let topics =
             listed.map(|topic| topic.trim().to_owned()).filter(|it| !it.is_empty()).collect();
         Self {
             topics,
-            ..Self::new(sink, group, sink.spec.tasks_max, sink.spec.autoscaling.filter(|_| runs))
+            ..Self::new(
+                sink,
+                group,
+                sink.spec.tasks_max,
+                sink.spec.autoscaling.filter(|_| is_running),
+            )
         }
     }
 
@@ -152,7 +157,12 @@ impl Consumer {
     }
 
     /// Patches a subresource. Returns `false` if another operator is responsible for the object.
-    async fn patch(&self, ctx: &Context, part: &str, patch: Value) -> Result<bool, KubeError> {
+    async fn patch(
+        &self,
+        ctx: &Context,
+        subresource: &str,
+        patch: Value,
+    ) -> Result<bool, KubeError> {
         let Self { resource, namespace, name, .. } = self;
         if !ctx.lease_check.holds().await?
             || !matches!(ctx.installation.manager(namespace, false).await?, Manager::This)
@@ -160,9 +170,10 @@ impl Consumer {
             return Ok(false);
         }
         let api = Api::<DynamicObject>::namespaced_with(ctx.client.clone(), namespace, resource);
-        let result =
-            api.patch_subresource(part, name, &PatchParams::default(), &Patch::Merge(patch)).await;
-        let action = format!("write the {part} of {} {name}", resource.kind);
+        let result = api
+            .patch_subresource(subresource, name, &PatchParams::default(), &Patch::Merge(patch))
+            .await;
+        let action = format!("write the {subresource} of {} {name}", resource.kind);
         result.map(|_| true).map_err(|error| KubeError::new(action, error))
     }
 }

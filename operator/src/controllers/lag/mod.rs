@@ -60,11 +60,12 @@ impl Publisher {
         for ((namespace, name), consumers) in self.consumers() {
             let groups = self.groups(ctx, url, (&namespace, &name)).await.unwrap_or_default();
             for consumer in consumers {
-                let mut own = previous.remove(&consumer.uid).unwrap_or_default();
-                if let Err(error) = consumer.update(ctx, &groups, &mut own, now).await {
+                let mut consumer_history = previous.remove(&consumer.uid).unwrap_or_default();
+                if let Err(error) = consumer.update(ctx, &groups, &mut consumer_history, now).await
+                {
                     tracing::warn!(namespace, %error, "cannot act on consumer lag");
                 }
-                history.insert(consumer.uid, own);
+                history.insert(consumer.uid, consumer_history);
             }
         }
     }

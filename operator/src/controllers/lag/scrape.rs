@@ -28,8 +28,8 @@ impl Groups {
 
     /// Measures the topics that `is_input` selects. A group keeps the offsets of former inputs.
     pub(super) fn sample(&self, group: &str, is_input: impl Fn(&str) -> bool) -> Option<Sample> {
-        let selects = |labels: &str| labels.split('"').nth(1).is_some_and(&is_input);
-        let inputs = self.partitions(group)?.iter().filter(|(labels, _)| selects(labels));
+        let is_selected = |labels: &str| labels.split('"').nth(1).is_some_and(&is_input);
+        let inputs = self.partitions(group)?.iter().filter(|(labels, _)| is_selected(labels));
         let seconds: Vec<i64> = inputs.map(|(_, lag)| lag.seconds).collect();
         let partitions = i32::try_from(seconds.len()).unwrap_or(i32::MAX);
         Some(Sample { lag_seconds: seconds.into_iter().max()?, partitions })

@@ -64,13 +64,13 @@ async fn reconcile(
         phase: status.phase.unwrap_or_default(),
         is_current_generation: status.observed_generation == object.metadata.generation,
         is_scaling,
-        must_record_throttle: limits.own && status.limit_before.is_none(),
+        must_record_throttle: limits.is_override && status.limit_before.is_none(),
     };
     let step = plan::next(&observed);
     let parts = access::read_cluster(&ctx.client, &namespace, name).await?;
     let brokers = parts.brokers((&ctx.http, &ctx.kafka), (name, &namespace));
     if step == Step::Begin && observed.must_record_throttle {
-        limits.first = recorded_by_another(object, ctx).await?;
+        limits.original = recorded_by_another(object, ctx).await?;
     }
     let (status, health) = execute_step(&step, status, limits, &brokers).await;
     let requeue = match (&step, &health) {
@@ -87,22 +87,22 @@ struct Limits {
     /// Bytes per second in each direction.
     bandwidth: Option<u64>,
     /// Whether the throttle comes from the Rebalance and ends with it.
-    own: bool,
+    is_override: bool,
     /// The original throttle, as recorded by another Rebalance of the Cluster.
-    first: Option<LimitBefore>,
+    original: Option<LimitBefore>,
 }
 
 fn limits(object: &Rebalance, cluster: Option<&Cluster>) -> Result<Limits, Health> {
     if let Some(text) = object.spec.bandwidth.as_deref() {
         let bandwidth = bandwidth::bytes_per_second(text)
             .map_err(|problem| Health::invalid_spec(format!("spec.bandwidth {problem}")))?;
-        return Ok(Limits { bandwidth: Some(bandwidth), own: true, first: None });
+        return Ok(Limits { bandwidth: Some(bandwidth), is_override: true, original: None });
     }
     let bandwidth = cluster.map_or(Ok(None), bandwidth::of_cluster).map_err(|problem| {
         let text = format!("the Cluster's spec.rebalance.bandwidth {problem}");
         Health::reconciling(Reason::ClusterNotReady, text)
     })?;
-    Ok(Limits { bandwidth, own: false, first: None })
+    Ok(Limits { bandwidth, is_override: false, original: None })
 }
 
 /// Returns the throttle that another Rebalance will restore. The current throttle is temporary and
@@ -125,12 +125,13 @@ pub(crate) async fn limit_before(
 ) -> Result<Option<LimitBefore>, KubeError> {
     let mut recorded = None;
     api::for_each::<Rebalance>(&ctx.client, namespace, |other| {
-        let of = other.data.pointer("/spec/clusterRef/name").and_then(|name| name.as_str());
-        if of == Some(cluster)
+        let cluster_ref =
+            other.data.pointer("/spec/clusterRef/name").and_then(|name| name.as_str());
+        if cluster_ref == Some(cluster)
             && (excluded_uid.is_none() || other.metadata.uid.as_deref() != excluded_uid)
         {
-            let note = other.data.pointer("/status/limitBefore").cloned();
-            recorded = recorded.or_else(|| serde_json::from_value(note?).ok());
+            let value = other.data.pointer("/status/limitBefore").cloned();
+            recorded = recorded.or_else(|| serde_json::from_value(value?).ok());
         }
     })
     .await?;
@@ -157,25 +158,25 @@ async fn execute_step(
     match step {
         Step::Wait(health) => (status, health.clone()),
         Step::Idle => plan::idle(status),
-        Step::Begin if limits.own && status.limit_before.is_none() => {
+        Step::Begin if limits.is_override && status.limit_before.is_none() => {
             let before = match brokers.query(&Query::Bandwidth).await {
                 Ok(Response::Bandwidth(before)) => {
-                    let now = LimitBefore { bytes_per_second: before.bytes_per_second };
-                    Ok(limits.first.unwrap_or(now))
+                    let current = LimitBefore { bytes_per_second: before.bytes_per_second };
+                    Ok(limits.original.unwrap_or(current))
                 }
                 Ok(_) => Err(SafetyError::mismatched()),
                 Err(failure) => Err(failure),
             };
-            plan::begun(status, Some(before))
+            plan::on_begin(status, Some(before))
         }
-        Step::Begin => plan::begun(status, None),
+        Step::Begin => plan::on_begin(status, None),
         Step::Propose => {
             let response = match brokers.query(&Query::Proposal).await {
                 Ok(Response::Proposal(proposal)) => Ok(proposal),
                 Ok(_) => Err(SafetyError::mismatched()),
                 Err(failure) => Err(failure),
             };
-            plan::proposed(status, response)
+            plan::on_proposal(status, response)
         }
         Step::Move => {
             let mut response =
@@ -190,7 +191,7 @@ async fn execute_step(
             {
                 response = Err(failure);
             }
-            plan::moved(status, limits.bandwidth, response)
+            plan::on_progress(status, limits.bandwidth, response)
         }
         Step::Stop => {
             // Stopping the moves off every broker stops all moves.
@@ -205,7 +206,7 @@ async fn execute_step(
                 Ok(()) => restore_throttle(&status, brokers).await,
                 failed => failed,
             };
-            plan::stopped(status, stopped)
+            plan::on_stop(status, stopped)
         }
     }
 }

@@ -42,9 +42,9 @@ pub(crate) enum Step {
 }
 
 pub(crate) fn next(observed: &ObservedState) -> Step {
-    let executing = observed.phase == RebalancePhase::Executing;
+    let is_executing = observed.phase == RebalancePhase::Executing;
     match observed.approved {
-        false if executing => Step::Stop,
+        false if is_executing => Step::Stop,
         false => Step::Propose,
         true if observed.phase == RebalancePhase::Completed && observed.is_current_generation => {
             Step::Idle
@@ -53,7 +53,7 @@ pub(crate) fn next(observed: &ObservedState) -> Step {
             let text = "waiting until the Cluster has finished scaling";
             Step::Wait(Health::reconciling(Reason::ClusterNotReady, text))
         }
-        true if executing && !observed.must_record_throttle => Step::Move,
+        true if is_executing && !observed.must_record_throttle => Step::Move,
         true => Step::Begin,
     }
 }
@@ -65,7 +65,7 @@ fn unknown(status: RebalanceStatus, operation: &str, failure: &SafetyError) -> S
     (status, Health::reconciling(Reason::SafetyUnknown, text))
 }
 
-pub(crate) fn proposed(
+pub(crate) fn on_proposal(
     status: RebalanceStatus,
     response: Result<ProposalResponse, SafetyError>,
 ) -> StatusUpdate {
@@ -119,7 +119,7 @@ fn blocked(obstacle: &Obstacle) -> String {
 }
 
 /// Records the start of execution and any throttle to restore.
-pub(crate) fn begun(
+pub(crate) fn on_begin(
     status: RebalanceStatus,
     before: Option<Result<LimitBefore, SafetyError>>,
 ) -> StatusUpdate {
@@ -137,7 +137,7 @@ pub(crate) fn is_done(moves: &MovesResponse) -> bool {
     moves.planned == 0 && moves.moving == 0
 }
 
-pub(crate) fn moved(
+pub(crate) fn on_progress(
     status: RebalanceStatus,
     limit: Option<u64>,
     response: Result<MovesResponse, SafetyError>,
@@ -179,7 +179,7 @@ pub(crate) fn moved(
     (RebalanceStatus { progress: Some(progress), ..status }, health)
 }
 
-pub(crate) fn stopped(status: RebalanceStatus, result: Result<(), SafetyError>) -> StatusUpdate {
+pub(crate) fn on_stop(status: RebalanceStatus, result: Result<(), SafetyError>) -> StatusUpdate {
     match result {
         Err(failure) => unknown(status, "stopping", &failure),
         Ok(()) => {

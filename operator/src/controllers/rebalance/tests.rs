@@ -120,7 +120,7 @@ impl Run {
             phase: self.status.phase.unwrap_or_default(),
             is_current_generation: self.status.observed_generation == Some(self.generation),
             is_scaling: self.is_scaling,
-            must_record_throttle: self.limits.own && self.status.limit_before.is_none(),
+            must_record_throttle: self.limits.is_override && self.status.limit_before.is_none(),
         };
         let step = plan::next(&observed);
         let (status, health) =
@@ -221,7 +221,7 @@ async fn scaling_takes_priority() {
     assert_eq!(run.model().misplaced, 5);
 }
 
-const OWN: Limits = Limits { bandwidth: Some(50), own: true, first: None };
+const OWN: Limits = Limits { bandwidth: Some(50), is_override: true, original: None };
 
 #[tokio::test]
 async fn applies_and_restores_throttle_despite_crash_at_any_step() {
@@ -255,7 +255,7 @@ async fn overlapping_rebalances_restore_original_throttle() {
         first.pass(false).await;
         let mut second = Run { brokers: Arc::clone(&first.brokers), ..Run::of(0) };
         let first_recorded = first.status.limit_before;
-        second.limits = Limits { bandwidth: Some(60), own: true, first: first_recorded };
+        second.limits = Limits { bandwidth: Some(60), is_override: true, original: first_recorded };
         second.approve(true);
         second.pass(false).await;
         second.pass(false).await;
@@ -329,7 +329,7 @@ async fn throttle_can_be_set_and_changed_during_moves() {
 #[tokio::test]
 async fn keeps_cluster_throttle() {
     let mut run = Run::of(1);
-    run.limits = Limits { bandwidth: Some(9), own: false, first: None };
+    run.limits = Limits { bandwidth: Some(9), is_override: false, original: None };
     run.approve(true);
     for _ in 0..4 {
         run.pass(false).await;
@@ -355,7 +355,7 @@ fn bandwidth_overrides_cluster_and_invalid_value_is_reported() {
     let of = |own: Option<&str>, clusters: &str| {
         let limits = limits(&rebalance(own), Some(&cluster(clusters)));
         limits
-            .map(|limits| (limits.bandwidth, limits.own))
+            .map(|limits| (limits.bandwidth, limits.is_override))
             .map_err(|health| health.message().to_owned())
     };
     assert_eq!(of(Some("50Mi"), "10Mi"), Ok((Some(50 << 20), true)));
@@ -373,7 +373,7 @@ fn completed_rebalance_keeps_listing_blocked_moves() {
         crate::clients::safety::Obstacle { message: "disk full".to_owned(), ..Default::default() };
     let moves =
         MovesResponse { planned: 0, moving: 0, left: 0, bytes_left: 0, blocked: vec![full] };
-    let (mut status, health) = plan::moved(RebalanceStatus::default(), None, Ok(moves));
+    let (mut status, health) = plan::on_progress(RebalanceStatus::default(), None, Ok(moves));
     assert!(health.message().ends_with("disk full"), "{health:?}");
     let now = k8s_openapi::apimachinery::pkg::apis::meta::v1::Time(Default::default());
     status.conditions = health.conditions(&[], None, now);

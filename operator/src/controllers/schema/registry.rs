@@ -98,8 +98,8 @@ impl<'a> Registry<'a> {
     /// Fails as [`Self::register`] would, without changing anything.
     pub(super) async fn check(&self) -> Result<(), RegistryError> {
         let subject = self.object.subject();
-        let known = self.send(Method::POST, &["subjects", subject], Some(self.schema())).await?;
-        if known.is_some() {
+        let existing = self.send(Method::POST, &["subjects", subject], Some(self.schema())).await?;
+        if existing.is_some() {
             return Ok(());
         }
         let path = ["compatibility", "subjects", subject, "versions"];

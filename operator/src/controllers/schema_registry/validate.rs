@@ -46,7 +46,7 @@ pub(super) fn validate(
     cluster.check_prefix("spec.config[kafkastore.topic]", &spec.config.topic)?;
     cluster.check_prefix("spec.config[schema.registry.group.id]", &spec.config.group_id)?;
     let login = live.login.login(live.set.as_ref());
-    let kept = live.login.image_source(live.set.as_ref());
+    let image_source = live.login.image_source(live.set.as_ref());
     Ok(Desired {
         name: object.name_any(),
         namespace: object.namespace().unwrap_or_default(),
@@ -58,6 +58,6 @@ pub(super) fn validate(
         config: spec.config.clone(),
         resources: spec.resources.clone(),
         pod: PodExtras::of(spec.pod.as_ref())?,
-        image: Image::choose(spec.image.as_deref(), kept, default_image),
+        image: Image::choose(spec.image.as_deref(), image_source, default_image),
     })
 }

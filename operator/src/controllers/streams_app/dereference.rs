@@ -52,7 +52,7 @@ pub(crate) async fn dereference(object: &StreamsApp, ctx: &Context) -> Result<Li
         WorkerAuth::read(ctx, Kind::StreamsApp, &namespace, &name, &object.spec.cluster_ref.name),
     )?;
     let topics = match &cluster {
-        Some(cluster) if cluster.serves => topics(object, ctx, &cluster.address).await,
+        Some(cluster) if cluster.is_serving => topics(object, ctx, &cluster.address).await,
         _ => Topics::Present,
     };
     let needs_one_image = ctx.apps.is_some_and(|library| {

@@ -11,9 +11,9 @@ use crate::reconciler::Context;
 
 /// Skips the running version, so that topic changes never block scaling or upgrades.
 pub(super) async fn check(ctx: &Context, desired: &Desired, live: &Live) -> Result<(), Health> {
-    let serves = live.cluster.as_ref().is_some_and(|cluster| cluster.serves);
+    let is_serving = live.cluster.as_ref().is_some_and(|cluster| cluster.is_serving);
     let is_new = edit::running(live) != Some(desired.app.as_str()) && !desired.has_own_topology;
-    let library = ctx.apps.filter(|_| is_new && serves && live.topics == Topics::Present);
+    let library = ctx.apps.filter(|_| is_new && is_serving && live.topics == Topics::Present);
     let Some(library) = library else { return Ok(()) };
     let Some(spec) = edit::spec_of(&desired.app) else { return Ok(()) };
     // A reset needs a StatefulSet, so leftover internal topics must not block creating one.

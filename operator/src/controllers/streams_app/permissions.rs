@@ -17,9 +17,10 @@ const TRANSACTIONS_TOPIC: &str = "__transaction_state";
 /// Blocks the switch to authentication if the workers would lose access to their topics.
 pub(super) fn rejection(object: &StreamsApp, live: &Live) -> Option<Health> {
     let set = live.set.as_ref();
-    let begins = live.login.login(set).is_some() && set.and_then(Login::of).is_none();
+    let enables_authentication =
+        live.login.login(set).is_some() && set.and_then(Login::of).is_none();
     let text = "the topology is in the image, and the cluster allows only topics that are named: list them in spec.access";
-    (begins && object.spec.has_own_topology() && object.spec.access.is_none())
+    (enables_authentication && object.spec.has_own_topology() && object.spec.access.is_none())
         .then(|| Health::invalid_spec(text))
 }
 
@@ -38,9 +39,13 @@ pub(super) fn of(object: &StreamsApp) -> Permissions {
     }
     // Workers raise the limits of internal topics, and delete records of repartition topics that
     // they have read.
-    let own = format!("{id}-*");
-    permissions.allow(Topic, &own, &[Read, Write, Create, Delete, DescribeConfigs, AlterConfigs]);
-    permissions.allow(TransactionalId, &own, &[Write]);
+    let internal_prefix = format!("{id}-*");
+    permissions.allow(
+        Topic,
+        &internal_prefix,
+        &[Read, Write, Create, Delete, DescribeConfigs, AlterConfigs],
+    );
+    permissions.allow(TransactionalId, &internal_prefix, &[Write]);
     permissions.allow(Topic, TRANSACTIONS_TOPIC, &[Describe]);
     // They set the group's number of standby replicas.
     permissions.allow(Group, id, &[Read, AlterConfigs]);

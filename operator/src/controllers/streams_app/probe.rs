@@ -45,7 +45,7 @@ pub(crate) type ProbeResult = Result<WorkerReport, ProbeError>;
 /// may not resolve.
 pub(crate) async fn probe(ctx: &Context, desired: &Desired, pods: &[Pod]) -> Vec<ProbeResult> {
     let requests = (0..desired.replicas).map(|ordinal| async move {
-        if !runs(pods, &names::pod(&desired.name, ordinal)) {
+        if !is_running(pods, &names::pod(&desired.name, ordinal)) {
             return Err(ProbeError::NotRunning);
         }
         fetch_status(ctx, names::status_url(&desired.name, ordinal, &desired.namespace)).await
@@ -60,7 +60,7 @@ pub(crate) fn may_be_stuck(reports: &[ProbeResult]) -> bool {
     count("REBALANCING") == 0 && count("RUNNING") < reports.len()
 }
 
-fn runs(pods: &[Pod], name: &str) -> bool {
+fn is_running(pods: &[Pod], name: &str) -> bool {
     let pod = pods.iter().find(|p| p.metadata.name.as_deref() == Some(name));
     pod.and_then(running_since).is_some()
 }

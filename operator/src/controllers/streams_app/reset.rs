@@ -76,22 +76,22 @@ pub(super) async fn advance(
     desired: &Desired,
     live: &Live,
 ) -> Result<Result<(), Health>, KubeError> {
-    let waits = |text: &str| Health::reconciling(Reason::Applying, format!("resetting: {text}"));
+    let waiting = |text: &str| Health::reconciling(Reason::Applying, format!("resetting: {text}"));
     if let Err(cause) = ctx.may_act(&desired.namespace).await? {
-        return Ok(Err(waits(&cause.to_string())));
+        return Ok(Err(waiting(&cause.to_string())));
     }
     if let Some(set) = live.set.as_ref().filter(|_| !recreate::is_stopped(live)) {
         api::merge_patch(&ctx.client, set, "stop", json!({"spec": {"replicas": 0}})).await?;
-        return Ok(Err(waits("the workers stop first")));
+        return Ok(Err(waiting("the workers stop first")));
     }
     if recreate::running_pods(live, Timestamp::now()).next().is_some() {
-        return Ok(Err(waits("waiting for their pods to end")));
+        return Ok(Err(waiting("waiting for their pods to end")));
     }
     let versions = edit::running(live).into_iter().chain([desired.app.as_str()]);
     let versions: Vec<_> = versions.filter_map(edit::spec_of).collect();
     let reset = ctx.kafka.reset_app(&desired.address, library, &desired.application_id, &versions);
     Ok(reset.await.map_err(|failure| match failure {
-        KafkaError::Retriable(text) => waits(&text),
+        KafkaError::Retriable(text) => waiting(&text),
         KafkaError::Rejected(text) => {
             Health::stalled(Reason::BrokerRefused, format!("annotation {RESET}: {text}"))
         }

@@ -21,15 +21,15 @@ pub(crate) fn status(
 ) -> (Health, StreamsAppStatus) {
     let set = set_state(applied);
     let pods: Vec<_> = (0..desired.replicas).map(|i| names::pod(&desired.name, i)).collect();
-    let known = || reports.iter().filter_map(|r| r.as_ref().ok());
+    let reported = || reports.iter().filter_map(|r| r.as_ref().ok());
     let status = StreamsAppStatus {
         application_id: Some(desired.application_id.clone()),
         replicas: set.replicas,
         ready_replicas: set.ready,
         selector: Some(names::labels(&desired.name).query()),
         volumes: volumes::count(&live.claims),
-        tasks: sum(known().map(tasks)),
-        lag: sum(known().map(|r| r.lag)),
+        tasks: sum(reported().map(tasks)),
+        lag: sum(reported().map(|r| r.lag)),
         workers: pods.iter().zip(reports).map(|(pod, report)| worker(pod, report)).collect(),
         ..Default::default()
     };
@@ -86,8 +86,9 @@ fn worker(pod: &str, report: &ProbeResult) -> WorkerStatus {
 
 /// Reports a permanently failed worker. Workers in `PENDING_ERROR` retry automatically.
 fn failed(pods: &[String], reports: &[ProbeResult]) -> Option<Health> {
-    let mut known = pods.iter().zip(reports).filter_map(|(pod, r)| Some((pod, r.as_ref().ok()?)));
-    let (pod, report) = known.find(|(_, r)| r.state == "ERROR")?;
+    let mut reported =
+        pods.iter().zip(reports).filter_map(|(pod, r)| Some((pod, r.as_ref().ok()?)));
+    let (pod, report) = reported.find(|(_, r)| r.state == "ERROR")?;
     let cause = report.message.as_deref().unwrap_or("no reason given; see its log");
     Some(Health::stalled(Reason::AppFailed, format!("worker {pod} stopped: {cause}")))
 }
@@ -102,8 +103,8 @@ fn waits_for_registry(pods: &[String], reports: &[ProbeResult]) -> Option<Health
 }
 
 fn running(pods: &[String], reports: &[ProbeResult]) -> Health {
-    let all = pods.len();
-    let waits = pods.iter().zip(reports).find_map(|(pod, report)| match report {
+    let total = pods.len();
+    let wait_reason = pods.iter().zip(reports).find_map(|(pod, report)| match report {
         Ok(r) if r.state == "RUNNING" => None,
         Ok(WorkerReport { state, message: Some(cause), .. }) => {
             Some(format!("worker {pod} is {state}: {cause}"))
@@ -111,12 +112,12 @@ fn running(pods: &[String], reports: &[ProbeResult]) -> Health {
         Ok(WorkerReport { state, .. }) => Some(format!("worker {pod} is {state}")),
         Err(e) => Some(format!("worker {pod} does not answer: {e}")),
     });
-    match waits {
+    match wait_reason {
         Some(text) => Health::reconciling(Reason::AppStarting, text),
-        None => Health::ready(if all == 1 {
+        None => Health::ready(if total == 1 {
             "1 worker runs".to_owned()
         } else {
-            format!("{all} workers run")
+            format!("{total} workers run")
         }),
     }
 }

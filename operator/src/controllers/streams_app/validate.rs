@@ -71,7 +71,7 @@ pub(crate) fn validate(
     let spec = &object.spec;
     let has_own_topology = spec.has_own_topology();
     if !has_own_topology {
-        compiles(object, check)?;
+        check_topology(object, check)?;
     }
     if !(0..=crds::common::MAX_REPLICAS).contains(&spec.replicas) {
         let text = format!(
@@ -134,7 +134,7 @@ pub(crate) fn validate(
 }
 
 /// Rejects an application that does not compile, leaving running workers unchanged.
-fn compiles(object: &StreamsApp, check: AppCheck) -> Result<(), Health> {
+fn check_topology(object: &StreamsApp, check: AppCheck) -> Result<(), Health> {
     let spec = serde_json::to_value(&object.spec);
     let spec = spec.map_err(|e| Health::invalid_spec(format!("the spec is not JSON: {e}")))?;
     let problems = check(&spec);
@@ -156,11 +156,11 @@ fn check_topics(
     object: &StreamsApp,
     topics: &Topics,
     cluster: &str,
-    runs: bool,
+    is_deployed: bool,
 ) -> Result<(), Health> {
     match topics {
         Topics::Present => Ok(()),
-        Topics::Unknown(_) if runs => Ok(()),
+        Topics::Unknown(_) if is_deployed => Ok(()),
         Topics::Unknown(text) => Err(Health::reconciling(
             Reason::Unreachable,
             format!("the broker does not answer: {text}"),
@@ -190,13 +190,13 @@ fn app(object: &StreamsApp) -> Result<String, Health> {
         fields.retain(|field, _| !OPERATOR_FIELDS.contains(&field.as_str()));
         fields.insert("applicationId".to_owned(), json!(object.application_id()));
     }
-    let whole = json!({
+    let manifest = json!({
         "apiVersion": crds::API_VERSION,
         "kind": "StreamsApp",
         "metadata": {"name": object.name_any()},
         "spec": spec,
     });
-    let text = serde_json::to_string_pretty(&whole)
+    let text = serde_json::to_string_pretty(&manifest)
         .map_err(|e| reject(format!("the spec is not JSON: {e}")))?;
     if text.len() > MAX_APP_BYTES {
         let text = format!(

@@ -10,7 +10,7 @@ const TRIAL: &str = "/api/v1/namespaces/shop/pods/demo-preflight";
 /// Creates the Cluster `demo` with a ready pod.
 pub(super) async fn single_broker() -> (FakeApi, Context) {
     let (api, mut ctx) = FakeApi::start().await;
-    ctx.kafka = KafkaClients::retrying_for(1);
+    ctx.kafka = KafkaClients::with_retry_timeout(1);
     api.put(&path::<Cluster>("demo"), object("Cluster", "demo", json!({})));
     pass(&api, &ctx).await;
     start_pods(&api, 0..1, None);

@@ -8,7 +8,7 @@ use super::*;
 /// Checks that each child is adopted after a restore, and left alone if it is not the resource's.
 async fn check_children<K: Reconcile>(spec: Value) {
     let (api, mut ctx) = FakeApi::start().await;
-    ctx.kafka = KafkaClients::retrying_for(1);
+    ctx.kafka = KafkaClients::with_retry_timeout(1);
     users::put_cluster(&api, "disabled");
     api.put(&path::<K>("x"), object(K::KIND, "x", spec));
     let initial = api.objects();

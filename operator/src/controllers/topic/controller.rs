@@ -21,8 +21,8 @@ const CONCURRENCY: u16 = 64;
 pub(crate) async fn run(triggers: Triggers, ctx: Arc<Context>, stop: CancellationToken) {
     let pass = |object: Arc<Guarded<Topic>>, ctx: Arc<Context>| {
         let pass = async move { reconcile_object::<Topic>(&object, &ctx).await };
-        AbortOnDropHandle::new(tokio::spawn(pass.in_current_span())).map(|ended| {
-            ended.unwrap_or_else(|error| match error.try_into_panic() {
+        AbortOnDropHandle::new(tokio::spawn(pass.in_current_span())).map(|joined| {
+            joined.unwrap_or_else(|error| match error.try_into_panic() {
                 // As in the controllers of the other kinds.
                 Ok(panic) => std::panic::resume_unwind(panic),
                 Err(_) => Ok(Action::await_change()),

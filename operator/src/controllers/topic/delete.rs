@@ -97,9 +97,9 @@ async fn delete_topic(
 /// Deletes the topic, unless the object was rejected and never modified it.
 async fn delete_if_adopted(object: &Topic, ctx: &Context, address: &str) -> Result<(), KafkaError> {
     let (topic, name) = (object.kafka_name(), object.name_any());
-    let known = object.status.as_ref().and_then(|status| status.topic_id.as_deref());
+    let recorded_id = object.status.as_ref().and_then(|status| status.topic_id.as_deref());
     let live = ctx.kafka.topic(address, topic).await?;
-    if live.is_some_and(|live| !plan::is_deletable(&object.spec, known, &live)) {
+    if live.is_some_and(|live| !plan::is_deletable(&object.spec, recorded_id, &live)) {
         tracing::info!(topic, object = name, "kept a topic: the object never took it over");
         return Ok(());
     }

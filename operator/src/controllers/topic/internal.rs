@@ -15,22 +15,25 @@ use crate::reconciler::references::ResolvedCluster;
 /// Returns the workload that keeps its state in the object's topic, if any.
 pub(super) async fn owner(
     object: &Topic,
-    (ctx, found): (&Context, &ResolvedCluster),
+    (ctx, resolved): (&Context, &ResolvedCluster),
 ) -> Result<Option<String>, KubeError> {
     let (namespace, cluster) =
         (object.namespace().unwrap_or_default(), &object.spec.cluster_ref.name);
     let read = async { InternalTopics::read(&ctx.client, &namespace, cluster).await.map(Arc::new) };
-    let all = ctx.internal_topic_reads.get(ctx, &namespace, cluster, Box::pin(read)).await?;
+    let internal_topics =
+        ctx.internal_topic_reads.get(ctx, &namespace, cluster, Box::pin(read)).await?;
     // A tenant's Connect adds the prefix to the names of its topics.
     let name = object.kafka_name();
-    let owner = all.owner(name).or_else(|| all.owner(name.strip_prefix(found.prefix())?));
+    let owner = internal_topics
+        .owner(name)
+        .or_else(|| internal_topics.owner(name.strip_prefix(resolved.prefix())?));
     Ok(owner.map(str::to_owned))
 }
 
 /// Returns a health status if the object could damage an internal topic.
 pub(super) async fn conflict(
     object: &Topic,
-    place: (&Context, &ResolvedCluster),
+    scope: (&Context, &ResolvedCluster),
     plan: &Plan,
     live: Option<&LiveTopic>,
 ) -> Option<Health> {
@@ -46,7 +49,7 @@ pub(super) async fn conflict(
     if is_harmless && object.spec.deletion_policy != DeletionPolicy::Delete {
         return None;
     }
-    let owner = match owner(object, place).await {
+    let owner = match owner(object, scope).await {
         Ok(owner) => owner?,
         Err(failure) => return Some(failure.health()),
     };

@@ -80,9 +80,9 @@ async fn execute(
         live.overrides.retain(|key, _| !is_foreign(key) || object.spec.config.contains_key(key));
     }
     // Another client may have created a topic with the same name.
-    let known = object.status.as_ref().and_then(|status| status.topic_id.as_ref());
+    let recorded_id = object.status.as_ref().and_then(|status| status.topic_id.as_ref());
     // A known topic may reappear once all brokers are online.
-    let may_create = cluster.ready || (cluster.serves && known.is_none());
+    let may_create = cluster.ready || (cluster.is_serving && recorded_id.is_none());
     if live.is_none() && !may_create {
         return Ok(Observed::only(references::unready(
             &object.spec.cluster_ref.name,
@@ -90,7 +90,7 @@ async fn execute(
             None,
         )));
     }
-    let is_adopted = live.as_ref().is_some_and(|live| known == Some(&live.id));
+    let is_adopted = live.as_ref().is_some_and(|live| recorded_id == Some(&live.id));
     let observed = |health: Health| Observed { live: live.clone(), ..Observed::only(health) };
     let converged_health = || {
         let creating = || Health::reconciling(Reason::Applying, "the topic is being created");
@@ -121,8 +121,8 @@ async fn execute(
         plan::Plan::Change(change) => change,
     };
     let _guard = ctx.partition_locks.lock(cluster).await;
-    let guarded = Box::pin(partition_checks::check(object, (&change, live.as_ref()), cluster, ctx));
-    if let Some(health) = guarded.await? {
+    let checks = Box::pin(partition_checks::check(object, (&change, live.as_ref()), cluster, ctx));
+    if let Some(health) = checks.await? {
         return Ok(if is_adopted { observed(health) } else { Observed::only(health) });
     }
     tracing::info!(topic = name, ?change, "changing a topic");
@@ -142,11 +142,11 @@ async fn observe_created(
     ctx: &Context,
     cluster: &ResolvedCluster,
 ) -> Option<Observed> {
-    let mut pauses = LOOKUP_DELAYS.into_iter();
+    let mut delays = LOOKUP_DELAYS.into_iter();
     let live = loop {
         match ctx.kafka.topic(&cluster.address, object.kafka_name()).await.ok()? {
             Some(live) => break live,
-            None => tokio::time::sleep(pauses.next()?).await,
+            None => tokio::time::sleep(delays.next()?).await,
         }
     };
     let is_done = matches!(plan::plan(&object.spec, Some(&live), false), plan::Plan::Nothing);

@@ -81,16 +81,16 @@ pub(crate) fn plan(spec: &TopicSpec, live: Option<&LiveTopic>, is_adopted: bool)
         return Plan::Change(Change::Configure(changes));
     }
     match spec.replicas {
-        Some(replicas) if !fits(live, replicas) => Plan::Resize(replicas),
+        Some(replicas) if !has_replication_factor(live, replicas) => Plan::Resize(replicas),
         _ => Plan::Nothing,
     }
 }
 
-/// Returns whether the topic may be deleted with its object. `known` is the topic id in the status.
-/// Without it, the object may never have adopted the topic, so the topic must look as if it was
-/// created from the spec.
-pub(super) fn is_deletable(spec: &TopicSpec, known: Option<&str>, live: &LiveTopic) -> bool {
-    known == Some(&live.id)
+/// Returns whether the topic may be deleted with its object. `recorded_id` is the topic id in the
+/// status. Without it, the object may never have adopted the topic, so the topic must look as if it
+/// was created from the spec.
+pub(super) fn is_deletable(spec: &TopicSpec, recorded_id: Option<&str>, live: &LiveTopic) -> bool {
+    recorded_id == Some(&live.id)
         || matches!(plan(spec, Some(live), false), Plan::Nothing | Plan::Resize(_))
 }
 
@@ -110,8 +110,8 @@ fn unnamed_cleanup(spec: &TopicSpec, live: &LiveTopic) -> Option<Health> {
 
 /// Returns whether the topic definitely has this replication factor. A replica being added is
 /// listed immediately, but joins the ISR only at the end.
-fn fits(live: &LiveTopic, replicas: i32) -> bool {
-    live.replicas == replicas && live.most_replicas == replicas && live.incomplete == 0
+fn has_replication_factor(live: &LiveTopic, replicas: i32) -> bool {
+    live.replicas == replicas && live.max_replicas == replicas && live.under_replicated == 0
 }
 
 /// Returns a health status if a RemoteCluster's topic has another replication factor. Only the
@@ -130,14 +130,14 @@ pub(crate) fn resizing(
     replicas: i32,
     response: Result<MovesResponse, SafetyError>,
 ) -> Option<(Health, Option<TopicReassignment>)> {
-    let head = format!("changing to {replicas} replicas");
+    let prefix = format!("changing to {replicas} replicas");
     let moves = match response {
         Ok(moves) => moves,
         Err(SafetyError::Rejected(text)) => {
             return Some((Health::stalled(Reason::ReplicationFactorDiffers, text), None));
         }
         Err(failure) => {
-            let text = format!("{head}: waiting for the brokers' answer: {failure}");
+            let text = format!("{prefix}: waiting for the brokers' answer: {failure}");
             return Some((Health::reconciling(Reason::Unreachable, text), None));
         }
     };
@@ -156,7 +156,7 @@ pub(crate) fn resizing(
         bytes_left: count(moves.bytes_left),
     };
     let text = format!(
-        "{head}: {} partitions left, {} of them in progress, {} to copy",
+        "{prefix}: {} partitions left, {} of them in progress, {} to copy",
         moves.left,
         moves.moving,
         format_bytes(progress.bytes_left)
@@ -173,8 +173,8 @@ fn config_changes(
         !live.get(*key).is_some_and(|live| client::same_config_value(live, value))
     });
     let set = set.map(|(key, value)| (key.clone(), KeyChange::Set(value.clone())));
-    let gone = live.keys().filter(|key| !desired.contains_key(*key));
-    set.chain(gone.map(|key| (key.clone(), KeyChange::Clear))).collect()
+    let removed = live.keys().filter(|key| !desired.contains_key(*key));
+    set.chain(removed.map(|key| (key.clone(), KeyChange::Clear))).collect()
 }
 
 /// Returns the health status for a topic that matches its spec. Without `spec.replicas`, a topic

@@ -47,34 +47,35 @@ fn affected(writer: &mut CacheWriter, event: &Event<Guarded<Topic>>) -> Vec<Topi
         Event::Init | Event::InitApply(_) | Event::Delete(_) => return Vec::new(),
     };
     let before = before.as_deref().and_then(|before| before.0.as_ref().ok());
-    let Ok(now) = &object.0 else {
+    let Ok(current) = &object.0 else {
         return vec![ObjectRef::from_obj(object)];
     };
     let revision = |topic: &Topic| (topic.uid(), topic.metadata.generation);
-    match before.filter(|before| revision(before) == revision(now)) {
-        Some(before) if is_own_progress(before, now) => Vec::new(),
+    match before.filter(|before| revision(before) == revision(current)) {
+        Some(before) if is_own_progress(before, current) => Vec::new(),
         Some(_) => vec![ObjectRef::from_obj(object)],
         // It may take the topic from another object.
         None => {
-            let (namespace, cluster) = (now.namespace().unwrap_or_default(), &now.spec.cluster_ref);
-            refs(writer.cache.objects_for_topic(&namespace, &cluster.name, now.kafka_name()))
+            let (namespace, cluster) =
+                (current.namespace().unwrap_or_default(), &current.spec.cluster_ref);
+            refs(writer.cache.objects_for_topic(&namespace, &cluster.name, current.kafka_name()))
         }
     }
 }
 
 /// Returns whether the object only gained its finalizer or became ready. The reconcile that wrote
 /// this has already requeued it.
-fn is_own_progress(before: &Topic, now: &Topic) -> bool {
+fn is_own_progress(before: &Topic, current: &Topic) -> bool {
     let is_ready = |topic: &Topic| {
         let status = topic.status.as_ref();
         status.is_some_and(|s| conditions::is_ready(&s.conditions, topic.metadata.generation))
     };
-    let is_progress = match (finalizer::has(before), finalizer::has(now)) {
-        (false, true) => before.status == now.status,
+    let is_progress = match (finalizer::has(before), finalizer::has(current)) {
+        (false, true) => before.status == current.status,
         (true, false) => false,
-        _ => !is_ready(before) && is_ready(now),
+        _ => !is_ready(before) && is_ready(current),
     };
-    is_progress && !api::is_deleted(now) && before.annotations() == now.annotations()
+    is_progress && !api::is_deleted(current) && before.annotations() == current.annotations()
 }
 
 #[cfg(test)]

@@ -52,7 +52,7 @@ mod tests {
             remote: None,
             address: "a:1".into(),
             ready,
-            serves: ready,
+            is_serving: ready,
             deleting: false,
             reason: "ScalingUp".into(),
             stalled: false,

@@ -65,14 +65,14 @@ fn may_change_early(object: &Topic, cluster: &ResolvedCluster) -> bool {
     let status = object.status.as_ref();
     let conditions = status.map(|status| status.conditions.as_slice()).unwrap_or_default();
     let is_known = status.is_some_and(|status| status.topic_id.is_some());
-    (is_known || cluster.stalled || cluster.serves)
+    (is_known || cluster.stalled || cluster.is_serving)
         && !conditions::is_ready(conditions, object.metadata.generation)
 }
 
 /// Kafka's rule, `Topic.validate`.
 fn is_topic_name(name: &str) -> bool {
-    let allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
-    (1..=249).contains(&name.len()) && name != "." && name != ".." && name.chars().all(allowed)
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || matches!(c, '.' | '_' | '-');
+    (1..=249).contains(&name.len()) && name != "." && name != ".." && name.chars().all(is_allowed)
 }
 
 #[cfg(test)]
@@ -94,7 +94,7 @@ mod tests {
             remote: None,
             address: "a:1".into(),
             ready,
-            serves: ready,
+            is_serving: ready,
             deleting: false,
             reason: "PodsNotReady".into(),
             stalled: false,
@@ -138,7 +138,7 @@ mod tests {
         let mut lines = topic(serde_json::json!({"clusterRef": {"name": "demo"}, "replicas": 2}));
         assert_eq!(reason(&lines, &found(false)), Some(Reason::ClusterNotReady));
         let mut serves = found(false);
-        serves.cluster.as_mut().unwrap().serves = true;
+        serves.cluster.as_mut().unwrap().is_serving = true;
         assert_eq!(reason(&lines, &serves), None, "one of its brokers is offline");
         // The topic may exist without having been observed yet.
         let mut stalled = found(false);

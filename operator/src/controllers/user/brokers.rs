@@ -161,8 +161,8 @@ impl<'a> Brokers<'a> {
     }
 
     fn name(&self, slot: Slot) -> String {
-        let end = if slot == Slot::Previous { PREVIOUS } else { "" };
-        format!("{}{end}", self.principal.name())
+        let suffix = if slot == Slot::Previous { PREVIOUS } else { "" };
+        format!("{}{suffix}", self.principal.name())
     }
 }
 

@@ -71,8 +71,9 @@ pub(super) async fn dereference(object: &User, ctx: &Context) -> Result<Live, Ku
     let mut listeners = live.cluster.iter().flat_map(|cluster| &cluster.spec.listeners);
     let listener = listeners.find(|listener| Some(&listener.name) == object.spec.listener.as_ref());
     if let Some(name) = listener.and_then(|listener| listener.certificate_secret.clone()) {
-        let own = api::get::<Secret>(client, &home, &name).await?;
-        let trusted = own.and_then(|own| secret::text(&own, TRUSTED_KEY));
+        let listener_secret = api::get::<Secret>(client, &home, &name).await?;
+        let trusted =
+            listener_secret.and_then(|listener_secret| secret::text(&listener_secret, TRUSTED_KEY));
         live.trust = trusted.filter(|pem| !pem.is_empty()).map_or(Trust::Public, Trust::Other);
     }
     Ok(live)

@@ -55,7 +55,7 @@ pub(super) fn of(
             put(&[PROTOCOL, "securityProtocol"], &protocol);
             put(&[MECHANISM, "saslMechanism"], mechanism);
             put(&[JAAS], &jaas(user, password));
-            let own = [
+            let librdkafka_entries = [
                 (PROTOCOL, &*protocol),
                 (MECHANISM, mechanism),
                 ("sasl.username", user),
@@ -63,7 +63,7 @@ pub(super) fn of(
             ];
             let mut java = with_password(trusted, hash, user, password);
             java.insert(PROTOCOL.to_owned(), protocol.clone());
-            (java, pairs(&own))
+            (java, pairs(&librdkafka_entries))
         }
         CredentialKind::Certificate(issued) => {
             put(&[CERTIFICATE_KEY], &issued.certificate_pem);
@@ -74,12 +74,12 @@ pub(super) fn of(
                 put(&[WORKER_FILE], &for_java(&of_worker(desired, "cluster")));
                 put(&[OPTIONAL_WORKER_FILE], &for_java(&of_worker(desired, "optional")));
             }
-            let own = [
+            let librdkafka_entries = [
                 (PROTOCOL, "SSL"),
                 ("ssl.certificate.location", &path(CERTIFICATE_KEY)),
                 ("ssl.key.location", &path(PRIVATE_KEY)),
             ];
-            (client_properties(issued, trusted), pairs(&own))
+            (client_properties(issued, trusted), pairs(&librdkafka_entries))
         }
     };
     if matches!(desired.trust, Trust::Public) {

@@ -96,7 +96,9 @@ impl Grant {
         match acl.resource_type {
             _ if acl.permission == Permission::Deny => &[All],
             ResourceType::Topic if self.internal_topics.contains(name) => &[Describe],
-            _ if self.reserved.iter().any(|own| covers(own, acl)) => &[Describe, DescribeConfigs],
+            _ if self.reserved.iter().any(|reserved_acl| covers(reserved_acl, acl)) => {
+                &[Describe, DescribeConfigs]
+            }
             // Write would reserve the group of that name and exclude its members.
             ResourceType::TransactionalId
                 if name
@@ -150,13 +152,13 @@ impl Grant {
         {
             return Vec::new();
         }
-        let deny = |own: &Acl| Acl {
-            resource_name: own.resource_name.clone(),
-            pattern_type: own.pattern_type,
+        let deny = |reserved_acl: &Acl| Acl {
+            resource_name: reserved_acl.resource_name.clone(),
+            pattern_type: reserved_acl.pattern_type,
             permission: Permission::Deny,
             ..acl.clone()
         };
-        self.reserved.iter().filter(|own| covers(acl, own)).map(deny).collect()
+        self.reserved.iter().filter(|reserved_acl| covers(acl, reserved_acl)).map(deny).collect()
     }
 }
 

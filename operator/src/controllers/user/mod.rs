@@ -50,7 +50,7 @@ const STALLED_INTERVAL: Duration = Duration::from_secs(15);
 async fn reconcile(object: &User, ctx: &Context) -> Result<Outcome<UserStatus>, KubeError> {
     let live = dereference::dereference(object, ctx).await?;
     if api::is_deleted(object) {
-        let waiting = revoke::deleted(object, &live, ctx).await?;
+        let waiting = revoke::on_deletion(object, &live, ctx).await?;
         return Ok(waiting.map_or(Outcome::Deleted, |health| outcome(health, status_of(object))));
     }
     let mut status = status_of(object);
@@ -68,7 +68,7 @@ async fn reconcile(object: &User, ctx: &Context) -> Result<Outcome<UserStatus>, 
         }
         Err(ValidationError::Other(health)) => health,
         Err(ValidationError::NotGranted(health)) => {
-            let waiting = revoke::withdrawn(object, &live, ctx).await?;
+            let waiting = revoke::revoke_access(object, &live, ctx).await?;
             if waiting.is_none() {
                 status = UserStatus::default();
             }

@@ -28,9 +28,16 @@ impl Permissions {
     }
 
     /// Adds permissions. Ignores invalid resource names, which would make the User invalid.
-    pub(crate) fn allow(&mut self, of: AclResourceType, name: &str, operations: &[AclOperation]) {
+    pub(crate) fn allow(
+        &mut self,
+        resource_type: AclResourceType,
+        name: &str,
+        operations: &[AclOperation],
+    ) {
         if !name.is_empty() && name.trim_end_matches('*').len() <= MAX_NAME_BYTES {
-            self.0.extend(operations.iter().map(|operation| (of, name.to_owned(), *operation)));
+            self.0.extend(
+                operations.iter().map(|operation| (resource_type, name.to_owned(), *operation)),
+            );
         }
     }
 
@@ -64,8 +71,8 @@ impl Permissions {
     /// Converts to `spec.acls` entries, one per resource.
     pub(crate) fn entries(&self) -> Vec<Acl> {
         let mut resources = BTreeMap::<_, Vec<_>>::new();
-        for (of, name, operation) in &self.0 {
-            resources.entry((*of, name.as_str())).or_default().push(*operation);
+        for (resource_type, name, operation) in &self.0 {
+            resources.entry((*resource_type, name.as_str())).or_default().push(*operation);
         }
         let entry = |((type_, name), operations): ((_, &str), _)| {
             let (name, pattern_type) = match name.strip_suffix('*') {
@@ -82,9 +89,9 @@ impl Permissions {
     pub(crate) fn of_entries(entries: &[Acl]) -> Self {
         let mut permissions = Self::default();
         for Acl { resource, operations, permission, .. } in entries {
-            let end = if resource.pattern_type == PatternType::Prefix { "*" } else { "" };
+            let suffix = if resource.pattern_type == PatternType::Prefix { "*" } else { "" };
             if let (Some(name), AclPermission::Allow) = (&resource.name, permission) {
-                permissions.allow(resource.type_, &format!("{name}{end}"), operations);
+                permissions.allow(resource.type_, &format!("{name}{suffix}"), operations);
             }
         }
         permissions
@@ -98,13 +105,13 @@ pub(super) fn of_spec(
     spec: &UserSpec,
     principal: &Principal,
 ) -> (BTreeSet<kafka::Acl>, Option<Health>) {
-    let mut short = Permissions::default();
-    spec.reads.iter().for_each(|topic| short.allow(Topic, topic, &[Read]));
-    spec.writes.iter().for_each(|topic| short.allow(Topic, topic, &[Write]));
-    spec.group.iter().for_each(|group| short.allow(Group, group, &[Read]));
-    spec.transactional_id.iter().for_each(|id| short.allow(TransactionalId, id, &[Write]));
+    let mut shorthand = Permissions::default();
+    spec.reads.iter().for_each(|topic| shorthand.allow(Topic, topic, &[Read]));
+    spec.writes.iter().for_each(|topic| shorthand.allow(Topic, topic, &[Write]));
+    spec.group.iter().for_each(|group| shorthand.allow(Group, group, &[Read]));
+    spec.transactional_id.iter().for_each(|id| shorthand.allow(TransactionalId, id, &[Write]));
     let (mut acls, mut problem) = (BTreeSet::new(), None);
-    for (index, entry) in spec.acls.iter().chain(&short.entries()).enumerate() {
+    for (index, entry) in spec.acls.iter().chain(&shorthand.entries()).enumerate() {
         let mut rule = rule(entry, principal);
         if let Some(invalid_reason) = invalid_reason(entry) {
             let text = format!("spec.acls[{index}]{invalid_reason}");
@@ -118,8 +125,9 @@ pub(super) fn of_spec(
                 rule.pattern_type = kafka::PatternType::Literal;
             }
         }
-        let each = |named: &_| kafka::Acl { operation: operation(*named), ..rule.clone() };
-        acls.extend(entry.operations.iter().map(each));
+        let with_operation =
+            |named: &_| kafka::Acl { operation: operation(*named), ..rule.clone() };
+        acls.extend(entry.operations.iter().map(with_operation));
     }
     (acls, problem)
 }
@@ -139,13 +147,13 @@ fn invalid_reason(entry: &Acl) -> Option<&'static str> {
 /// An entry for all operations.
 fn rule(entry: &Acl, principal: &Principal) -> kafka::Acl {
     let name = entry.resource.name.as_deref().unwrap_or(WILDCARD);
-    let (of, name) = match entry.resource.type_ {
+    let (resource_type, name) = match entry.resource.type_ {
         Topic => (ResourceType::Topic, name),
         Group => (ResourceType::Group, name),
         TransactionalId => (ResourceType::TransactionalId, name),
         AclResourceType::Cluster => (ResourceType::Cluster, CLUSTER),
     };
-    let mut rule = kafka::Acl::allow(principal, Operation::All, of, name);
+    let mut rule = kafka::Acl::allow(principal, Operation::All, resource_type, name);
     if entry.permission == AclPermission::Deny {
         rule.permission = Permission::Deny;
     }
@@ -153,7 +161,7 @@ fn rule(entry: &Acl, principal: &Principal) -> kafka::Acl {
         rule.host.clone_from(host);
     }
     let is_prefix = entry.resource.pattern_type == PatternType::Prefix;
-    if is_prefix && name != WILDCARD && of != ResourceType::Cluster {
+    if is_prefix && name != WILDCARD && resource_type != ResourceType::Cluster {
         rule.prefixed()
     } else {
         rule

@@ -31,7 +31,7 @@ pub(super) struct Observed {
 
 impl Observed {
     pub(super) fn has(&self, slot: Slot) -> bool {
-        self.credentials.iter().any(|(known, _)| *known == slot)
+        self.credentials.iter().any(|(stored, _)| *stored == slot)
     }
 }
 
@@ -66,8 +66,10 @@ pub(super) fn quotas(spec: Option<&Quotas>) -> BTreeMap<String, f64> {
 /// A broker that accepts a new password has the ACLs and quotas too, as they come before it.
 pub(super) fn plan<'a>(desired: &PrincipalState<'a>, observed: &Observed) -> Vec<Change<'a>> {
     // An allow rule must never exist without the deny rule that limits it.
-    let create = [Permission::Deny, Permission::Allow].map(|of| create_acls(desired, observed, of));
-    let delete = [Permission::Allow, Permission::Deny].map(|of| delete_acls(desired, observed, of));
+    let create = [Permission::Deny, Permission::Allow]
+        .map(|permission| create_acls(desired, observed, permission));
+    let delete = [Permission::Allow, Permission::Deny]
+        .map(|permission| delete_acls(desired, observed, permission));
     let changes = create.into_iter().flatten().chain(set_quotas(desired, observed));
     changes
         .chain(passwords(desired.password, observed))
@@ -95,10 +97,11 @@ pub(super) fn restrictions<'a>(
 fn create_acls<'a>(
     desired: &PrincipalState<'a>,
     observed: &Observed,
-    of: Permission,
+    permission: Permission,
 ) -> Option<Change<'a>> {
     let is_missing = |acl: &&Acl| {
-        acl.permission == of && observed.acls.iter().any(|known| !known.contains(*acl))
+        acl.permission == permission
+            && observed.acls.iter().any(|broker_acls| !broker_acls.contains(*acl))
     };
     let missing: Vec<_> = desired.acls.iter().filter(is_missing).cloned().collect();
     (!missing.is_empty()).then_some(Change::CreateAcls(missing))
@@ -107,9 +110,9 @@ fn create_acls<'a>(
 fn delete_acls<'a>(
     desired: &PrincipalState<'a>,
     observed: &Observed,
-    of: Permission,
+    permission: Permission,
 ) -> Option<Change<'a>> {
-    let is_extra = |acl: &&Acl| acl.permission == of && !desired.acls.contains(*acl);
+    let is_extra = |acl: &&Acl| acl.permission == permission && !desired.acls.contains(*acl);
     let extra: BTreeSet<_> = observed.acls.iter().flatten().filter(is_extra).cloned().collect();
     (!extra.is_empty()).then(|| Change::DeleteAcls(extra.into_iter().collect()))
 }

@@ -14,7 +14,7 @@ use crate::kubernetes::{Health, KubeError, api, finalizer};
 use crate::reconciler::Context;
 
 /// Revokes a deleted User. Returns the reason to wait, if any.
-pub(super) async fn deleted(
+pub(super) async fn on_deletion(
     object: &User,
     live: &Live,
     ctx: &Context,
@@ -22,11 +22,11 @@ pub(super) async fn deleted(
     if finalizer::has(object) && worker::is_in_use(object, ctx).await? {
         return Ok(Some(waiting("its workers stop first, and commit their offsets")));
     }
-    withdrawn(object, live, ctx).await
+    revoke_access(object, live, ctx).await
 }
 
 /// Revokes a User that the cluster no longer allows. Returns the reason to wait, if any.
-pub(super) async fn withdrawn(
+pub(super) async fn revoke_access(
     object: &User,
     live: &Live,
     ctx: &Context,
@@ -82,10 +82,10 @@ pub(super) async fn withdrawn(
             Err(failure) => return Ok(Some(waiting(&failure.to_string()))),
         }
     }
-    let own =
+    let owned_secret =
         live.secret.as_ref().filter(|found| secret::ownership_conflict(object, found).is_none());
-    if let Some(own) = own {
-        api::delete(&ctx.client, own).await?;
+    if let Some(owned_secret) = owned_secret {
+        api::delete(&ctx.client, owned_secret).await?;
     }
     finalizer::set(&ctx.client, object, false).await?;
     Ok(None)

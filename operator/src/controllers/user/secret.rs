@@ -44,10 +44,10 @@ fn owner(object: &User) -> Owner {
 
 /// Returns the password of a `passwordSecret` that consents to being copied. One that the User's
 /// Secret already contains needs no consent, so Users from older releases stay ready.
-pub(super) fn provided_password(source: &Secret, own: Option<&Secret>) -> Option<String> {
-    let consents = source.labels().get(PASSWORD_SOURCE).is_some_and(|value| value == "true");
-    let current = own.and_then(|own| secret_text(own, PASSWORD));
-    text(source, PASSWORD).filter(|password| consents || current == Some(password))
+pub(super) fn provided_password(source: &Secret, user_secret: Option<&Secret>) -> Option<String> {
+    let allows_copy = source.labels().get(PASSWORD_SOURCE).is_some_and(|value| value == "true");
+    let current = user_secret.and_then(|user_secret| secret_text(user_secret, PASSWORD));
+    text(source, PASSWORD).filter(|password| allows_copy || current == Some(password))
 }
 
 /// Returns `None` if the password or key has been removed.

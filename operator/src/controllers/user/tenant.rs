@@ -58,15 +58,18 @@ pub(super) fn limit(
         acls.sort_by_key(|acl| (acl.permission == Permission::Allow, is_topic(acl)));
         account.acls.extend(acls.into_iter().take(MAX_ACLS_PER_USER));
     }
-    for own in reserved {
-        if own.pattern_type == PatternType::Prefixed && prefix.starts_with(&own.resource_name) {
+    for reserved_acl in reserved {
+        if reserved_acl.pattern_type == PatternType::Prefixed
+            && prefix.starts_with(&reserved_acl.resource_name)
+        {
             problem = Some(format!(
                 "a worker in the Cluster's namespace reserves every {:?} that begins with {}, \
                  including all of this tenant's: rename that worker",
-                own.resource_type, own.resource_name
+                reserved_acl.resource_type, reserved_acl.resource_name
             ));
         }
-        let all = Acl { operation: Operation::All, principal: principal.clone(), ..own.clone() };
+        let all =
+            Acl { operation: Operation::All, principal: principal.clone(), ..reserved_acl.clone() };
         account.acls.extend(confine(&Acl { permission: Permission::Deny, ..all }, prefix));
     }
     for (key, max) in plan::quotas(tenant.quotas.as_ref()) {
@@ -88,8 +91,13 @@ pub(super) fn limit(
 
 /// Returns deny rules for all names of a tenant.
 pub(super) fn exclusions(tenant: &Tenant, principal: &Principal) -> Vec<Acl> {
-    let deny = |(of, stem): (_, &str)| {
-        let all = Acl::allow(principal, Operation::All, of, &format!("{stem}{}", tenant.prefix));
+    let deny = |(resource_type, stem): (_, &str)| {
+        let all = Acl::allow(
+            principal,
+            Operation::All,
+            resource_type,
+            &format!("{stem}{}", tenant.prefix),
+        );
         Acl { permission: Permission::Deny, ..all.prefixed() }
     };
     STEMS.map(deny).into()
@@ -98,7 +106,9 @@ pub(super) fn exclusions(tenant: &Tenant, principal: &Principal) -> Vec<Acl> {
 /// Returns the intersection of an ACL with the tenant's names.
 fn confine(acl: &Acl, prefix: &str) -> Vec<Acl> {
     let (name, mut confined) = (&acl.resource_name, Vec::new());
-    for (_, stem) in STEMS.into_iter().filter(|(of, _)| *of == acl.resource_type) {
+    for (_, stem) in
+        STEMS.into_iter().filter(|(resource_type, _)| *resource_type == acl.resource_type)
+    {
         let allowed = format!("{stem}{prefix}");
         let is_prefix = acl.pattern_type == PatternType::Prefixed;
         let narrowed = if name.starts_with(&allowed) {

@@ -199,9 +199,9 @@ impl Desired<'_> {
             None => (ListenerAuthentication::Tls, MTLS_LISTENER),
         };
         let name = listener.unwrap_or(default);
-        let mut fitting = security.listeners.iter().filter(|l| l.authentication == needed);
-        let names: Vec<_> = fitting.clone().map(|listener| listener.name.as_str()).collect();
-        fitting.find(|listener| listener.name == name).map(|l| &*l.bootstrap).ok_or_else(|| {
+        let mut matching = security.listeners.iter().filter(|l| l.authentication == needed);
+        let names: Vec<_> = matching.clone().map(|listener| listener.name.as_str()).collect();
+        matching.find(|listener| listener.name == name).map(|l| &*l.bootstrap).ok_or_else(|| {
             let text = format!(
                 "the cluster serves no listener {name} for this type of authentication: write one of {} in spec.listener",
                 names.join(", ")

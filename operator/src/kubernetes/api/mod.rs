@@ -69,10 +69,13 @@ where
         object.meta_mut().uid = object.uid().or(live.uid);
         params = params.force();
     }
-    let failed = |error| KubeError::new(format!("apply {} {name}", resource.kind), error);
+    let to_error = |error| KubeError::new(format!("apply {} {name}", resource.kind), error);
     let request = kube::core::Request::new(K::url_path(kind, Some(&namespace)));
     let request = request.patch(&name, &params, &Patch::Apply(&object));
-    client.request(request.map_err(|e| failed(kube::Error::BuildRequest(e)))?).await.map_err(failed)
+    client
+        .request(request.map_err(|e| to_error(kube::Error::BuildRequest(e)))?)
+        .await
+        .map_err(to_error)
 }
 
 /// Calls [`apply`] for each object in order, continuing after rejections. Returns the failures.

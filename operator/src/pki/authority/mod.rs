@@ -104,11 +104,11 @@ impl Authority {
         now: Timestamp,
     ) -> bool {
         let Some(info) = CertificateInfo::read(certificate_pem) else { return false };
-        let own = self.signer.info();
+        let issuer = self.signer.info();
         // Certificates cannot outlive their CA, so reissuing would not extend this one.
-        let is_long_lived = !info.is_due(now) || info.not_after >= own.not_after;
+        let is_long_lived = !info.is_due(now) || info.not_after >= issuer.not_after;
         is_long_lived
-            && info.not_before >= own.not_before
+            && info.not_before >= issuer.not_before
             && info.is_for(subject)
             && self.signer.has_signed(certificate_pem)
     }

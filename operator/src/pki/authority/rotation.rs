@@ -64,7 +64,7 @@ impl Authority {
         // An expired CA is unusable, so there is no reason to wait.
         let has_expired = self.signer.info().not_after <= now;
         let is_verified = *progress == Progress::Verified;
-        let is_over = self.overlap_ends(requests).is_some_and(|end| end <= now);
+        let is_over = self.overlap_end(requests).is_some_and(|end| end <= now);
         if has_expired || (is_verified && is_over) {
             let is_provided =
                 if phase == Phase::Stable { self.is_provided } else { self.is_next_provided };
@@ -75,7 +75,7 @@ impl Authority {
     }
 
     /// Returns when the verified phase ends.
-    pub(crate) fn overlap_ends(&self, requests: &Requests) -> Option<Timestamp> {
+    pub(crate) fn overlap_end(&self, requests: &Requests) -> Option<Timestamp> {
         self.verified_at?.saturating_add(requests.overlap).ok()
     }
 

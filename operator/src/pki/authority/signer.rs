@@ -135,10 +135,13 @@ impl Signer {
 
     /// Whether a certificate carries this authority's name and signature.
     pub(crate) fn has_signed(&self, certificate_pem: &str) -> bool {
-        let verified = with_certificate(&self.certificate_pem, |own| {
-            with_certificate(certificate_pem, |other| {
-                let is_named = other.issuer().to_string() == self.info.subject;
-                other.verify_signature(Some(own.public_key())).ok().filter(|()| is_named)
+        let verified = with_certificate(&self.certificate_pem, |issuer_certificate| {
+            with_certificate(certificate_pem, |certificate| {
+                let is_named = certificate.issuer().to_string() == self.info.subject;
+                certificate
+                    .verify_signature(Some(issuer_certificate.public_key()))
+                    .ok()
+                    .filter(|()| is_named)
             })
         });
         verified.is_some()

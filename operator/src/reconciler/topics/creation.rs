@@ -72,8 +72,8 @@ impl Queue {
         let (mut batch, mut partitions) = (Vec::<Waiting>::new(), 0_i32);
         while let Some((next, _)) = waiting.front() {
             partitions = partitions.saturating_add(next.partitions);
-            let is_twice = batch.iter().any(|(topic, _)| topic.name == next.name);
-            if !batch.is_empty() && (is_twice || partitions > MAX_PARTITIONS) {
+            let is_duplicate = batch.iter().any(|(topic, _)| topic.name == next.name);
+            if !batch.is_empty() && (is_duplicate || partitions > MAX_PARTITIONS) {
                 break;
             }
             batch.extend(waiting.pop_front());

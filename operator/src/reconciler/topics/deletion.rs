@@ -49,7 +49,7 @@ struct NamespaceState {
 /// Snapshot of a namespace's Topics.
 #[derive(Debug)]
 struct Snapshot {
-    begun: Instant,
+    started_at: Instant,
     /// Objects that are not being deleted, by Cluster and topic.
     objects: HashMap<(String, String), Vec<ObjectId>>,
     /// UIDs of all objects, including terminating ones.
@@ -72,29 +72,29 @@ impl DeletionTracker {
         object: &Topic,
     ) -> Result<DeletionDecision, KubeError> {
         let namespace = object.namespace().unwrap_or_default();
-        let known = {
+        let state = {
             let mut all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
             Arc::clone(all.entry(namespace.clone()).or_default())
         };
-        let mut known = known.lock().await;
-        let (end, now) = (known.grace_periods.end(object), Instant::now());
+        let mut state = state.lock().await;
+        let (end, now) = (state.grace_periods.end(object), Instant::now());
         let is_over = end <= now;
         // A list from before the end of the grace period may miss a successor.
-        let is_new = |snapshot: &Snapshot| {
-            snapshot.begun.elapsed() < MAX_AGE && (!is_over || snapshot.begun >= end)
+        let is_fresh = |snapshot: &Snapshot| {
+            snapshot.started_at.elapsed() < MAX_AGE && (!is_over || snapshot.started_at >= end)
         };
-        let snapshot = match known.last.take().filter(is_new) {
+        let snapshot = match state.last.take().filter(is_fresh) {
             Some(snapshot) => snapshot,
             None => {
                 let snapshot = Snapshot::read(client, &namespace).await?;
-                known.grace_periods.retain(&snapshot.uids);
+                state.grace_periods.retain(&snapshot.uids);
                 snapshot
             }
         };
         let others: Vec<String> = snapshot.others(object).map(|other| other.name.clone()).collect();
         let deletions = snapshot.deletions.get(&object.spec.cluster_ref.name).copied().unwrap_or(0);
-        known.last = Some(snapshot);
-        drop(known);
+        state.last = Some(snapshot);
+        drop(state);
         for other in others {
             if is_live(client, object, &other).await? {
                 return Ok(DeletionDecision::Kept(other));
@@ -113,10 +113,10 @@ impl DeletionTracker {
     #[cfg(test)]
     pub(crate) async fn expire_grace_periods(&self) {
         let all: Vec<_> = self.0.lock().unwrap().values().cloned().collect();
-        for known in all {
-            let mut known = known.lock().await;
-            known.last = None;
-            known.grace_periods.end_all();
+        for state in all {
+            let mut state = state.lock().await;
+            state.last = None;
+            state.grace_periods.end_all();
         }
     }
 }
@@ -147,7 +147,7 @@ impl Snapshot {
 
     fn of(objects: &[DynamicObject]) -> Self {
         let mut snapshot = Self {
-            begun: Instant::now(),
+            started_at: Instant::now(),
             objects: HashMap::new(),
             uids: HashSet::new(),
             deletions: HashMap::new(),
@@ -167,8 +167,8 @@ impl Snapshot {
             return;
         }
         let topic = text("/spec/topicName").unwrap_or(&name).to_owned();
-        let named = ObjectId { uid: object.uid(), name };
-        self.objects.entry((cluster.to_owned(), topic)).or_default().push(named);
+        let id = ObjectId { uid: object.uid(), name };
+        self.objects.entry((cluster.to_owned(), topic)).or_default().push(id);
     }
 
     /// Other objects for the same topic.

@@ -16,7 +16,7 @@ pub(crate) struct Candidate {
     pub(crate) cluster: String,
     pub(crate) id: i32,
     /// Whether the container is running and not terminating.
-    pub(crate) runs: bool,
+    pub(crate) is_running: bool,
 }
 
 /// Returns the candidate for a broker pod, or `None` for other pods.
@@ -25,7 +25,7 @@ pub(crate) fn candidate(pod: &Pod) -> Option<Candidate> {
     Some(Candidate {
         cluster: labels.get(CLUSTER_KEY)?.clone(),
         id: labels.get(BROKER_ID)?.parse().ok()?,
-        runs: !api::is_deleted(pod) && running_since(pod).is_some(),
+        is_running: !api::is_deleted(pod) && running_since(pod).is_some(),
     })
 }
 
@@ -43,8 +43,9 @@ pub(crate) fn disruption(
     if let Some(set) = rolling {
         return Some(format!("pod {}-0 is being replaced", set.name_any()));
     }
-    let other = |pod: &&Pod| candidate_id(pod) != Some(candidate.id) && is_being_evicted(pod, now);
-    pods.iter().find(other).map(|pod| format!("pod {} is being evicted", pod.name_any()))
+    let is_other_evicted =
+        |pod: &&Pod| candidate_id(pod) != Some(candidate.id) && is_being_evicted(pod, now);
+    pods.iter().find(is_other_evicted).map(|pod| format!("pod {} is being evicted", pod.name_any()))
 }
 
 fn candidate_id(pod: &Pod) -> Option<i32> {
@@ -89,13 +90,13 @@ mod tests {
     #[test]
     fn identifies_broker_pod_by_labels() {
         let found = candidate(&pod(1, json!({}))).unwrap();
-        assert_eq!((found.cluster.as_str(), found.id, found.runs), ("demo", 1, true));
+        assert_eq!((found.cluster.as_str(), found.id, found.is_running), ("demo", 1, true));
         let mut other = pod(1, json!({}));
         other.metadata.labels.as_mut().unwrap().remove("vltava.dev/broker-id");
         assert_eq!(candidate(&other), None);
         let mut pending = pod(1, json!({}));
         pending.status = None;
-        assert!(!candidate(&pending).unwrap().runs);
+        assert!(!candidate(&pending).unwrap().is_running);
     }
 
     #[test]

@@ -49,7 +49,7 @@ pub(crate) fn next(state: &EvictionState) -> Step {
         );
         return deny(state, &text);
     }
-    if !state.managed || !state.candidate.runs {
+    if !state.managed || !state.candidate.is_running {
         // There is nothing to disturb.
         return Step::Decide(Decision::Allow);
     }
@@ -88,7 +88,7 @@ fn obstacles(response: &RestartResponse) -> String {
         response.reasons.first().map_or("the brokers report that it is not safe", |r| &r.message);
     match response.reasons.len() {
         0 | 1 => cause.to_owned(),
-        all => format!("{cause} (and {} more)", all - 1),
+        count => format!("{cause} (and {} more)", count - 1),
     }
 }
 
@@ -99,7 +99,7 @@ mod tests {
 
     fn state() -> EvictionState {
         EvictionState {
-            candidate: Candidate { cluster: "demo".into(), id: 1, runs: true },
+            candidate: Candidate { cluster: "demo".into(), id: 1, is_running: true },
             managed: true,
             deleted_volume: None,
             dry_run: false,
@@ -181,9 +181,9 @@ mod tests {
 
     #[test]
     fn denies_pod_holding_deleted_claim() {
-        for runs in [true, false] {
+        for is_running in [true, false] {
             let mut state = EvictionState { deleted_volume: Some("data-demo-1".into()), ..state() };
-            state.candidate.runs = runs;
+            state.candidate.is_running = is_running;
             assert!(denial(&state).contains("PersistentVolumeClaim data-demo-1 was deleted"));
             // Unmanaged pods are not protected.
             assert_eq!(
@@ -196,7 +196,7 @@ mod tests {
     #[test]
     fn allows_stopped_or_unmanaged_pod() {
         let mut still = state();
-        still.candidate.runs = false;
+        still.candidate.is_running = false;
         assert_eq!(next(&still), Step::Decide(Decision::Allow));
         assert_eq!(
             next(&EvictionState { managed: false, ..state() }),

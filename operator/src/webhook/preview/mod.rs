@@ -25,9 +25,9 @@ pub(crate) struct Previewer {
 impl Previewer {
     pub(crate) async fn handle(&self, request: &Request) -> Value {
         let Some(edit) = edit::edit(request) else { return request.allow(&[]) };
-        let with = (&self.client, &self.http, &self.kafka);
+        let clients = (&self.client, &self.http, &self.kafka);
         let preview = cluster::preview(
-            with,
+            clients,
             &self.default_image,
             self.check_broker_config,
             &edit.object,

@@ -48,8 +48,8 @@ impl LiveBrokers<'_> {
     /// broker with an empty volume may have bootstrapped a second cluster with the same ID. The
     /// longer log wins.
     pub(super) async fn quorum(&self) -> Result<QuorumResponse, SafetyError> {
-        let known = self.cluster.as_ref().map(|cluster| cluster.metadata_offset);
-        if known == Some(0) {
+        let recorded_offset = self.cluster.as_ref().map(|cluster| cluster.metadata_offset);
+        if recorded_offset == Some(0) {
             let query = |host| self.call_broker::<QuorumResponse>(Method::GET, host, QUORUM);
             let replies = join_all(self.hosts.values().map(|host| query(host))).await;
             let responses = replies.into_iter().filter_map(|replies| match replies {
@@ -71,8 +71,8 @@ impl LiveBrokers<'_> {
     ) -> Result<T, SafetyError> {
         let mut next = None;
         let mut tried = BTreeSet::new();
-        let mut last = "no broker is available".to_owned();
-        let (mut leaderless, mut may_have_leader) = (false, false);
+        let mut last_error = "no broker is available".to_owned();
+        let (mut is_leaderless, mut may_have_leader) = (false, false);
         for _ in 0..MAX_ATTEMPTS {
             let Some(id) = next.take().or_else(|| self.untried(&tried)) else { break };
             tried.insert(id);
@@ -82,7 +82,7 @@ impl LiveBrokers<'_> {
                 Ok(Reply::Rejected(text)) => return Err(SafetyError::Rejected(text)),
                 Ok(Reply::NotFound(text)) => return Err(SafetyError::NotFound(text)),
                 Ok(Reply::NotController(hint, text)) => {
-                    leaderless |= hint.is_none();
+                    is_leaderless |= hint.is_none();
                     may_have_leader |= hint.is_some();
                     next = hint.filter(|id| !tried.contains(id));
                     text
@@ -93,15 +93,15 @@ impl LiveBrokers<'_> {
                     text
                 }
             };
-            last = format!("broker {id}: {text}");
+            last_error = format!("broker {id}: {text}");
         }
-        let all = tried.len() == self.hosts.len().min(MAX_ATTEMPTS);
-        let failure = if leaderless && !may_have_leader && all {
+        let has_tried_all = tried.len() == self.hosts.len().min(MAX_ATTEMPTS);
+        let failure = if is_leaderless && !may_have_leader && has_tried_all {
             SafetyError::Leaderless
         } else {
             SafetyError::Unknown
         };
-        Err(failure(last))
+        Err(failure(last_error))
     }
 
     fn untried(&self, tried: &BTreeSet<i32>) -> Option<i32> {
@@ -137,30 +137,30 @@ impl LiveBrokers<'_> {
             // Some commands return an empty body.
             let body = response.bytes().await.map_err(|e| CallError::of(&e))?;
             let body = if body.is_empty() { b"null" } else { body.as_ref() };
-            let read = serde_json::from_slice(body);
-            let unexpected = |e| CallError::Unreachable(format!("cannot parse the response: {e}"));
-            return read.map(Reply::Response).map_err(unexpected);
+            let parsed = serde_json::from_slice(body);
+            let parse_error = |e| CallError::Unreachable(format!("cannot parse the response: {e}"));
+            return parsed.map(Reply::Response).map_err(parse_error);
         }
         let body = response.text().await.unwrap_or_default();
         let error_body: ErrorBody = serde_json::from_str(&body).unwrap_or_default();
-        let explained = !error_body.message.is_empty();
-        let text = if explained { error_body.message } else { status.to_string() };
+        let has_message = !error_body.message.is_empty();
+        let text = if has_message { error_body.message } else { status.to_string() };
         Ok(match status {
-            StatusCode::NOT_FOUND if explained => Reply::NotFound(text),
+            StatusCode::NOT_FOUND if has_message => Reply::NotFound(text),
             StatusCode::BAD_REQUEST | StatusCode::CONFLICT => Reply::Rejected(text),
-            _ if !explained => return Err(CallError::Unreachable(text)),
+            _ if !has_message => return Err(CallError::Unreachable(text)),
             _ => Reply::NotController(error_body.controller, text),
         })
     }
 
     /// Rejects responses from nodes that do not belong to this cluster.
     async fn verify_origin(&self, host: &str, headers: &HeaderMap) -> Result<(), CallError> {
-        let Some(known) = &self.cluster else { return Ok(()) };
-        let origin = match known.origin_by(headers) {
+        let Some(expected) = &self.cluster else { return Ok(()) };
+        let origin = match expected.origin_from_headers(headers) {
             Origin::Unknown if self.verified_hosts.has(host) => Origin::This,
             Origin::Unknown => {
                 let quorum: QuorumResponse = self.quorum_of(host).await?;
-                let origin = known.origin(quorum.high_watermark);
+                let origin = expected.origin(quorum.high_watermark);
                 if matches!(origin, Origin::This) {
                     self.verified_hosts.add(host);
                 }
@@ -180,9 +180,9 @@ impl LiveBrokers<'_> {
         let response = sent.and_then(reqwest::Response::error_for_status);
         let body = response.map_err(|e| CallError::of(&e))?.bytes().await;
         let body = body.map_err(|e| CallError::of(&e))?;
-        let unexpected =
+        let parse_error =
             |e| CallError::Unreachable(format!("cannot parse its quorum response: {e}"));
-        serde_json::from_slice(&body).map_err(unexpected)
+        serde_json::from_slice(&body).map_err(parse_error)
     }
 
     /// Returns whether a broker reports log recovery.

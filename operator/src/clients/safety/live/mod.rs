@@ -40,13 +40,13 @@ impl Brokers for LiveBrokers<'_> {
     async fn query(&self, query: &Query) -> Result<Response, SafetyError> {
         match query {
             Query::Restart(ids) => {
-                let path = format!("/safety/restart?brokers={}", list(ids));
+                let path = format!("/safety/restart?brokers={}", join_ids(ids));
                 let response = self.call(Method::GET, &path).await?;
                 let controllers = ids.iter().filter(|id| self.controllers.contains(id)).count();
                 Ok(Response::Restart(allow_unregistered(response, controllers)))
             }
             Query::Replicas(ids) => {
-                let path = format!("/safety/replicas?brokers={}", list(ids));
+                let path = format!("/safety/replicas?brokers={}", join_ids(ids));
                 self.call(Method::GET, &path).await.map(Response::Replicas)
             }
             Query::Quorum => self.quorum().await.map(Response::Quorum),
@@ -61,8 +61,8 @@ impl Brokers for LiveBrokers<'_> {
             }
             Query::Registered => {
                 let cluster = self.kafka.cluster(&self.address).await?;
-                match self.cluster.as_ref().filter(|known| known.id != cluster.id) {
-                    Some(known) => Err(SafetyError::Unknown(known.mismatch(&cluster.id))),
+                match self.cluster.as_ref().filter(|expected| expected.id != cluster.id) {
+                    Some(expected) => Err(SafetyError::Unknown(expected.mismatch(&cluster.id))),
                     None => Ok(Response::Registered(cluster.brokers)),
                 }
             }
@@ -71,7 +71,7 @@ impl Brokers for LiveBrokers<'_> {
                 let count = |count: i32| usize::try_from(count).unwrap_or(0);
                 Ok(Response::ReplicaCounts(topic.map(|topic| ReplicaCounts {
                     min: count(topic.replicas),
-                    most: count(topic.most_replicas),
+                    max: count(topic.max_replicas),
                 })))
             }
             Query::Recovery(id) => Ok(Response::Recovery(self.is_recovering(*id).await)),
@@ -84,9 +84,11 @@ impl Brokers for LiveBrokers<'_> {
 
     async fn execute(&self, command: &Command) -> Result<CommandResult, SafetyError> {
         match command {
-            Command::Drain(ids) => self.post(&format!("/safety/drain?brokers={}", list(ids))).await,
+            Command::Drain(ids) => {
+                self.post(&format!("/safety/drain?brokers={}", join_ids(ids))).await
+            }
             Command::Evacuate(ids) => {
-                let path = format!("/safety/evacuate?brokers={}", list(ids));
+                let path = format!("/safety/evacuate?brokers={}", join_ids(ids));
                 self.call(Method::POST, &path).await.map(CommandResult::Moves)
             }
             Command::Spread => {
@@ -102,7 +104,7 @@ impl Brokers for LiveBrokers<'_> {
             }
             Command::RaiseFeatures => self.post("/safety/features").await,
             Command::CancelMoves(ids) => {
-                self.post(&format!("/safety/stop-moves?brokers={}", list(ids))).await
+                self.post(&format!("/safety/stop-moves?brokers={}", join_ids(ids))).await
             }
             Command::Unregister(id) => {
                 match self.post(&format!("/safety/unregister?broker={id}")).await {
@@ -145,7 +147,7 @@ fn allow_unregistered(mut response: RestartResponse, controllers: usize) -> Rest
     response
 }
 
-fn list(ids: &[i32]) -> String {
+fn join_ids(ids: &[i32]) -> String {
     let ids: Vec<_> = ids.iter().map(ToString::to_string).collect();
     ids.join(",")
 }

@@ -46,7 +46,7 @@ impl KnownCluster {
     }
 
     /// Classifies a response by its headers.
-    pub(super) fn origin_by(&self, headers: &HeaderMap) -> Origin {
+    pub(super) fn origin_from_headers(&self, headers: &HeaderMap) -> Origin {
         let text = |name: &str| headers.get(name).and_then(|value| value.to_str().ok());
         let Some(id) = text(CLUSTER_ID) else { return Origin::Unknown };
         if id != self.id {

@@ -38,8 +38,8 @@ pub(crate) fn build(desired: &Desired) -> Children {
 /// Builds a broker's StatefulSet, to be applied on its turn. A departing broker that must start
 /// again uses the image of the first desired broker.
 pub(crate) fn set(desired: &Desired, id: i32) -> Option<StatefulSet> {
-    let own = desired.brokers.iter().find(|b| b.id == id);
-    let broker = Broker { id, ..own.or(desired.brokers.first())?.clone() };
+    let matching = desired.brokers.iter().find(|b| b.id == id);
+    let broker = Broker { id, ..matching.or(desired.brokers.first())?.clone() };
     Some(broker::stateful_set(desired, &broker))
 }
 

@@ -39,21 +39,23 @@ pub(super) async fn reconcile(
         return outcome;
     };
     let before = cluster.status.as_ref().and_then(|status| status.console.clone());
-    let is_known = cluster.spec.console.is_some() || before.is_some();
+    let may_exist = cluster.spec.console.is_some() || before.is_some();
     let mut reported = before.unwrap_or_default();
     let reconciler = ConsoleReconciler::new(cluster, ctx);
-    let found = match &cluster.spec.console {
+    let console_health = match &cluster.spec.console {
         Some(spec) => reconciler.deploy(spec, &status, &mut reported).await.map(Some),
-        None => reconciler.remove(is_known).await,
+        None => reconciler.remove(may_exist).await,
     };
     status.console = None;
-    if let Some(found) = found.unwrap_or_else(|failure| is_known.then(|| failure.health())) {
-        reported.ready = matches!(found, Health::Ready(..));
-        found.message().clone_into(&mut reported.message);
+    if let Some(console_health) =
+        console_health.unwrap_or_else(|failure| may_exist.then(|| failure.health()))
+    {
+        reported.ready = matches!(console_health, Health::Ready(..));
+        console_health.message().clone_into(&mut reported.message);
         let note =
             (!reported.ready).then(|| format!("the console is not ready: {}", reported.message));
         health = with_note(note, health);
-        if matches!(found, Health::Reconciling(..)) {
+        if matches!(console_health, Health::Reconciling(..)) {
             requeue = requeue.min(POLL_INTERVAL);
         }
         status.console = Some(reported);
@@ -132,14 +134,14 @@ impl<'a> ConsoleReconciler<'a> {
     }
 
     /// Deletes the console. Returns `None` once nothing is left.
-    async fn remove(&self, is_known: bool) -> Result<Option<Health>, KubeError> {
+    async fn remove(&self, may_exist: bool) -> Result<Option<Health>, KubeError> {
         let common = names::common(&self.name);
         if self.delete::<StatefulSet>(&common).await?
-            || (is_known && !self.pods().await?.is_empty())
+            || (may_exist && !self.pods().await?.is_empty())
         {
             return Ok(Some(Health::reconciling(Reason::Deleting, "it is being removed")));
         }
-        if is_known {
+        if may_exist {
             self.delete::<ConfigMap>(&common).await?;
             self.unexpose().await?;
         }

@@ -54,8 +54,8 @@ pub(super) async fn apply(
     (desired, live): (&Desired, &Live),
     is_converged: bool,
 ) -> Result<Option<Health>, KubeError> {
-    let serves = live.pods.iter().any(|pod| pod_state(pod) == PodState::Ready);
-    if !desired.dynamic_config.has_defaults() || !serves {
+    let has_ready_pod = live.pods.iter().any(|pod| pod_state(pod) == PodState::Ready);
+    if !desired.dynamic_config.has_defaults() || !has_ready_pod {
         return Ok(None);
     }
     let admin = ctx.kafka.admin(&names::bootstrap(&desired.name, &desired.namespace));

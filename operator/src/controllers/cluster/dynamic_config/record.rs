@@ -33,7 +33,7 @@ pub(super) struct Plan {
     /// `None` deletes.
     pub(super) changes: Vec<(String, Option<String>)>,
     /// Spec keys that were overridden externally.
-    foreign: Vec<String>,
+    overridden: Vec<String>,
     /// The record once the changes are made.
     pub(super) next_record: Record,
 }
@@ -92,15 +92,16 @@ impl Record {
     }
 
     pub(super) fn plan(&self, existing: &Map, may_delete: bool) -> Plan {
-        let mut plan = Plan { changes: Vec::new(), foreign: Vec::new(), next_record: self.clone() };
-        for (key, own) in &self.own {
-            let (now, desired) = (existing.get(key), self.desired.get(key));
+        let mut plan =
+            Plan { changes: Vec::new(), overridden: Vec::new(), next_record: self.clone() };
+        for (key, owned_values) in &self.own {
+            let (current, desired) = (existing.get(key), self.desired.get(key));
             if desired.is_none() && !may_delete {
                 continue;
             }
-            if now.is_some_and(|now| !own.contains(now)) {
-                plan.foreign.extend(desired.map(|_| key.clone()));
-            } else if now != desired {
+            if current.is_some_and(|current| !owned_values.contains(current)) {
+                plan.overridden.extend(desired.map(|_| key.clone()));
+            } else if current != desired {
                 // The responding broker may lag, so forget the old value only after observing the
                 // change.
                 plan.changes.push((key.clone(), desired.cloned()));
@@ -121,7 +122,7 @@ impl Plan {
         if !self.changes.is_empty() {
             return Some(Health::reconciling(Reason::Applying, "spec.config is being set"));
         }
-        let keys = self.foreign.join(", ");
+        let keys = self.overridden.join(", ");
         let text = format!(
             "a cluster-wide default set outside the operator overrides spec.config: {keys}"
         );

@@ -31,7 +31,7 @@ pub(crate) enum Action {
 }
 
 impl Action {
-    pub(super) fn stops(&self) -> &[i32] {
+    pub(super) fn stopped_nodes(&self) -> &[i32] {
         match self {
             Self::Restart(ids) => ids,
             Self::Decommission(id) | Self::DeleteVolume { id, .. } => std::slice::from_ref(id),

@@ -18,12 +18,12 @@ pub(super) fn partitions_of(topics: &[String]) -> String {
     match topics {
         [] => "some partitions".to_owned(),
         [topic] => format!("partitions of topic {topic}"),
-        [topic, more @ ..] => format!("partitions of topic {topic} and {} more", more.len()),
+        [topic, rest @ ..] => format!("partitions of topic {topic} and {} more", rest.len()),
     }
 }
 
 /// Explains how to elect leaders for partitions with no complete replica.
-pub(super) fn elect(topics: &[String]) -> String {
+pub(super) fn unclean_election_hint(topics: &[String]) -> String {
     format!(
         "{} have no leader: an unclean election (kafka-leader-election.sh --election-type UNCLEAN) gives them one, with what is left of \
          their records",

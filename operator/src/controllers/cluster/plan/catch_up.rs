@@ -13,8 +13,11 @@ const ACTIVE_WITHIN_MS: u64 = 2_000;
 /// Waits until the ready broker has caught up, which may hold back another replacement.
 pub(super) fn wait_for_sync(observed: &ClusterState, responses: &Responses) -> Decision {
     let replacing = observed.scaling.replacing.as_ref()?;
-    let is_back = |b: &&NodeState| b.id == replacing.id && b.is_ready() && !b.evicted;
-    observed.remaining().find(is_back).filter(|broker| !is_pending_deletion(observed, broker))?;
+    let has_restarted = |b: &&NodeState| b.id == replacing.id && b.is_ready() && !b.evicted;
+    observed
+        .remaining()
+        .find(has_restarted)
+        .filter(|broker| !is_pending_deletion(observed, broker))?;
     Some(check_in_sync(observed, responses, replacing).unwrap_or_else(|step| step))
 }
 
@@ -31,15 +34,18 @@ fn check_in_sync(
             return Err(wait(Reason::ReplacingVolume, text));
         }
     }
-    let left = responses.replicas(&text, &[id])?;
-    match left.behind {
-        Some(0) => Ok(complete(observed, id, &left)),
+    let remaining = responses.replicas(&text, &[id])?;
+    match remaining.behind {
+        Some(0) => Ok(complete(observed, id, &remaining)),
         Some(behind) => {
             let mut text =
-                format!("{text}: {behind} of {} replicas are not in sync yet", left.replicas);
+                format!("{text}: {behind} of {} replicas are not in sync yet", remaining.replicas);
             // Older releases also count replicas that can never catch up.
-            if left.unelectable.is_none() && left.sole.is_some_and(|sole| sole > 0) {
-                text = format!("{text}; if this persists, {}", advice::elect(&left.sole_topics));
+            if remaining.unelectable.is_none() && remaining.sole.is_some_and(|sole| sole > 0) {
+                text = format!(
+                    "{text}; if this persists, {}",
+                    advice::unclean_election_hint(&remaining.sole_topics)
+                );
             }
             Ok(wait(Reason::ReplacingVolume, text))
         }
@@ -51,12 +57,15 @@ fn check_in_sync(
 }
 
 /// Ends the replacement. Data that existed only on the old volume is unrecoverable and not awaited.
-fn complete(observed: &ClusterState, id: i32, left: &ReplicasResponse) -> Step {
+fn complete(observed: &ClusterState, id: i32, remaining: &ReplicasResponse) -> Step {
     let text = format!("broker {id} has recovered all data");
-    if left.unelectable.is_none_or(|replicas| replicas == 0) {
+    if remaining.unelectable.is_none_or(|replicas| replicas == 0) {
         return stop(observed, text);
     }
-    let text = format!("{text} that others have; {}", advice::elect(&left.unelectable_topics));
+    let text = format!(
+        "{text} that others have; {}",
+        advice::unclean_election_hint(&remaining.unelectable_topics)
+    );
     // This requires user action, so it is also published as an Event.
     Step::Execute(end(observed), Health::stalled(Reason::VolumeLost, text))
 }

@@ -21,7 +21,7 @@ pub(super) fn held_by_pod(observed: &ClusterState) -> Decision {
         return Some(wait(Reason::ReplacingVolume, text));
     };
     let (claim, pod) = (observed.claim(broker), observed.pod(broker.id));
-    let another = if observed.is_single_broker() {
+    let alternative = if observed.is_single_broker() {
         advice::reset_single_broker(observed, broker)
     } else {
         format!(
@@ -31,7 +31,7 @@ pub(super) fn held_by_pod(observed: &ClusterState) -> Decision {
     let text = format!(
         "PersistentVolumeClaim {claim} was deleted, and all records on it are lost when pod \
          {pod} stops, so nothing is restarted; to keep the volume, set \
-         persistentVolumeReclaimPolicy: Retain on its PersistentVolume; {another}"
+         persistentVolumeReclaimPolicy: Retain on its PersistentVolume; {alternative}"
     );
     Some(Step::Wait(Health::stalled(Reason::VolumeLost, text)))
 }
@@ -39,18 +39,18 @@ pub(super) fn held_by_pod(observed: &ClusterState) -> Decision {
 /// Recreates each missing volume once its broker would join rather than bootstrap, and the others
 /// have all its data.
 pub(super) fn recreate_missing(observed: &ClusterState, responses: &Responses) -> Decision {
-    let gone = observed.remaining().filter(|b| b.withheld);
+    let missing = observed.remaining().filter(|b| b.withheld);
     let step = |broker: &NodeState| {
-        let gate = if observed.is_single_broker() {
+        let result = if observed.is_single_broker() {
             rebootstrap_single_broker(observed, broker)
         } else if broker.joins {
             recreate_claim(observed, responses, broker)
         } else {
             configure_join(observed, responses, broker)
         };
-        gate.unwrap_or_else(|step| step)
+        result.unwrap_or_else(|step| step)
     };
-    first_actionable(gone.map(|broker| Some(step(broker))))
+    first_actionable(missing.map(|broker| Some(step(broker))))
 }
 
 /// Handles total data loss on the only broker.
@@ -58,8 +58,8 @@ fn rebootstrap_single_broker(observed: &ClusterState, broker: &NodeState) -> Pre
     let (id, claim) = (broker.id, observed.claim(broker));
     if broker.accepts_data_loss {
         let text = format!("broker {id} recreates the cluster with an empty volume");
-        let empty = Action::DeleteVolume { id, claim_uid: String::new(), rebootstrap: true };
-        return Ok(act(empty, Reason::ReplacingVolume, text));
+        let action = Action::DeleteVolume { id, claim_uid: String::new(), rebootstrap: true };
+        return Ok(act(action, Reason::ReplacingVolume, text));
     }
     let reset_hint = advice::reset_single_broker(observed, broker);
     let text = format!(
@@ -98,8 +98,10 @@ fn is_quorum_lost(observed: &ClusterState) -> bool {
     if voters.is_empty() || observed.remaining().any(NodeState::is_ready) {
         return false;
     }
-    let left = voters.iter().filter(|id| observed.has_volume(**id)).count();
-    left == 0 || (left * 2 <= voters.len() && observed.remaining().any(NodeState::is_past_startup))
+    let intact_voters = voters.iter().filter(|id| observed.has_volume(**id)).count();
+    intact_voters == 0
+        || (intact_voters * 2 <= voters.len()
+            && observed.remaining().any(NodeState::is_past_startup))
 }
 
 /// Configures the broker to join, if the cluster exists without it.

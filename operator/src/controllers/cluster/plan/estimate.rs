@@ -39,9 +39,9 @@ pub(super) struct Throughput {
 }
 
 /// Formats progress: `12.0 MiB left, about 40 s`.
-pub(super) fn describe(scaling: &Scaling, allowed: Throughput, now: Timestamp) -> String {
+pub(super) fn describe(scaling: &Scaling, throughput: Throughput, now: Timestamp) -> String {
     let left = scaling.bytes_left.unwrap_or(0);
-    if let Some(rate) = allowed.bandwidth.filter(|_| is_stuck(scaling, allowed, now)) {
+    if let Some(rate) = throughput.bandwidth.filter(|_| is_stuck(scaling, throughput, now)) {
         return format!(
             "{} left, and not decreasing: new records may be written faster than the bandwidth \
              of {} per second can copy them; raise it",
@@ -49,18 +49,18 @@ pub(super) fn describe(scaling: &Scaling, allowed: Throughput, now: Timestamp) -
             format_bytes(i64::try_from(rate).unwrap_or(i64::MAX))
         );
     }
-    match seconds(scaling, now).max(allowed.seconds(left)) {
+    match seconds(scaling, now).max(throughput.seconds(left)) {
         Some(seconds) => format!("{} left, about {}", format_bytes(left), duration(seconds)),
         None => format!("{} left", format_bytes(left)),
     }
 }
 
 /// Returns whether moves are long overdue at this bandwidth with no net progress.
-fn is_stuck(scaling: &Scaling, allowed: Throughput, now: Timestamp) -> bool {
+fn is_stuck(scaling: &Scaling, throughput: Throughput, now: Timestamp) -> bool {
     let (Some(left), Some(start)) = (scaling.bytes_left, &scaling.start_time) else { return false };
     let elapsed = now.duration_since(start.0).as_secs();
     // A moving partition counts in full until it completes.
-    let expected = allowed.seconds(left).unwrap_or(0).max(TIMEOUT_SECONDS);
+    let expected = throughput.seconds(left).unwrap_or(0).max(TIMEOUT_SECONDS);
     left > 0 && scaling.bytes_total <= Some(left) && elapsed > expected + expected / 2
 }
 

@@ -21,8 +21,9 @@ pub(super) fn raise(observed: &ClusterState, responses: &Responses) -> Decision 
         Err(step @ Step::Query(_)) => return Some(step),
         Err(_) => return None,
     };
-    let lower: Vec<_> = features.iter().filter(|f| f.level < f.highest).map(change).collect();
-    if lower.is_empty() {
+    let upgrades: Vec<_> =
+        features.iter().filter(|f| f.level < f.highest).map(describe_upgrade).collect();
+    if upgrades.is_empty() {
         return None;
     }
     match responses.registered(operation) {
@@ -31,10 +32,10 @@ pub(super) fn raise(observed: &ClusterState, responses: &Responses) -> Decision 
         _ => return None,
     }
     let text =
-        format!("all brokers run the new version, so features are raised: {}", lower.join(", "));
+        format!("all brokers run the new version, so features are raised: {}", upgrades.join(", "));
     Some(act(Action::Command(Command::RaiseFeatures), Reason::Rolling, text))
 }
 
-fn change(feature: &FeatureLevel) -> String {
+fn describe_upgrade(feature: &FeatureLevel) -> String {
     format!("{} from {} to {}", feature.name, feature.level, feature.highest)
 }

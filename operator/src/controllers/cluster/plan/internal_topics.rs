@@ -21,19 +21,20 @@ fn raise_topic(topic: &InternalTopic, observed: &ClusterState, responses: &Respo
     if desired < 2 || responses.resize_error(topic.name).is_some() {
         return None;
     }
-    let copies = match responses.copies("checking the cluster's internal topics", topic.name) {
-        Ok(copies) => copies?,
-        Err(step @ Step::Query(_)) => return Some(step),
-        Err(_) => return None,
-    };
-    (copies.min < desired).then(|| resize(topic, desired, Reason::ScalingUp))
+    let counts =
+        match responses.replica_counts("checking the cluster's internal topics", topic.name) {
+            Ok(counts) => counts?,
+            Err(step @ Step::Query(_)) => return Some(step),
+            Err(_) => return None,
+        };
+    (counts.min < desired).then(|| resize(topic, desired, Reason::ScalingUp))
 }
 
 /// Lowers replication to the remaining broker count, without which a scale-down never finishes.
 pub(super) fn lower_replication(
     observed: &ClusterState,
     responses: &Responses,
-    left: &ReplicasResponse,
+    remaining: &ReplicasResponse,
     text: &str,
 ) -> Precondition {
     let desired = observed.desired_brokers().len();
@@ -47,13 +48,13 @@ pub(super) fn lower_replication(
             }
             Some(_) => continue,
         }
-        let copies = responses.copies(text, topic.name)?;
-        if copies.is_some_and(|copies| copies.most > desired) {
+        let counts = responses.replica_counts(text, topic.name)?;
+        if counts.is_some_and(|counts| counts.max > desired) {
             return Err(resize(topic, desired, Reason::ScalingDown));
         }
     }
-    let rejection = |left: &String| rejected.iter().find(|(topic, _)| topic == left);
-    let rejections: Option<Vec<_>> = left.topics.iter().map(rejection).collect();
+    let rejection = |name: &String| rejected.iter().find(|(topic, _)| topic == name);
+    let rejections: Option<Vec<_>> = remaining.topics.iter().map(rejection).collect();
     match rejections {
         // Everything else has moved.
         Some(rejections) if !rejections.is_empty() => {

@@ -10,34 +10,34 @@ use crate::clients::safety::ReplicasResponse;
 use crate::kubernetes::Health;
 use crate::names::cluster as names;
 
-/// Restarts a removed broker that holds the only copy of some data, to drain it. `left` covers all
-/// departing brokers.
+/// Restarts a removed broker that holds the only copy of some data, to drain it. `remaining` covers
+/// all departing brokers.
 pub(super) fn restart_for_late_replicas(
     observed: &ClusterState,
     responses: &Responses,
-    left: &ReplicasResponse,
+    remaining: &ReplicasResponse,
     text: &str,
 ) -> Precondition<Decision> {
     let (mut lost, mut replicas) = (Vec::new(), 0);
     for id in observed.gone() {
-        let alone = responses.replicas(text, &[id])?;
-        if !has_unreplicated_data(&alone) {
+        let on_broker = responses.replicas(text, &[id])?;
+        if !has_unreplicated_data(&on_broker) {
             continue;
         }
-        let topics = advice::partitions_of(&alone.sole_topics);
-        let came = format!("{topics} came to broker {id} while it stopped");
+        let topics = advice::partitions_of(&on_broker.sole_topics);
+        let cause = format!("{topics} came to broker {id} while it stopped");
         if observed.claims.contains(&id) {
-            let text = format!("{text}: {came}, so it starts again to move them off");
+            let text = format!("{text}: {cause}, so it starts again to move them off");
             return Ok(Some(act(Action::Create(vec![id]), Reason::ScalingDown, text)));
         }
         let claim = names::volume(&observed.name, id);
         lost.push(format!(
-            "{came}, and PersistentVolumeClaim {claim} is gone: restore it, or delete these topics"
+            "{cause}, and PersistentVolumeClaim {claim} is gone: restore it, or delete these topics"
         ));
-        replicas += alone.replicas;
+        replicas += on_broker.replicas;
     }
     // Move all other replicas first.
-    if lost.is_empty() || replicas < left.replicas {
+    if lost.is_empty() || replicas < remaining.replicas {
         return Ok(None);
     }
     let text = format!("{text}: {}", lost.join("; "));
@@ -45,7 +45,7 @@ pub(super) fn restart_for_late_replicas(
 }
 
 /// Returns whether this broker holds data that no other broker has.
-fn has_unreplicated_data(left: &ReplicasResponse) -> bool {
-    let lost = left.unelectable.unwrap_or(0);
-    left.replicas > 0 && left.sole.is_none_or(|sole| sole > lost)
+fn has_unreplicated_data(remaining: &ReplicasResponse) -> bool {
+    let lost = remaining.unelectable.unwrap_or(0);
+    remaining.replicas > 0 && remaining.sole.is_none_or(|sole| sole > lost)
 }

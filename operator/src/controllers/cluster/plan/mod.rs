@@ -116,13 +116,13 @@ pub(crate) fn next(observed: &ClusterState, responses: &Responses) -> Step {
 /// See [`super::update_strategy`].
 fn one_at_a_time(observed: &ClusterState, step: Step) -> Step {
     let Step::Execute(action, progress) = &step else { return step };
-    let stops = action.stops();
-    let is_stopped = |b: &&NodeState| stops.contains(&b.id);
+    let stopped_ids = action.stopped_nodes();
+    let is_stopped = |b: &&NodeState| stopped_ids.contains(&b.id);
     if !observed.brokers.iter().filter(is_stopped).any(NodeState::is_running) {
         return step;
     }
-    let is_exposed = |b: &&NodeState| !is_stopped(b) && b.is_ready() && !b.keeps_pod;
-    let Some(other) = observed.brokers.iter().find(is_exposed) else { return step };
+    let may_restart_externally = |b: &&NodeState| !is_stopped(b) && b.is_ready() && !b.keeps_pod;
+    let Some(other) = observed.brokers.iter().find(may_restart_externally) else { return step };
     let pod = observed.pod(other.id);
     wait(progress.reason(), format!("pod {pod} is ready; continuing with the next broker shortly"))
 }
@@ -175,7 +175,7 @@ pub(crate) fn too_many_queries() -> Health {
 }
 
 /// Formats IDs as a readable list, such as `brokers 0, 1 and controller 3`.
-pub(crate) fn listed(ids: &[i32], controllers: &[i32]) -> String {
+pub(crate) fn format_nodes(ids: &[i32], controllers: &[i32]) -> String {
     let group = |(noun, is_controller): (&str, bool)| {
         let ids = ids.iter().filter(|id| controllers.contains(id) == is_controller);
         let ids: Vec<_> = ids.map(ToString::to_string).collect();

@@ -3,7 +3,7 @@
 use crds::Scaling;
 
 use super::scale_up::without;
-use super::{Volume, listed};
+use super::{Volume, format_nodes};
 use crate::cluster_info::defaults::InternalTopic;
 use crate::names::cluster as names;
 use crate::workload::PodState;
@@ -23,7 +23,7 @@ pub(crate) struct NodeState {
     /// Whether its eviction was granted just now.
     pub(crate) evicted: bool,
     /// Whether its container runs, ready or not, as far as is known.
-    pub(crate) runs: bool,
+    pub(crate) container_running: bool,
     /// Whether it is unready only because its node is unreachable.
     pub(crate) node_unreachable: bool,
     pub(crate) pod: Option<PodState>,
@@ -51,12 +51,12 @@ impl NodeState {
 
     /// Returns whether the container is running, ready or not.
     pub(super) fn is_running(&self) -> bool {
-        self.runs || self.is_ready()
+        self.container_running || self.is_ready()
     }
 
     /// Returns whether it has been running longer than log recovery should take.
     pub(super) fn is_past_startup(&self) -> bool {
-        self.runs && !self.starting && !self.node_unreachable
+        self.container_running && !self.starting && !self.node_unreachable
     }
 
     /// Returns whether its volume exists and is not about to disappear.
@@ -132,8 +132,8 @@ impl ClusterState {
         self.desired.iter().any(|id| self.controllers.contains(id))
     }
 
-    pub(super) fn listed(&self, ids: &[i32]) -> String {
-        listed(ids, &self.controllers)
+    pub(super) fn format_nodes(&self, ids: &[i32]) -> String {
+        format_nodes(ids, &self.controllers)
     }
 
     /// Returns the name of the claim that a message about this node should refer to.

@@ -18,39 +18,40 @@ pub(crate) fn outcome(
     now: Timestamp,
 ) -> (Scaling, Health) {
     let scaling = observed.scaling.clone();
-    let done = match result {
-        Ok(done) => done,
+    let response = match result {
+        Ok(response) => response,
         Err(failure) => return (scaling, unknown(progress.message(), failure)),
     };
-    match (action, done) {
+    match (action, response) {
         (Action::RecordIntent(intent), _) => (Scaling::clone(intent), progress),
         (Action::CleanUp { id, .. }, _) => {
             let removing = without(&scaling.removing, &[*id]);
             let rest = Scaling { removing, ..scaling };
-            let none = rest.removing.is_empty() && rest.adding.is_empty();
-            let replaced = Scaling { replacing: rest.replacing.clone(), ..Scaling::default() };
-            (if none { replaced } else { rest }, progress)
+            let is_finished = rest.removing.is_empty() && rest.adding.is_empty();
+            let replacing_only =
+                Scaling { replacing: rest.replacing.clone(), ..Scaling::default() };
+            (if is_finished { replacing_only } else { rest }, progress)
         }
-        (Action::Command(Command::CancelMoves(back)), _) => {
+        (Action::Command(Command::CancelMoves(restored)), _) => {
             let intent = Scaling {
-                adding: with(&scaling.adding, back),
-                removing: without(&scaling.removing, back),
+                adding: with(&scaling.adding, restored),
+                removing: without(&scaling.removing, restored),
                 replacing: scaling.replacing,
                 ..Scaling::default()
             };
             (intent, progress)
         }
         (Action::Command(Command::Evacuate(_)), CommandResult::Moves(moves)) => {
-            let allowed = Throughput {
+            let throughput = Throughput {
                 bandwidth: observed.bandwidth,
                 receivers: observed.desired_brokers().len(),
             };
-            evacuating(observed, moves, allowed, now)
+            evacuation_outcome(observed, moves, throughput, now)
         }
         (Action::Command(Command::Spread), CommandResult::Moves(moves)) => {
             let receivers = without(&scaling.adding, &observed.controllers).len();
-            let allowed = Throughput { bandwidth: observed.bandwidth, receivers };
-            spreading(scaling, moves, (progress, allowed), now)
+            let throughput = Throughput { bandwidth: observed.bandwidth, receivers };
+            spread_outcome(scaling, moves, (progress, throughput), now)
         }
         _ => (scaling, progress),
     }
@@ -79,42 +80,42 @@ pub(crate) fn optional_failure(
     }
 }
 
-fn evacuating(
+fn evacuation_outcome(
     observed: &ClusterState,
     moves: &MovesResponse,
-    allowed: Throughput,
+    throughput: Throughput,
     now: Timestamp,
 ) -> (Scaling, Health) {
     let recorded = estimate::update(&observed.scaling, moves, now);
-    let head = format!("removing {}", observed.listed(&recorded.removing));
-    let idle = moves.moving == 0 && moves.planned == 0;
-    if idle && let Some(first) = moves.blocked.first() {
+    let prefix = format!("removing {}", observed.format_nodes(&recorded.removing));
+    let is_idle = moves.moving == 0 && moves.planned == 0;
+    if is_idle && let Some(first) = moves.blocked.first() {
         let topics = match recorded.blocked_topics.as_slice() {
             [] => "some partitions".to_owned(),
             [topic] => format!("topic {topic}"),
             topics => format!("topics {}", topics.join(", ")),
         };
-        let text = format!("{head}: {topics} cannot move: {}", first.message);
+        let text = format!("{prefix}: {topics} cannot move: {}", first.message);
         return (recorded, Health::stalled(Reason::ScaleDownBlocked, text));
     }
     let text = format!(
-        "{head}: {} replicas to move, {} in progress, {}",
+        "{prefix}: {} replicas to move, {} in progress, {}",
         moves.left,
         moves.moving,
-        estimate::describe(&recorded, allowed, now)
+        estimate::describe(&recorded, throughput, now)
     );
     (recorded, Health::reconciling(Reason::ScalingDown, text))
 }
 
 /// Spreading ends when no moves are running or possible.
-fn spreading(
+fn spread_outcome(
     scaling: Scaling,
     moves: &MovesResponse,
-    (progress, allowed): (Health, Throughput),
+    (progress, throughput): (Health, Throughput),
     now: Timestamp,
 ) -> (Scaling, Health) {
-    let idle = moves.moving == 0 && moves.planned == 0;
-    if idle && (moves.left == 0 || !moves.blocked.is_empty()) {
+    let is_idle = moves.moving == 0 && moves.planned == 0;
+    if is_idle && (moves.left == 0 || !moves.blocked.is_empty()) {
         let rest = Scaling { removing: scaling.removing, ..Scaling::default() };
         let progress = match moves.blocked.first() {
             None => progress,
@@ -132,7 +133,7 @@ fn spreading(
         progress.message(),
         moves.left,
         moves.moving,
-        estimate::describe(&recorded, allowed, now)
+        estimate::describe(&recorded, throughput, now)
     );
     (recorded, Health::reconciling(Reason::ScalingUp, text))
 }

@@ -44,9 +44,9 @@ pub(super) fn replace(observed: &ClusterState, responses: &Responses) -> Decisio
         );
         // A healthy broker keeps its volume until all others are healthy. Lost volumes take
         // priority.
-        let is_first =
+        let has_priority =
             |other: &NodeState| broker.is_running() && broker.holds_volume && !other.is_running();
-        return first_actionable([step, begin(observed, responses, is_first)]);
+        return first_actionable([step, begin(observed, responses, has_priority)]);
     }
     // The new volume may be lost too. No other healthy broker is disrupted until it is filled.
     begin(observed, responses, |other| other.id == id || !other.is_running())
@@ -83,8 +83,8 @@ pub(super) fn operation(id: i32) -> String {
 /// Returns the replacement request for a broker's volume, if any.
 pub(super) fn replacement_request(observed: &ClusterState, broker: &NodeState) -> Option<Request> {
     let volume = broker.volume.as_ref()?;
-    let policy = observed.replace_lost && volume.lost.is_some();
-    volume.request.or(policy.then_some(Request::Safe))
+    let is_automatic = observed.replace_lost && volume.lost.is_some();
+    volume.request.or(is_automatic.then_some(Request::Safe))
 }
 
 /// Starts replacing the first matching volume that is requested and safe to replace.

@@ -46,7 +46,7 @@ impl Responses {
     /// Describes failed optional steps of an otherwise ready cluster. Omits the brokers' reason for
     /// missing replicas, whose changing numbers would trigger a reconcile loop.
     pub(crate) fn warnings(&self) -> Option<String> {
-        let too_few = self.resize_error.keys().map(|topic| {
+        let under_replicated = self.resize_error.keys().map(|topic| {
             format!("topic {topic} has fewer replicas than it should; see the operator's log")
         });
         let unknown = self.by_query.iter().filter_map(|entry| match entry {
@@ -57,7 +57,7 @@ impl Responses {
         });
         let levels =
             self.feature_error().map(|cause| format!("features stay at their levels: {cause}"));
-        let all: Vec<String> = too_few.chain(unknown).chain(levels).collect();
+        let all: Vec<String> = under_replicated.chain(unknown).chain(levels).collect();
         (!all.is_empty()).then(|| all.join("; "))
     }
 
@@ -119,13 +119,13 @@ impl Responses {
     }
 
     /// Returns a topic's replication, or `None` if it does not exist.
-    pub(super) fn copies(
+    pub(super) fn replica_counts(
         &self,
         operation: &str,
         topic: &str,
     ) -> Result<Option<ReplicaCounts>, Step> {
         self.get(operation, Query::ReplicaCounts(topic.to_owned()), |response| match response {
-            Response::ReplicaCounts(copies) => Some(*copies),
+            Response::ReplicaCounts(counts) => Some(*counts),
             _ => None,
         })
     }
@@ -145,9 +145,9 @@ impl Responses {
         })
     }
 
-    pub(super) fn recovers(&self, operation: &str, id: i32) -> Result<bool, Step> {
+    pub(super) fn is_recovering(&self, operation: &str, id: i32) -> Result<bool, Step> {
         self.get(operation, Query::Recovery(id), |response| match response {
-            Response::Recovery(recovers) => Some(*recovers),
+            Response::Recovery(is_recovering) => Some(*is_recovering),
             _ => None,
         })
     }

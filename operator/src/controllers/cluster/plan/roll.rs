@@ -37,11 +37,11 @@ fn check_restartable(
             format!("the node of pod {pod} is unreachable; its changed spec waits for the node");
         return Err(wait(Reason::Rolling, text));
     }
-    if broker.starting && responses.recovers(&format!("changing pod {pod}"), broker.id)? {
+    if broker.starting && responses.is_recovering(&format!("changing pod {pod}"), broker.id)? {
         let text = format!("pod {pod} recovers its log; its changed spec waits for that");
         return Err(wait(Reason::Rolling, text));
     }
-    if !broker.runs {
+    if !broker.container_running {
         return Ok(());
     }
     // The cluster must tolerate losing all unready brokers, whatever the cause.
@@ -84,7 +84,7 @@ pub(super) fn roll(observed: &ClusterState, responses: &Responses) -> Decision {
         RestartCheck::Blocked(step) => step,
         // Unreachable, since there is no other candidate.
         RestartCheck::Controller => {
-            wait(Reason::Rolling, format!("{} waits", head(observed, broker)))
+            wait(Reason::Rolling, format!("{} waits", describe_position(observed, broker)))
         }
     })
 }
@@ -101,14 +101,14 @@ fn check_restart(
     observed: &ClusterState,
     responses: &Responses,
     broker: &NodeState,
-    others: bool,
+    has_other_candidates: bool,
 ) -> RestartCheck {
-    let operation = head(observed, broker);
+    let operation = describe_position(observed, broker);
     let response = match responses.restart(&operation, &[broker.id]) {
         Ok(response) => response,
         Err(step) => return RestartCheck::Blocked(step),
     };
-    if others && response.controller == Some(broker.id) {
+    if has_other_candidates && response.controller == Some(broker.id) {
         return RestartCheck::Controller;
     }
     if response.safe {
@@ -139,20 +139,20 @@ fn impact(response: &RestartResponse) -> String {
 }
 
 fn restart(observed: &ClusterState, broker: &NodeState, cost: &str) -> Step {
-    let text = format!("{} restarts{cost}", head(observed, broker));
+    let text = format!("{} restarts{cost}", describe_position(observed, broker));
     act(Action::Restart(vec![broker.id]), Reason::Rolling, text)
 }
 
 /// Formats the pod's position in the rolling update.
-pub(super) fn head(observed: &ClusterState, next: &NodeState) -> String {
-    let all = observed.remaining().count();
-    let changed = observed.remaining().filter(|b| b.current).count();
-    format!("rolling pod {} of {all}: {}", changed + 1, observed.pod(next.id))
+pub(super) fn describe_position(observed: &ClusterState, next: &NodeState) -> String {
+    let total = observed.remaining().count();
+    let updated = observed.remaining().filter(|b| b.current).count();
+    format!("rolling pod {} of {total}: {}", updated + 1, observed.pod(next.id))
 }
 
 /// Describes a rolling update's progress while a pod is starting.
 pub(super) fn progress(observed: &ClusterState) -> Option<String> {
-    let all = observed.remaining().count();
-    let changed = observed.remaining().filter(|b| b.current).count();
-    (changed < all && changed > 0).then(|| format!("rolling, {changed} of {all} pods changed"))
+    let total = observed.remaining().count();
+    let updated = observed.remaining().filter(|b| b.current).count();
+    (updated < total && updated > 0).then(|| format!("rolling, {updated} of {total} pods changed"))
 }

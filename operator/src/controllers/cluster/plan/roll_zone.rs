@@ -16,51 +16,52 @@ pub(super) fn roll(
     stale: &[&NodeState],
 ) -> Decision {
     // Try the spec on one broker first, in case it is broken.
-    let tried = observed.remaining().any(|b| b.current);
-    if observed.max_unavailable < 2 || !tried {
+    let has_updated_broker = observed.remaining().any(|b| b.current);
+    if observed.max_unavailable < 2 || !has_updated_broker {
         return None;
     }
-    next_set(observed, responses, stale).unwrap_or_else(Some)
+    next_batch(observed, responses, stale).unwrap_or_else(Some)
 }
 
-fn next_set(
+fn next_batch(
     observed: &ClusterState,
     responses: &Responses,
     stale: &[&NodeState],
 ) -> Result<Option<Step>, Step> {
     let [first, _, ..] = stale else { return Ok(None) };
     // The single-broker query is needed anyway and identifies the active controller.
-    let response = responses.restart(&roll::head(observed, first), &[first.id])?;
+    let response = responses.restart(&roll::describe_position(observed, first), &[first.id])?;
     let Some(controller) = response.controller else { return Ok(None) };
-    let others: Vec<&NodeState> = stale.iter().copied().filter(|b| b.id != controller).collect();
-    let Some(zone) = others.first().and_then(|b| b.zone.as_ref()) else { return Ok(None) };
-    let mut set: Vec<i32> =
-        others.iter().filter(|b| b.zone.as_ref() == Some(zone)).map(|b| b.id).collect();
-    set.truncate(observed.max_unavailable);
-    while set.len() > 1 {
-        let operation = head(observed, zone, &set);
-        let response = responses.restart(&operation, &set)?;
+    let candidates: Vec<&NodeState> =
+        stale.iter().copied().filter(|b| b.id != controller).collect();
+    let Some(zone) = candidates.first().and_then(|b| b.zone.as_ref()) else { return Ok(None) };
+    let mut batch: Vec<i32> =
+        candidates.iter().filter(|b| b.zone.as_ref() == Some(zone)).map(|b| b.id).collect();
+    batch.truncate(observed.max_unavailable);
+    while batch.len() > 1 {
+        let operation = describe_position(observed, zone, &batch);
+        let response = responses.restart(&operation, &batch)?;
         // The active controller may have changed between queries.
-        let controls = response.controller.is_none_or(|id| set.contains(&id));
-        if response.safe && !controls {
+        let may_include_controller = response.controller.is_none_or(|id| batch.contains(&id));
+        if response.safe && !may_include_controller {
             let text = format!("{operation} restart together");
-            return Ok(Some(act(Action::Restart(set), Reason::Rolling, text)));
+            return Ok(Some(act(Action::Restart(batch), Reason::Rolling, text)));
         }
-        let half = if set.len() == 2 { 1 } else { set.len().div_ceil(2) };
-        set.truncate(half);
+        let half = if batch.len() == 2 { 1 } else { batch.len().div_ceil(2) };
+        batch.truncate(half);
     }
     Ok(None)
 }
 
 /// Formats the batch's position in the rolling update.
-fn head(observed: &ClusterState, zone: &str, set: &[i32]) -> String {
-    let all = observed.remaining().count();
-    let changed = observed.remaining().filter(|b| b.current).count();
-    let pods: Vec<String> = set.iter().map(|id| observed.pod(*id)).collect();
+fn describe_position(observed: &ClusterState, zone: &str, batch: &[i32]) -> String {
+    let total = observed.remaining().count();
+    let updated = observed.remaining().filter(|b| b.current).count();
+    let pods: Vec<String> = batch.iter().map(|id| observed.pod(*id)).collect();
     format!(
-        "rolling pods {} to {} of {all}, zone {zone}: {}",
-        changed + 1,
-        changed + set.len(),
+        "rolling pods {} to {} of {total}, zone {zone}: {}",
+        updated + 1,
+        updated + batch.len(),
         pods.join(", ")
     )
 }

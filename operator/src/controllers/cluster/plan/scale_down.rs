@@ -13,13 +13,13 @@ use crate::kubernetes::Health;
 
 /// Cancels the drain of brokers that are wanted again, and schedules moving partitions back.
 pub(super) fn cancel_drain(observed: &ClusterState) -> Decision {
-    let desired = |id: &i32| observed.desired.contains(id);
-    let back: Vec<i32> = observed.scaling.removing.iter().copied().filter(desired).collect();
-    if back.is_empty() {
+    let is_desired = |id: &i32| observed.desired.contains(id);
+    let restored: Vec<i32> = observed.scaling.removing.iter().copied().filter(is_desired).collect();
+    if restored.is_empty() {
         return None;
     }
-    let text = format!("the removal of {} is cancelled", observed.listed(&back));
-    Some(act(Action::Command(Command::CancelMoves(back)), Reason::ScalingUp, text))
+    let text = format!("the removal of {} is cancelled", observed.format_nodes(&restored));
+    Some(act(Action::Command(Command::CancelMoves(restored)), Reason::ScalingUp, text))
 }
 
 pub(super) fn scale_down(observed: &ClusterState, responses: &Responses) -> Decision {
@@ -31,7 +31,7 @@ pub(super) fn scale_down(observed: &ClusterState, responses: &Responses) -> Deci
     if surplus.is_empty() {
         return None;
     }
-    let text = format!("removing {}", observed.listed(&surplus));
+    let text = format!("removing {}", observed.format_nodes(&surplus));
     if surplus != scaling.removing || surplus.iter().any(|id| scaling.adding.contains(id)) {
         let intent = Scaling {
             adding: without(&scaling.adding, &surplus),
@@ -51,30 +51,33 @@ fn remove(
     text: &str,
 ) -> Result<Step, Step> {
     let surplus = &observed.scaling.removing;
-    let left = responses.replicas(text, surplus)?;
-    if left.replicas > 0 {
-        if let Some(step) = restart_for_late_replicas(observed, responses, &left, text)? {
+    let remaining = responses.replicas(text, surplus)?;
+    if remaining.replicas > 0 {
+        if let Some(step) = restart_for_late_replicas(observed, responses, &remaining, text)? {
             return Ok(step);
         }
         // Other replicas have been added by now, in case no departing broker can be elected.
-        if left.moving > 0 && left.unelectable == Some(left.replicas) {
-            let text = format!("{text}: {}", advice::elect(&left.unelectable_topics));
+        if remaining.moving > 0 && remaining.unelectable == Some(remaining.replicas) {
+            let text =
+                format!("{text}: {}", advice::unclean_election_hint(&remaining.unelectable_topics));
             return Ok(Step::Wait(Health::stalled(Reason::ScaleDownBlocked, text)));
         }
-        internal_topics::lower_replication(observed, responses, &left, text)?;
+        internal_topics::lower_replication(observed, responses, &remaining, text)?;
         let command = Action::Command(Command::Evacuate(surplus.clone()));
         return Ok(act(command, Reason::ScalingDown, text));
     }
-    if left.moving > 0 {
-        let text = format!("{text}: {} moves are being completed", left.moving);
+    if remaining.moving > 0 {
+        let text = format!("{text}: {} moves are being completed", remaining.moving);
         return Ok(wait(Reason::ScalingDown, text));
     }
     if let Some(step) = voters::remove_departing(observed, responses, surplus, text)? {
         return Ok(step);
     }
     if let Some(id) = departing.last() {
-        let text =
-            format!("{text}: nothing is left on {}, which stops now", observed.listed(&[*id]));
+        let text = format!(
+            "{text}: nothing is left on {}, which stops now",
+            observed.format_nodes(&[*id])
+        );
         return Ok(act(Action::Decommission(*id), Reason::ScalingDown, text));
     }
     let gone = surplus.iter().find(|id| !observed.terminating_ids.contains(id));

@@ -8,17 +8,17 @@ use crate::clients::safety::Command;
 /// Creates missing brokers. In an existing cluster, first records the intent to move partitions to
 /// them.
 pub(super) fn create(observed: &ClusterState) -> Decision {
-    let existing = |id: &i32| observed.brokers.iter().any(|b| b.id == *id);
-    let missing: Vec<i32> = observed.desired.iter().copied().filter(|id| !existing(id)).collect();
+    let exists = |id: &i32| observed.brokers.iter().any(|b| b.id == *id);
+    let missing: Vec<i32> = observed.desired.iter().copied().filter(|id| !exists(id)).collect();
     if missing.is_empty() {
         return None;
     }
-    let text = format!("creating {}", observed.listed(&missing));
+    let text = format!("creating {}", observed.format_nodes(&missing));
     let scaling = &observed.scaling;
-    let first = observed.brokers.is_empty() && *scaling == Scaling::default();
-    let intended = missing.iter().all(|id| scaling.adding.contains(id))
+    let is_new_cluster = observed.brokers.is_empty() && *scaling == Scaling::default();
+    let is_recorded = missing.iter().all(|id| scaling.adding.contains(id))
         && !missing.iter().any(|id| scaling.removing.contains(id));
-    if !first && !intended {
+    if !is_new_cluster && !is_recorded {
         let intent = Scaling {
             adding: with(&scaling.adding, &missing),
             removing: without(&scaling.removing, &missing),
@@ -46,23 +46,25 @@ pub(super) fn spread(observed: &ClusterState, responses: &Responses) -> Decision
     }
     if without(adding, &observed.controllers).is_empty() {
         let intent = Scaling { adding: Vec::new(), ..observed.scaling.clone() };
-        let text = format!("added {}", observed.listed(adding));
+        let text = format!("added {}", observed.format_nodes(adding));
         return Some(act(Action::RecordIntent(Box::new(intent)), Reason::ScalingUp, text));
     }
     if observed.brokers.len() == 1 {
         // A single broker needs no rebalancing.
-        let none = Action::RecordIntent(Box::default());
-        return Some(act(none, Reason::ScalingUp, "the broker is there"));
+        let clear_intent = Action::RecordIntent(Box::default());
+        return Some(act(clear_intent, Reason::ScalingUp, "the broker is there"));
     }
-    let operation = format!("adding {}", observed.listed(adding));
+    let operation = format!("adding {}", observed.format_nodes(adding));
     let registered = match responses.registered(&operation) {
         Ok(registered) => registered,
         Err(step) => return Some(step),
     };
     let absent = without(&observed.desired_brokers(), &registered);
     if !absent.is_empty() {
-        let text =
-            format!("{operation}: waiting until the cluster knows {}", observed.listed(&absent));
+        let text = format!(
+            "{operation}: waiting until the cluster knows {}",
+            observed.format_nodes(&absent)
+        );
         return Some(wait(Reason::ScalingUp, text));
     }
     Some(Step::Execute(
@@ -79,6 +81,6 @@ pub(super) fn with(ids: &[i32], more: &[i32]) -> Vec<i32> {
     all
 }
 
-pub(super) fn without(ids: &[i32], fewer: &[i32]) -> Vec<i32> {
-    ids.iter().copied().filter(|id| !fewer.contains(id)).collect()
+pub(super) fn without(ids: &[i32], excluded: &[i32]) -> Vec<i32> {
+    ids.iter().copied().filter(|id| !excluded.contains(id)).collect()
 }

@@ -243,7 +243,7 @@ fn adds_voters_before_restarting_sole_voter() {
 #[test]
 fn failure_to_add_voter_blocks_only_removal() {
     let mut model = Model::of(3);
-    (model.replicas, model.version, model.no_votes) = (5, 2, true);
+    (model.replicas, model.version, model.rejects_voters) = (5, 2, true);
     model.run_passes();
     assert_eq!((model.ids().len(), model.voters.len()), (5, 3));
     let mut two = Model::of(2);
@@ -251,12 +251,12 @@ fn failure_to_add_voter_blocks_only_removal() {
     two.run_passes();
     assert_eq!(two.log, ["restart 1", "restart 0"]);
     let mut away = Model::of(4);
-    (away.replicas, away.remove, away.no_votes) = (3, vec![0], true);
+    (away.replicas, away.remove, away.rejects_voters) = (3, vec![0], true);
     for _ in 0..30 {
         away.pass(None);
     }
     assert_eq!((away.ids().len(), away.voters.len()), (4, 3), "the quorum shrinks");
-    away.no_votes = false;
+    away.rejects_voters = false;
     away.run_passes();
     assert_eq!(away.voters.into_iter().collect::<Vec<_>>(), [1, 2, 3]);
 }

@@ -9,38 +9,39 @@ use crate::workload::PodState;
 /// Blocks further disruption while a remaining broker is unready.
 pub(super) fn wait(observed: &ClusterState) -> Decision {
     let unready = observed.remaining().find(|b| !b.is_ready() || b.evicted)?;
-    let all = observed.remaining().count();
+    let total = observed.remaining().count();
     let ready = observed.remaining().filter(|b| b.is_ready()).count();
     let noun = if observed.has_desired_controllers() { "nodes" } else { "brokers" };
-    let head = match replace::progress(observed).or_else(|| roll::progress(observed)) {
-        Some(progress) => format!("{progress}; {ready} of {all} {noun} ready"),
-        None => format!("{ready} of {all} {noun} ready"),
+    let prefix = match replace::progress(observed).or_else(|| roll::progress(observed)) {
+        Some(progress) => format!("{progress}; {ready} of {total} {noun} ready"),
+        None => format!("{ready} of {total} {noun} ready"),
     };
     let pod = observed.pod(unready.id);
     if let (false, Some(text)) = (unready.is_ready(), replace::lost(observed, unready)) {
-        return Some(Step::Wait(Health::stalled(Reason::VolumeLost, format!("{head}; {text}"))));
+        return Some(Step::Wait(Health::stalled(Reason::VolumeLost, format!("{prefix}; {text}"))));
     }
     let health = match &unready.pod {
         // For a broker with a pending replacement, that status is more informative.
         Some(PodState::Failing(text))
             if replace::replacement_request(observed, unready).is_none() =>
         {
-            Health::stalled(Reason::PodFailing, format!("{head}; pod {pod} {text}"))
+            Health::stalled(Reason::PodFailing, format!("{prefix}; pod {pod} {text}"))
         }
         Some(PodState::Failing(text) | PodState::Waiting(text)) => {
-            let more = deleted_claims::empty_volume_hint(observed, unready).unwrap_or_default();
-            Health::reconciling(Reason::PodsNotReady, format!("{head}; pod {pod} {text}{more}"))
+            let hint = deleted_claims::empty_volume_hint(observed, unready).unwrap_or_default();
+            Health::reconciling(Reason::PodsNotReady, format!("{prefix}; pod {pod} {text}{hint}"))
         }
-        Some(PodState::Ready) if unready.evicted => {
-            Health::reconciling(Reason::PodsNotReady, format!("{head}; pod {pod} is being evicted"))
-        }
+        Some(PodState::Ready) if unready.evicted => Health::reconciling(
+            Reason::PodsNotReady,
+            format!("{prefix}; pod {pod} is being evicted"),
+        ),
         Some(PodState::Ready) => Health::reconciling(
             Reason::PodsNotReady,
-            format!("{head}; pod {pod} is about to be replaced"),
+            format!("{prefix}; pod {pod} is about to be replaced"),
         ),
         None => Health::reconciling(
             Reason::PodsNotReady,
-            format!("{head}; pod {pod} is about to be created"),
+            format!("{prefix}; pod {pod} is about to be created"),
         ),
     };
     Some(Step::Wait(health))

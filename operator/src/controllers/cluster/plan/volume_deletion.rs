@@ -27,11 +27,11 @@ pub(super) fn prepare_deletion(
     {
         return Err(step);
     }
-    joins(observed, broker)
+    check_joins(observed, broker)
 }
 
 /// Passes if the broker would join with an empty volume, or returns the step that ensures it.
-fn joins(observed: &ClusterState, broker: &NodeState) -> Precondition {
+fn check_joins(observed: &ClusterState, broker: &NodeState) -> Precondition {
     let text = operation(broker.id);
     if broker.joins && observed.bootstrapped {
         return Ok(());
@@ -84,12 +84,12 @@ pub(super) fn check_replaceable(
         let text = format!("{text} waits until pod {pod} is ready");
         return Err(wait(Reason::ReplacingVolume, text));
     }
-    let left = responses.replicas(&text, &[broker.id])?;
+    let remaining = responses.replicas(&text, &[broker.id])?;
     if request == Request::Safe {
-        check_replicated(observed, broker, &left)?;
+        check_replicated(observed, broker, &remaining)?;
     }
     // A broker that is down is already unavailable.
-    if is_running { may_stop(responses, broker, request, &text) } else { Ok(()) }
+    if is_running { check_stoppable(responses, broker, request, &text) } else { Ok(()) }
 }
 
 /// Checks that a missing volume may be recreated empty, since its unreplicated data might still be
@@ -102,21 +102,21 @@ pub(super) fn check_recreatable(
     if broker.accepts_data_loss {
         return Ok(());
     }
-    let left = responses.replicas(&operation(broker.id), &[broker.id])?;
-    check_replicated(observed, broker, &left)
+    let remaining = responses.replicas(&operation(broker.id), &[broker.id])?;
+    check_replicated(observed, broker, &remaining)
 }
 
 /// Checks that all of this broker's partitions are in sync elsewhere.
 fn check_replicated(
     observed: &ClusterState,
     broker: &NodeState,
-    left: &ReplicasResponse,
+    remaining: &ReplicasResponse,
 ) -> Precondition {
-    let (text, topics) = (operation(broker.id), advice::partitions_of(&left.sole_topics));
+    let (text, topics) = (operation(broker.id), advice::partitions_of(&remaining.sole_topics));
     // A broker without its volume would return with no data.
     let others_recovering =
         observed.unavailable().any(|id| id != broker.id && observed.has_volume(id));
-    match left.sole {
+    match remaining.sole {
         Some(0) => Ok(()),
         None => {
             let text =
@@ -145,7 +145,7 @@ fn check_replicated(
 }
 
 /// Checks that a healthy broker may stop, as in a rolling update.
-fn may_stop(
+fn check_stoppable(
     responses: &Responses,
     broker: &NodeState,
     request: Request,
@@ -157,16 +157,16 @@ fn may_stop(
     }
     // The voter is removed before it stops. With two voters neither is expendable, but one must be
     // removed.
-    let few_votes = match response.reasons.iter().any(|r| r.kind == "quorum") {
+    let has_few_voters = match response.reasons.iter().any(|r| r.kind == "quorum") {
         true => responses.quorum(text)?.voters.len() < 3,
         false => false,
     };
-    let counts = |kind: &str| match kind {
+    let is_blocking = |kind: &str| match kind {
         "partition" => request == Request::Safe,
-        "quorum" => !few_votes,
+        "quorum" => !has_few_voters,
         _ => true,
     };
-    let obstacle = response.reasons.iter().find(|r| counts(&r.kind));
+    let obstacle = response.reasons.iter().find(|r| is_blocking(&r.kind));
     if obstacle.is_none() && !response.reasons.is_empty() {
         return Ok(());
     }

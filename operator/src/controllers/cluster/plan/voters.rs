@@ -23,11 +23,11 @@ fn candidates(observed: &ClusterState) -> Vec<i32> {
 
 /// Returns whether the reachable controllers can form the whole quorum.
 fn is_dedicated(observed: &ClusterState) -> bool {
-    observed.reachable_controllers.len() >= controller_votes(observed)
+    observed.reachable_controllers.len() >= controller_voter_count(observed)
 }
 
 /// Returns the voter count that the desired controllers provide, and at least one.
-fn controller_votes(observed: &ClusterState) -> usize {
+fn controller_voter_count(observed: &ClusterState) -> usize {
     voter_count(observed.desired.len() - observed.desired_brokers().len())
 }
 
@@ -35,7 +35,7 @@ fn controller_votes(observed: &ClusterState) -> usize {
 /// three keeps three, which tolerates one failure and avoids voter changes.
 fn target(observed: &ClusterState) -> usize {
     let count = voter_count(candidates(observed).len());
-    count.min(observed.initial_voters.max(3).max(controller_votes(observed)))
+    count.min(observed.initial_voters.max(3).max(controller_voter_count(observed)))
 }
 
 /// Adds missing voters once all brokers are ready. Failure does not block other steps.
@@ -63,15 +63,15 @@ pub(super) fn add_missing(observed: &ClusterState, responses: &Responses) -> Dec
 
 /// Finds a voter whose broker returned with a new directory, which is not a voter yet.
 fn voter_with_lost_disk(quorum: &QuorumResponse) -> Option<&QuorumMember> {
-    let moved = |v: &&QuorumMember| {
-        let another = |o: &QuorumMember| {
-            let other = !o.directory_id.is_empty() && o.directory_id != v.directory_id;
+    let has_new_disk = |v: &&QuorumMember| {
+        let is_successor = |o: &QuorumMember| {
+            let is_other_directory = !o.directory_id.is_empty() && o.directory_id != v.directory_id;
             // The quorum also lists the voter's earlier directories for a while.
-            o.id == v.id && other && o.age() < v.age()
+            o.id == v.id && is_other_directory && o.age() < v.age()
         };
-        quorum.leader != Some(v.id) && quorum.observers.iter().any(another)
+        quorum.leader != Some(v.id) && quorum.observers.iter().any(is_successor)
     };
-    quorum.voters.iter().find(moved).filter(|_| quorum.voters.len() > 1)
+    quorum.voters.iter().find(has_new_disk).filter(|_| quorum.voters.len() > 1)
 }
 
 /// Removes one surplus voter, since an even count is worse than one fewer.
@@ -146,7 +146,7 @@ pub(super) fn remove_departing(
 ) -> Result<Option<Step>, Step> {
     let quorum = responses.quorum(text)?;
     let Some(voter) = next_to_remove(observed, &quorum, removing) else { return Ok(None) };
-    if target(observed) == 1 && controller_votes(observed) > 1 && quorum.voters.len() > 2 {
+    if target(observed) == 1 && controller_voter_count(observed) > 1 && quorum.voters.len() > 2 {
         let text = format!(
             "{text}: the metadata quorum would have a single voter until the new controllers join; \
              keep the old nodes in the spec until the Cluster is ready, and replace a failed one \
@@ -187,14 +187,14 @@ pub(super) fn remove_voter(
 ) -> Result<Option<Step>, Step> {
     let quorum = responses.quorum(text)?;
     let Some(voter) = quorum.voters.iter().find(|v| v.id == id) else { return Ok(None) };
-    let others = remaining(observed, &quorum).filter(|v| v.id != id).count();
-    if others < target(observed)
+    let other_voters = remaining(observed, &quorum).filter(|v| v.id != id).count();
+    if other_voters < target(observed)
         && responses.voter_error().is_none()
         && let Some(step) = promote(observed, &quorum, Reason::ReplacingVolume)
     {
         return Ok(Some(step));
     }
-    if others == 0 {
+    if other_voters == 0 {
         let noun = if is_dedicated(observed) { "controller" } else { "broker" };
         let text = format!(
             "{text}: no other {noun} votes in the metadata quorum or can take its vote over; add a {noun}, or wait \
@@ -218,7 +218,7 @@ fn remaining<'a>(
 /// come first.
 fn promote(observed: &ClusterState, quorum: &QuorumResponse, reason: Reason) -> Decision {
     let candidates = candidates(observed);
-    let fit = |m: &&QuorumMember| {
+    let is_eligible = |m: &&QuorumMember| {
         observed
             .remaining()
             .any(|b| b.id == m.id && b.is_ready() && !is_pending_deletion(observed, b))
@@ -228,14 +228,16 @@ fn promote(observed: &ClusterState, quorum: &QuorumResponse, reason: Reason) -> 
             && !m.directory_id.is_empty()
     };
     let rank = |m: &&QuorumMember| (!observed.controllers.contains(&m.id), m.id, m.age());
-    let member = quorum.observers.iter().filter(fit).min_by_key(rank)?;
+    let member = quorum.observers.iter().filter(is_eligible).min_by_key(rank)?;
     let command = Command::AddVoter { id: member.id, directory_id: member.directory_id.clone() };
-    let text = format!("{} becomes a voter of the metadata quorum", observed.listed(&[member.id]));
+    let text =
+        format!("{} becomes a voter of the metadata quorum", observed.format_nodes(&[member.id]));
     Some(act(Action::Command(command), reason, text))
 }
 
 fn demote(observed: &ClusterState, voter: &QuorumMember, reason: Reason) -> Step {
     let command = Command::RemoveVoter { id: voter.id, directory_id: voter.directory_id.clone() };
-    let text = format!("{} stops voting in the metadata quorum", observed.listed(&[voter.id]));
+    let text =
+        format!("{} stops voting in the metadata quorum", observed.format_nodes(&[voter.id]));
     act(Action::Command(command), reason, text)
 }

@@ -29,7 +29,7 @@ pub(super) async fn config(
     (desired, live): (&Desired, &Live),
 ) -> Result<Option<Health>, KubeError> {
     let problems = check.map(|check| check(&desired.config)).unwrap_or_default();
-    let runs = |broker: &Broker| {
+    let runs_image = |broker: &Broker| {
         let pod = live.pod(&names::pod(&desired.name, broker.id));
         pod.and_then(|pod| pod.spec.as_ref()?.containers.first()?.image.as_ref())
             == Some(&broker.image.name)
@@ -38,7 +38,7 @@ pub(super) async fn config(
     let may_be_newer = |broker: &Broker| {
         broker.image.is_explicit
             && broker.image.name != default_image
-            && !(is_own_version && runs(broker))
+            && !(is_own_version && runs_image(broker))
     };
     if problems.is_empty() || desired.brokers.iter().any(may_be_newer) {
         return Ok(None);

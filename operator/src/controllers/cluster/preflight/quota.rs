@@ -15,7 +15,8 @@ pub(super) fn fits_without(old: &Pod, error: &str) -> bool {
         let needed = amount("used: ")? - usage(old, resource)? + milli_units(requested)?;
         Some(needed - amount("limited: ")?)
     };
-    error.contains("exceeded quota") && amounts("requested: ").filter_map(excess).all(|by| by < 1.0)
+    error.contains("exceeded quota")
+        && amounts("requested: ").filter_map(excess).all(|overage| overage < 1.0)
 }
 
 /// Returns an upper bound of the pod's share of a compute resource, such as `limits.cpu`.

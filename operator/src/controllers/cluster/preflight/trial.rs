@@ -91,14 +91,14 @@ fn trial_pod(ctx: &Context, desired: &Desired, live: &Live) -> Option<Pod> {
         workload::resources(None, ["10m", "32Mi"], "128Mi")
     };
     let hash = hash::of([json!([fingerprint(&next), resources]).to_string().as_str()]);
-    let model = next.containers.first()?.clone();
+    let broker_container = next.containers.first()?.clone();
     let container = Container {
         name: "preflight".to_owned(),
-        image: model.image,
-        image_pull_policy: model.image_pull_policy,
+        image: broker_container.image,
+        image_pull_policy: broker_container.image_pull_policy,
         args: Some(vec!["--version".to_owned()]),
         resources: Some(resources),
-        security_context: model.security_context,
+        security_context: broker_container.security_context,
         ..Default::default()
     };
     let mut spec = PodSpec {

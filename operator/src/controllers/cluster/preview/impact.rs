@@ -39,8 +39,8 @@ pub(super) async fn query(change: &Change, brokers: &impl Brokers) -> Impact {
 }
 
 /// Returns a result in which every query timed out.
-pub(super) fn timed_out(within: Duration) -> Impact {
-    let failure = SafetyError::Unknown(format!("no response within {} s", within.as_secs()));
+pub(super) fn timed_out(timeout: Duration) -> Impact {
+    let failure = SafetyError::Unknown(format!("no response within {} s", timeout.as_secs()));
     Impact {
         all: Some(Err(failure.clone())),
         departing: Some(Err(failure.clone())),

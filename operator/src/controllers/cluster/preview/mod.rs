@@ -74,11 +74,11 @@ pub(crate) async fn preview(
     let brokers = access::brokers((http, kafka), (&name, &namespace), parts, login);
     let queried = tokio::time::timeout(BROKERS_TIMEOUT, impact::query(&change, &brokers)).await;
     let impact = queried.unwrap_or_else(|_| impact::timed_out(BROKERS_TIMEOUT));
-    let set =
+    let changed_keys =
         desired.dynamic_config.changed_since(&dynamic_config::read(&live).unwrap_or_default());
-    let mut describe = warnings::describe(&change, &impact, edited);
-    describe.extend(warnings::dynamic_changes(&change, &set));
-    Ok(describe)
+    let mut messages = warnings::describe(&change, &impact, edited);
+    messages.extend(warnings::dynamic_changes(&change, &changed_keys));
+    Ok(messages)
 }
 
 #[cfg(test)]

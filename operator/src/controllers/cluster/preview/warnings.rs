@@ -7,7 +7,7 @@
 use super::change::Change;
 use super::impact::Impact;
 use crate::clients::safety::ReplicasResponse;
-use crate::controllers::cluster::plan::listed;
+use crate::controllers::cluster::plan::format_nodes;
 use crate::workload::format_bytes;
 
 const MAX_CHARS: usize = 256;
@@ -20,12 +20,16 @@ pub(super) fn rejected(cause: &str) -> String {
 
 /// Returns one warning per effect. Empty if no broker is affected.
 pub(super) fn describe(change: &Change, impact: &Impact, edited: &[String]) -> Vec<String> {
-    let all =
-        [added(change, impact), removed(change, impact), quorum(change), restarted(change, edited)];
+    let all = [
+        describe_additions(change, impact),
+        describe_removals(change, impact),
+        describe_quorum_move(change),
+        describe_restarts(change, edited),
+    ];
     let all = all
         .into_iter()
         .flatten()
-        .chain(blocked(change, impact))
+        .chain(describe_blocked_removal(change, impact))
         .chain(offline_topics(change, impact));
     all.map(shorten).collect()
 }
@@ -36,21 +40,21 @@ pub(super) fn dynamic_changes(change: &Change, keys: &[String]) -> Option<String
     (change.restarts.is_empty() && !keys.is_empty()).then(text)
 }
 
-fn added(change: &Change, impact: &Impact) -> Option<String> {
+fn describe_additions(change: &Change, impact: &Impact) -> Option<String> {
     let (adds, existing) = (&change.adds, &change.existing);
     if adds.is_empty() {
         return None;
     }
-    let stay = existing.iter().filter(|id| !change.removes.contains(id)).count();
+    let retained = existing.iter().filter(|id| !change.removes.contains(id)).count();
     let share = match &impact.all {
         Some(Ok(held)) => {
-            let (new, all) = (adds.len() as u64, (adds.len() + stay) as u64);
-            format!("about {} would move on to them", amount(held, new, all.max(1)))
+            let (new, total) = (adds.len() as u64, (adds.len() + retained) as u64);
+            format!("about {} would move on to them", amount(held, new, total.max(1)))
         }
         Some(Err(failure)) => format!("how much would move on to them is not known: {failure}"),
         None => "partitions would move on to them".to_owned(),
     };
-    Some(format!("{} would be added, and {share}", listed(adds, &[])))
+    Some(format!("{} would be added, and {share}", format_nodes(adds, &[])))
 }
 
 /// Formats the fraction `part / whole` of `held`: `12 replicas (1.5 GiB)`.
@@ -63,7 +67,7 @@ fn amount(held: &ReplicasResponse, part: u64, whole: u64) -> String {
     format!("{count} {noun} ({size})")
 }
 
-fn removed(change: &Change, impact: &Impact) -> Option<String> {
+fn describe_removals(change: &Change, impact: &Impact) -> Option<String> {
     let removes = &change.removes;
     if removes.is_empty() {
         return None;
@@ -75,30 +79,33 @@ fn removed(change: &Change, impact: &Impact) -> Option<String> {
     };
     let volumes = if change.deletes_volumes { "deleted" } else { "kept" };
     let noun = if removes.len() == 1 { "volume is" } else { "volumes are" };
-    Some(format!("{} would be removed: {held}; the {noun} {volumes}", listed(removes, &[])))
+    Some(format!("{} would be removed: {held}; the {noun} {volumes}", format_nodes(removes, &[])))
 }
 
-fn quorum(change: &Change) -> Option<String> {
+fn describe_quorum_move(change: &Change) -> Option<String> {
     let desired = &change.desired_controllers;
     let nodes =
-        if desired.is_empty() { "the brokers".to_owned() } else { listed(desired, desired) };
+        if desired.is_empty() { "the brokers".to_owned() } else { format_nodes(desired, desired) };
     (*desired != change.controllers).then(|| format!("the metadata quorum would move to {nodes}"))
 }
 
-fn restarted(change: &Change, edited: &[String]) -> Option<String> {
+fn describe_restarts(change: &Change, edited: &[String]) -> Option<String> {
     let restarts = &change.restarts;
-    let how = match (restarts.len(), change.max_unavailable) {
+    let order = match (restarts.len(), change.max_unavailable) {
         (0, _) => return None,
         (1, _) => "",
         (_, ..=1) => ", one at a time",
         _ => ", those of a zone together where that is safe",
     };
     let cause = if edited.is_empty() { String::new() } else { format!(", for {}", names(edited)) };
-    Some(format!("{} would be restarted{how}{cause}", listed(restarts, &change.controllers)))
+    Some(format!(
+        "{} would be restarted{order}{cause}",
+        format_nodes(restarts, &change.controllers)
+    ))
 }
 
 /// Describes a topic that blocks a broker's removal.
-fn blocked(change: &Change, impact: &Impact) -> Option<String> {
+fn describe_blocked_removal(change: &Change, impact: &Impact) -> Option<String> {
     // The response does not count brokers that have yet to be added.
     let verb = match change.adds.len() {
         0 => "could not",

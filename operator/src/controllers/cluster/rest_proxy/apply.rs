@@ -21,7 +21,7 @@ pub(super) async fn apply(
 ) -> Result<Result<StatefulSet, Health>, KubeError> {
     match &children.policy {
         Some(policy) => drop(api::apply(&ctx.client, Cluster::MANAGER, policy).await?),
-        None => delete_own(ctx, owner, live.policy.as_slice()).await?,
+        None => delete_owned(ctx, owner, live.policy.as_slice()).await?,
     }
     let step = Step { set: live.set.as_ref(), pods: &live.pods, next: &children.set };
     if let Err(health) = worker::apply(ctx, &live.login, step, Permissions::of_workers()).await? {
@@ -34,17 +34,17 @@ pub(super) async fn apply(
 
 /// Returns whether everything is gone. The policy and the User stay until the pods have ended.
 pub(super) async fn remove(ctx: &Context, owner: &Owner, live: &Live) -> Result<bool, KubeError> {
-    delete_own(ctx, owner, &live.services).await?;
-    delete_own(ctx, owner, live.set.as_slice()).await?;
+    delete_owned(ctx, owner, &live.services).await?;
+    delete_owned(ctx, owner, live.set.as_slice()).await?;
     if !live.pods.is_empty() || live.set.as_ref().is_some_and(|set| owner.owns(set)) {
         return Ok(false);
     }
-    delete_own(ctx, owner, live.policy.as_slice()).await?;
-    delete_own(ctx, owner, live.login.user.as_slice()).await?;
+    delete_owned(ctx, owner, live.policy.as_slice()).await?;
+    delete_owned(ctx, owner, live.login.user.as_slice()).await?;
     Ok(true)
 }
 
-async fn delete_own<K: api::Namespaced>(
+async fn delete_owned<K: api::Namespaced>(
     ctx: &Context,
     owner: &Owner,
     objects: &[K],

@@ -27,17 +27,18 @@ pub(super) async fn dereference(
     set: Option<StatefulSet>,
 ) -> Result<Live, KubeError> {
     let (common, headless) = (names::common(name), names::headless(name));
-    let (labels, of_brokers) = (names::labels(name).query(), crate::names::cluster::common(name));
-    let (pods, service, headless, policy, of_brokers, login) = tokio::try_join!(
+    let (labels, broker_policy) =
+        (names::labels(name).query(), crate::names::cluster::common(name));
+    let (pods, service, headless, policy, broker_policy, login) = tokio::try_join!(
         api::list(&ctx.client, namespace, &labels),
         api::get(&ctx.client, namespace, &common),
         api::get(&ctx.client, namespace, &headless),
         api::get(&ctx.client, namespace, &common),
-        api::get::<NetworkPolicy>(&ctx.client, namespace, &of_brokers),
+        api::get::<NetworkPolicy>(&ctx.client, namespace, &broker_policy),
         WorkerAuth::read(ctx, Kind::RestProxy, namespace, name, name),
     )?;
     let services = service.into_iter().chain(headless).collect();
-    Ok(Live { set, pods, services, policy, brokers_have_policy: of_brokers.is_some(), login })
+    Ok(Live { set, pods, services, policy, brokers_have_policy: broker_policy.is_some(), login })
 }
 
 impl Live {

@@ -41,10 +41,10 @@ pub(super) async fn reconcile(
         return outcome;
     };
     let before = object.status.as_ref().and_then(|status| status.rest_proxy.clone());
-    let is_known = object.spec.rest_proxy.is_some() || before.is_some();
+    let may_exist = object.spec.rest_proxy.is_some() || before.is_some();
     let mut reported = before.unwrap_or_default();
-    let found = reconcile_proxy(object, ctx, is_known, &mut reported).await;
-    let found = found.unwrap_or_else(|failure| is_known.then(|| failure.health()));
+    let found = reconcile_proxy(object, ctx, may_exist, &mut reported).await;
+    let found = found.unwrap_or_else(|failure| may_exist.then(|| failure.health()));
     status.rest_proxy = None;
     if let Some(proxy_health) = found {
         reported.ready = matches!(proxy_health, Health::Ready(..));
@@ -65,12 +65,12 @@ pub(super) async fn reconcile(
 async fn reconcile_proxy(
     object: &Cluster,
     ctx: &Context,
-    is_known: bool,
+    may_exist: bool,
     reported: &mut RestProxyStatus,
 ) -> Result<Option<Health>, KubeError> {
     let (name, namespace) = (object.name_any(), object.namespace().unwrap_or_default());
     let set = api::get::<StatefulSet>(&ctx.client, &namespace, &names::common(&name)).await?;
-    if !is_known && !set.as_ref().is_some_and(|set| owner(object).owns(set)) {
+    if !may_exist && !set.as_ref().is_some_and(|set| owner(object).owns(set)) {
         return Ok(None);
     }
     let live = dereference::dereference(ctx, (&name, &namespace), set).await?;
@@ -111,14 +111,14 @@ async fn run(
     let url = names::url(&name, &namespace);
     reported.url = Some(worker::public_url(&url, Login::of(&children.set).as_ref(), &live.pods));
     reported.ready_replicas = set_state(&applied).ready;
-    Ok(serves(ctx, (&applied, &live.pods), spec.replicas, &url).await)
+    Ok(check_serving(ctx, (&applied, &live.pods), spec.replicas, &url).await)
 }
 
 fn owner(object: &Cluster) -> Owner {
     names::labels(&object.name_any()).owned_by(object.controller_owner_ref(&()))
 }
 
-async fn serves(
+async fn check_serving(
     ctx: &Context,
     (set, pods): (&StatefulSet, &[Pod]),
     replicas: i32,

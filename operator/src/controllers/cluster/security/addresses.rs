@@ -46,7 +46,7 @@ pub(crate) struct Addresses {
     /// Desired and still existing brokers.
     pub(super) ids: BTreeSet<i32>,
     /// Keyed by listener name and broker ID. `None` is the bootstrap address.
-    known: BTreeMap<(String, Option<i32>), Address>,
+    resolved: BTreeMap<(String, Option<i32>), Address>,
     /// Services that have no address yet.
     pub(super) pending: Vec<String>,
 }
@@ -75,26 +75,30 @@ impl Addresses {
                     let set = live.set(&names::broker(cluster.0, id?))?;
                     pod::advertised_by(set, &listener.name)
                 });
-                found.known.extend(address.map(|address| ((listener.name.clone(), id), address)));
+                found
+                    .resolved
+                    .extend(address.map(|address| ((listener.name.clone(), id), address)));
             }
         }
         found
     }
 
     pub(super) fn get(&self, listener: &Listener, id: Option<i32>) -> Option<&Address> {
-        self.known.get(&(listener.name.clone(), id))
+        self.resolved.get(&(listener.name.clone(), id))
     }
 
     /// Delays moving partitions to new brokers until clients can reach them. If the cluster
     /// `changes_pools`, draining the old brokers is such a move.
-    pub(crate) fn before_moving(&self, step: Step, changes_pools: bool) -> Step {
-        let moves = match &step {
+    pub(crate) fn delay_moves_until_reachable(&self, step: Step, changes_pools: bool) -> Step {
+        let moves_partitions = match &step {
             Step::Execute(Action::Command(Command::Spread), _) => true,
             Step::Execute(Action::Command(Command::Evacuate(_)), _) => changes_pools,
             _ => false,
         };
         match self.waiting() {
-            Some(text) if moves => Step::Wait(Health::reconciling(Reason::ScalingUp, text)),
+            Some(text) if moves_partitions => {
+                Step::Wait(Health::reconciling(Reason::ScalingUp, text))
+            }
             _ => step,
         }
     }
@@ -141,7 +145,8 @@ fn overrides(listener: &Listener, id: Option<i32>) -> (Option<String>, Option<i3
         let bootstrap = listener.bootstrap.clone().unwrap_or_default();
         return (bootstrap.host, bootstrap.port);
     };
-    let own = listener.brokers.iter().find(|broker| broker.id == id).cloned().unwrap_or_default();
+    let per_broker =
+        listener.brokers.iter().find(|broker| broker.id == id).cloned().unwrap_or_default();
     let host = listener.advertised_host.as_ref().map(|host| host.replace(ID, &id.to_string()));
     let port = match listener.type_ {
         ListenerType::PortForward => {
@@ -149,5 +154,5 @@ fn overrides(listener: &Listener, id: Option<i32>) -> (Option<String>, Option<i3
         }
         _ => listener.advertised_port,
     };
-    (own.host.or(host), own.port.or(port))
+    (per_broker.host.or(host), per_broker.port.or(port))
 }

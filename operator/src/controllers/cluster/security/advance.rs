@@ -47,7 +47,7 @@ pub(crate) async fn advance(
         if problem.is_some() { problem } else { check_tls_support(desired, live, progress).await }
     } else if stage == Stage::at(SecurityMode::Optional) {
         let port = if next.to == SecurityMode::Required { KAFKA_PORT } else { MTLS_PORT };
-        let worker = worker_on(ctx, desired, port).await?;
+        let worker = find_worker_on_port(ctx, desired, port).await?;
         worker.map(|worker| {
             progress(&format!("waiting until {worker} does not use port {port} any more"))
         })
@@ -76,12 +76,13 @@ pub(crate) async fn advance(
 
 /// Returns whether all brokers, including departing ones, run in `mode`.
 fn is_rolled(live: &Live, mode: SecurityMode) -> bool {
-    let set_is = |set: &StatefulSet| pod::mode_of_set(set) == mode && set_state(set).rolled_out;
-    let pod_is =
+    let is_set_rolled =
+        |set: &StatefulSet| pod::mode_of_set(set) == mode && set_state(set).rolled_out;
+    let is_pod_rolled =
         |pod: &Pod| pod::mode_of(&pod.metadata) == mode && pod_state(pod) == PodState::Ready;
     live.pods.len() == live.sets.len()
-        && live.sets.iter().all(set_is)
-        && live.pods.iter().all(pod_is)
+        && live.sets.iter().all(is_set_rolled)
+        && live.pods.iter().all(is_pod_rolled)
 }
 
 /// Returns a health status if the brokers cannot be secured yet. Probes them once they run the
@@ -117,18 +118,19 @@ async fn check_tls_support(
 }
 
 /// Finds an operator-managed worker that connects to this cluster on a given port.
-async fn worker_on(
+async fn find_worker_on_port(
     ctx: &Context,
     desired: &Desired,
     port: i32,
 ) -> Result<Option<String>, KubeError> {
     let host = names::bootstrap_host(&desired.name, &desired.namespace);
     let flag = format!("--bootstrap={host}:{port}");
-    let uses = |pod: &PodSpec| {
+    let uses_port = |pod: &PodSpec| {
         // These use the plaintext port for anonymous callers until the brokers close it.
         let proxies = [rest_proxy::CONTAINER, crate::names::console::CONTAINER];
-        let counts = |c: &&Container| port != KAFKA_PORT || !proxies.contains(&c.name.as_str());
-        pod.containers.iter().filter(counts).flat_map(|c| &c.args).any(|a| a.contains(&flag))
+        let is_relevant =
+            |c: &&Container| port != KAFKA_PORT || !proxies.contains(&c.name.as_str());
+        pod.containers.iter().filter(is_relevant).flat_map(|c| &c.args).any(|a| a.contains(&flag))
     };
     let (sets, pods) = tokio::try_join!(
         api::list::<StatefulSet>(&ctx.client, &desired.namespace, MANAGED_SELECTOR),
@@ -136,9 +138,9 @@ async fn worker_on(
     )?;
     let will_use = |set: &&StatefulSet| {
         let spec = set.spec.as_ref().filter(|spec| spec.replicas != Some(0));
-        spec.and_then(|spec| spec.template.spec.as_ref()).is_some_and(uses)
+        spec.and_then(|spec| spec.template.spec.as_ref()).is_some_and(uses_port)
     };
     let set = sets.iter().find(will_use).map(|set| format!("StatefulSet {}", set.name_any()));
-    let pod = pods.iter().find(|pod| pod.spec.as_ref().is_some_and(uses));
+    let pod = pods.iter().find(|pod| pod.spec.as_ref().is_some_and(uses_port));
     Ok(set.or(pod.map(|pod| format!("pod {}", pod.name_any()))))
 }

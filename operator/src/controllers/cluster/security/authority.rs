@@ -68,7 +68,7 @@ async fn next(
         }
         return Authority::first(requests, now).map_err(|error| unusable(&error));
     };
-    let progress = match authority.overlap_ends(requests) {
+    let progress = match authority.overlap_end(requests) {
         _ if *authority.phase() == Phase::Stable => Progress::Verified,
         Some(end) if now < end => Progress::Waiting(format!("the end of the overlap at {end:.0}")),
         _ => {
@@ -79,7 +79,7 @@ async fn next(
     if let Progress::Waiting(what) = &progress {
         state.waiting_for = Some(what.clone());
         let is_near = |end: Timestamp| end.duration_since(now).as_mins() < 2;
-        state.needs_requeue |= authority.overlap_ends(requests).is_some_and(is_near);
+        state.needs_requeue |= authority.overlap_end(requests).is_some_and(is_near);
     }
     authority.next(requests, &progress, now).map_err(|error| unusable(&error))
 }
@@ -114,11 +114,11 @@ pub(super) fn unusable(error: &IssueError) -> Health {
 }
 
 fn lost(cluster: &str) -> Health {
-    let (own, keystore) = (authority::secret_name(cluster), names::keystore(cluster));
+    let (secret, keystore) = (authority::secret_name(cluster), names::keystore(cluster));
     let text = format!(
-        "Secret {own} does not hold the CA that signed the brokers' certificate: restore its \
+        "Secret {secret} does not hold the CA that signed the brokers' certificate: restore its \
          latest version; or create a new CA, which no client trusts yet: \
-         kubectl delete secret --ignore-not-found {own} {keystore}"
+         kubectl delete secret --ignore-not-found {secret} {keystore}"
     );
     Health::stalled(Reason::IdentityLost, text)
 }

@@ -30,14 +30,15 @@ pub(super) fn renew(
         needed.extend(info.into_iter().flat_map(|info| info.server_names));
     }
     if let Some(before) = before
-        && let Some(CertificateInfo { server_names: had, .. }) =
+        && let Some(CertificateInfo { server_names: current_names, .. }) =
             CertificateInfo::read(&before.certificate_pem)
-        && authority.is_current(&before.certificate_pem, &subject(had.clone()), now)
+        && authority.is_current(&before.certificate_pem, &subject(current_names.clone()), now)
     {
-        if had.is_superset(&needed) {
+        if current_names.is_superset(&needed) {
             return Ok(before);
         }
-        let former: Vec<_> = had.difference(&needed).take(MAX_FORMER_NAMES).cloned().collect();
+        let former: Vec<_> =
+            current_names.difference(&needed).take(MAX_FORMER_NAMES).cloned().collect();
         needed.extend(former);
     }
     authority.issue(&subject(needed), now)
@@ -51,9 +52,9 @@ fn server_names(cluster: &SecuredCluster, live: &Live) -> BTreeSet<String> {
     let (security, namespace) = (&cluster.security, &cluster.namespace);
     let mut all = vec!["localhost".to_owned(), "127.0.0.1".to_owned()];
     let bootstrap = names::bootstrap_service(&cluster.name);
-    for terminating in [".svc", ".svc.cluster.local"] {
-        all.push(format!("*.{}.{namespace}{terminating}", names::headless(&cluster.name)));
-        all.push(format!("{bootstrap}.{namespace}{terminating}"));
+    for suffix in [".svc", ".svc.cluster.local"] {
+        all.push(format!("*.{}.{namespace}{suffix}", names::headless(&cluster.name)));
+        all.push(format!("{bootstrap}.{namespace}{suffix}"));
     }
     all.extend([format!("{bootstrap}.{namespace}"), bootstrap]);
     let ids = || security.addresses.ids.iter().copied().map(Some).chain([None]);

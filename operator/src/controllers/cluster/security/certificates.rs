@@ -56,8 +56,8 @@ pub(crate) async fn reconcile_certificates(
     };
     publish(ctx, cluster, &authority).await?;
     keystore::reconcile(ctx, (cluster, live), &authority, old.as_ref(), &mut state).await?;
-    let ends = [Some(authority.signer().info().not_after), state.brokers_not_after];
-    ctx.metrics.set_certificate_expiry(&cluster.namespace, &cluster.name, ends);
+    let expiry_times = [Some(authority.signer().info().not_after), state.brokers_not_after];
+    ctx.metrics.set_certificate_expiry(&cluster.namespace, &cluster.name, expiry_times);
     Ok(state)
 }
 

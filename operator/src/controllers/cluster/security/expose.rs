@@ -46,7 +46,7 @@ async fn reconcile_policy(ctx: &Context, desired: &Desired) -> Result<(), Health
     let result = match (policy::policy(desired, found.is_some(), &ctx.config.own_namespace), found)
     {
         (Some(policy), _) => api::apply(&ctx.client, Cluster::MANAGER, &policy).await.map(drop),
-        (None, Some(own)) => api::delete(&ctx.client, &own).await,
+        (None, Some(existing)) => api::delete(&ctx.client, &existing).await,
         (None, None) => Ok(()),
     };
     result.map_err(|failure| failure.health())

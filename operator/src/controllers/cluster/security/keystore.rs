@@ -87,22 +87,23 @@ pub(super) async fn reconcile(
     state: &mut Certificates,
 ) -> Result<(), KubeError> {
     let before = old.and_then(pair_of);
-    let own = match broker_certificate::renew(cluster, live, authority, before, Timestamp::now()) {
-        Ok(own) => own,
-        Err(error) => {
-            (state.problem, state.are_missing) = (Some(unusable(&error)), old.is_none());
-            return Ok(());
-        }
-    };
+    let broker_pair =
+        match broker_certificate::renew(cluster, live, authority, before, Timestamp::now()) {
+            Ok(broker_pair) => broker_pair,
+            Err(error) => {
+                (state.problem, state.are_missing) = (Some(unusable(&error)), old.is_none());
+                return Ok(());
+            }
+        };
     state.brokers_not_after =
-        CertificateInfo::read(&own.certificate_pem).map(|info| info.not_after);
-    let mut files = listener_files(ctx, (cluster, live), old, &own, state).await?;
+        CertificateInfo::read(&broker_pair.certificate_pem).map(|info| info.not_after);
+    let mut files = listener_files(ctx, (cluster, live), old, &broker_pair, state).await?;
     files.extend([
         (TRUSTED_KEY.to_owned(), authority.trusted_pem().to_owned()),
-        (KEYSTORE.to_owned(), combined_pem(&own)),
+        (KEYSTORE.to_owned(), combined_pem(&broker_pair)),
         (COMMAND_CONFIG.to_owned(), command_config(cluster)),
-        (CERTIFICATE_KEY.to_owned(), own.certificate_pem),
-        (PRIVATE_KEY.to_owned(), own.key_pem),
+        (CERTIFICATE_KEY.to_owned(), broker_pair.certificate_pem),
+        (PRIVATE_KEY.to_owned(), broker_pair.key_pem),
     ]);
     let hash = hash::of(files.values().filter_map(|text| text.rsplit("PRIVATE KEY").next()));
     let secret = secret(cluster, files);
@@ -126,7 +127,7 @@ async fn listener_files(
     ctx: &Context,
     (cluster, live): (&SecuredCluster, &Live),
     old: Option<&Secret>,
-    own: &Issued,
+    broker_pair: &Issued,
     state: &mut Certificates,
 ) -> Result<Map, KubeError> {
     let templates = live.sets.iter().filter_map(|set| set.spec.as_ref()?.template.spec.as_ref());
@@ -137,12 +138,13 @@ async fn listener_files(
     for listener in &cluster.security.listeners {
         let Some(name) = &listener.certificate_secret else { continue };
         let file = listener_file(&listener.name);
-        match pair(ctx, &cluster.namespace, name).await?.and_then(|pair| servable(name, pair)) {
+        match pair(ctx, &cluster.namespace, name).await?.and_then(|pair| validate_pair(name, pair))
+        {
             Ok(pair) => drop(files.insert(file, combined_pem(&pair))),
             Err(cause) => {
                 let text = format!("certificateSecret of listener {}: {cause}", listener.name);
                 state.problem.get_or_insert(Health::invalid_spec(text));
-                files.entry(file).or_insert_with(|| combined_pem(own));
+                files.entry(file).or_insert_with(|| combined_pem(broker_pair));
             }
         }
     }
@@ -150,7 +152,7 @@ async fn listener_files(
 }
 
 /// Rejects pairs that would prevent a broker from starting.
-fn servable(secret: &str, pair: Issued) -> Result<Issued, InvalidPair> {
+fn validate_pair(secret: &str, pair: Issued) -> Result<Issued, InvalidPair> {
     let keys = [
         ("ssl.keystore.type", "PEM"),
         ("ssl.keystore.key", &pair.key_pem),

@@ -16,9 +16,9 @@ pub(super) const ID: &str = "{id}";
 
 /// Returns the first problem with its field path.
 pub(super) fn problem(listeners: &[Listener]) -> Option<String> {
-    listeners.iter().enumerate().find_map(|(nth, listener)| {
-        let problem = conflict(listener, &listeners[..nth]).or_else(|| incomplete(listener))?;
-        Some(format!("spec.listeners[{nth}] ({}): {problem}", listener.name))
+    listeners.iter().enumerate().find_map(|(index, listener)| {
+        let problem = conflict(listener, &listeners[..index]).or_else(|| incomplete(listener))?;
+        Some(format!("spec.listeners[{index}] ({}): {problem}", listener.name))
     })
 }
 
@@ -59,10 +59,10 @@ fn incomplete(listener: &Listener) -> Option<String> {
     if let Some((_, text)) = problems.into_iter().find(|(applies, _)| *applies) {
         return Some(text.to_owned());
     }
-    let single = listener.brokers.iter().filter_map(|broker| broker.host.clone());
-    let mut hosts = single.chain(bootstrap).chain(pattern.map(|host| host.replace(ID, "0")));
-    let unexpected = hosts.find(|host| !is_host(host))?;
-    Some(format!("{unexpected:?} is neither a host name in lower case nor an IP address"))
+    let broker_hosts = listener.brokers.iter().filter_map(|broker| broker.host.clone());
+    let mut hosts = broker_hosts.chain(bootstrap).chain(pattern.map(|host| host.replace(ID, "0")));
+    let invalid = hosts.find(|host| !is_host(host))?;
+    Some(format!("{invalid:?} is neither a host name in lower case nor an IP address"))
 }
 
 fn is_host(host: &str) -> bool {

@@ -131,8 +131,12 @@ impl SecurityConfig {
 
     /// Returns the mode that clients and workers should use.
     fn client_mode(&self) -> SecurityMode {
-        let all_take_plain = self.stage.strongest() < SecurityMode::Required;
-        if all_take_plain { self.stage.weakest().min(self.target) } else { self.stage.weakest() }
+        let all_accept_plaintext = self.stage.strongest() < SecurityMode::Required;
+        if all_accept_plaintext {
+            self.stage.weakest().min(self.target)
+        } else {
+            self.stage.weakest()
+        }
     }
 }
 

@@ -38,11 +38,11 @@ fn build(desired: &Desired, operator_namespace: &str) -> NetworkPolicy {
     let [operator, workers] = operator_and_workers(operator_namespace);
     let (clients, scrapers) = (&security.network.clients_from, &security.network.metrics_from);
     let tenants = security.tenant_namespaces.iter().map(|name| in_namespace(name, workers.clone()));
-    let logins = [workers.clone(), operator.clone()].into_iter().chain(tenants).collect();
+    let login_peers = [workers.clone(), operator.clone()].into_iter().chain(tenants).collect();
     let mut rules = vec![
         rule(&[KAFKA_PORT, ADMIN_PORT], vec![pods(labels.label_selector()), operator]),
         // The operator verifies User passwords, and workers verify those of their callers.
-        rule(&[SCRAM_PORT, MTLS_PORT], logins),
+        rule(&[SCRAM_PORT, MTLS_PORT], login_peers),
         rule(&[SCRAM_PORT, MTLS_PORT], peers(clients)),
     ];
     if security.stays_required() || !scrapers.is_empty() {
@@ -51,8 +51,8 @@ fn build(desired: &Desired, operator_namespace: &str) -> NetworkPolicy {
     if !security.stays_required() {
         rules.push(rule(&[KAFKA_PORT], [vec![workers], peers(clients)].concat()));
     }
-    let reached = security.listeners.iter().filter(|l| l.type_ != ListenerType::PortForward);
-    rules.extend(reached.map(|listener| rule(&[listener.port], peers(&listener.from))));
+    let reachable = security.listeners.iter().filter(|l| l.type_ != ListenerType::PortForward);
+    rules.extend(reachable.map(|listener| rule(&[listener.port], peers(&listener.from))));
     NetworkPolicy {
         metadata: labels.meta(
             names::common(&desired.name),
@@ -80,8 +80,8 @@ pub(crate) fn proxy_rule(
         return rule(&[port], Vec::new());
     }
     let scrapers = if requires_authentication { peers(&network.metrics_from) } else { Vec::new() };
-    let own = operator_and_workers(operator_namespace).into();
-    rule(&[port], [own, peers(&network.clients_from), scrapers].concat())
+    let managed = operator_and_workers(operator_namespace).into();
+    rule(&[port], [managed, peers(&network.clients_from), scrapers].concat())
 }
 
 fn operator_and_workers(operator_namespace: &str) -> [NetworkPolicyPeer; 2] {

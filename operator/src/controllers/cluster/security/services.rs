@@ -19,9 +19,9 @@ pub(crate) fn client_ports(desired: &Desired) -> Vec<(&str, i32)> {
     let mut ports = vec![("kafka", KAFKA_PORT)];
     if desired.security.stage.strongest() > SecurityMode::Disabled {
         ports.extend([("scram", SCRAM_PORT), ("mtls", MTLS_PORT)]);
-        let inside =
+        let internal =
             desired.security.listeners.iter().filter(|l| l.type_ == ListenerType::Internal);
-        ports.extend(inside.map(|listener| (listener.name.as_str(), listener.port)));
+        ports.extend(internal.map(|listener| (listener.name.as_str(), listener.port)));
     }
     ports
 }
@@ -61,13 +61,15 @@ pub(super) fn service(desired: &Desired, listener: &Listener, id: Option<i32>) -
 
 /// The annotations and the node port of one address.
 pub(super) fn details(listener: &Listener, id: Option<i32>) -> (Map, Option<i32>) {
-    let own = match id {
+    let overrides = match id {
         Some(id) => {
             let broker = listener.brokers.iter().find(|broker| broker.id == id);
             broker.map(|broker| (broker.annotations.clone(), broker.node_port))
         }
-        None => listener.bootstrap.clone().map(|first| (first.annotations, first.node_port)),
+        None => {
+            listener.bootstrap.clone().map(|bootstrap| (bootstrap.annotations, bootstrap.node_port))
+        }
     };
-    let (own, node_port) = own.unwrap_or_default();
-    (listener.annotations.clone().into_iter().chain(own).collect(), node_port)
+    let (overrides, node_port) = overrides.unwrap_or_default();
+    (listener.annotations.clone().into_iter().chain(overrides).collect(), node_port)
 }

@@ -33,9 +33,9 @@ const RESERVED_PREFIXES: [&str; 12] = [
 const KAFKA: &str = "org.apache.kafka";
 
 pub(super) fn is_reserved(key: &str) -> bool {
-    let of_listener = key.strip_prefix("listener.name.").and_then(|rest| rest.split_once('.'));
-    let key = of_listener.map_or(key, |(_, key)| key);
-    RESERVED_PREFIXES.iter().any(|beginning| key.starts_with(beginning))
+    let listener_scoped = key.strip_prefix("listener.name.").and_then(|rest| rest.split_once('.'));
+    let key = listener_scoped.map_or(key, |(_, key)| key);
+    RESERVED_PREFIXES.iter().any(|prefix| key.starts_with(prefix))
 }
 
 /// Returns a broker's settings for its in-cluster host name and custom listener addresses.
@@ -45,11 +45,11 @@ pub(super) fn of_broker(
     served: &[(&Listener, &Address)],
 ) -> Settings {
     let mut settings = of_controller(security_config, host);
-    let own = [
+    let built_in = [
         ("scram", ListenerAuthentication::Scram, SCRAM_PORT),
         ("mtls", ListenerAuthentication::Tls, MTLS_PORT),
     ];
-    for (name, authentication, port) in own {
+    for (name, authentication, port) in built_in {
         let address = Address { host: host.to_owned(), port };
         add_listener(&mut settings, (name, port, &address), authentication);
     }
@@ -75,8 +75,10 @@ pub(super) fn of_controller(security_config: &SecurityConfig, host: &str) -> Set
 
 fn common(security_config: &SecurityConfig) -> Settings {
     let is_optional = security_config.stage.to == SecurityMode::Optional;
-    let own = [BROKER_NAME, OPERATOR_NAME].into_iter().chain(is_optional.then_some("ANONYMOUS"));
-    let users = own.map(|name| format!("User:{name}")).chain(security_config.super_users.clone());
+    let built_in =
+        [BROKER_NAME, OPERATOR_NAME].into_iter().chain(is_optional.then_some("ANONYMOUS"));
+    let users =
+        built_in.map(|name| format!("User:{name}")).chain(security_config.super_users.clone());
     let all = [
         ("authorizer.class.name", format!("{KAFKA}.metadata.authorizer.StandardAuthorizer")),
         ("inter.broker.listener.name", "INTERNAL".to_owned()),

@@ -31,19 +31,19 @@ pub(crate) fn add_to_status(
     if mode == SecurityMode::Required {
         status.bootstrap = Some(format!("{host}:{SCRAM_PORT}"));
     }
-    let own = [
+    let built_in = [
         ("scram", ListenerAuthentication::Scram, SCRAM_PORT),
         ("mtls", ListenerAuthentication::Tls, MTLS_PORT),
     ];
-    let own = own.into_iter().map(|(name, authentication, port)| ListenerStatus {
+    let built_in = built_in.into_iter().map(|(name, authentication, port)| ListenerStatus {
         name: name.to_owned(),
         authentication,
         bootstrap: format!("{host}:{port}"),
         commands: Vec::new(),
     });
-    let further = desired.security.listeners.iter().filter_map(|l| listener(desired, live, l));
+    let custom = desired.security.listeners.iter().filter_map(|l| listener(desired, live, l));
     let (listeners, authority) =
-        (own.chain(further).collect(), authority_status(&desired.name, certificates));
+        (built_in.chain(custom).collect(), authority_status(&desired.name, certificates));
     status.security = Some(SecurityStatus { mode, listeners, authority });
 }
 
@@ -59,10 +59,10 @@ fn listener(desired: &Desired, live: &Live, listener: &Listener) -> Option<Liste
     }
     let addresses = &desired.security.addresses;
     let mut commands = Vec::new();
-    let first: Vec<Address> = match addresses.get(listener, None) {
+    let bootstrap_addresses: Vec<Address> = match addresses.get(listener, None) {
         _ if listener.type_ == ListenerType::PortForward => {
-            let own = |id: &i32| Some((*id, addresses.get(listener, Some(*id))?.clone()));
-            let all: Vec<_> = addresses.ids.iter().filter_map(own).collect();
+            let with_address = |id: &i32| Some((*id, addresses.get(listener, Some(*id))?.clone()));
+            let all: Vec<_> = addresses.ids.iter().filter_map(with_address).collect();
             commands.extend(all.iter().map(|(id, address)| {
                 let (namespace, pod) = (&desired.namespace, names::pod(&desired.name, *id));
                 format!(
@@ -83,13 +83,13 @@ fn listener(desired: &Desired, live: &Live, listener: &Listener) -> Option<Liste
     let is_scheduled = live.pods.iter().filter_map(|p| p.status.as_ref()?.host_ip.as_ref()).count()
         == live.sets.len();
     let is_moving = listener.type_ == ListenerType::NodePort && !is_scheduled;
-    if first.is_empty() || is_moving {
+    if bootstrap_addresses.is_empty() || is_moving {
         return before.cloned();
     }
     Some(ListenerStatus {
         name: listener.name.clone(),
         authentication: listener.authentication,
-        bootstrap: first.iter().map(Address::to_string).collect::<Vec<_>>().join(","),
+        bootstrap: bootstrap_addresses.iter().map(Address::to_string).collect::<Vec<_>>().join(","),
         commands,
     })
 }

@@ -36,7 +36,9 @@ pub(crate) fn validate(
 pub(super) fn from_live(object: &Cluster, live: &Live, recorded: &Recorded) -> SecurityConfig {
     let stage = recorded.security.unwrap_or_else(|| infer_stage(live));
     let mut security_config = unchecked(object, recorded, (stage.to, stage));
-    security_config.listeners.retain(|one| listeners::problem(std::slice::from_ref(one)).is_none());
+    security_config
+        .listeners
+        .retain(|listener| listeners::problem(std::slice::from_ref(listener)).is_none());
     with_addresses(security_config, object, live, &[])
 }
 

@@ -40,8 +40,9 @@ pub(super) async fn progress(
     authority: &Authority,
 ) -> Progress {
     // A Secret in an unauthorized namespace must not be able to block a CA replacement.
-    let others = cluster.security.user_namespaces.iter().chain(&cluster.security.tenant_namespaces);
-    let all = std::iter::once(&cluster.namespace).chain(others);
+    let user_and_tenant =
+        cluster.security.user_namespaces.iter().chain(&cluster.security.tenant_namespaces);
+    let all = std::iter::once(&cluster.namespace).chain(user_and_tenant);
     let is_watched = |name: &&String| ctx.config.watches(name);
     let namespaces: Vec<&String> = all.filter(is_watched).collect();
     for namespace in namespaces {

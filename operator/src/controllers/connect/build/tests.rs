@@ -23,7 +23,7 @@ fn live(ready: bool) -> Live {
         remote: None,
         address: "demo-kafka.shop.svc:9092".into(),
         ready,
-        serves: ready,
+        is_serving: ready,
         deleting: false,
         reason: "PodsNotReady".into(),
         stalled: false,

@@ -31,7 +31,7 @@ fn live(topics: Topics) -> Live {
         remote: None,
         address: "demo-kafka.shop.svc:9092".into(),
         ready: true,
-        serves: true,
+        is_serving: true,
         deleting: false,
         reason: String::new(),
         stalled: false,

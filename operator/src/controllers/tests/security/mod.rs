@@ -29,7 +29,7 @@ impl Demo {
     async fn new(spec: Value) -> Self {
         let (api, ctx) = FakeApi::start().await;
         api.put(&path::<Cluster>("demo"), object("Cluster", "demo", spec));
-        let demo = Self { api, ctx: Context { kafka: KafkaClients::retrying_for(1), ..ctx } };
+        let demo = Self { api, ctx: Context { kafka: KafkaClients::with_retry_timeout(1), ..ctx } };
         demo.pass().await;
         demo
     }

@@ -9,7 +9,7 @@ fn spec(json: serde_json::Value) -> TopicSpec {
 
 fn live(partitions: i32, overrides: &[(&str, &str)]) -> LiveTopic {
     let overrides = overrides.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();
-    let counts = LiveTopic { replicas: 1, most_replicas: 1, ..LiveTopic::default() };
+    let counts = LiveTopic { replicas: 1, max_replicas: 1, ..LiveTopic::default() };
     LiveTopic { id: "x".into(), partitions, overrides, ..counts }
 }
 
@@ -133,11 +133,11 @@ fn changes_replication_factor_last() {
     let mut topic = live(2, &[("retention.ms", "1")]);
     assert_eq!(health_of(&grow, Some(&topic)), "3 replicas");
     // The new replicas are assigned but not yet in sync.
-    (topic.replicas, topic.most_replicas, topic.incomplete) = (3, 3, 1);
+    (topic.replicas, topic.max_replicas, topic.under_replicated) = (3, 3, 1);
     assert_eq!(health_of(&grow, Some(&topic)), "3 replicas");
-    topic.incomplete = 0;
+    topic.under_replicated = 0;
     assert_eq!(health_of(&grow, Some(&topic)), "nothing");
-    (topic.replicas, topic.most_replicas) = (3, 4);
+    (topic.replicas, topic.max_replicas) = (3, 4);
     assert_eq!(health_of(&grow, Some(&topic)), "3 replicas");
     let unsaid = spec(serde_json::json!({"partitions": 2, "config": {"retention.ms": 1}}));
     assert_eq!(health_of(&unsaid, Some(&topic)), "nothing");
@@ -148,7 +148,7 @@ fn raises_min_isr_after_adding_replicas_and_lowers_it_before_removing() {
     let two = spec(serde_json::json!({"replicas": 3, "config": {MIN_IN_SYNC: 2}}));
     let mut topic = live(1, &[]);
     assert_eq!(health_of(&two, Some(&topic)), "3 replicas");
-    (topic.replicas, topic.most_replicas) = (3, 3);
+    (topic.replicas, topic.max_replicas) = (3, 3);
     assert_eq!(health_of(&two, Some(&topic)), "setting min.insync.replicas");
     let one = spec(serde_json::json!({"replicas": 1}));
     topic.overrides.insert(MIN_IN_SYNC.into(), "2".into());

@@ -62,28 +62,27 @@ pub(crate) fn has_permissions(user: &User, permissions: &Permissions) -> bool {
 /// does. `Err` is the reason the template must wait.
 pub(crate) async fn apply(
     ctx: &Context,
-    found: &WorkerAuth,
+    auth: &WorkerAuth,
     step: Step<'_>,
     mut permissions: Permissions,
 ) -> Result<Result<(), Health>, KubeError> {
-    let (Some(login), Some(cluster)) = (Login::of(step.next), &found.cluster) else {
+    let (Some(login), Some(cluster)) = (Login::of(step.next), &auth.cluster) else {
         let is_used =
             step.set.and_then(Login::of).is_some() || step.pods.iter().any(Login::is_used_by);
-        if let Some(user) = found.user.as_ref().filter(|user| step.owner().owns(*user) && !is_used)
-        {
+        if let Some(user) = auth.user.as_ref().filter(|user| step.owner().owns(*user) && !is_used) {
             api::delete(&ctx.client, user).await?;
         }
         return Ok(Ok(()));
     };
-    if let Some(health) = found.user.as_ref().and_then(|user| rejection(user, step)) {
+    if let Some(health) = auth.user.as_ref().and_then(|user| rejection(user, step)) {
         return Ok(Err(health));
     }
-    if let Some(user) = found.user.as_ref().filter(|_| step.has_outdated_pods()) {
+    if let Some(user) = auth.user.as_ref().filter(|_| step.has_outdated_pods()) {
         permissions.add(&permissions_of(user));
     }
     let mut spec = UserSpec::new(&cluster.name_any(), AuthenticationType::Tls);
     spec.acls = permissions.entries();
-    let Some(user) = &found.user else {
+    let Some(user) = &auth.user else {
         let metadata =
             ObjectMeta { name: Some(login.user), annotations: None, ..step.next.metadata.clone() };
         let user =
@@ -100,8 +99,8 @@ pub(crate) async fn apply(
     }
     let health = unready(user);
     let is_ready = !is_changed && has_permissions(user, &permissions);
-    let waiting = !is_ready && step.needs_ready_user();
-    Ok(if waiting { Err(health) } else { Ok(()) })
+    let must_wait = !is_ready && step.needs_ready_user();
+    Ok(if must_wait { Err(health) } else { Ok(()) })
 }
 
 fn rejection(user: &User, step: Step<'_>) -> Option<Health> {

@@ -53,7 +53,9 @@ impl Kind {
         };
         let mut names = vec![format!("{service}.{namespace}"), service.clone()];
         for name in [service, format!("*.{headless}")] {
-            names.extend(["", ".cluster.local"].map(|end| format!("{name}.{namespace}.svc{end}")));
+            names.extend(
+                ["", ".cluster.local"].map(|suffix| format!("{name}.{namespace}.svc{suffix}")),
+            );
         }
         names.push("localhost".to_owned());
         names

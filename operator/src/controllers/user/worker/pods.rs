@@ -80,11 +80,13 @@ pub(crate) fn unsupported_image(pods: &[Pod]) -> Option<Health> {
     let statuses = pods.iter().filter_map(|pod| pod.status.as_ref()?.container_statuses.as_ref());
     let worker = statuses.flatten().filter(|status| !status.ready).find(|status| {
         let states = [&status.state, &status.last_state];
-        states.into_iter().filter_map(|state| state.as_ref()?.terminated.as_ref()).any(|end| {
-            let message = end.message.as_deref().unwrap_or_default();
-            end.exit_code == USAGE_EXIT_CODE
-                && message.contains(&format!("unexpected argument '{CONFIG_FLAG}"))
-        })
+        states.into_iter().filter_map(|state| state.as_ref()?.terminated.as_ref()).any(
+            |termination| {
+                let message = termination.message.as_deref().unwrap_or_default();
+                termination.exit_code == USAGE_EXIT_CODE
+                    && message.contains(&format!("unexpected argument '{CONFIG_FLAG}"))
+            },
+        )
     })?;
     let text = format!(
         "workers of image {} cannot log in to a protected cluster: set spec.image to a newer image",

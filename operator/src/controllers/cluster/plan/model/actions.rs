@@ -17,8 +17,8 @@ use crate::clients::safety::{
 /// Number of reconciles that a pod takes to start.
 pub(super) const START: u8 = 2;
 
-pub(super) fn sum(ids: &[i32], of: &BTreeMap<i32, u64>) -> u64 {
-    ids.iter().filter_map(|id| of.get(id)).sum()
+pub(super) fn sum(ids: &[i32], counts: &BTreeMap<i32, u64>) -> u64 {
+    ids.iter().filter_map(|id| counts.get(id)).sum()
 }
 
 impl Model {
@@ -53,22 +53,27 @@ impl Model {
     pub(super) fn execute(
         &mut self,
         action: &Action,
-        half: bool,
+        is_interrupted: bool,
     ) -> Result<CommandResult, SafetyError> {
         match action {
             Action::RecordIntent(_) => {}
             Action::Create(ids) => {
-                let ids = if half { &ids[..1] } else { ids };
+                let ids = if is_interrupted { &ids[..1] } else { ids };
                 ids.iter().for_each(|id| self.start(*id));
             }
             Action::Restart(ids) => {
-                let others = self.down().into_iter().filter(|other| !ids.contains(other)).count();
+                let others_down =
+                    self.down().into_iter().filter(|other| !ids.contains(other)).count();
                 let is_running = ids.iter().any(|id| !self.down().contains(id));
-                assert!(!is_running || others == 0, "{ids:?} are restarted while another is down");
-                let zone = |id: &i32| self.zones.get(id);
-                let one_zone = ids.iter().all(|id| zone(id).is_some() && zone(id) == zone(&ids[0]));
                 assert!(
-                    ids.len() <= self.max_unavailable && (ids.len() == 1 || one_zone),
+                    !is_running || others_down == 0,
+                    "{ids:?} are restarted while another is down"
+                );
+                let zone = |id: &i32| self.zones.get(id);
+                let is_same_zone =
+                    ids.iter().all(|id| zone(id).is_some() && zone(id) == zone(&ids[0]));
+                assert!(
+                    ids.len() <= self.max_unavailable && (ids.len() == 1 || is_same_zone),
                     "{ids:?}"
                 );
                 assert!(ids.len() == 1 || self.majority_without(ids), "{ids:?} take the quorum");
@@ -76,7 +81,7 @@ impl Model {
                     ids.len() == 1 || !ids.contains(&self.leader),
                     "{ids:?} take the controller"
                 );
-                let ids = if half { &ids[..1] } else { ids };
+                let ids = if is_interrupted { &ids[..1] } else { ids };
                 let names: Vec<_> = ids.iter().map(ToString::to_string).collect();
                 self.log.push(format!("restart {}", names.join("+")));
                 ids.iter().for_each(|id| self.start(*id));
@@ -85,7 +90,7 @@ impl Model {
             Action::Decommission(id) => {
                 assert!(!self.voters.contains(id), "{id} still votes");
                 self.execute_command(&Command::Unregister(*id))?;
-                if half {
+                if is_interrupted {
                     return Ok(CommandResult::Done);
                 }
                 self.pods.remove(id).expect("it is there");
@@ -98,13 +103,13 @@ impl Model {
                 if *rebootstrap && self.volumes[id].gone {
                     self.rebootstrap(*id);
                 } else {
-                    self.empty(*id, claim_uid, half);
+                    self.empty(*id, claim_uid, is_interrupted);
                 }
             }
             Action::CleanUp { id, delete_volume } => {
                 assert!(!self.pods.contains_key(id) && !self.terminating.contains_key(id));
                 self.execute_command(&Command::Unregister(*id))?;
-                if *delete_volume && !half {
+                if *delete_volume && !is_interrupted {
                     self.volumes.remove(id);
                 }
             }
@@ -142,16 +147,18 @@ impl Model {
             }
             Command::Resize { topic, replicas } => {
                 let existing = self.registered_brokers().len();
-                let copies = usize::try_from(*replicas).unwrap();
+                let replica_count = usize::try_from(*replicas).unwrap();
                 if self.blocked.as_ref() == Some(topic) {
                     return Err(SafetyError::Rejected(format!("{topic} needs two copies")));
                 }
-                if copies > existing {
+                if replica_count > existing {
                     return Err(SafetyError::Rejected(format!("there are {existing} brokers")));
                 }
-                self.log.push(format!("{topic}: {copies}"));
-                self.internal_topics
-                    .insert(topic.clone(), ReplicaCounts { min: copies, most: copies });
+                self.log.push(format!("{topic}: {replica_count}"));
+                self.internal_topics.insert(
+                    topic.clone(),
+                    ReplicaCounts { min: replica_count, max: replica_count },
+                );
                 return Ok(CommandResult::Moves(MovesResponse {
                     planned: 1,
                     moving: 1,
@@ -161,7 +168,7 @@ impl Model {
                 }));
             }
             Command::CancelMoves(ids) => self.log.push(format!("stop {ids:?}")),
-            Command::AddVoter { .. } if self.no_votes => {
+            Command::AddVoter { .. } if self.rejects_voters => {
                 return Err(SafetyError::Rejected("it has not caught up".into()));
             }
             Command::AddVoter { id, directory_id } => {
@@ -180,8 +187,8 @@ impl Model {
                 let has_majority = self.majority_without(&self.down());
                 assert!(has_majority || !had_majority, "removing {id} costs the majority");
                 if self.leader == *id {
-                    let fit = self.voters.difference(&self.lost).next();
-                    self.leader = *fit.expect("no voter can lead");
+                    let candidate = self.voters.difference(&self.lost).next();
+                    self.leader = *candidate.expect("no voter can lead");
                 }
             }
             Command::Unregister(id) => {
@@ -196,25 +203,25 @@ impl Model {
 
     /// Replicas of a broker that others can copy.
     fn movable(&self, id: i32) -> u64 {
-        let has = |of: &BTreeMap<i32, u64>| of.get(&id).copied().unwrap_or(0);
-        has(&self.load).saturating_sub(has(&self.unelectable))
+        let count_in = |counts: &BTreeMap<i32, u64>| counts.get(&id).copied().unwrap_or(0);
+        count_in(&self.load).saturating_sub(count_in(&self.unelectable))
     }
 
     /// Moves at most two replicas from one set of brokers to the emptiest other.
     pub(super) fn shift(&mut self, from: &[i32], to: &[i32]) -> MovesResponse {
-        let (from, out_of_reach): (Vec<i32>, Vec<i32>) =
+        let (from, unreachable): (Vec<i32>, Vec<i32>) =
             from.iter().partition(|id| !self.is_unreachable(**id));
         let from = from.as_slice();
         // These moves never finish.
-        let mut moving = sum(&out_of_reach, &self.load);
+        let mut moving = sum(&unreachable, &self.load);
         if self.blocked.is_none() {
             for _ in 0..2 {
                 let source = from.iter().copied().max_by_key(|id| self.movable(*id));
                 let target = to.iter().copied().min_by_key(|id| self.load.get(id).copied());
                 let (Some(source), Some(target)) = (source, target) else { break };
                 let excess = self.movable(source);
-                let spare = self.load.get(&target).copied().unwrap_or(0);
-                if excess == 0 || (from == to && excess <= spare + 1) {
+                let target_load = self.load.get(&target).copied().unwrap_or(0);
+                if excess == 0 || (from == to && excess <= target_load + 1) {
                     break;
                 }
                 *self.load.entry(source).or_default() -= 1;
@@ -226,7 +233,7 @@ impl Model {
             }
         }
         let left =
-            if from == to { 0 } else { sum(from, &self.load) + sum(&out_of_reach, &self.load) };
+            if from == to { 0 } else { sum(from, &self.load) + sum(&unreachable, &self.load) };
         let blocked = self.blocked.iter().map(|topic| Obstacle {
             kind: "partition".into(),
             topic: Some(topic.clone()),
@@ -249,20 +256,20 @@ impl Model {
     }
 
     /// Deletes a volume and its data.
-    pub(super) fn empty(&mut self, id: i32, claim_uid: &str, half: bool) {
-        let others = self.down().into_iter().filter(|other| *other != id).count();
+    pub(super) fn empty(&mut self, id: i32, claim_uid: &str, is_interrupted: bool) {
+        let others_down = self.down().into_iter().filter(|other| *other != id).count();
         let is_running = !self.down().contains(&id);
-        let alone = self.has_unreplicated_data(id);
-        let only = self.pods.len() == 1;
+        let has_only_copy = self.has_unreplicated_data(id);
+        let is_single_broker = self.pods.len() == 1;
         let claim = self.volumes.get_mut(&id).expect("it has a volume");
         assert_eq!(claim_uid, format!("{id}-{}", claim.generation), "it is another volume");
-        assert!(!is_running || others == 0, "{id} is emptied while another is down");
-        assert!(!alone || claim.request == Some(Request::Force), "{id} is the only one");
-        assert!(only || !self.voters.contains(&id), "{id} is emptied while it votes");
-        assert!(only || self.pods[&id].joins, "{id} would found another cluster");
+        assert!(!is_running || others_down == 0, "{id} is emptied while another is down");
+        assert!(!has_only_copy || claim.request == Some(Request::Force), "{id} is the only one");
+        assert!(is_single_broker || !self.voters.contains(&id), "{id} is emptied while it votes");
+        assert!(is_single_broker || self.pods[&id].joins, "{id} would found another cluster");
         claim.deleted = true;
         self.log.push(format!("empty {id}"));
-        if !half {
+        if !is_interrupted {
             let pod = self.pods.get_mut(&id).expect("it has a pod");
             (pod.holds_volume, pod.crashing, pod.starting) = (false, false, START);
         }
@@ -284,7 +291,7 @@ impl Model {
     }
 
     pub(super) fn create_claims(&mut self) {
-        if self.no_claims {
+        if self.rejects_claims {
             return;
         }
         let ids = self.pods.keys().copied().filter(|id| !self.is_withheld(*id)).collect::<Vec<_>>();
@@ -301,12 +308,12 @@ impl Model {
                 if self.voters.len() > 1 && self.voters.contains(id) {
                     self.lost.insert(*id);
                     if self.leader == *id {
-                        let fit = self.voters.difference(&self.lost).next();
-                        self.leader = *fit.expect("a voter can lead");
+                        let candidate = self.voters.difference(&self.lost).next();
+                        self.leader = *candidate.expect("a voter can lead");
                     }
                 }
-                let others = self.load.values().sum::<u64>();
-                self.behind.insert(*id, others.min(3));
+                let total_replicas = self.load.values().sum::<u64>();
+                self.behind.insert(*id, total_replicas.min(3));
             }
         }
     }

@@ -77,9 +77,9 @@ pub(super) struct Model {
     /// sync details.
     pub(super) old_release: bool,
     /// Whether creating claims fails.
-    pub(super) no_claims: bool,
+    pub(super) rejects_claims: bool,
     /// Whether adding voters fails.
-    pub(super) no_votes: bool,
+    pub(super) rejects_voters: bool,
     /// Healthy brokers whose pods are not ready.
     pub(super) unready: BTreeSet<i32>,
     /// Healthy brokers whose nodes have stopped reporting.
@@ -139,8 +139,8 @@ impl Model {
             zones: BTreeMap::new(),
             pairs: Vec::new(),
             old_release: false,
-            no_claims: false,
-            no_votes: false,
+            rejects_claims: false,
+            rejects_voters: false,
             unready: BTreeSet::new(),
             node_unreachable: BTreeSet::new(),
             unresponsive: false,

@@ -17,7 +17,7 @@ use crate::workload::PodState;
 impl Model {
     pub(super) fn observed(&self) -> ClusterState {
         let controllers = self.desired_controllers();
-        let seen = |(id, pod): (&i32, &Pod)| NodeState {
+        let node_state = |(id, pod): (&i32, &Pod)| NodeState {
             id: *id,
             current: pod.version == self.version
                 && !pod.outdated
@@ -26,7 +26,9 @@ impl Model {
             keeps_pod: !pod.is_rolling,
             starting: pod.recovering,
             evicted: pod.evicted,
-            runs: pod.recovering || self.unready.contains(id) || self.node_unreachable.contains(id),
+            container_running: pod.recovering
+                || self.unready.contains(id)
+                || self.node_unreachable.contains(id),
             node_unreachable: self.node_unreachable.contains(id),
             holds_volume: pod.holds_volume,
             terminating: false,
@@ -64,7 +66,7 @@ impl Model {
                 .copied()
                 .filter(|id| self.is_reachable(*id))
                 .collect(),
-            brokers: self.pods.iter().map(seen).collect(),
+            brokers: self.pods.iter().map(node_state).collect(),
             terminating_ids: self.terminating.keys().copied().collect(),
             claims: self.volumes.iter().filter(|(_, c)| !c.gone).map(|(id, _)| *id).collect(),
             scaling: self.scaling.clone(),
@@ -91,9 +93,10 @@ impl Model {
 
     /// Mirrors `joining`: whether a missing claim must not be recreated yet.
     pub(super) fn is_withheld(&self, id: i32) -> bool {
-        let gone = self.volumes.get(&id).is_some_and(|claim| claim.gone);
-        let unseen = self.scaling.replacing.as_ref().is_none_or(|replacing| replacing.id != id);
-        gone && self.bootstrapped && (!self.pods[&id].joins || unseen)
+        let is_gone = self.volumes.get(&id).is_some_and(|claim| claim.gone);
+        let is_unrecorded =
+            self.scaling.replacing.as_ref().is_none_or(|replacing| replacing.id != id);
+        is_gone && self.bootstrapped && (!self.pods[&id].joins || is_unrecorded)
     }
 
     pub(super) fn respond(&self, query: &Query) -> Result<Response, SafetyError> {
@@ -166,7 +169,7 @@ impl Model {
 
     fn quorum(&self) -> QuorumResponse {
         // Former directories are listed first, for a few minutes.
-        let gone = |(id, claim): (&i32, &Claim)| {
+        let former_directories = |(id, claim): (&i32, &Claim)| {
             let former = |generation| QuorumMember {
                 id: *id,
                 directory_id: format!("disk-{id}-{generation}"),
@@ -175,7 +178,7 @@ impl Model {
             };
             (0..claim.generation).map(former).collect::<Vec<_>>()
         };
-        let gone = self.volumes.iter().flat_map(gone);
+        let former_directories = self.volumes.iter().flat_map(former_directories);
         let disk = |disk: &str, id: &i32| QuorumMember {
             id: *id,
             directory_id: match self.volumes.get(id) {
@@ -186,13 +189,13 @@ impl Model {
             last_caught_up_ms: Some(if disk == "old" { 90_000 } else { 200 }),
         };
         let voter = |id| disk(if self.lost.contains(id) { "old" } else { "disk" }, id);
-        let votes = |id: &&i32| self.voters.contains(id) && !self.lost.contains(id);
-        let observers = self.registered.iter().filter(|id| !votes(id));
+        let is_voter = |id: &&i32| self.voters.contains(id) && !self.lost.contains(id);
+        let observers = self.registered.iter().filter(|id| !is_voter(id));
         QuorumResponse {
             high_watermark: 1_000,
             leader: Some(self.leader),
             voters: self.voters.iter().map(voter).collect(),
-            observers: gone.chain(observers.map(|id| disk("disk", id))).collect(),
+            observers: former_directories.chain(observers.map(|id| disk("disk", id))).collect(),
         }
     }
 
@@ -205,20 +208,20 @@ impl Model {
 
     /// Returns whether a strict majority of voters remains without `ids`.
     pub(super) fn majority_without(&self, ids: &[i32]) -> bool {
-        let votes = |id: &&i32| !ids.contains(id) && !self.lost.contains(id);
-        let rest = self.voters.iter().filter(votes).count();
+        let can_vote = |id: &&i32| !ids.contains(id) && !self.lost.contains(id);
+        let rest = self.voters.iter().filter(can_vote).count();
         rest * 2 > self.voters.len()
     }
 
     /// Returns the obstacles to stopping these brokers together.
     pub(super) fn obstacles(&self, ids: &[i32]) -> Vec<Obstacle> {
-        let others_work = self.down().iter().all(|id| ids.contains(id))
+        let are_others_healthy = self.down().iter().all(|id| ids.contains(id))
             && self.behind.iter().all(|(id, left)| *left == 0 || ids.contains(id));
         let has_pair = self.pairs.iter().any(|pair| pair.iter().all(|id| ids.contains(id)));
         // Replication is blocked if the only copy is on a removed broker.
         let can_copy = !self.sole.iter().any(|id| self.is_unreachable(*id));
         let kinds = [
-            ("partition", others_work && !has_pair && can_copy),
+            ("partition", are_others_healthy && !has_pair && can_copy),
             ("quorum", self.majority_without(ids)),
         ];
         let obstacle = |(kind, _): (&str, bool)| Obstacle {
@@ -226,7 +229,7 @@ impl Model {
             topic: None,
             message: "a replica is behind".into(),
         };
-        kinds.into_iter().filter(|(_, is_fine)| !is_fine).map(obstacle).collect()
+        kinds.into_iter().filter(|(_, is_safe)| !is_safe).map(obstacle).collect()
     }
 
     /// Returns whether a broker has data that no other healthy broker has.

@@ -53,9 +53,9 @@ impl Model {
         self.restore_on_delete(&observed);
         self.create_claims();
         let mut responses = Responses::default();
-        let forces = self.pods.len() == 1 && self.scaling.replacing.is_some();
+        let is_discarding_data = self.pods.len() == 1 && self.scaling.replacing.is_some();
         self.bootstrapped |=
-            !self.unresponsive && !forces && self.registered.contains(&self.leader);
+            !self.unresponsive && !is_discarding_data && self.registered.contains(&self.leader);
         let (action, progress, result) = loop {
             match next(&observed, &responses) {
                 Step::Query(query) => {
@@ -95,12 +95,13 @@ impl Model {
 
     /// Checks that a replacement ends only after the broker has caught up.
     fn check_in_sync(&self, next: &Scaling) {
-        let over = self.scaling.replacing.as_ref().filter(|_| next.replacing.is_none());
-        let Some(id) = over.map(|replacing| replacing.id).filter(|id| self.desired().contains(id))
+        let finished = self.scaling.replacing.as_ref().filter(|_| next.replacing.is_none());
+        let Some(id) =
+            finished.map(|replacing| replacing.id).filter(|id| self.desired().contains(id))
         else {
             return;
         };
-        let is_new = over.map(|replacing| &replacing.claim_uid)
+        let is_new = finished.map(|replacing| &replacing.claim_uid)
             != Some(&format!("{id}-{}", self.volumes[&id].generation));
         let is_filled = self.behind.get(&id).is_none_or(|left| *left == 0);
         assert!(!is_new || is_filled, "the volume of {id} is not filled");
@@ -143,8 +144,8 @@ impl Model {
 
     /// The operator switches ready brokers back to `OnDelete`.
     pub(super) fn restore_on_delete(&mut self, observed: &ClusterState) {
-        for seen in observed.brokers.iter().filter(|broker| broker.is_ready()) {
-            let Some(pod) = self.pods.get_mut(&seen.id) else { continue };
+        for node in observed.brokers.iter().filter(|broker| broker.is_ready()) {
+            let Some(pod) = self.pods.get_mut(&node.id) else { continue };
             pod.is_rolling = false;
         }
         // Kubernetes records a completed rollout only under `RollingUpdate`.

@@ -13,7 +13,7 @@ const TRANSACTIONS: &str = "__transaction_state";
 fn with(brokers: i32, topics: &[&str]) -> Model {
     let mut model = Model::of(brokers);
     let copies = brokers.unsigned_abs() as usize;
-    let all = ReplicaCounts { min: copies, most: copies };
+    let all = ReplicaCounts { min: copies, max: copies };
     model.internal_topics = topics.iter().map(|topic| ((*topic).to_owned(), all)).collect();
     model
 }
@@ -92,6 +92,6 @@ fn reports_unshrinkable_topic_after_other_has_moved() {
         (model.replicas, model.blocked) = (1, Some(topic.to_owned()));
         let (model, message) = stalled(model);
         assert!(message.ends_with(&format!("{topic} needs two copies")), "{message}");
-        assert_eq!(model.internal_topics[other].most, 1, "{other} waits for nothing");
+        assert_eq!(model.internal_topics[other].max, 1, "{other} waits for nothing");
     }
 }

@@ -183,7 +183,7 @@ fn brokers_do_not_vote_while_controllers_are_added() {
 fn keeps_old_nodes_and_votes_while_new_pool_fails() {
     for edit in [MOVE, ADD_CONTROLLERS] {
         let failures: [fn(&mut Model); 2] =
-            [|model| model.no_votes = true, |model| model.bad = [model.version].into()];
+            [|model| model.rejects_voters = true, |model| model.bad = [model.version].into()];
         for fail in failures {
             let mut model = edit.begin();
             fail(&mut model);
@@ -207,7 +207,7 @@ fn removes_failed_voter_before_healthy_ones() {
 fn controllers_do_not_count_as_replicas_or_cause_a_rebalance() {
     let mut model = Edit { brokers: 2, replicas: 2, ..ADD_CONTROLLERS }.begin();
     model.load.extend([(0, 6), (1, 0)]);
-    model.internal_topics.insert("__consumer_offsets".into(), ReplicaCounts { min: 1, most: 1 });
+    model.internal_topics.insert("__consumer_offsets".into(), ReplicaCounts { min: 1, max: 1 });
     model.run_passes();
     assert_eq!(model.log, ["__consumer_offsets: 2", "restart 1", "restart 0"]);
     assert_eq!(model.load[&0], 6);

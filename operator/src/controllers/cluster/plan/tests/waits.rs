@@ -109,7 +109,7 @@ fn refills_volume_while_awaiting_user_action() {
 #[test]
 fn failed_claim_creation_starts_no_other_replacement() {
     let mut model = Model::of(5);
-    model.no_claims = true;
+    model.rejects_claims = true;
     delete(&mut model, 1);
     delete(&mut model, 3);
     until(&mut model, |model| model.scaling.replacing.is_some());
@@ -118,7 +118,7 @@ fn failed_claim_creation_starts_no_other_replacement() {
         model.pass(None);
         assert_eq!(model.scaling, first);
     }
-    model.no_claims = false;
+    model.rejects_claims = false;
     model.run_passes();
     assert_eq!([1, 3].map(|id| model.volumes[&id].generation), [1, 1]);
 }
