@@ -90,7 +90,8 @@ impl Metrics {
         Self { registry, objects, expiry, reconciles, seconds, status_writes, evictions, leading }
     }
 
-    /// Counts a reconcile; `result` is `ready`, `working`, `stalled`, `deleted` or `error`.
+    /// Counts a reconcile; `result` is `ready`, `working`, `stalled`, `paused`, `deleted` or
+    /// `error`.
     pub(crate) fn record_reconcile(
         &self,
         kind: &'static str,
@@ -110,7 +111,7 @@ impl Metrics {
         self.status_writes.get_or_create(&KindLabel { kind }).inc();
     }
 
-    /// Counts an eviction; `result` is `allowed` or `rejected`.
+    /// Counts an eviction; `result` is `allowed` or `refused`.
     pub(crate) fn record_eviction(&self, result: &'static str) {
         self.evictions.get_or_create(&EvictionLabel { result }).inc();
     }

@@ -22,7 +22,8 @@ pub(crate) const POD_VARIABLE: &str = "POD_NAME";
 pub(crate) const WEBHOOK_VARIABLE: &str = "WEBHOOK_NAME";
 pub(crate) const DEFAULT_WEBHOOK_PORT: u16 = 9443;
 pub(crate) const LEASE_NAME: &str = "vltava-operator";
-/// Environment variable with the directory. Fail points are disabled without it.
+/// Environment variable with the directory that records triggered fail points. They are disabled
+/// without it.
 pub(crate) const FAIL_POINTS_VARIABLE: &str = "VLTAVA_FAIL_POINTS";
 
 /// A validation error in a Streams application's spec.

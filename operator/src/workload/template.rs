@@ -169,7 +169,7 @@ pub(crate) fn config_hash_of(metadata: &ObjectMeta) -> Option<&str> {
     Some(metadata.annotations.as_ref()?.get(CONFIG_HASH)?)
 }
 
-/// Returns whether to keep the 0.1.0 template, which lacks [`PodPlan::termination_cause`]. An
+/// Returns whether to keep the 0.1.0 template, which lacks [`PodPlan::logs_on_error`]. An
 /// operator upgrade must not restart workers, so the template changes only with the image or
 /// configuration.
 pub(crate) fn keeps_legacy_template(

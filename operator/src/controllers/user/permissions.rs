@@ -144,7 +144,7 @@ fn invalid_reason(entry: &Acl) -> Option<&'static str> {
     }
 }
 
-/// An entry for all operations.
+/// Converts an entry to a broker ACL for all operations, which the caller narrows.
 fn rule(entry: &Acl, principal: &Principal) -> kafka::Acl {
     let name = entry.resource.name.as_deref().unwrap_or(WILDCARD);
     let (resource_type, name) = match entry.resource.type_ {

@@ -14,7 +14,7 @@ use crate::kubernetes::labels::{CLUSTER_KEY, RENEW_AUTHORITY, REPLACE_AUTHORITY}
 use crate::pki::authority::Requests;
 use crate::workload::{PodState, pod_state};
 
-/// A day.
+/// Default overlap of each phase of a CA replacement: one day.
 const DEFAULT_OVERLAP_S: i32 = 86_400;
 
 /// `recorded` comes from the identity ConfigMap, and `ids` are the desired brokers.
@@ -90,7 +90,7 @@ fn with_addresses(
     SecurityConfig { addresses, ..security_config }
 }
 
-/// The goal and the stage.
+/// Returns the target mode and the current stage.
 fn modes(
     requested: Option<SecurityMode>,
     live: &Live,

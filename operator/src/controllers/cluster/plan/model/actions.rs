@@ -1,10 +1,4 @@
-//! Applies planned actions to the model.
-//!
-//! Simulated broker commands.
-//!
-//! Simulated reassignments.
-//!
-//! Simulated volume deletion and recreation.
+//! Applies planned actions to the model: broker commands, reassignments and volume replacement.
 
 use std::collections::BTreeMap;
 

@@ -1,8 +1,4 @@
-//! The operator's view of the model.
-//!
-//! Simulated broker responses.
-//!
-//! The model's fault tolerance checks.
+//! Derives the observed state, the brokers' responses and the fault tolerance from the model.
 
 use super::super::{ClusterState, NodeState, Volume};
 use super::actions::sum;

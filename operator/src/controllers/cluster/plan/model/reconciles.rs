@@ -1,6 +1,5 @@
-//! Simulated reconciles and concurrent events.
-//!
-//! Simulates `kubectl rollout restart` of all StatefulSets right after the operator has read them.
+//! Simulates reconciles and concurrent events, such as a `kubectl rollout restart` of all
+//! StatefulSets right after the operator has read them.
 
 use crds::Scaling;
 use k8s_openapi::jiff::Timestamp;
