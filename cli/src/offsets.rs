@@ -50,13 +50,13 @@ pub(crate) async fn list(
 /// If a topic cannot be described or a lookup fails.
 pub(crate) async fn list_online(
     admin: &Admin,
-    specs: &[TopicPartition],
+    requested: &[TopicPartition],
     spec: OffsetSpec,
 ) -> anyhow::Result<Offsets> {
-    let topics: Vec<_> = specs.iter().map(|id| id.topic.to_string()).collect();
-    let known = partitions(admin, &topics).await?;
-    let mut online = specs.to_vec();
-    online.retain(|id| known.get(id).is_some_and(|info| info.leader >= 0));
+    let topics: Vec<_> = requested.iter().map(|id| id.topic.to_string()).collect();
+    let metadata = partitions(admin, &topics).await?;
+    let mut online = requested.to_vec();
+    online.retain(|id| metadata.get(id).is_some_and(|info| info.leader >= 0));
     Ok(list(admin, &online, spec).await?)
 }
 

@@ -26,13 +26,13 @@ pub(crate) async fn from_labels(file: &Path) -> anyhow::Result<Option<String>> {
 }
 
 async fn wait_for(max_wait: Duration, file: &Path) -> anyhow::Result<Option<String>> {
-    let labelled = async {
-        let mut waits = false;
+    let wait_for_label = async {
+        let mut has_logged = false;
         loop {
             if let Some(zone) = read(file)? {
                 return Ok::<_, io::Error>(zone);
             }
-            if !std::mem::replace(&mut waits, true) {
+            if !std::mem::replace(&mut has_logged, true) {
                 tracing::info!(
                     "waiting for the operator to label the pod with {ZONE}, the broker's rack"
                 );
@@ -40,7 +40,7 @@ async fn wait_for(max_wait: Duration, file: &Path) -> anyhow::Result<Option<Stri
             tokio::time::sleep(POLL_INTERVAL).await;
         }
     };
-    let zone = match tokio::time::timeout(max_wait, labelled).await {
+    let zone = match tokio::time::timeout(max_wait, wait_for_label).await {
         Ok(zone) => zone.with_context(|| format!("the labels in {}", file.display()))?,
         Err(_) => {
             tracing::warn!(

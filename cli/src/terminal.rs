@@ -14,7 +14,7 @@ const DEFAULT_ROWS: usize = 24;
 #[derive(Debug, Clone)]
 pub(crate) struct Terminal {
     inner: Arc<Mutex<Inner>>,
-    terminal: bool,
+    is_tty: bool,
 }
 
 #[derive(Debug)]
@@ -26,14 +26,14 @@ struct Inner {
 
 impl Terminal {
     pub(crate) fn new() -> Self {
-        let terminal = io::stderr().is_terminal()
+        let is_tty = io::stderr().is_terminal()
             && std::env::var_os("TERM").is_none_or(|term| term != "dumb");
-        Self { inner: Arc::new(Mutex::new(Inner { visible_lines: 0, live: Vec::new() })), terminal }
+        Self { inner: Arc::new(Mutex::new(Inner { visible_lines: 0, live: Vec::new() })), is_tty }
     }
 
     /// Returns whether standard error is a terminal.
     pub(crate) fn is_interactive(&self) -> bool {
-        self.terminal
+        self.is_tty
     }
 
     /// Prints a permanent line.
@@ -48,14 +48,14 @@ impl Terminal {
 
     /// Prints `error: …`, in red if colour is enabled.
     pub(crate) fn error(&self, text: &str) {
-        let label = if self.terminal { "\x1b[1;31merror:\x1b[0m" } else { "error:" };
+        let label = if self.is_tty { "\x1b[1;31merror:\x1b[0m" } else { "error:" };
         self.write(&format!("{label} {}", escape::lines(text)));
     }
 
     /// Replaces the live area, on a terminal only. Untrusted text in `lines` must already be
     /// escaped.
     pub(crate) fn show(&self, lines: Vec<String>) {
-        if !self.terminal {
+        if !self.is_tty {
             return;
         }
         let mut inner = self.lock();
@@ -103,13 +103,13 @@ impl Inner {
 
 fn size() -> (usize, usize) {
     let size = rustix::termios::tcgetwinsize(io::stderr()).ok();
-    let known = |cells: Option<u16>, default| match cells {
+    let or_default = |cells: Option<u16>, default| match cells {
         Some(cells) if cells > 0 => usize::from(cells),
         _ => default,
     };
     (
-        known(size.as_ref().map(|size| size.ws_col), DEFAULT_COLUMNS),
-        known(size.as_ref().map(|size| size.ws_row), DEFAULT_ROWS),
+        or_default(size.as_ref().map(|size| size.ws_col), DEFAULT_COLUMNS),
+        or_default(size.as_ref().map(|size| size.ws_row), DEFAULT_ROWS),
     )
 }
 
@@ -119,9 +119,9 @@ fn fit(lines: &[String], rows: usize) -> Vec<String> {
         return lines.to_vec();
     }
     let visible_lines = rows.saturating_sub(1);
-    let mut fitting = lines[..visible_lines].to_vec();
-    fitting.push(format!("… and {} more", lines.len() - visible_lines));
-    fitting
+    let mut truncated = lines[..visible_lines].to_vec();
+    truncated.push(format!("… and {} more", lines.len() - visible_lines));
+    truncated
 }
 
 /// Truncates `line` to `width` visible characters. Wrapping would break the erase count.

@@ -72,16 +72,16 @@ pub(crate) async fn run(args: AppArgs, terminal: &Terminal) -> anyhow::Result<Ex
             return reset(&file, dry_run, &cluster).await;
         }
     };
-    let Apps { apps, errors, in_images } = apps::read(files);
+    let Apps { apps, errors, image_apps } = apps::read(files);
     for error in &errors {
         terminal.error(error);
     }
-    if apps.is_empty() && errors.is_empty() && in_images.is_empty() {
+    if apps.is_empty() && errors.is_empty() && image_apps.is_empty() {
         anyhow::bail!("there is no StreamsApp in these files");
     }
     let mut is_ok = errors.is_empty();
     let mut out = output::stdout();
-    for name in &in_images {
+    for name in &image_apps {
         writeln!(out, "{name}: not checked, its topology is in its image")?;
     }
     for app in &apps {
@@ -113,10 +113,10 @@ fn graph(file: &Path) -> anyhow::Result<ExitCode> {
 async fn reset(file: &Path, dry_run: bool, cluster: &ClusterArgs) -> anyhow::Result<ExitCode> {
     let (app, admin) = (apps::read_one(file)?, cluster.client()?.admin());
     let id = app.application_id();
-    let failed = || format!("cannot reset '{id}'");
-    let reset = Reset::plan(&admin, id, &[&app.topology]).await.with_context(failed)?;
+    let context = || format!("cannot reset '{id}'");
+    let reset = Reset::plan(&admin, id, &[&app.topology]).await.with_context(context)?;
     if !dry_run {
-        reset.carry_out(&admin).await.with_context(failed)?;
+        reset.carry_out(&admin).await.with_context(context)?;
     }
     let mut out = output::stdout();
     writeln!(

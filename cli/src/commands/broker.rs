@@ -105,14 +105,14 @@ pub(crate) async fn run(args: BrokerArgs) -> anyhow::Result<ExitCode> {
             .or_insert_with(|| "true".to_owned());
     }
     ::broker::config::check_broker_configs(&settings)?;
-    let listed = ::broker::listen_address(&settings).await?;
+    let configured_addr = ::broker::listen_address(&settings).await?;
     // The first release read neither from the settings, and a data directory is tied to one id.
-    let node_id = settings.get("node.id").filter(|_| has_listeners || listed.is_some());
+    let node_id = settings.get("node.id").filter(|_| has_listeners || configured_addr.is_some());
     let node_id = node_id.and_then(|id| id.trim().parse().ok());
     let config = BrokerConfig {
         node_id: args.node_id.or(node_id).unwrap_or(0),
         cluster_id: args.cluster_id,
-        listen: args.listen.or(listed).unwrap_or(DEFAULT_LISTEN),
+        listen: args.listen.or(configured_addr).unwrap_or(DEFAULT_LISTEN),
         advertised: args.advertise,
         admin_listen: args.admin_listen,
         data_dir,

@@ -91,8 +91,8 @@ pub(crate) async fn run(args: ConnectArgs) -> anyhow::Result<ExitCode> {
 /// Returns the security keys of `--command-config`. Other keys, such as `group.id`, are for other
 /// clients.
 fn defaults(mut keys: client::Properties) -> client::Properties {
-    let is_of_rest = |key: &str| key.starts_with("rest.") || key.starts_with("listeners.https.");
-    keys.retain(|key, _| client::ClientSecurity::is_key(key) || is_of_rest(key));
+    let is_rest_key = |key: &str| key.starts_with("rest.") || key.starts_with("listeners.https.");
+    keys.retain(|key, _| client::ClientSecurity::is_key(key) || is_rest_key(key));
     keys
 }
 

@@ -78,16 +78,16 @@ async fn list(admin: &Admin) -> anyhow::Result<()> {
 }
 
 async fn describe(admin: &Admin, group: &str) -> anyhow::Result<()> {
-    let found = admin.describe_group(group).await?;
+    let description = admin.describe_group(group).await?;
     let committed = admin.committed_offsets(group).await?;
     let partitions: Vec<_> = committed.keys().cloned().collect();
     let ends = offsets::list_online(admin, &partitions, OffsetSpec::Latest).await?;
     let mut out = output::stdout();
-    let (group, state) = (escape::line(group), escape::line(&found.state));
-    writeln!(out, "group {group}  state {state}  {} members", found.members.len())?;
-    if !found.members.is_empty() {
+    let (group, state) = (escape::line(group), escape::line(&description.state));
+    writeln!(out, "group {group}  state {state}  {} members", description.members.len())?;
+    if !description.members.is_empty() {
         let mut members = Table::new(["MEMBER", "CLIENT", "HOST"]);
-        for member in &found.members {
+        for member in &description.members {
             members.row([
                 member.member_id.to_string(),
                 member.client_id.to_string(),

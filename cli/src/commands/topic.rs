@@ -157,13 +157,16 @@ fn report(results: Vec<(String, Result<(), ApiError>)>, verb: &str) -> anyhow::R
 async fn describe(admin: &Admin, topic: &str) -> anyhow::Result<()> {
     let names = [topic.to_owned()];
     let context = || format!("cannot describe topic '{topic}'");
-    let found = admin.describe_topics(&names).await.with_context(context)?;
-    let found = found.into_iter().next().with_context(context)?;
-    if let Some(error) = found.error.clone() {
+    let description = admin.describe_topics(&names).await.with_context(context)?;
+    let description = description.into_iter().next().with_context(context)?;
+    if let Some(error) = description.error.clone() {
         return Err(error).with_context(context);
     }
-    let partitions: Vec<_> =
-        found.partitions.iter().map(|p| TopicPartition::new(&found.name, p.id)).collect();
+    let partitions: Vec<_> = description
+        .partitions
+        .iter()
+        .map(|p| TopicPartition::new(&description.name, p.id))
+        .collect();
     let starts = offsets::list_online(admin, &partitions, OffsetSpec::Earliest)
         .await
         .with_context(context)?;
@@ -171,9 +174,9 @@ async fn describe(admin: &Admin, topic: &str) -> anyhow::Result<()> {
         offsets::list_online(admin, &partitions, OffsetSpec::Latest).await.with_context(context)?;
     let configs = admin.describe_topic_configs(&names).await.with_context(context)?;
     let mut out = output::stdout();
-    writeln!(out, "topic {}  id {}", escape::line(topic), found.topic_id)?;
+    writeln!(out, "topic {}  id {}", escape::line(topic), description.topic_id)?;
     let mut table = Table::new(["PARTITION", "LEADER", "REPLICAS", "IN-SYNC", "START", "END"]);
-    for (partition, id) in found.partitions.iter().zip(&partitions) {
+    for (partition, id) in description.partitions.iter().zip(&partitions) {
         let ids = |ids: &[i32]| ids.iter().map(ToString::to_string).collect::<Vec<_>>().join(",");
         table.row([
             partition.id.to_string(),
@@ -185,16 +188,16 @@ async fn describe(admin: &Admin, topic: &str) -> anyhow::Result<()> {
         ]);
     }
     table.print(&mut out)?;
-    let mut set = Table::new(["SETTING", "VALUE"]);
-    let mut any = false;
+    let mut settings = Table::new(["SETTING", "VALUE"]);
+    let mut has_settings = false;
     for (_, configs) in configs {
         for entry in configs.with_context(context)?.into_iter().filter(|entry| !entry.is_default) {
-            any = true;
-            set.row([entry.name, entry.value.unwrap_or_else(|| "(secret)".to_owned())]);
+            has_settings = true;
+            settings.row([entry.name, entry.value.unwrap_or_else(|| "(secret)".to_owned())]);
         }
     }
-    if any {
-        set.print(&mut out)?;
+    if has_settings {
+        settings.print(&mut out)?;
     }
     out.flush()?;
     Ok(())

@@ -62,7 +62,7 @@ pub(crate) async fn run(args: VerifyArgs) -> anyhow::Result<ExitCode> {
     let run = format!("{:016x}", fastrand::u64(..));
     let written = write(&client, &args, &run, &stop).await?;
     let read = read(&client, &args.topic, &run).await?;
-    let report = Report::of(&written, &read);
+    let report = Report::new(&written, &read);
     writeln!(std::io::stdout().lock(), "{report}")?;
     Ok(if report.is_ok() { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
@@ -97,15 +97,15 @@ async fn write(
 ) -> anyhow::Result<Written> {
     let producer = Producer::new(client, ProducerConfig::default());
     let (outcomes, mut results) = mpsc::channel::<Outcome>(MAX_IN_FLIGHT);
-    let collecting = tokio::spawn(async move {
+    let collector = tokio::spawn(async move {
         let mut written = Written::default();
         let mut last = Instant::now();
         while let Some((number, outcome)) = results.recv().await {
             match outcome {
-                Ok(at) => {
+                Ok(position) => {
                     written.longest_gap = written.longest_gap.max(last.elapsed());
                     last = Instant::now();
-                    written.acknowledged.insert(number, at);
+                    written.acknowledged.insert(number, position);
                 }
                 Err(reason) => written.failed.push(format!("record {number}: {reason}")),
             }
@@ -126,9 +126,10 @@ async fn write(
             Ok(delivery) => {
                 let (number, outcomes) = (sent, outcomes.clone());
                 tokio::spawn(async move {
-                    let at = delivery.await.map(|at| (at.partition, at.offset));
+                    let position =
+                        delivery.await.map(|position| (position.partition, position.offset));
                     // The collector outlives the senders.
-                    outcomes.send((number, at)).await.ok();
+                    outcomes.send((number, position)).await.ok();
                 });
             }
             Err(error) => {
@@ -140,7 +141,7 @@ async fn write(
     producer.flush().await.ok();
     producer.close().await.ok();
     drop(outcomes);
-    Ok(Written { sent, ..collecting.await? })
+    Ok(Written { sent, ..collector.await? })
 }
 
 /// Partition → offset and number of this run's records, in the order of reading.
@@ -183,9 +184,9 @@ async fn read(client: &Client, topic: &str, run: &str) -> anyhow::Result<Read> {
 }
 
 async fn ends(client: &Client, partitions: &[TopicPartition]) -> anyhow::Result<HashMap<i32, i64>> {
-    let new_topic: Vec<_> = partitions.iter().map(|p| (p.clone(), OffsetSpec::Latest)).collect();
+    let specs: Vec<_> = partitions.iter().map(|p| (p.clone(), OffsetSpec::Latest)).collect();
     let mut ends = HashMap::new();
-    for (partition, listed) in client.admin().list_offsets(&new_topic).await {
+    for (partition, listed) in client.admin().list_offsets(&specs).await {
         ends.insert(partition.partition, listed?.offset);
     }
     Ok(ends)
@@ -204,21 +205,21 @@ struct Report {
 }
 
 impl Report {
-    fn of(written: &Written, read: &Read) -> Self {
-        let mut times: HashMap<u64, usize> = HashMap::new();
+    fn new(written: &Written, read: &Read) -> Self {
+        let mut read_counts: HashMap<u64, usize> = HashMap::new();
         let mut out_of_order = 0;
         for records in read.values() {
             let mut last: HashMap<u64, u64> = HashMap::new();
             for (_, number) in records {
-                *times.entry(*number).or_default() += 1;
+                *read_counts.entry(*number).or_default() += 1;
                 // Order is guaranteed per partition, and therefore per key.
-                let before = last.insert(number % KEYS, *number);
-                out_of_order += usize::from(before.is_some_and(|before| before > *number));
+                let previous = last.insert(number % KEYS, *number);
+                out_of_order += usize::from(previous.is_some_and(|previous| previous > *number));
             }
         }
-        let is_lost = |number: &&u64| !times.contains_key(number);
+        let is_lost = |number: &&u64| !read_counts.contains_key(number);
         let mut duplicated: Vec<u64> =
-            times.iter().filter(|(_, n)| **n > 1).map(|(number, _)| *number).collect();
+            read_counts.iter().filter(|(_, n)| **n > 1).map(|(number, _)| *number).collect();
         duplicated.sort_unstable();
         Self {
             sent: written.sent,
@@ -279,12 +280,12 @@ mod tests {
         };
         let read =
             |numbers: &[u64]| Read::from([(0, (0..).zip(numbers.iter().copied()).collect())]);
-        let clean = Report::of(&written(&[0, 1, 2]), &read(&[0, 1, 2]));
+        let clean = Report::new(&written(&[0, 1, 2]), &read(&[0, 1, 2]));
         assert!(clean.is_ok(), "{clean}");
-        assert_eq!(Report::of(&written(&[0, 1]), &read(&[0])).lost, [1]);
-        assert_eq!(Report::of(&written(&[0]), &read(&[0, 0])).duplicated, [0]);
-        assert_eq!(Report::of(&written(&[0]), &read(&[KEYS, 0])).out_of_order, 1);
-        let nothing = Report::of(&written(&[]), &read(&[]));
+        assert_eq!(Report::new(&written(&[0, 1]), &read(&[0])).lost, [1]);
+        assert_eq!(Report::new(&written(&[0]), &read(&[0, 0])).duplicated, [0]);
+        assert_eq!(Report::new(&written(&[0]), &read(&[KEYS, 0])).out_of_order, 1);
+        let nothing = Report::new(&written(&[]), &read(&[]));
         assert!(!nothing.is_ok(), "nothing written shows nothing");
     }
 }

@@ -26,11 +26,11 @@ pub(super) fn compact(text: &str) -> Result<String, Error> {
 
 /// Returns the end of the string literal at the start of `text`.
 fn string_end(text: &str) -> usize {
-    let mut escaped = false;
+    let mut is_escaped = false;
     let quote = text.char_indices().skip(1).find(|(_, c)| {
-        let ends = !escaped && *c == '"';
-        escaped = !escaped && *c == '\\';
-        ends
+        let is_closing_quote = !is_escaped && *c == '"';
+        is_escaped = !is_escaped && *c == '\\';
+        is_closing_quote
     });
     quote.map_or(text.len(), |(at, _)| at + 1)
 }

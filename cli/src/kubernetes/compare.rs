@@ -14,9 +14,9 @@ pub(super) fn outcome(live: Option<&Json>, after: &Json, warnings: Vec<String>) 
         Some(live) => changes("", &live["spec"], &after["spec"], &mut lines),
         None => changes("", &Json::Null, &after["spec"], &mut lines),
     }
-    let differs = !lines.is_empty();
+    let has_changes = !lines.is_empty();
     lines.extend(warnings);
-    match (live, differs) {
+    match (live, has_changes) {
         (None, _) => Outcome::Create(lines),
         (Some(_), true) => Outcome::Change(lines),
         (Some(_), false) => Outcome::Unchanged,
@@ -37,10 +37,10 @@ fn changes(path: &str, before: &Json, after: &Json, lines: &mut Vec<String>) {
     };
     let keys: BTreeSet<&String> = a.keys().chain(b.keys()).collect();
     for key in keys {
-        let inner = if path.is_empty() { key.clone() } else { format!("{path}.{key}") };
+        let child_path = if path.is_empty() { key.clone() } else { format!("{path}.{key}") };
         let side = |side: &serde_json::Map<String, Json>| side.get(key).cloned();
         let (before, after) = (side(a).unwrap_or_default(), side(b).unwrap_or_default());
-        changes(&inner, &before, &after, lines);
+        changes(&child_path, &before, &after, lines);
     }
 }
 

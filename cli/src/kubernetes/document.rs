@@ -79,20 +79,20 @@ fn object(root: &Node, location: String) -> Result<Document, DocumentError> {
 }
 
 fn resource(kind: &str) -> Option<ApiResource> {
-    fn of<K: Resource<DynamicType = ()>>() -> ApiResource {
+    fn api_resource<K: Resource<DynamicType = ()>>() -> ApiResource {
         ApiResource::erase::<K>(&())
     }
     let all = [
-        of::<crds::cluster::resource::Cluster>(),
-        of::<crds::Topic>(),
-        of::<crds::user::resource::User>(),
-        of::<crds::connect::resource::Connect>(),
-        of::<crds::connector::resource::Connector>(),
-        of::<crds::streams_app::resource::StreamsApp>(),
-        of::<crds::Rebalance>(),
-        of::<crds::SchemaRegistry>(),
-        of::<crds::Schema>(),
-        of::<crds::RemoteCluster>(),
+        api_resource::<crds::cluster::resource::Cluster>(),
+        api_resource::<crds::Topic>(),
+        api_resource::<crds::user::resource::User>(),
+        api_resource::<crds::connect::resource::Connect>(),
+        api_resource::<crds::connector::resource::Connector>(),
+        api_resource::<crds::streams_app::resource::StreamsApp>(),
+        api_resource::<crds::Rebalance>(),
+        api_resource::<crds::SchemaRegistry>(),
+        api_resource::<crds::Schema>(),
+        api_resource::<crds::RemoteCluster>(),
     ];
     all.into_iter().find(|resource| resource.kind == kind)
 }

@@ -47,18 +47,18 @@ impl ObjectRef<'_> {
     /// Dry-runs creating the object, or replacing the spec of `live`.
     pub(super) async fn dry_run(
         &self,
-        described: &Json,
+        manifest: &Json,
         live: Option<&Json>,
     ) -> anyhow::Result<DryRunResult> {
         let params = PostParams { dry_run: true, ..PostParams::default() };
         let request = match live {
             Some(live) => {
                 let mut object = live.clone();
-                object["spec"] = described["spec"].clone();
+                object["spec"] = manifest["spec"].clone();
                 self.request().replace(self.name, &params, serde_json::to_vec(&object)?)
             }
             None => {
-                let mut object = described.clone();
+                let mut object = manifest.clone();
                 object["metadata"]["namespace"] = self.namespace.into();
                 self.request().create(&params, serde_json::to_vec(&object)?)
             }
@@ -100,14 +100,14 @@ fn message(status: &Json, code: u16) -> String {
 /// Extracts the text from a Warning header, `299 - "text"` (RFC 7234, section 5.5).
 fn warning(header: &str) -> Option<String> {
     let quoted = header.split_once('"')?.1;
-    let (mut text, mut escaped) = (String::new(), false);
+    let (mut text, mut is_escaped) = (String::new(), false);
     for c in quoted.chars() {
-        match (c, escaped) {
-            ('\\', false) => escaped = true,
+        match (c, is_escaped) {
+            ('\\', false) => is_escaped = true,
             ('"', false) => return Some(text),
             _ => {
                 text.push(c);
-                escaped = false;
+                is_escaped = false;
             }
         }
     }

@@ -115,13 +115,14 @@ fn parse_pattern(text: &str) -> anyhow::Result<PatternFilter> {
 
 fn parse_operation(text: &str) -> anyhow::Result<Operation> {
     let name = text.trim().replace('_', "");
-    let found =
-        Operation::ALL.iter().find(|known| format!("{known:?}").eq_ignore_ascii_case(&name));
+    let found = Operation::ALL
+        .iter()
+        .find(|operation| format!("{operation:?}").eq_ignore_ascii_case(&name));
     found.copied().with_context(|| format!("expected one of {:?}", Operation::ALL))
 }
 
 /// Returns Kafka's name of a variant, such as `DESCRIBE_CONFIGS`.
-fn constant(variant: impl fmt::Debug) -> String {
+fn constant_name(variant: impl fmt::Debug) -> String {
     let mut name = String::new();
     for letter in format!("{variant:?}").chars() {
         if letter.is_uppercase() && !name.is_empty() {
@@ -174,10 +175,10 @@ impl Resource<'_> {
 impl fmt::Display for Resource<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let pattern = match self.pattern {
-            PatternFilter::Only(pattern) => constant(pattern),
-            filter => constant(filter),
+            PatternFilter::Only(pattern) => constant_name(pattern),
+            filter => constant_name(filter),
         };
-        let (kind, name) = (constant(self.kind), self.name);
+        let (kind, name) = (constant_name(self.kind), self.name);
         write!(f, "ResourcePattern(resourceType={kind}, name={name}, patternType={pattern})")
     }
 }
@@ -197,8 +198,8 @@ impl fmt::Display for Entry<'_> {
             "(principal={}, host={}, operation={}, permissionType={})",
             self.principal,
             self.host,
-            constant(self.operation),
-            constant(self.permission)
+            constant_name(self.operation),
+            constant_name(self.permission)
         )
     }
 }
@@ -244,7 +245,7 @@ impl Options {
             (ResourceType::Cluster, ..) if self.idempotent => &[IdempotentWrite],
             _ => {
                 let role = if self.producer { "--producer" } else { "--consumer" };
-                let option = constant(kind).to_lowercase().replace('_', "-");
+                let option = constant_name(kind).to_lowercase().replace('_', "-");
                 anyhow::bail!("--{option} has no effect with {role}; remove it")
             }
         })

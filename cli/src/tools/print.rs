@@ -92,9 +92,9 @@ pub(super) fn table<const N: usize>(
 ) -> anyhow::Result<()> {
     let header = columns.map(|(title, _)| title.to_owned());
     let rows = || std::iter::once(&header).chain(rows);
-    let widths: [_; N] = std::array::from_fn(|at| match columns[at].1 {
+    let widths: [_; N] = std::array::from_fn(|column| match columns[column].1 {
         Width::Fixed(width) => Some(width),
-        Width::AtLeast(width) => rows().map(|row| row[at].chars().count().max(width)).max(),
+        Width::AtLeast(width) => rows().map(|row| row[column].chars().count().max(width)).max(),
         Width::Hidden => None,
     });
     for row in rows() {

@@ -136,7 +136,9 @@ impl Quorum {
         }
         let nodes = self.nodes.iter().filter(|node| node.node_id == replica.replica_id);
         let endpoints = join(
-            nodes.flat_map(|node| &node.listeners).map(|at| endpoint(&at.name, &at.host, at.port)),
+            nodes
+                .flat_map(|node| &node.listeners)
+                .map(|listener| endpoint(&listener.name, &listener.host, listener.port)),
             r#"", ""#,
         );
         if !endpoints.is_empty() {
@@ -202,7 +204,14 @@ async fn add(options: &ClusterOptions, dry_run: bool) -> anyhow::Result<()> {
         if dry_run { "DRY RUN of adding" } else { "Added" },
         voter.id,
         voter.directory_id,
-        join(listeners.iter().map(|at| endpoint(&at.name, &at.host, at.port)), ", "),
+        join(
+            listeners.iter().map(|listener| endpoint(
+                &listener.name,
+                &listener.host,
+                listener.port
+            )),
+            ", "
+        ),
     )
 }
 
@@ -218,14 +227,14 @@ fn new_voter(settings: &mut Settings) -> anyhow::Result<(RaftVoter, Vec<Listener
         .context("log.dirs is missing")?;
     let path = Path::new(dirs.split(',').next().unwrap_or_default().trim()).join("meta.properties");
     let directory_id = properties::read(&path)?.get("directory.id").and_then(|id| id.parse().ok());
-    let known =
+    let configured =
         ["advertised.listeners", "listeners"].map(|key| settings.take_or(key, "")).join(",");
     let names = settings
         .take("controller.listener.names")
         .context("controller.listener.names is missing")?;
     let listeners = names.split(',').map(|name| {
-        let mut known = known.split(',').filter_map(parse_listener);
-        known
+        let mut configured = configured.split(',').filter_map(parse_listener);
+        configured
             .find(|listener| listener.name.eq_ignore_ascii_case(name.trim()))
             .with_context(|| format!("listeners lacks {name}://HOST:PORT"))
     });

@@ -15,13 +15,14 @@ pub(super) struct UsageError(pub(super) String);
 /// Parses `vltava TOOL ...`. Options may start with a single dash.
 pub(crate) fn parse(tool: &str, mut arguments: Vec<OsString>) -> Result<Cli, clap::Error> {
     // Only these tools use argparse4j, which accepts abbreviations.
-    let abbreviates = matches!(
+    let allows_abbreviations = matches!(
         tool,
         "kafka-cluster" | "kafka-features" | "kafka-metadata-quorum" | "kafka-producer-perf-test"
     );
-    let cli = Cli::command().propagate_version(true).infer_long_args(abbreviates).mut_subcommand(
-        tool,
-        |command| {
+    let cli = Cli::command()
+        .propagate_version(true)
+        .infer_long_args(allows_abbreviations)
+        .mut_subcommand(tool, |command| {
             for argument in &mut arguments {
                 add_second_dash(&command, argument);
             }
@@ -29,8 +30,7 @@ pub(crate) fn parse(tool: &str, mut arguments: Vec<OsString>) -> Result<Cli, cla
                 let takes_values = option.get_action().takes_values();
                 option.allow_negative_numbers(takes_values)
             })
-        },
-    );
+        });
     Cli::from_arg_matches(&cli.try_get_matches_from(arguments).map_err(explain_unsupported)?)
 }
 
@@ -38,7 +38,7 @@ fn add_second_dash(command: &Command, argument: &mut OsString) {
     let Some(rest) = argument.to_str().and_then(|text| text.strip_prefix('-')) else { return };
     let name = rest.split_once('=').map_or(rest, |(name, _)| name);
     let mut names = command.get_arguments().filter_map(Arg::get_long_and_visible_aliases).flatten();
-    if names.any(|known| known == name) {
+    if names.any(|option| option == name) {
         *argument = format!("--{rest}").into();
     }
 }

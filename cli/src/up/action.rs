@@ -80,7 +80,7 @@ impl Action {
     }
 
     /// Returns whether the action leaves a topic or connector configured as specified.
-    pub(crate) fn configures(&self) -> bool {
+    pub(crate) fn applies_config(&self) -> bool {
         matches!(
             self,
             Self::CreateTopic { .. } | Self::ConfigureTopic { .. } | Self::PutConnector { .. }

@@ -43,7 +43,7 @@ pub(crate) struct ActualConnector {
     /// The worker's note on a running task, such as that a file was reread from the start.
     pub(crate) note: Option<String>,
     /// Remaining work, or `None` if caught up.
-    pub(crate) busy: Option<String>,
+    pub(crate) pending_work: Option<String>,
 }
 
 #[derive(Debug, Clone)]

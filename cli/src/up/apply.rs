@@ -19,36 +19,36 @@ const ACTION_TIMEOUT: Duration = Duration::from_secs(60);
 pub(crate) struct ApplyError {
     pub(crate) message: String,
     /// Whether a retry may succeed.
-    pub(crate) transient: bool,
+    pub(crate) is_transient: bool,
     /// The config key that caused the error, if any.
     pub(crate) key: Option<String>,
 }
 
 impl ApplyError {
     fn permanent(message: impl ToString) -> Self {
-        Self { message: message.to_string(), transient: false, key: None }
+        Self { message: message.to_string(), is_transient: false, key: None }
     }
 
     fn transient(message: impl ToString) -> Self {
-        Self { message: message.to_string(), transient: true, key: None }
+        Self { message: message.to_string(), is_transient: true, key: None }
     }
 }
 
 impl From<client::ClientError> for ApplyError {
     fn from(error: client::ClientError) -> Self {
-        Self { transient: error.is_retriable(), message: error.to_string(), key: None }
+        Self { is_transient: error.is_retriable(), message: error.to_string(), key: None }
     }
 }
 
 impl From<client::ApiError> for ApplyError {
     fn from(error: client::ApiError) -> Self {
-        Self { transient: error.code.is_retriable(), message: error.to_string(), key: None }
+        Self { is_transient: error.code.is_retriable(), message: error.to_string(), key: None }
     }
 }
 
 impl From<HerderError> for ApplyError {
     fn from(error: HerderError) -> Self {
-        let transient = match &error {
+        let is_transient = match &error {
             // A conflict means a rebalance, because `up` never uses create-only requests.
             HerderError::Starting(_)
             | HerderError::Store(_)
@@ -61,9 +61,9 @@ impl From<HerderError> for ApplyError {
             HerderError::InvalidConfig(problems) => {
                 let messages: Vec<String> = problems.iter().map(|p| p.message.clone()).collect();
                 let key = problems.into_iter().next().map(|problem| problem.key);
-                Self { message: messages.join("\n"), transient, key }
+                Self { message: messages.join("\n"), is_transient, key }
             }
-            other => Self { message: other.to_string(), transient, key: None },
+            other => Self { message: other.to_string(), is_transient, key: None },
         }
     }
 }
@@ -91,8 +91,9 @@ async fn execute(platform: &mut Platform, action: &Action) -> Result<(), ApplyEr
                 configs: config.clone(),
             };
             let results = admin.create_topics(vec![new]).await?;
-            let exists = |error: &client::ApiError| error.code == ErrorCode::TOPIC_ALREADY_EXISTS;
-            if results.iter().any(|(_, result)| result.as_ref().is_err_and(exists)) {
+            let already_exists =
+                |error: &client::ApiError| error.code == ErrorCode::TOPIC_ALREADY_EXISTS;
+            if results.iter().any(|(_, result)| result.as_ref().is_err_and(already_exists)) {
                 // Another client may just have created it with other settings. The next plan
                 // compares them.
                 return Err(ApplyError::transient("the topic exists already"));

@@ -16,16 +16,16 @@ pub(crate) struct Apps {
     /// A `file:line: message` for each invalid app or unreadable document.
     pub(crate) errors: Vec<String>,
     /// Names of apps whose topology is built into their image.
-    pub(crate) in_images: Vec<String>,
+    pub(crate) image_apps: Vec<String>,
 }
 
 /// Reads and compiles the only app of `file`.
 pub(crate) fn read_one(file: &Path) -> anyhow::Result<DesiredApp> {
-    let Apps { apps, errors, in_images } = read(vec![file.to_owned()]);
+    let Apps { apps, errors, image_apps } = read(vec![file.to_owned()]);
     if let Some(error) = errors.first() {
         anyhow::bail!("{error}");
     }
-    if !in_images.is_empty() {
+    if !image_apps.is_empty() {
         anyhow::bail!("{}: {NO_PIPELINES}", file.display());
     }
     match <[DesiredApp; 1]>::try_from(apps) {
@@ -41,8 +41,8 @@ pub(crate) fn read(paths: Vec<PathBuf>) -> Apps {
     let mut files = Files::new(paths);
     files.refresh();
     let mut loaded = load(files.contents());
-    let in_images = loaded.apps.extract_if(.., |app| app.spec.has_own_topology());
-    let in_images = in_images.map(|app| app.name).collect();
+    let image_apps = loaded.apps.extract_if(.., |app| app.spec.has_own_topology());
+    let image_apps = image_apps.map(|app| app.name).collect();
     let desired = Desired::resolve(loaded);
     let rejected = desired.rejected.iter().filter(|(key, _)| key.kind == Kind::StreamsApp);
     let errors = rejected.map(|(_, error)| error.to_string());
@@ -50,6 +50,6 @@ pub(crate) fn read(paths: Vec<PathBuf>) -> Apps {
     Apps {
         errors: errors.chain(unidentified).collect(),
         apps: desired.apps.into_values().collect(),
-        in_images,
+        image_apps,
     }
 }

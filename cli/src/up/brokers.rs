@@ -32,7 +32,7 @@ impl Brokers {
             .map_err(|error| PlatformError::Broker(error.into()))?;
         let listen_addrs = listen_addrs(env).map_err(PlatformError::Broker)?;
         let voters = cluster.voters;
-        let shared = Shared::new(cluster, &listen_addrs, properties);
+        let shared = SharedConfig::new(cluster, &listen_addrs, properties);
         let mut brokers = Self { handles: Vec::new() };
         for (id, listen) in (0..).zip(&listen_addrs) {
             match Broker::start(shared.config(env, id, *listen)).await {
@@ -73,9 +73,9 @@ impl Brokers {
     }
 
     /// Waits for a broker to fail and returns the reason.
-    pub(crate) async fn failed(&self) -> String {
-        let each = self.handles.iter().map(|handle| Box::pin(handle.failed()));
-        futures_util::future::select_all(each).await.0
+    pub(crate) async fn wait_for_failure(&self) -> String {
+        let failures = self.handles.iter().map(|handle| Box::pin(handle.failed()));
+        futures_util::future::select_all(failures).await.0
     }
 
     /// Stops all brokers. No broker remains to take over leadership.
@@ -85,8 +85,8 @@ impl Brokers {
     }
 
     async fn abort(self) {
-        let ending = self.handles.into_iter().map(BrokerHandle::abort);
-        futures_util::future::join_all(ending).await;
+        let aborts = self.handles.into_iter().map(BrokerHandle::abort);
+        futures_util::future::join_all(aborts).await;
     }
 }
 
@@ -97,12 +97,12 @@ fn report<E: std::fmt::Display>(stopped: Result<(), E>) {
 }
 
 /// Configuration shared by all brokers.
-struct Shared {
+struct SharedConfig {
     cluster: Cluster,
     properties: BTreeMap<String, String>,
 }
 
-impl Shared {
+impl SharedConfig {
     fn new(
         cluster: Cluster,
         listen_addrs: &[SocketAddr],
@@ -119,7 +119,7 @@ impl Shared {
             .iter()
             .take(cluster.voters)
             .enumerate()
-            .map(|(id, at)| format!("{id}@{at}"));
+            .map(|(id, addr)| format!("{id}@{addr}"));
         let voters = voters.collect::<Vec<_>>().join(",");
         properties.insert("controller.quorum.voters".to_owned(), voters);
         let replicas = listen_addrs.len().min(3);
@@ -164,8 +164,9 @@ fn listen_addrs(env: &Environment) -> anyhow::Result<Vec<SocketAddr>> {
         return Ok(ports.into_iter().map(|port| SocketAddr::new(env.bind, port)).collect());
     }
     // Brokers need each other's ports before starting. Hold all sockets until the last is bound.
-    let any = SocketAddr::new(env.bind, 0);
-    let sockets: Result<Vec<_>, _> = (0..env.brokers).map(|_| TcpListener::bind(any)).collect();
+    let any_port = SocketAddr::new(env.bind, 0);
+    let sockets: Result<Vec<_>, _> =
+        (0..env.brokers).map(|_| TcpListener::bind(any_port)).collect();
     let sockets = sockets.map_err(|e| anyhow!("no free port on {}: {e}", env.bind))?;
     Ok(sockets.iter().map(TcpListener::local_addr).collect::<Result<_, _>>()?)
 }

@@ -32,7 +32,7 @@ pub(super) async fn start_connect(
         status_partitions: 1,
         ..connect::WorkerConfig::local(bootstrap, &env.files_dir)
     };
-    if env.finished_files {
+    if env.is_input_complete {
         config.plugins = config.plugins.for_finished_files();
     }
     connect_topics::apply(&mut config).map_err(PlatformError::Connect)?;

@@ -53,9 +53,9 @@ impl Desired {
         Self { roots, ..Self::resolve(load(files.contents())) }
     }
 
-    /// Carries over from `before` the locations of objects whose files are now unreadable.
-    pub(crate) fn after(mut self, before: Self) -> Self {
-        for (key, file) in before.files {
+    /// Carries over from `previous` the locations of objects whose files are now unreadable.
+    pub(crate) fn after(mut self, previous: Self) -> Self {
+        for (key, file) in previous.files {
             if self.unreadable.iter().any(|path| file.starts_with(path)) {
                 self.files.entry(key).or_insert(file);
             }
@@ -91,29 +91,29 @@ impl Desired {
                 None => desired.unidentified.push(error),
             }
         }
-        let mut names = References::default();
+        let mut references = References::default();
         desired.cluster = desired.keep_first(Kind::Cluster, loaded.clusters, "cluster");
         desired.connect =
             desired.keep_first(Kind::Connect, loaded.connects, "group of Connect workers");
-        names.cluster =
+        references.cluster =
             desired.cluster.as_ref().map(|c| (c.name.clone(), c.origin.at(&["metadata", "name"])));
-        names.connect =
+        references.connect =
             desired.connect.as_ref().map(|c| (c.name.clone(), c.origin.at(&["metadata", "name"])));
 
         if let Some(connect) = desired.connect.take() {
             let location = connect.origin.at(&["spec", "clusterRef", "name"]);
-            match names.cluster(&connect.spec.cluster_ref.name, location) {
+            match references.cluster(&connect.spec.cluster_ref.name, location) {
                 Ok(()) => desired.connect = Some(connect),
                 Err(error) => {
                     desired.reject(ObjectKey::new(Kind::Connect, connect.name), error);
                 }
             }
         }
-        desired.add_registry(loaded.registries, &mut names);
+        desired.add_registry(loaded.registries, &mut references);
         desired.users = loaded.users.into_iter().map(|user| user.name).collect();
-        desired.add_topics(loaded.topics, &mut names);
-        desired.add_connectors(loaded.connectors, &mut names);
-        desired.add_apps(loaded.apps, &mut names);
+        desired.add_topics(loaded.topics, &mut references);
+        desired.add_connectors(loaded.connectors, &mut references);
+        desired.add_apps(loaded.apps, &mut references);
         desired
     }
 
@@ -148,12 +148,16 @@ impl Desired {
         Some(first)
     }
 
-    fn add_registry(&mut self, all: Vec<Declared<SchemaRegistrySpec>>, names: &mut References) {
+    fn add_registry(
+        &mut self,
+        all: Vec<Declared<SchemaRegistrySpec>>,
+        references: &mut References,
+    ) {
         let Some(registry) = self.keep_first(Kind::SchemaRegistry, all, "schema registry") else {
             return;
         };
         let location = registry.origin.at(&["spec", "clusterRef", "name"]);
-        match names.cluster(&registry.spec.cluster_ref.name, location) {
+        match references.cluster(&registry.spec.cluster_ref.name, location) {
             Ok(()) => self.registry = Some(registry),
             Err(error) => {
                 self.reject(ObjectKey::new(Kind::SchemaRegistry, registry.name), error);
@@ -161,7 +165,7 @@ impl Desired {
         }
     }
 
-    fn add_topics(&mut self, topics: Vec<Declared<TopicSpec>>, names: &mut References) {
+    fn add_topics(&mut self, topics: Vec<Declared<TopicSpec>>, references: &mut References) {
         let mut owners: BTreeMap<String, Location> = BTreeMap::new();
         for topic in topics {
             let key = ObjectKey::new(Kind::Topic, topic.name.clone());
@@ -169,7 +173,7 @@ impl Desired {
             let reference = topic.origin.at(&["spec", "clusterRef", "name"]);
             let kafka_name = kafka_name_of(&topic).to_owned();
             let checked = check_unique(Kind::Topic, &topic, &self.topics)
-                .and_then(|()| names.cluster(&topic.spec.cluster_ref.name, reference))
+                .and_then(|()| references.cluster(&topic.spec.cluster_ref.name, reference))
                 .and_then(|()| match owners.get(&kafka_name) {
                     Some(first) => Err(ValidationError::new(
                         location.clone(),
@@ -187,11 +191,15 @@ impl Desired {
         }
     }
 
-    fn add_connectors(&mut self, connectors: Vec<Declared<ConnectorSpec>>, names: &mut References) {
+    fn add_connectors(
+        &mut self,
+        connectors: Vec<Declared<ConnectorSpec>>,
+        references: &mut References,
+    ) {
         for connector in connectors {
             let key = ObjectKey::new(Kind::Connector, connector.name.clone());
             let checked = check_unique(Kind::Connector, &connector, &self.connectors)
-                .and_then(|()| names.of_connector(&connector));
+                .and_then(|()| references.check_connector(&connector));
             match checked {
                 Ok(()) => {
                     self.connectors.insert(connector.name.clone(), connector);
@@ -201,7 +209,7 @@ impl Desired {
         }
     }
 
-    fn add_apps(&mut self, apps: Vec<Declared<StreamsAppSpec>>, names: &mut References) {
+    fn add_apps(&mut self, apps: Vec<Declared<StreamsAppSpec>>, references: &mut References) {
         for app in apps {
             let key = ObjectKey::new(Kind::StreamsApp, app.name.clone());
             let reference = app.origin.at(&["spec", "clusterRef", "name"]);
@@ -216,7 +224,7 @@ impl Desired {
                     app.origin.at(&["metadata", "name"]),
                     &first,
                 )),
-                None => names.cluster(&app.spec.cluster_ref.name, reference),
+                None => references.cluster(&app.spec.cluster_ref.name, reference),
             };
             match checked.and_then(|()| streams_app::compile(app)) {
                 Ok(app) => {

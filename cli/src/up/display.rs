@@ -14,7 +14,7 @@ const YELLOW: &str = "\x1b[33m";
 const RED: &str = "\x1b[31m";
 const RESET: &str = "\x1b[0m";
 /// Number of objects from which the table is sorted by state.
-const LONG_LIST: usize = 20;
+const SORT_THRESHOLD: usize = 20;
 
 /// Tracks previous output so that only changes are printed.
 #[derive(Debug)]
@@ -68,11 +68,11 @@ impl Display {
 
     /// Prints each error of an unidentified document once.
     pub(crate) fn report_errors(&mut self, errors: impl IntoIterator<Item = String>) {
-        let now: BTreeSet<String> = errors.into_iter().collect();
-        for error in now.difference(&self.printed_errors) {
+        let current: BTreeSet<String> = errors.into_iter().collect();
+        for error in current.difference(&self.printed_errors) {
             self.terminal.error(error);
         }
-        self.printed_errors = now;
+        self.printed_errors = current;
     }
 
     /// Updates the statuses. An object without one keeps its last status if a file `may_declare`
@@ -83,18 +83,18 @@ impl Display {
         may_declare: impl Fn(&ObjectKey) -> bool,
     ) {
         for (key, status) in statuses {
-            let before = self.displayed.get(key);
+            let previous = self.displayed.get(key);
             match &status.state {
-                State::Stalled(error) if before.map(|b| &b.state) != Some(&status.state) => {
+                State::Stalled(error) if previous.map(|b| &b.state) != Some(&status.state) => {
                     self.terminal.error(&error.to_string());
                 }
                 _ => {}
             }
-            if !self.terminal.is_interactive() && has_changed(before, status) {
-                self.terminal.line(&plain(key, status));
+            if !self.terminal.is_interactive() && has_changed(previous, status) {
+                self.terminal.line(&status_line(key, status));
             }
         }
-        for key in removed(&mut self.displayed, statuses, may_declare) {
+        for key in update_displayed(&mut self.displayed, statuses, may_declare) {
             if !self.terminal.is_interactive() {
                 self.terminal.line(&format!("{key} removed"));
             }
@@ -119,7 +119,7 @@ impl Display {
     pub(crate) fn finish(&mut self, text: &str) {
         if !self.terminal.is_interactive() {
             for (key, status) in &self.displayed {
-                self.terminal.line(&plain(key, status));
+                self.terminal.line(&status_line(key, status));
             }
         }
         self.terminal.release();
@@ -128,7 +128,7 @@ impl Display {
 }
 
 /// Updates the displayed statuses and returns the removed objects.
-fn removed(
+fn update_displayed(
     displayed: &mut BTreeMap<ObjectKey, Status>,
     statuses: &BTreeMap<ObjectKey, Status>,
     may_declare: impl Fn(&ObjectKey) -> bool,
@@ -142,21 +142,21 @@ fn removed(
 }
 
 /// Returns whether the state or activity changed. Counters change too often to log.
-fn has_changed(before: Option<&Status>, now: &Status) -> bool {
-    match before {
+fn has_changed(previous: Option<&Status>, current: &Status) -> bool {
+    match previous {
         None => true,
-        Some(before) if before.state != now.state => true,
+        Some(previous) if previous.state != current.state => true,
         // Notes contain no counters.
-        Some(before) if now.note.is_some() && before.note != now.note => true,
-        Some(before) => now.state == State::Reconciling && before.detail != now.detail,
+        Some(previous) if current.note.is_some() && previous.note != current.note => true,
+        Some(previous) => current.state == State::Reconciling && previous.detail != current.detail,
     }
 }
 
-fn plain(key: &ObjectKey, status: &Status) -> String {
+fn status_line(key: &ObjectKey, status: &Status) -> String {
     match &status.state {
         // The error was already printed.
-        State::Stalled(error) => format!("{key} {}: see {}", status.state.word(), error.location),
-        _ => format!("{key} {}: {}", status.state.word(), status.detail),
+        State::Stalled(error) => format!("{key} {}: see {}", status.state.as_str(), error.location),
+        _ => format!("{key} {}: {}", status.state.as_str(), status.detail),
     }
 }
 
@@ -169,7 +169,7 @@ fn table(statuses: &BTreeMap<ObjectKey, Status>) -> Vec<String> {
             State::Stalled(_) => (RED, "✗"),
         };
         let name = escape::line(&key.to_string()).into_owned();
-        let word = status.state.word();
+        let word = status.state.as_str();
         let detail = escape::line(status.detail.lines().next().unwrap_or_default());
         format!(
             "{colour}{mark}{RESET} {BOLD}{name:name_width$}{RESET}  {colour}{word:11}{RESET}  {DIM}{detail}{RESET}"
@@ -177,7 +177,7 @@ fn table(statuses: &BTreeMap<ObjectKey, Status>) -> Vec<String> {
     };
     // If the table does not fit the screen, objects that need attention must stay visible.
     let mut rows: Vec<_> = statuses.iter().collect();
-    if rows.len() > LONG_LIST {
+    if rows.len() > SORT_THRESHOLD {
         rows.sort_by_key(|(_, status)| match status.state {
             State::Stalled(_) => 0,
             State::Reconciling => 1,
@@ -211,7 +211,7 @@ mod tests {
         let mut displayed: BTreeMap<_, _> =
             ["a", "b", "c"].map(|name| (key(name), status())).into();
         let now = [(key("a"), Status::ready("2 records")), (key("d"), status())].into();
-        assert_eq!(removed(&mut displayed, &now, |found| *found == key("b")), [key("c")]);
+        assert_eq!(update_displayed(&mut displayed, &now, |found| *found == key("b")), [key("c")]);
         assert_eq!(displayed.into_keys().collect::<Vec<_>>(), ["a", "b", "d"].map(key));
     }
 

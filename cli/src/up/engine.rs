@@ -30,7 +30,7 @@ const TICK: Duration = Duration::from_millis(300);
 const IDLE_TICKS: u32 = 2;
 
 #[derive(Debug, PartialEq, Eq)]
-pub(crate) enum End {
+pub(crate) enum ExitReason {
     /// A signal was received.
     Stopped,
     /// `--once` processed all input. `stalled` counts the invalid or stalled objects.
@@ -95,17 +95,17 @@ impl Engine {
         &mut self,
         once: bool,
         stop: &CancellationToken,
-    ) -> Result<End, EngineError> {
+    ) -> Result<ExitReason, EngineError> {
         let mut ticker = tokio::time::interval(TICK);
         ticker.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
             tokio::select! {
-                () = stop.cancelled() => return Ok(End::Stopped),
+                () = stop.cancelled() => return Ok(ExitReason::Stopped),
                 reason = broker_failure(self.platform.as_ref()) => return Err(EngineError::Broker(reason)),
                 _ = ticker.tick() => {}
             }
             let pass = tokio::select! {
-                () = stop.cancelled() => return Ok(End::Stopped),
+                () = stop.cancelled() => return Ok(ExitReason::Stopped),
                 pass = self.reconcile() => pass?,
             };
             if std::mem::take(&mut self.requeue_now) {
@@ -118,12 +118,12 @@ impl Engine {
                 continue;
             }
             tokio::select! {
-                () = stop.cancelled() => return Ok(End::Stopped),
+                () = stop.cancelled() => return Ok(ExitReason::Stopped),
                 stalled = self.stalled_if_drained(&statuses) => {
                     if let Some(stalled) = stalled {
                         // Run another pass so that the display shows the final state.
                         self.reconcile().await?;
-                        return Ok(End::Drained { stalled });
+                        return Ok(ExitReason::Drained { stalled });
                     }
                 }
             }
@@ -141,9 +141,9 @@ impl Engine {
 
     /// Runs one pass. Returns the statuses if no actions remain.
     async fn reconcile(&mut self) -> Result<Option<BTreeMap<ObjectKey, Status>>, EngineError> {
-        let edited = self.reload();
-        self.inventory.compare(&self.desired, Instant::now());
-        if self.idle_ticks > 0 && !edited {
+        let has_changed = self.reload();
+        self.inventory.update_missing(&self.desired, Instant::now());
+        if self.idle_ticks > 0 && !has_changed {
             self.idle_ticks -= 1;
             return Ok(None);
         }
@@ -156,10 +156,10 @@ impl Engine {
             }
         };
         let mut plan = plan(&self.desired, &actual, &self.inventory, &platform.running);
-        if platform.env.finished_files {
+        if platform.env.is_input_complete {
             once::delay_apps(&mut plan, platform, &self.desired, self.display.statuses()).await;
         }
-        let waiting = self.execute_plan(&mut plan).await?;
+        let is_pending = self.execute_plan(&mut plan).await?;
         self.persist(&plan)?;
         if let (Some(web_console), Some(platform)) = (&mut self.web_console, &self.platform) {
             web_console.publish(&self.files, &self.desired, platform, &plan.statuses);
@@ -169,7 +169,7 @@ impl Engine {
         }
         self.display.report_errors(self.desired.unidentified.iter().map(ToString::to_string));
         self.display.update(&plan.statuses, |key| self.desired.files.contains_key(key));
-        Ok((!waiting).then_some(plan.statuses))
+        Ok((!is_pending).then_some(plan.statuses))
     }
 
     /// Reloads the files. Returns whether they changed or an undeclared registry has stopped.
@@ -179,8 +179,8 @@ impl Engine {
         if !self.files.refresh() && !has_stopped {
             return false;
         }
-        let before = std::mem::take(&mut self.desired);
-        self.desired = Desired::read(&self.files).after(before);
+        let previous = std::mem::take(&mut self.desired);
+        self.desired = Desired::read(&self.files).after(previous);
         self.desired.reject_other_registry_topic(self.inventory.settings.registry.as_ref());
         if let Some(platform) = &self.platform {
             self.desired.note_absent_registry(&platform.running.registry);
@@ -215,35 +215,35 @@ impl Engine {
             return None;
         }
         let platform = self.platform.as_ref()?;
-        let idle = once::is_drained(platform, &self.desired, statuses).await;
-        idle.then_some(stalled + self.desired.unidentified.len())
+        let is_drained = once::is_drained(platform, &self.desired, statuses).await;
+        is_drained.then_some(stalled + self.desired.unidentified.len())
     }
 
     /// Executes `plan` and adds failures to its statuses. Returns whether an action succeeded or
     /// will be retried.
     pub(super) async fn execute_plan(&mut self, plan: &mut Plan) -> Result<bool, EngineError> {
         let actions = std::mem::take(&mut plan.actions);
-        let (due, later) = self.failures.due(actions, Instant::now());
-        let mut planned: BTreeSet<ObjectKey> = later.into_iter().map(|(key, _)| key).collect();
+        let (due, deferred) = self.failures.due(actions, Instant::now());
+        let mut planned: BTreeSet<ObjectKey> = deferred.into_iter().map(|(key, _)| key).collect();
         let is_starting = due.iter().any(|(_, action)| action.precedes_connectors());
-        let mut waiting = false;
+        let mut is_pending = false;
         for (key, action) in due {
             tracing::info!(object = %key, "{action}");
-            let failed = self.execute_action(&key, &action).await?;
+            let errors = self.execute_action(&key, &action).await?;
             // After a restart, whether it worked or not, the next pass makes the other changes.
-            waiting |= failed.is_empty() || action.is_restart();
-            if failed.is_empty() {
+            is_pending |= errors.is_empty() || action.is_restart();
+            if errors.is_empty() {
                 self.failures.remove(&key);
                 self.requeue_now = true;
                 if action.is_removal() {
                     self.display.report_removal(&key);
                 }
-                if action.configures() {
+                if action.applies_config() {
                     plan.applied.insert(key);
                 }
                 continue;
             }
-            for (key, error) in failed {
+            for (key, error) in errors {
                 self.failures.add(key, &action, error, Instant::now());
             }
             planned.insert(key);
@@ -252,7 +252,7 @@ impl Engine {
         if let Some(platform) = self.platform.as_ref().filter(|_| !is_starting) {
             platform.connect.run_connectors();
         }
-        Ok(waiting | self.failures.add_to_statuses(&planned, &self.desired, &mut plan.statuses))
+        Ok(is_pending | self.failures.add_to_statuses(&planned, &self.desired, &mut plan.statuses))
     }
 
     /// Executes one action and returns its failures.
@@ -265,8 +265,8 @@ impl Engine {
             return self.restart(broker, connect).await;
         }
         let Some(platform) = &mut self.platform else { return Ok(Vec::new()) };
-        let failed = apply(platform, action).await.err();
-        Ok(failed.into_iter().map(|error| (key.clone(), error)).collect())
+        let failure = apply(platform, action).await.err();
+        Ok(failure.into_iter().map(|error| (key.clone(), error)).collect())
     }
 
     /// Restarts with new settings. The broker or worker rolls back if they fail.
@@ -276,21 +276,21 @@ impl Engine {
         connect: &Config,
     ) -> Result<Vec<(ObjectKey, ApplyError)>, EngineError> {
         let Some(platform) = self.platform.take() else { return Ok(Vec::new()) };
-        let before = platform.running.clone();
+        let previous = platform.running.clone();
         let env = platform.stop().await;
-        let broker = Candidates::new(broker.clone(), Some(before.broker));
-        let connect = Candidates::new(connect.clone(), Some(before.connect));
+        let broker = Candidates::new(broker.clone(), Some(previous.broker));
+        let connect = Candidates::new(connect.clone(), Some(previous.connect));
         let (platform, fallbacks) = start::start(env, broker, connect).await?;
         self.platform = Some(platform);
-        self.restore_registry(before.registry).await;
-        Ok(fallbacks.into_iter().map(|failed| self.reject_settings(failed)).collect())
+        self.restore_registry(previous.registry).await;
+        Ok(fallbacks.into_iter().map(|fallback| self.reject_settings(fallback)).collect())
     }
 
     /// Restores the registry after a restart if its object is invalid or briefly missing, because
     /// no plan would start it.
-    async fn restore_registry(&mut self, before: RegistryState) {
+    async fn restore_registry(&mut self, previous: RegistryState) {
         if let (RegistryState::Running { name, config, .. }, None, Some(platform)) =
-            (before, &self.desired.registry, &mut self.platform)
+            (previous, &self.desired.registry, &mut self.platform)
             && let Err(error) = platform.start_registry(&name, &config).await
         {
             self.display.note(&error.to_string());
@@ -299,19 +299,18 @@ impl Engine {
 
     /// Attributes a settings error to the object that specified them.
     fn reject_settings(&self, (component, error): Fallback) -> (ObjectKey, ApplyError) {
-        let described = self.desired.config(component);
-        let key =
-            described.and_then(|(_, config)| start::mentioned_key(&error.to_string(), config));
+        let declared = self.desired.config(component);
+        let key = declared.and_then(|(_, config)| start::mentioned_key(&error.to_string(), config));
         let key = key.map(str::to_owned);
         let message = format!("{error}; running resources are unchanged");
-        (self.desired.object_of(component), ApplyError { message, transient: false, key })
+        (self.desired.object_of(component), ApplyError { message, is_transient: false, key })
     }
 }
 
 /// Waits for a broker to fail and returns the reason.
 async fn broker_failure(platform: Option<&Platform>) -> String {
     match platform {
-        Some(platform) => platform.brokers.failed().await,
+        Some(platform) => platform.brokers.wait_for_failure().await,
         None => std::future::pending().await,
     }
 }

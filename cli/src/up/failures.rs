@@ -14,7 +14,7 @@ use super::status::Status;
 /// Initial retry backoff. Doubles on each failure.
 const BACKOFF: Backoff = Backoff::from_millis(500, 30_000);
 /// Attempts after which a transient failure is reported as stalled.
-const TIMEOUT: u32 = 6;
+const MAX_TRANSIENT_ATTEMPTS: u32 = 6;
 
 /// A change that failed and when to try again.
 #[derive(Debug)]
@@ -23,7 +23,7 @@ struct Failure {
     is_restart: bool,
     error: ApplyError,
     attempts: u32,
-    next: Option<Instant>,
+    retry_at: Option<Instant>,
 }
 
 /// An action and the object that requires it.
@@ -46,19 +46,19 @@ impl Failures {
     /// during which the files may change, for example to restore a topic due for deletion.
     pub(crate) fn due(&self, changes: Vec<Change>, now: Instant) -> (Vec<Change>, Vec<Change>) {
         let is_due = |(key, action): &Change| self.is_due(key, action, now);
-        let (mut due, mut later): (Vec<_>, Vec<_>) = changes.into_iter().partition(is_due);
+        let (mut due, mut deferred): (Vec<_>, Vec<_>) = changes.into_iter().partition(is_due);
         if let Some(at) = due.iter().position(|(_, action)| action.is_restart()) {
             let restart = due.swap_remove(at);
-            later.append(&mut due);
+            deferred.append(&mut due);
             due.push(restart);
         }
-        (due, later)
+        (due, deferred)
     }
 
     fn is_due(&self, key: &ObjectKey, action: &Action, now: Instant) -> bool {
         match self.0.get(key) {
             Some(failure) if failure.action == action.to_string() => {
-                failure.next.is_some_and(|next| next <= now)
+                failure.retry_at.is_some_and(|retry_at| retry_at <= now)
             }
             _ => true,
         }
@@ -66,13 +66,13 @@ impl Failures {
 
     pub(crate) fn add(&mut self, key: ObjectKey, action: &Action, error: ApplyError, now: Instant) {
         let description = action.to_string();
-        let before = self.0.get(&key).filter(|failure| failure.action == description);
-        let attempts = before.map_or(0, |failure| failure.attempts).saturating_add(1);
+        let previous = self.0.get(&key).filter(|failure| failure.action == description);
+        let attempts = previous.map_or(0, |failure| failure.attempts).saturating_add(1);
         let backoff = BACKOFF.delay(attempts);
         // Restarts are disruptive, so retry only when the files change.
         let is_restart = action.is_restart();
-        let next = (!is_restart).then(|| now + backoff);
-        self.0.insert(key, Failure { action: description, is_restart, error, attempts, next });
+        let retry_at = (!is_restart).then(|| now + backoff);
+        self.0.insert(key, Failure { action: description, is_restart, error, attempts, retry_at });
     }
 
     /// Adds failures of `planned` actions to `statuses`. Returns whether a retry is due soon.
@@ -82,13 +82,14 @@ impl Failures {
         desired: &Desired,
         statuses: &mut BTreeMap<ObjectKey, Status>,
     ) -> bool {
-        let mut waiting = false;
+        let mut will_retry = false;
         // A restart is planned for one object and may fail for another.
-        let description =
+        let is_relevant =
             |(key, failure): &(&ObjectKey, &Failure)| failure.is_restart || planned.contains(*key);
-        for (key, failure) in self.0.iter().filter(description) {
-            let is_permanent = !failure.error.transient || failure.attempts >= TIMEOUT;
-            waiting |= !is_permanent;
+        for (key, failure) in self.0.iter().filter(is_relevant) {
+            let is_permanent =
+                !failure.error.is_transient || failure.attempts >= MAX_TRANSIENT_ATTEMPTS;
+            will_retry |= !is_permanent;
             let status = match desired.location(key, failure.error.key.as_deref()) {
                 Some(location) if is_permanent => {
                     Status::stalled(ValidationError::new(location, failure.error.message.clone()))
@@ -100,7 +101,7 @@ impl Failures {
             };
             statuses.insert(key.clone(), status);
         }
-        waiting
+        will_retry
     }
 }
 

@@ -32,7 +32,7 @@ pub(crate) type Content = Result<Arc<str>, FileError>;
 #[derive(Debug)]
 pub(crate) struct Files {
     roots: Vec<PathBuf>,
-    seen: BTreeMap<PathBuf, Fingerprint>,
+    fingerprints: BTreeMap<PathBuf, Fingerprint>,
     contents: BTreeMap<PathBuf, Content>,
 }
 
@@ -45,30 +45,30 @@ struct Fingerprint {
 
 impl Files {
     pub(crate) fn new(roots: Vec<PathBuf>) -> Self {
-        Self { roots, seen: BTreeMap::new(), contents: BTreeMap::new() }
+        Self { roots, fingerprints: BTreeMap::new(), contents: BTreeMap::new() }
     }
 
     /// Rescans the files. Returns whether [`Self::contents`] changed.
     pub(crate) fn refresh(&mut self) -> bool {
         let (fingerprints, mut contents) = self.scan();
         // An unreadable file can become readable without its stamp changing.
-        let all_read = contents.is_empty() && self.contents.values().all(Result::is_ok);
-        if fingerprints == self.seen && all_read && !self.contents.is_empty() {
+        let is_fully_read = contents.is_empty() && self.contents.values().all(Result::is_ok);
+        if fingerprints == self.fingerprints && is_fully_read && !self.contents.is_empty() {
             return false;
         }
         for path in fingerprints.keys() {
             // A new stamp triggers a read, but only different content counts as a change.
-            let unchanged = self.seen.get(path) == fingerprints.get(path);
+            let is_unchanged = self.fingerprints.get(path) == fingerprints.get(path);
             let content = match self.contents.get(path) {
-                Some(known @ Ok(_)) if unchanged => known.clone(),
+                Some(cached @ Ok(_)) if is_unchanged => cached.clone(),
                 _ => read(path),
             };
             contents.insert(path.clone(), content);
         }
-        self.seen = fingerprints;
-        let changed = contents != self.contents;
+        self.fingerprints = fingerprints;
+        let has_changed = contents != self.contents;
         self.contents = contents;
-        changed
+        has_changed
     }
 
     /// Returns the `-f` paths.
@@ -139,9 +139,10 @@ fn is_deleted(path: &Path) -> bool {
 
 /// Returns whether `path` is named like a manifest.
 pub(crate) fn is_manifest(path: &Path) -> bool {
-    let hidden = path.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.'));
+    let is_hidden = path.file_name().is_some_and(|name| name.to_string_lossy().starts_with('.'));
     let extension = path.extension();
-    !hidden && extension.is_some_and(|found| EXTENSIONS.iter().any(|known| found == *known))
+    !is_hidden
+        && extension.is_some_and(|found| EXTENSIONS.iter().any(|supported| found == *supported))
 }
 
 fn fingerprint(metadata: &std::fs::Metadata) -> Fingerprint {

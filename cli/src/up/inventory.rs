@@ -53,9 +53,10 @@ impl Inventory {
     /// # Errors
     /// If a file exists but cannot be read.
     pub(crate) fn load(dir: &Path) -> Result<Self, StateFileError> {
-        let lines: Vec<Entry> = state_file::read_json(dir, FILE)?;
-        let objects =
-            lines.into_iter().map(|line| (ObjectKey::new(line.kind, line.name), line.applied));
+        let entries: Vec<Entry> = state_file::read_json(dir, FILE)?;
+        let objects = entries
+            .into_iter()
+            .map(|entry| (ObjectKey::new(entry.kind, entry.name), entry.applied));
         let settings = LastSettings::load(dir)?;
         Ok(Self { objects: objects.collect(), settings, missing: Missing::default() })
     }
@@ -65,12 +66,12 @@ impl Inventory {
     /// # Errors
     /// If the directory is not writable.
     pub(crate) fn save(&self, dir: &Path) -> Result<(), StateFileError> {
-        let line = |(key, applied): (&ObjectKey, &Applied)| Entry {
+        let to_entry = |(key, applied): (&ObjectKey, &Applied)| Entry {
             kind: key.kind,
             name: key.name.clone(),
             applied: applied.clone(),
         };
-        state_file::write_json(dir, FILE, &self.objects.iter().map(line).collect::<Vec<_>>())
+        state_file::write_json(dir, FILE, &self.objects.iter().map(to_entry).collect::<Vec<_>>())
     }
 
     /// Records an applied object. Returns whether the record changed.
@@ -125,14 +126,14 @@ impl Inventory {
         if !applied.contains(&key) && !self.has_applied(&key, &topic) {
             return self.remove(&key);
         }
-        let delete = object.spec.deletion_policy == crds::DeletionPolicy::Delete;
-        let delete_topic = delete.then(|| topic.clone());
+        let should_delete = object.spec.deletion_policy == crds::DeletionPolicy::Delete;
+        let delete_topic = should_delete.then(|| topic.clone());
         let file = absolute(&object.origin.file);
         self.record(key, Applied { file, topic: Some(topic), delete_topic })
     }
 
     /// Records which objects are missing from the files at `now`.
-    pub(crate) fn compare(&mut self, desired: &Desired, now: Instant) {
+    pub(crate) fn update_missing(&mut self, desired: &Desired, now: Instant) {
         self.missing.update(desired, &self.objects, &self.settings, now);
     }
 

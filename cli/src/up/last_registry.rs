@@ -42,8 +42,8 @@ impl LastRegistry {
                 file: file.clone(),
             });
         }
-        let runs = matches!(state, RegistryState::Running { .. });
-        last.filter(|last| runs || !last.is_removed(desired)).cloned()
+        let is_running = matches!(state, RegistryState::Running { .. });
+        last.filter(|last| is_running || !last.is_removed(desired)).cloned()
     }
 
     pub(super) fn key(&self) -> ObjectKey {

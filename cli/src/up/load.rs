@@ -124,7 +124,7 @@ impl Loaded {
     /// Returns the document's kind. Adds a note and returns `None` for a non-Vltava object.
     fn kind(&mut self, origin: &Origin) -> Result<Option<Kind>, ValidationError> {
         let text = |key: &str| origin.root.get(key).and_then(Node::as_str);
-        let Some(written) = text("kind") else {
+        let Some(kind_name) = text("kind") else {
             return Err(ValidationError::new(
                 origin.at(&["kind"]),
                 format!("'kind' is missing; write one of: {}", kinds()),
@@ -135,7 +135,7 @@ impl Loaded {
                 format!("'apiVersion' is missing; write apiVersion: {}", crds::API_VERSION);
             return Err(ValidationError::new(origin.at(&["apiVersion"]), message));
         };
-        match (Kind::parse(written), api_version == crds::API_VERSION) {
+        match (Kind::parse(kind_name), api_version == crds::API_VERSION) {
             (Some(kind), true) => Ok(Some(kind)),
             (Some(_), false) => {
                 let message =
@@ -143,16 +143,18 @@ impl Loaded {
                 Err(ValidationError::new(origin.at(&["apiVersion"]), message))
             }
             (None, _) if api_version.split('/').next() == Some(crds::GROUP) => {
-                let message = match nearest(written, Kind::ALL.map(Kind::name)) {
-                    Some(near) => format!("unknown kind '{written}'; did you mean '{near}'?"),
-                    None => format!("unknown kind '{written}'; use one of: {}", kinds()),
+                let message = match nearest(kind_name, Kind::ALL.map(Kind::name)) {
+                    Some(suggestion) => {
+                        format!("unknown kind '{kind_name}'; did you mean '{suggestion}'?")
+                    }
+                    None => format!("unknown kind '{kind_name}'; use one of: {}", kinds()),
                 };
                 Err(ValidationError::new(origin.at(&["kind"]), message))
             }
             (None, _) => {
                 let location = origin.at(&["kind"]);
                 self.notes.push(format!(
-                    "{location}: {written} ({api_version}) is left to Kubernetes; vltava up ignores it"
+                    "{location}: {kind_name} ({api_version}) is left to Kubernetes; vltava up ignores it"
                 ));
                 Ok(None)
             }
@@ -184,9 +186,12 @@ fn name(origin: &Origin) -> Result<String, ValidationError> {
 
 /// Returns whether `name` is an RFC 1123 subdomain, as the API server requires.
 fn is_kubernetes_name(name: &str) -> bool {
-    let edge = |c: Option<char>| c.is_some_and(|c| c.is_ascii_lowercase() || c.is_ascii_digit());
+    let is_alphanumeric =
+        |c: Option<char>| c.is_some_and(|c| c.is_ascii_lowercase() || c.is_ascii_digit());
     name.len() <= 253
-        && name.split('.').all(|label| edge(label.chars().next()) && edge(label.chars().last()))
+        && name.split('.').all(|label| {
+            is_alphanumeric(label.chars().next()) && is_alphanumeric(label.chars().last())
+        })
         && name
             .chars()
             .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '-' | '.'))

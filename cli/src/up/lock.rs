@@ -49,8 +49,8 @@ impl Lock {
             Ok(()) => {}
             Err(TryLockError::WouldBlock) => {
                 let mut pid = String::new();
-                let known = file.read_to_string(&mut pid).is_ok() && !pid.trim().is_empty();
-                let pid = if known { pid.trim().to_owned() } else { "unknown".to_owned() };
+                let has_pid = file.read_to_string(&mut pid).is_ok() && !pid.trim().is_empty();
+                let pid = if has_pid { pid.trim().to_owned() } else { "unknown".to_owned() };
                 return Err(LockError::Held { dir: display, pid });
             }
             Err(TryLockError::Error(error)) => return Err(unusable(error)),

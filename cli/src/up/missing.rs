@@ -83,18 +83,18 @@ impl Missing {
         settings: &LastSettings,
         now: Instant,
     ) {
-        let described = desired.keys();
+        let declared = desired.keys();
         let applied = applied.iter().filter(|(key, applied)| {
-            !described.contains(key) && desired.is_removed(key.kind, &applied.file)
+            !declared.contains(key) && desired.is_removed(key.kind, &applied.file)
         });
-        let parts = Component::ALL.into_iter().filter(|component| {
-            let file = settings.of(*component).and_then(|last| last.file.as_deref());
+        let components = Component::ALL.into_iter().filter(|component| {
+            let file = settings.get(*component).and_then(|last| last.file.as_deref());
             desired.config(*component).is_none()
                 && file.is_some_and(|file| desired.is_removed(component.kind(), file))
         });
-        let parts = parts.map(|component| desired.object_of(component));
+        let components = components.map(|component| desired.object_of(component));
         let registry = settings.registry.as_ref().filter(|last| last.is_removed(desired));
-        let keys = applied.map(|(key, _)| key.clone()).chain(parts);
+        let keys = applied.map(|(key, _)| key.clone()).chain(components);
         let missing = keys.chain(registry.map(LastRegistry::key)).map(|key| {
             let since = self.objects.get(&key).map_or(now, |(since, _)| *since);
             (key, (since, now.saturating_duration_since(since)))
@@ -114,7 +114,7 @@ impl Missing {
 }
 
 /// Describes what happens when the grace period ends.
-pub(crate) fn until(consequence: &str) -> String {
+pub(crate) fn grace_period_message(consequence: &str) -> String {
     format!(
         "no file describes it: {consequence} if it is still missing after {} s",
         GRACE_PERIOD.as_secs()

@@ -73,7 +73,7 @@ use futures_util::future::OptionFuture;
 pub(crate) use self::brokers::MAX_BROKERS;
 use self::desired::Desired;
 use self::display::Display;
-use self::engine::{End, Engine};
+use self::engine::{Engine, ExitReason};
 use self::files::Files;
 use self::inventory::Inventory;
 use self::lock::Lock;
@@ -150,7 +150,7 @@ pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result
         query_port: config.query_port,
         admin_port: config.admin_port,
         has_console: config.has_console,
-        finished_files: config.once,
+        is_input_complete: config.once,
     };
     let has_data = bootstrap::has_data(&data_dir);
     let platform = start::first_start(env, &desired, &inventory.settings, has_data).await?;
@@ -192,23 +192,23 @@ pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result
     Ok(code)
 }
 
-fn report_exit(engine: &mut Engine, end: Option<&End>, is_ephemeral: bool) -> ExitCode {
+fn report_exit(engine: &mut Engine, end: Option<&ExitReason>, is_ephemeral: bool) -> ExitCode {
     let Engine { display, platform, .. } = engine;
     match end {
-        Some(End::Stopped) if is_ephemeral => {
+        Some(ExitReason::Stopped) if is_ephemeral => {
             display.finish("stopped; the temporary data is deleted");
             ExitCode::SUCCESS
         }
-        Some(End::Stopped) => {
+        Some(ExitReason::Stopped) => {
             display.finish("stopped; the next start resumes from here");
             ExitCode::SUCCESS
         }
-        Some(End::Drained { stalled: 0 }) => {
+        Some(ExitReason::Drained { stalled: 0 }) => {
             let totals = platform.as_ref().and_then(once::totals).unwrap_or_default();
             display.finish(&format!("done: all input is processed{totals}"));
             ExitCode::SUCCESS
         }
-        Some(End::Drained { stalled }) => {
+        Some(ExitReason::Drained { stalled }) => {
             let objects = status::count(*stalled as u64, "object");
             display.finish(&format!("error: {objects} cannot run; see the errors above"));
             ExitCode::FAILURE

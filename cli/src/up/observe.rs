@@ -12,7 +12,7 @@ use super::desired::{Desired, kafka_name_of};
 use super::platform::{Platform, RunningApp};
 
 /// Number of restarts after which a worker is reported as failed.
-const TIMEOUT: u64 = 3;
+const MAX_RESTARTS: u64 = 3;
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum ObserveError {
@@ -55,21 +55,22 @@ async fn topics(
     let listed = admin.list_topics().await?;
     let mut topics: BTreeMap<String, ActualTopic> =
         listed.into_iter().map(|topic| (topic.name, ActualTopic::default())).collect();
-    let described = desired.topics.values().map(|topic| kafka_name_of(topic).to_owned());
-    let described: Vec<String> = described.filter(|name| topics.contains_key(name)).collect();
-    if described.is_empty() {
+    let declared = desired.topics.values().map(|topic| kafka_name_of(topic).to_owned());
+    let declared: Vec<String> = declared.filter(|name| topics.contains_key(name)).collect();
+    if declared.is_empty() {
         return Ok(topics);
     }
-    for found in admin.describe_topics(&described).await? {
-        if found.error.is_some() {
-            topics.remove(&found.name);
-        } else if let Some(topic) = topics.get_mut(&found.name) {
-            topic.partitions = i32::try_from(found.partitions.len()).unwrap_or(i32::MAX);
-            let replicas = found.partitions.first().map_or(0, |partition| partition.replicas.len());
+    for description in admin.describe_topics(&declared).await? {
+        if description.error.is_some() {
+            topics.remove(&description.name);
+        } else if let Some(topic) = topics.get_mut(&description.name) {
+            topic.partitions = i32::try_from(description.partitions.len()).unwrap_or(i32::MAX);
+            let replicas =
+                description.partitions.first().map_or(0, |partition| partition.replicas.len());
             topic.replicas = i32::try_from(replicas).unwrap_or(i32::MAX);
         }
     }
-    for (name, configs) in admin.describe_topic_configs(&described).await? {
+    for (name, configs) in admin.describe_topic_configs(&declared).await? {
         if let (Some(topic), Ok(configs)) = (topics.get_mut(&name), configs) {
             let overrides = configs.into_iter().filter(client::ConfigEntry::is_of_topic);
             topic.config =
@@ -117,19 +118,19 @@ async fn connectors(platform: &Platform) -> Result<BTreeMap<String, ActualConnec
         // The connector was deleted after it was listed.
         let Ok(info) = herder.info(&name) else { continue };
         let Ok(target) = herder.target(&name) else { continue };
-        let mut found =
+        let mut connector =
             ActualConnector { config: info.config, target, ..ActualConnector::default() };
-        restore_secrets(&mut found.config, platform.submitted.get(&name));
+        restore_secrets(&mut connector.config, platform.submitted.get(&name));
         if let Ok(status) = herder.status(&name) {
-            found.state = status.connector.state.to_owned();
-            found.tasks = status.tasks.iter().map(|task| task.state.to_owned()).collect();
-            found.failure = status.failure().map(first_line);
-            found.note = status.tasks.iter().find_map(|task| task.message.clone());
+            connector.state = status.connector.state.to_owned();
+            connector.tasks = status.tasks.iter().map(|task| task.state.to_owned()).collect();
+            connector.failure = status.failure().map(first_line);
+            connector.note = status.tasks.iter().find_map(|task| task.message.clone());
         }
         if let Ok(Idle::Busy(reason)) = herder.idle(&name).await {
-            found.busy = Some(reason);
+            connector.pending_work = Some(reason);
         }
-        connectors.insert(name, found);
+        connectors.insert(name, connector);
     }
     Ok(connectors)
 }
@@ -157,7 +158,7 @@ fn app(running: &RunningApp) -> ActualApp {
     let state = match status.state {
         WorkerState::Running => AppState::Running,
         // The worker keeps retrying but is unlikely to recover.
-        WorkerState::PendingError if status.restarts >= TIMEOUT => {
+        WorkerState::PendingError if status.restarts >= MAX_RESTARTS => {
             AppState::Failed(status.message.clone().unwrap_or_default())
         }
         WorkerState::Error | WorkerState::NotRunning => {

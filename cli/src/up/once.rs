@@ -12,7 +12,7 @@ use super::object::{Kind, ObjectKey};
 use super::plan::Plan;
 use super::platform::Platform;
 use super::reconcile::connector;
-use super::status::{State, Status, count, grouped};
+use super::status::{State, Status, count, group_digits};
 use super::topological_sort::{Stage, sort_upstream_first};
 
 /// Maximum wait for an app before the next pass.
@@ -24,8 +24,8 @@ pub(crate) async fn is_drained(
     desired: &Desired,
     statuses: &BTreeMap<ObjectKey, Status>,
 ) -> bool {
-    let ready = |stage: &Stage| statuses.get(&stage.key).is_some_and(Status::is_ready);
-    for stage in sort_upstream_first(stages(desired)).iter().filter(|stage| ready(stage)) {
+    let is_ready = |stage: &Stage| statuses.get(&stage.key).is_some_and(Status::is_ready);
+    for stage in sort_upstream_first(stages(desired)).iter().filter(|stage| is_ready(stage)) {
         if !is_done(platform, desired, &stage.key).await {
             tracing::debug!(stage = %stage.key, "is still processing");
             return false;
@@ -44,10 +44,10 @@ pub(crate) async fn delay_apps(
 ) {
     let stages = sort_upstream_first(stages(desired));
     for (index, app) in stages.iter().enumerate() {
-        let starts = |(key, action): &(ObjectKey, Action)| {
+        let is_start = |(key, action): &(ObjectKey, Action)| {
             *key == app.key && matches!(action, Action::StartApp { .. })
         };
-        let Some(start) = plan.actions.iter().position(starts) else { continue };
+        let Some(start) = plan.actions.iter().position(is_start) else { continue };
         for Stage { key, .. } in stages[..index].iter().filter(|stage| stage.may_feed(app)) {
             let has_ended = match statuses.get(key).map(|status| &status.state) {
                 Some(State::Ready) => is_done(platform, desired, key).await,
@@ -72,7 +72,7 @@ pub(crate) fn totals(platform: &Platform) -> Option<String> {
         failed += app.worker.status().failed;
     }
     let (read, [written, late, failed]) =
-        (count(counts.read, "record"), [counts.written, counts.late, failed].map(grouped));
+        (count(counts.read, "record"), [counts.written, counts.late, failed].map(group_digits));
     (!platform.apps.is_empty())
         .then(|| format!("; {read} read, {written} written, {late} late, {failed} failed"))
 }
@@ -98,11 +98,12 @@ fn stages(desired: &Desired) -> Vec<Stage> {
 async fn is_done(platform: &Platform, desired: &Desired, key: &ObjectKey) -> bool {
     match key.kind {
         Kind::Connector => {
-            let suspended = desired
+            let is_suspended = desired
                 .connectors
                 .get(&key.name)
                 .is_some_and(|object| object.spec.state != crds::ConnectorState::Running);
-            suspended || matches!(platform.connect.herder().idle(&key.name).await, Ok(Idle::Idle))
+            is_suspended
+                || matches!(platform.connect.herder().idle(&key.name).await, Ok(Idle::Idle))
         }
         _ => match platform.apps.get(&key.name) {
             Some(app) => {

@@ -78,7 +78,8 @@ pub(crate) fn plan(
         plan.add(key, step);
     } else if let Some(key) = schema_registry::removed(desired, &running.registry) {
         if inventory.missing().is_recent(&key) {
-            plan.statuses.insert(key, Status::reconciling(missing::until("it stops")));
+            plan.statuses
+                .insert(key, Status::reconciling(missing::grace_period_message("it stops")));
         } else if inventory.missing().contains(&key) {
             plan.actions.push((key, Action::StopRegistry));
         } else {
@@ -130,16 +131,17 @@ impl Plan {
     /// The broker and the Connect worker restart together: neither works without the other.
     fn platform(&mut self, desired: &Desired, inventory: &Inventory, running: &Running) {
         let mut desired_config = |component: Component| {
-            let (now, object) = (running.config(component), desired.object_of(component));
+            let (current, object) = (running.config(component), desired.object_of(component));
             if inventory.missing().is_recent(&object) {
-                if !now.is_empty() {
-                    let detail = missing::until("its settings go back to the defaults");
+                if !current.is_empty() {
+                    let detail =
+                        missing::grace_period_message("its settings go back to the defaults");
                     self.statuses.insert(object, Status::reconciling(detail));
                 }
-                return now.clone();
+                return current.clone();
             }
-            let desired_config = desired.settings(component, inventory.settings.of(component));
-            desired_config.unwrap_or_else(|| now.clone())
+            let desired_config = desired.settings(component, inventory.settings.get(component));
+            desired_config.unwrap_or_else(|| current.clone())
         };
         let (broker, worker) =
             (desired_config(Component::Broker), desired_config(Component::Connect));

@@ -45,7 +45,7 @@ pub(crate) struct Environment {
     pub(crate) has_console: bool,
     /// Whether the input is complete: the last line of a file needs no terminator, and apps emit
     /// their open windows.
-    pub(crate) finished_files: bool,
+    pub(crate) is_input_complete: bool,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -147,7 +147,7 @@ impl Platform {
             false => None,
         };
         let worker = streams::Worker::start_with_listener(config, listener).await?;
-        if self.env.finished_files {
+        if self.env.is_input_complete {
             worker.end_input();
         }
         self.apps.insert(app.declared.name.clone(), RunningApp { app: app.clone(), worker });

@@ -34,13 +34,13 @@ impl RecordCounts {
         client: &Client,
         logs: BTreeMap<TopicPartition, Range<i64>>,
     ) {
-        let (mut before, mut pending) = (std::mem::take(&mut self.0), Vec::new());
+        let (mut previous, mut pending) = (std::mem::take(&mut self.0), Vec::new());
         for (partition, log) in logs {
             let is_intact =
                 |count: &Count| count.read.start == log.start && count.read.end <= log.end;
-            let known = before.remove(&partition).filter(is_intact);
+            let cached = previous.remove(&partition).filter(is_intact);
             let mut count =
-                known.unwrap_or(Count { read: log.start..log.start, records: 0, unread: 0 });
+                cached.unwrap_or(Count { read: log.start..log.start, records: 0, unread: 0 });
             count.unread = log.end.abs_diff(count.read.end);
             if count.unread > 0 && log.end - log.start <= MAX_OFFSETS {
                 pending.push(partition.clone());

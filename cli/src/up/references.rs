@@ -6,13 +6,13 @@ use crds::connector::resource::ConnectorSpec;
 
 use super::object::{Declared, Kind, Location, ValidationError};
 
-/// Rejects `object` if its name is already in `known`.
+/// Rejects `object` if its name is already in `existing`.
 pub(crate) fn check_unique<S>(
     kind: Kind,
     object: &Declared<S>,
-    known: &BTreeMap<String, Declared<S>>,
+    existing: &BTreeMap<String, Declared<S>>,
 ) -> Result<(), ValidationError> {
-    match known.get(&object.name) {
+    match existing.get(&object.name) {
         Some(first) => Err(duplicate_error(
             kind,
             &object.name,
@@ -53,7 +53,7 @@ impl References {
 
     /// Checks a connector's references. One with dedicated workers also runs on the single local
     /// worker.
-    pub(crate) fn of_connector(
+    pub(crate) fn check_connector(
         &mut self,
         connector: &Declared<ConnectorSpec>,
     ) -> Result<(), ValidationError> {
@@ -75,20 +75,20 @@ impl References {
 }
 
 fn check_reference(
-    known: &mut Option<(String, Location)>,
+    existing: &mut Option<(String, Location)>,
     kind: &str,
     name: &str,
     location: Location,
 ) -> Result<(), ValidationError> {
-    match known {
+    match existing {
         None => {
-            *known = Some((name.to_owned(), location));
+            *existing = Some((name.to_owned(), location));
             Ok(())
         }
-        Some((only, _)) if only == name => Ok(()),
-        Some((only, first)) => Err(ValidationError::new(
+        Some((expected, _)) if expected == name => Ok(()),
+        Some((expected, first)) => Err(ValidationError::new(
             location,
-            format!("{kind} '{name}' is not here; write '{only}', the one at {first}"),
+            format!("{kind} '{name}' is not here; write '{expected}', the one at {first}"),
         )),
     }
 }

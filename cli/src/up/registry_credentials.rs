@@ -19,8 +19,9 @@ pub(crate) fn add(spec: &AppSpec, user_info: Option<&str>) -> Result<AppSpec, Ma
         let user_info = user_info.trim_end_matches(['\r', '\n']);
         let (user, password) = user_info.split_once(':').ok_or(Malformed)?;
         // Leave an invalid URL for the compiler to report.
-        let with = |url: &str| with_user(url, user, password).unwrap_or_else(|| url.to_owned());
-        registry.url = registry.url.split(',').map(with).collect::<Vec<_>>().join(",");
+        let add_credentials =
+            |url: &str| with_user(url, user, password).unwrap_or_else(|| url.to_owned());
+        registry.url = registry.url.split(',').map(add_credentials).collect::<Vec<_>>().join(",");
     }
     Ok(spec)
 }

@@ -18,8 +18,8 @@ impl Desired {
     /// Returns the SchemaRegistry's name, even if its spec is invalid.
     pub(crate) fn registry_name(&self) -> Option<&str> {
         let mut keys = self.files.keys().filter(|key| key.kind == Kind::SchemaRegistry);
-        let described = self.registry.as_ref().map(|registry| &registry.name);
-        described.or_else(|| keys.next().map(|key| &key.name)).map(String::as_str)
+        let declared = self.registry.as_ref().map(|registry| &registry.name);
+        declared.or_else(|| keys.next().map(|key| &key.name)).map(String::as_str)
     }
 
     /// Records a running but undeclared registry. Its file may be partly saved, so connectors must
@@ -33,9 +33,9 @@ impl Desired {
         let name = self.registry_name().or(self.absent_registry.as_deref());
         let Some(service) = name.map(service_name) else { return };
         let replace = |config: &mut Config| replace_urls(config, &service, address);
-        let by_worker = self.connect.as_mut().is_some_and(|c| replace(&mut c.spec.config));
+        let is_inherited = self.connect.as_mut().is_some_and(|c| replace(&mut c.spec.config));
         for (name, connector) in &mut self.connectors {
-            if replace(&mut connector.spec.config) || by_worker {
+            if replace(&mut connector.spec.config) || is_inherited {
                 self.registry_clients.insert(name.clone());
             }
         }
@@ -62,7 +62,7 @@ fn replace_urls(config: &mut Config, service: &str, address: SocketAddr) -> bool
 }
 
 fn replace_url(urls: &mut String, service: &str, address: SocketAddr) -> bool {
-    let is_replaced = urls.split(',').any(|url| is_of_service(url, service));
+    let is_replaced = urls.split(',').any(|url| is_service_url(url, service));
     if is_replaced {
         *urls = format!("http://{address}");
     }
@@ -71,7 +71,7 @@ fn replace_url(urls: &mut String, service: &str, address: SocketAddr) -> bool {
 
 /// Returns whether the host is `SERVICE` or `SERVICE.NAMESPACE.svc`, optionally with the cluster
 /// domain. `SERVICE.NAMESPACE` could be an external host.
-fn is_of_service(url: &str, service: &str) -> bool {
+fn is_service_url(url: &str, service: &str) -> bool {
     let Ok(url) = reqwest::Url::parse(url.trim()) else { return false };
     let mut labels = url.host_str().unwrap_or_default().split('.');
     url.scheme() == "http"

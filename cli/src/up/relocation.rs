@@ -61,7 +61,7 @@ pub(super) fn relocation(
     from: &Path,
     data_dir: &Path,
 ) -> Option<Relocation> {
-    let (FileRole::Source, to) = file::of(connector)? else { return None };
+    let (FileRole::Source, to) = file::role_and_path(connector)? else { return None };
     if file::was_same_file(from, &to) {
         return Some(Relocation::Moved(to));
     }
@@ -80,7 +80,7 @@ async fn is_new_copy(herder: &Herder, name: &str, from: &str, to: &Path) -> bool
     let offsets = herder.offsets(name).await.unwrap_or_default();
     let position = |path: &str| {
         let is_file =
-            |one: &&ConnectorOffset| one.partition.get(FILENAME).is_some_and(|it| it == path);
+            |offset: &&ConnectorOffset| offset.partition.get(FILENAME).is_some_and(|it| it == path);
         offsets.iter().find(is_file)?.offset.as_ref()?.get(POSITION)?.as_u64()
     };
     position(&to.display().to_string()).is_none()
@@ -118,10 +118,10 @@ fn moved_dir<'a>(old: &Path, new: &'a Path) -> &'a Path {
 async fn copy_offset(herder: &Herder, name: &str, from: &str, to: &str) -> Result<(), HerderError> {
     herder.set_target(name, TargetState::Stopped).await?;
     let mut offsets = herder.offsets(name).await?;
-    offsets.retain(|one| one.partition.get(FILENAME).is_some_and(|file| file == from));
-    let renamed = |mut one: ConnectorOffset| {
-        one.partition.insert(FILENAME.to_owned(), to.into());
-        one
+    offsets.retain(|offset| offset.partition.get(FILENAME).is_some_and(|file| file == from));
+    let renamed = |mut offset: ConnectorOffset| {
+        offset.partition.insert(FILENAME.to_owned(), to.into());
+        offset
     };
     herder.alter_offsets(name, offsets.into_iter().map(renamed).collect()).await
 }

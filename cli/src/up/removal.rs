@@ -25,15 +25,16 @@ impl Plan {
             let paths =
                 [missing::canonicalize(&applied.file), missing::canonicalize_parent(&applied.file)];
             let is_broken = |unreadable| paths.iter().any(|path| path.starts_with(&unreadable));
-            let unknown =
+            let is_unreadable =
                 desired.unreadable.iter().map(|path| missing::canonicalize(path)).any(is_broken);
-            if declared.contains(key) || unknown {
+            if declared.contains(key) || is_unreadable {
                 continue;
             }
             match removal(key, applied, desired, actual, inventory) {
                 Removal::Now(action) => self.actions.push((key.clone(), action)),
                 Removal::Deferred(topic) => {
-                    let detail = missing::until(&format!("topic {topic} is deleted"));
+                    let detail =
+                        missing::grace_period_message(&format!("topic {topic} is deleted"));
                     self.statuses.insert(key.clone(), Status::reconciling(detail));
                 }
                 Removal::Retained => {
@@ -83,7 +84,7 @@ fn removal(
             if actual.topics.contains_key(topic) && desired.topic_object(topic).is_none() =>
         {
             let is_unlisted = |key| !inventory.missing().contains(key);
-            if is_unlisted(key) || others(key, topic, inventory).any(is_unlisted) {
+            if is_unlisted(key) || other_owners(key, topic, inventory).any(is_unlisted) {
                 Removal::Unknown
             } else if inventory.missing().is_recent(key) {
                 Removal::Deferred(topic.clone())
@@ -113,12 +114,12 @@ fn retained_note(name: &str, applied: &Applied, connect_url: &str) -> String {
 }
 
 /// Returns other objects that declared the same topic, for example in another run.
-fn others<'a>(
+fn other_owners<'a>(
     key: &'a ObjectKey,
     topic: &'a str,
     inventory: &'a Inventory,
 ) -> impl Iterator<Item = &'a ObjectKey> {
     let objects = inventory.objects().filter(move |(other, _)| *other != key);
-    let same = objects.filter(move |(_, other)| other.delete_topic.as_deref() == Some(topic));
-    same.map(|(other, _)| other)
+    let owners = objects.filter(move |(_, other)| other.delete_topic.as_deref() == Some(topic));
+    owners.map(|(other, _)| other)
 }

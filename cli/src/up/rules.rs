@@ -69,10 +69,12 @@ fn walk(schema: &Json, node: &Node, at: Position, name: &str) -> Result<(), Viol
     if matches!(node.value, Value::Null) {
         return Ok(());
     }
-    bounds(schema, node).and_then(|()| rules(schema, node)).map_err(|error| match error {
-        ConstraintError::Custom(message) => Violation { at, message },
-        error => Violation { at, message: format!("{name} {error}") },
-    })?;
+    check_bounds(schema, node).and_then(|()| check_rules(schema, node)).map_err(
+        |error| match error {
+            ConstraintError::Custom(message) => Violation { at, message },
+            error => Violation { at, message: format!("{name} {error}") },
+        },
+    )?;
     match &node.value {
         Value::Map(entries) => entries.iter().try_for_each(|entry| walk_entry(schema, entry)),
         Value::List(items) => {
@@ -98,10 +100,10 @@ fn walk_entry(schema: &Json, entry: &Entry) -> Result<(), Violation> {
     walk(inner, &entry.node, at, &format!("'{}'", entry.key))
 }
 
-fn bounds(schema: &Json, node: &Node) -> Result<(), ConstraintError> {
+fn check_bounds(schema: &Json, node: &Node) -> Result<(), ConstraintError> {
     let number = |key: &str| schema.get(key).and_then(Json::as_f64);
     let count = |key: &str| schema.get(key).and_then(Json::as_u64);
-    let sized = |len: usize, min: &str, max: &str, unit: &'static str| {
+    let check_length = |len: usize, min: &str, max: &str, unit: &'static str| {
         let len = len as u64;
         match (count(min), count(max)) {
             (Some(min), _) if len < min => Err(ConstraintError::TooShort { min, unit, len }),
@@ -123,7 +125,7 @@ fn bounds(schema: &Json, node: &Node) -> Result<(), ConstraintError> {
             }
         }
         Value::String(text) => {
-            sized(text.chars().count(), "minLength", "maxLength", "characters")?;
+            check_length(text.chars().count(), "minLength", "maxLength", "characters")?;
             match schema.get("pattern").and_then(Json::as_str) {
                 Some(pattern) if !matches(pattern, text) => Err(ConstraintError::Pattern {
                     pattern: pattern.to_owned(),
@@ -132,8 +134,10 @@ fn bounds(schema: &Json, node: &Node) -> Result<(), ConstraintError> {
                 _ => Ok(()),
             }
         }
-        Value::List(items) => sized(items.len(), "minItems", "maxItems", "items"),
-        Value::Map(entries) => sized(entries.len(), "minProperties", "maxProperties", "keys"),
+        Value::List(items) => check_length(items.len(), "minItems", "maxItems", "items"),
+        Value::Map(entries) => {
+            check_length(entries.len(), "minProperties", "maxProperties", "keys")
+        }
         _ => Ok(()),
     }
 }
@@ -146,7 +150,7 @@ fn matches(pattern: &str, text: &str) -> bool {
     !matches!(program.execute(&context), Ok(cel::Value::Bool(false)))
 }
 
-fn rules(schema: &Json, node: &Node) -> Result<(), ConstraintError> {
+fn check_rules(schema: &Json, node: &Node) -> Result<(), ConstraintError> {
     let rules = schema.get("x-kubernetes-validations").and_then(Json::as_array);
     for rule in rules.into_iter().flatten() {
         let Some(source) = rule.get("rule").and_then(Json::as_str) else { continue };

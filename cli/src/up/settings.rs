@@ -68,7 +68,7 @@ impl LastSettings {
         state_file::read_json(dir, FILE)
     }
 
-    pub(crate) fn of(&self, component: Component) -> Option<&KnownGood> {
+    pub(crate) fn get(&self, component: Component) -> Option<&KnownGood> {
         match component {
             Component::Broker => self.broker.as_ref(),
             Component::Connect => self.connect.as_ref(),
@@ -85,23 +85,26 @@ impl LastSettings {
         desired: &Desired,
         running: &Running,
     ) -> Result<(), StateFileError> {
-        let now = |component: Component| {
+        let snapshot = |component: Component| {
             let config = running.config(component);
-            let described =
+            let declared =
                 desired.config(component).filter(|(_, desired_config)| *desired_config == config);
-            let before = self.of(component).filter(|last| last.config == *config);
-            let file = match described {
+            let previous = self.get(component).filter(|last| last.config == *config);
+            let file = match declared {
                 Some((origin, _)) => Some(absolute(&origin.file)),
-                None => before.and_then(|last| last.file.clone()),
+                None => previous.and_then(|last| last.file.clone()),
             };
             Some(KnownGood { file, config: config.clone() })
         };
         let registry = LastRegistry::next(self.registry.as_ref(), desired, &running.registry);
-        let now =
-            Self { broker: now(Component::Broker), connect: now(Component::Connect), registry };
-        if now != *self {
-            state_file::write_json(dir, FILE, &now)?;
-            *self = now;
+        let current = Self {
+            broker: snapshot(Component::Broker),
+            connect: snapshot(Component::Connect),
+            registry,
+        };
+        if current != *self {
+            state_file::write_json(dir, FILE, &current)?;
+            *self = current;
         }
         Ok(())
     }
@@ -110,7 +113,7 @@ impl LastSettings {
 /// Returns notes about startup settings that none of the given files declares.
 pub(crate) fn notes(desired: &Desired, last: &LastSettings, running: &Running) -> Vec<String> {
     let note = |component: Component| {
-        let known_good = last.of(component).filter(|known_good| !known_good.config.is_empty())?;
+        let known_good = last.get(component).filter(|known_good| !known_good.config.is_empty())?;
         let (kind, file) = (component.kind().name(), known_good.file.as_ref()?.display());
         Some(if running.config(component).is_empty() {
             format!("the {kind} in {file} was removed: its settings revert to the defaults")
@@ -118,8 +121,9 @@ pub(crate) fn notes(desired: &Desired, last: &LastSettings, running: &Running) -
             format!("the settings of the {kind} in {file} stay as they were")
         })
     };
-    let parts = Component::ALL.into_iter().filter(|component| desired.config(*component).is_none());
-    parts.filter_map(note).collect()
+    let components =
+        Component::ALL.into_iter().filter(|component| desired.config(*component).is_none());
+    components.filter_map(note).collect()
 }
 
 impl Desired {

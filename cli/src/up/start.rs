@@ -6,7 +6,7 @@ use super::platform::{Environment, Platform, PlatformError};
 use super::settings::{Component, Config, KnownGood, LastSettings};
 
 /// Explains why the defaults are not used as a fallback.
-const UNKNOWN: &str = "the previous settings are unknown, and the defaults could delete records or restart \
+const NO_FALLBACK_REASON: &str = "the previous settings are unknown, and the defaults could delete records or restart \
      processing from the beginning";
 
 /// Preferred and fallback settings of a component.
@@ -28,7 +28,7 @@ pub(crate) type Fallback = (Component, PlatformError);
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum StartError {
-    #[error("{0}; {UNKNOWN}")]
+    #[error("{0}; {NO_FALLBACK_REASON}")]
     Settings(ValidationError),
     #[error(transparent)]
     Platform(#[from] PlatformError),
@@ -76,12 +76,12 @@ pub(crate) async fn first_start(
     last: &LastSettings,
     has_data: bool,
 ) -> Result<Platform, StartError> {
-    let choose = |component| choose(component, desired, last.of(component), has_data);
+    let choose = |component| choose(component, desired, last.get(component), has_data);
     let (broker, connect) = (choose(Component::Broker)?, choose(Component::Connect)?);
     match start(env, broker, connect).await {
         Ok((platform, _)) => Ok(platform),
         Err(error) => Err(match desired.locate_error(&error) {
-            Some(validation_error) if last.of(error.component()).is_none() => {
+            Some(validation_error) if last.get(error.component()).is_none() => {
                 StartError::Settings(validation_error)
             }
             _ => error.into(),
@@ -106,8 +106,8 @@ pub(super) fn choose(
         (Some(config), fallback) => Ok(Candidates::new(config, fallback)),
         (None, Some(config)) => Ok(Candidates::new(config, None)),
         (None, None) => {
-            let of_kind = desired.rejected.iter().find(|(key, _)| key.kind == component.kind());
-            let error = of_kind.map(|(_, error)| error).or(desired.unidentified.first());
+            let rejected = desired.rejected.iter().find(|(key, _)| key.kind == component.kind());
+            let error = rejected.map(|(_, error)| error).or(desired.unidentified.first());
             match error {
                 Some(error) => Err(StartError::Settings(error.clone())),
                 None => Ok(Candidates::new(Config::new(), None)),
@@ -135,6 +135,6 @@ impl Desired {
 
 /// Returns the key mentioned in `message`. One key may be a substring of another.
 pub(crate) fn mentioned_key<'a>(message: &str, config: &'a Config) -> Option<&'a str> {
-    let named = config.keys().filter(|key| message.contains(key.as_str()));
-    named.max_by_key(|key| key.len()).map(String::as_str)
+    let mentioned = config.keys().filter(|key| message.contains(key.as_str()));
+    mentioned.max_by_key(|key| key.len()).map(String::as_str)
 }

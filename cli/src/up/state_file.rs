@@ -57,13 +57,13 @@ pub(crate) fn read_json<T: DeserializeOwned + Default>(
 /// # Errors
 /// If the directory is not writable.
 pub(crate) fn write(dir: &Path, name: &str, bytes: &[u8]) -> Result<(), StateFileError> {
-    let (path, next) = (dir.join(name), dir.join(format!("{name}.next")));
+    let (path, temp_path) = (dir.join(name), dir.join(format!("{name}.next")));
     let options =
-        || OpenOptions::new().write(true).create(true).truncate(true).mode(MODE).open(&next);
+        || OpenOptions::new().write(true).create(true).truncate(true).mode(MODE).open(&temp_path);
     let written = options().and_then(|mut file| {
         file.write_all(bytes)?;
         file.sync_all()?;
-        std::fs::rename(&next, &path)?;
+        std::fs::rename(&temp_path, &path)?;
         File::open(dir)?.sync_all()
     });
     written.map_err(|error| StateFileError::new("write", &path, reason(&error)))
@@ -78,6 +78,6 @@ pub(crate) fn write_json(
     name: &str,
     value: &impl Serialize,
 ) -> Result<(), StateFileError> {
-    let failed = |error| StateFileError::new("write", &dir.join(name), error);
-    write(dir, name, &serde_json::to_vec_pretty(value).map_err(failed)?)
+    let write_error = |error| StateFileError::new("write", &dir.join(name), error);
+    write(dir, name, &serde_json::to_vec_pretty(value).map_err(write_error)?)
 }

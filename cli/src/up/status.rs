@@ -11,7 +11,7 @@ pub(crate) enum State {
 }
 
 impl State {
-    pub(crate) fn word(&self) -> &'static str {
+    pub(crate) fn as_str(&self) -> &'static str {
         match self {
             Self::Reconciling => "Reconciling",
             Self::Ready => "Ready",
@@ -48,12 +48,12 @@ impl Status {
 }
 
 /// Formats a count: `1 partition`, `2 partitions`.
-pub(crate) fn count(number: u64, one: &str) -> String {
-    if number == 1 { format!("1 {one}") } else { format!("{} {one}s", grouped(number)) }
+pub(crate) fn count(number: u64, noun: &str) -> String {
+    if number == 1 { format!("1 {noun}") } else { format!("{} {noun}s", group_digits(number)) }
 }
 
 /// Formats a number with thousands separators.
-pub(crate) fn grouped(number: u64) -> String {
+pub(crate) fn group_digits(number: u64) -> String {
     let digits = number.to_string();
     let mut out = String::with_capacity(digits.len() + digits.len() / 3);
     for (index, digit) in digits.chars().enumerate() {
@@ -74,6 +74,6 @@ mod tests {
         assert_eq!(count(1, "record"), "1 record");
         assert_eq!(count(0, "record"), "0 records");
         assert_eq!(count(1234567, "record"), "1,234,567 records");
-        assert_eq!(grouped(999), "999");
+        assert_eq!(group_digits(999), "999");
     }
 }

@@ -35,10 +35,11 @@ pub(crate) fn availability(
             ),
         ));
     }
-    let known =
+    let candidates =
         desired.topics.values().map(kafka_name_of).chain(actual.topics.keys().map(String::as_str));
-    let hint = match crate::yaml::nearest(topic, known.filter(|name| !name.starts_with("__"))) {
-        Some(near) => format!("did you mean '{near}'? Else add a Topic object"),
+    let hint = match crate::yaml::nearest(topic, candidates.filter(|name| !name.starts_with("__")))
+    {
+        Some(suggestion) => format!("did you mean '{suggestion}'? Else add a Topic object"),
         None => "add a Topic object for it".to_owned(),
     };
     Availability::Missing(ValidationError::new(

@@ -18,8 +18,8 @@ pub(crate) struct Stage {
 
 impl Stage {
     pub(crate) fn may_feed(&self, reader: &Stage) -> bool {
-        let writes = self.writes_any || !self.outputs.is_empty();
-        (reader.reads_any && writes)
+        let has_outputs = self.writes_any || !self.outputs.is_empty();
+        (reader.reads_any && has_outputs)
             || (self.writes_any && !reader.inputs.is_empty())
             || !self.outputs.is_disjoint(&reader.inputs)
     }
@@ -33,10 +33,10 @@ pub(crate) fn sort_upstream_first(mut stages: Vec<Stage>) -> Vec<Stage> {
     stages.sort_by(|a, b| a.key.cmp(&b.key));
     let mut ordered: Vec<Stage> = Vec::with_capacity(stages.len());
     while !stages.is_empty() {
-        let waits = |stage: &Stage| {
+        let has_upstream = |stage: &Stage| {
             stages.iter().any(|other| other.key != stage.key && other.may_feed(stage))
         };
-        let next = stages.iter().position(|stage| !waits(stage)).unwrap_or(0);
+        let next = stages.iter().position(|stage| !has_upstream(stage)).unwrap_or(0);
         ordered.push(stages.remove(next));
     }
     ordered

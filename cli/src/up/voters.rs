@@ -74,9 +74,9 @@ async fn apply_next_change(
         None => return Ok(true),
         Some(Change::Remove(voter)) => admin.remove_raft_voter(&voter).await?,
         Some(Change::Add(voter)) => {
-            let at = usize::try_from(voter.id).ok().and_then(|id| addrs.get(id));
+            let addr = usize::try_from(voter.id).ok().and_then(|id| addrs.get(id));
             let (host, port) =
-                at.map_or_else(Default::default, |at| (at.ip().to_string(), at.port()));
+                addr.map_or_else(Default::default, |addr| (addr.ip().to_string(), addr.port()));
             admin.add_raft_voter(&voter, &host, port).await?;
         }
     }

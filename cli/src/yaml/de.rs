@@ -74,11 +74,11 @@ impl de::Error for DeserializeError {
     }
 }
 
-fn unknown(kind: &str, word: &str, known: &[&str]) -> String {
-    match (nearest(word, known.iter().copied()), known) {
-        (Some(near), _) => format!("unknown {kind} '{word}'; did you mean '{near}'?"),
+fn unknown(kind: &str, word: &str, expected: &[&str]) -> String {
+    match (nearest(word, expected.iter().copied()), expected) {
+        (Some(suggestion), _) => format!("unknown {kind} '{word}'; did you mean '{suggestion}'?"),
         (None, []) => format!("unknown {kind} '{word}'; remove it"),
-        (None, _) => format!("unknown {kind} '{word}'; use one of: {}", known.join(", ")),
+        (None, _) => format!("unknown {kind} '{word}'; use one of: {}", expected.join(", ")),
     }
 }
 

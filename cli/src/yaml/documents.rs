@@ -81,9 +81,12 @@ fn split(text: &str) -> Vec<(u32, &str)> {
         let next = offset + line.len();
         if is_marker(line, "---") {
             parts.push((start_line, &text[start..offset]));
-            let inline = !line[3..].trim().is_empty();
-            (start, start_line) =
-                if inline { (offset + 3, line_number) } else { (next, line_number + 1) };
+            let has_inline_content = !line[3..].trim().is_empty();
+            (start, start_line) = if has_inline_content {
+                (offset + 3, line_number)
+            } else {
+                (next, line_number + 1)
+            };
         } else if is_marker(line, "...") {
             parts.push((start_line, &text[start..offset]));
             (start, start_line) = (next, line_number + 1);

@@ -17,7 +17,7 @@ pub(crate) struct Position {
 impl Position {
     pub(crate) const START: Self = Self { line: 1, column: 1 };
 
-    fn of(location: serde_saphyr::Location) -> Self {
+    fn from_location(location: serde_saphyr::Location) -> Self {
         let count = |n: u64| u32::try_from(n.max(1)).unwrap_or(u32::MAX);
         Self { line: count(location.line()), column: count(location.column()) }
     }
@@ -124,7 +124,7 @@ impl Node {
 
 impl From<Spanned<Value>> for Node {
     fn from(spanned: Spanned<Value>) -> Self {
-        Self { at: Position::of(spanned.referenced), value: spanned.value }
+        Self { at: Position::from_location(spanned.referenced), value: spanned.value }
     }
 }
 

@@ -104,7 +104,7 @@ impl Context {
     }
 
     /// Completes a change: the browser loads `url` and shows `notice`.
-    pub(crate) fn done(&self, url: &str, notice: &str) -> Response {
+    pub(crate) fn redirect_with_notice(&self, url: &str, notice: &str) -> Response {
         ([("vltava-notice", ui::segment(notice))], self.browser.redirect(url)).into_response()
     }
 

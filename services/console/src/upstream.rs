@@ -96,10 +96,10 @@ impl Upstream {
         if let Some(body) = body {
             request = request.json(body);
         }
-        let failed = |error: reqwest::Error| self.failure(&error.without_url());
-        let mut response = request.send().await.map_err(failed)?;
+        let request_error = |error: reqwest::Error| self.failure(&error.without_url());
+        let mut response = request.send().await.map_err(request_error)?;
         let mut body = Vec::new();
-        while let Some(chunk) = response.chunk().await.map_err(failed)? {
+        while let Some(chunk) = response.chunk().await.map_err(request_error)? {
             if body.len() + chunk.len() > MAX_RESPONSE_BYTES {
                 return Err(self.failure(&Error::unavailable("the response is too large")));
             }

@@ -69,22 +69,23 @@ impl Registry {
         })?;
         let client_config = ClientConfig::new(&config.bootstrap).with_client_id("schema-registry");
         client_config.validate().map_err(|error| StartError::Config(error.to_string()))?;
-        let wrong = |error: SettingsError| StartError::Config(error.to_string());
+        let config_error = |error: SettingsError| StartError::Config(error.to_string());
         let properties = config.client_properties();
-        let security = ClientSecurity::from_properties(&properties).map_err(wrong)?;
-        let access = Access::new(&properties, &config.bootstrap).map_err(wrong)?;
+        let security = ClientSecurity::from_properties(&properties).map_err(config_error)?;
+        let access = Access::new(&properties, &config.bootstrap).map_err(config_error)?;
         let access =
             access.map(|access| Arc::new(TopicAccess { access, topic: config.topic.clone() }));
-        let forwarder = rest::forwarder(&properties).map_err(wrong)?;
-        let failed = |source| StartError::Listen { address: config.listen, source };
-        let listener = TcpListener::bind(config.listen).await.map_err(failed)?;
-        let addr = listener.local_addr().map_err(failed)?;
-        let requires_tls = access.as_ref().is_some_and(|of_topic| of_topic.access.requires_tls());
+        let forwarder = rest::forwarder(&properties).map_err(config_error)?;
+        let listen_error = |source| StartError::Listen { address: config.listen, source };
+        let listener = TcpListener::bind(config.listen).await.map_err(listen_error)?;
+        let addr = listener.local_addr().map_err(listen_error)?;
+        let requires_tls =
+            access.as_ref().is_some_and(|topic_access| topic_access.access.requires_tls());
         let url = advertised_url(config.advertised_url.as_deref(), addr, requires_tls)?;
         let guard = Guard::new(addr, url.as_deref());
 
         let stop = CancellationToken::new();
-        let running = stop.clone().drop_guard();
+        let stop_guard = stop.clone().drop_guard();
         let store = Store::open(
             Client::with_security(client_config, security),
             &config,
@@ -94,14 +95,14 @@ impl Registry {
         )
         .await?;
         let router = rest::router(Arc::clone(&store), forwarder, guard, access.clone());
-        let served = tokio::spawn(async move {
+        let task = tokio::spawn(async move {
             // Requests that are being handled still need the store.
-            let access = access.as_ref().map(|of_topic| &of_topic.access);
+            let access = access.as_ref().map(|topic_access| &topic_access.access);
             let serve = http_login::serve(access, listener, router, LIMITS, stop);
             tokio::select! { () = serve => {}, () = store.lead() => {} }
             store.close().await;
         });
-        Ok(RegistryHandle { addr, running, served })
+        Ok(RegistryHandle { addr, stop_guard, task })
     }
 }
 
@@ -109,8 +110,8 @@ impl Registry {
 #[derive(Debug)]
 pub struct RegistryHandle {
     addr: SocketAddr,
-    running: DropGuard,
-    served: JoinHandle<()>,
+    stop_guard: DropGuard,
+    task: JoinHandle<()>,
 }
 
 impl RegistryHandle {
@@ -122,8 +123,8 @@ impl RegistryHandle {
     /// Completes in-flight requests and leaves the group, so that another instance takes over
     /// immediately.
     pub async fn shutdown(self) {
-        drop(self.running);
-        if let Err(error) = self.served.await {
+        drop(self.stop_guard);
+        if let Err(error) = self.task.await {
             tracing::error!(%error, "the schema registry did not stop cleanly");
         }
     }
@@ -131,15 +132,15 @@ impl RegistryHandle {
 
 /// Returns `None` if the instance has no known reachable address.
 fn advertised_url(
-    given: Option<&str>,
+    configured: Option<&str>,
     addr: SocketAddr,
     requires_tls: bool,
 ) -> Result<Option<String>, StartError> {
     let scheme = if requires_tls { "https" } else { "http" };
-    let Some(given) = given else {
+    let Some(configured) = configured else {
         return Ok((!addr.ip().is_unspecified()).then(|| format!("{scheme}://{addr}")));
     };
-    let url = reqwest::Url::parse(given.trim()).ok().filter(|url| {
+    let url = reqwest::Url::parse(configured.trim()).ok().filter(|url| {
         let is_bare = url.as_str() == format!("{}/", url.origin().ascii_serialization());
         is_bare && ["http", scheme].contains(&url.scheme())
     });

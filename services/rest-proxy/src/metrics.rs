@@ -53,9 +53,9 @@ impl Metrics {
         Metrics { registry, requests, durations, produced, failed, consumed, instances, sessions }
     }
 
-    pub(crate) fn count_request(&self, status: u16, took: Duration) {
+    pub(crate) fn count_request(&self, status: u16, duration: Duration) {
         self.requests.get_or_create(&[("status", status)]).inc();
-        self.durations.observe(took.as_secs_f64());
+        self.durations.observe(duration.as_secs_f64());
     }
 
     pub(crate) fn text(&self) -> Result<String, std::fmt::Error> {

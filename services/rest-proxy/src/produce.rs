@@ -65,10 +65,11 @@ impl Sent {
         while let Some(rest) = records.get(sent.len()..)
             && let Err(error) = session.producer.send_all(rest, &mut sent.deliveries).await
         {
-            let is_alone =
+            let is_record_error =
                 error.is_about_record() || matches!(error, ProduceError::UnknownPartition(_));
-            let (first, end) = (sent.len(), if is_alone { sent.len() + 1 } else { records.len() });
-            sent.rejected.extend((first..end).map(|at| (at, error.clone())));
+            let (first, end) =
+                (sent.len(), if is_record_error { sent.len() + 1 } else { records.len() });
+            sent.rejected.extend((first..end).map(|position| (position, error.clone())));
         }
         sent
     }
@@ -81,9 +82,11 @@ impl Sent {
     pub(crate) async fn outcomes(self, metrics: &Metrics) -> Vec<Outcome> {
         let (count, mut accepted) = (self.len(), self.deliveries.results().await.into_iter());
         let mut rejected = self.rejected.into_iter().peekable();
-        let all = (0..count).filter_map(|at| match rejected.next_if(|(index, _)| *index == at) {
-            Some((_, error)) => Some(Err(error)),
-            None => accepted.next(),
+        let all = (0..count).filter_map(|position| {
+            match rejected.next_if(|(index, _)| *index == position) {
+                Some((_, error)) => Some(Err(error)),
+                None => accepted.next(),
+            }
         });
         let all: Vec<Outcome> = all.map(|outcome| Ok(outcome?)).collect();
         let written = all.iter().flatten().count();

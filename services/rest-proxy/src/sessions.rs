@@ -34,18 +34,18 @@ pub(crate) struct Session {
 
 impl Session {
     pub(crate) async fn cluster_id(&self) -> Result<&str, RestError> {
-        let authenticate = async || {
+        let fetch_id = async || {
             let cluster = self.client.admin().describe_cluster().await?;
             Ok::<_, RestError>(cluster.cluster_id.unwrap_or_default())
         };
-        Ok(self.cluster_id.get_or_try_init(authenticate).await?)
+        Ok(self.cluster_id.get_or_try_init(fetch_id).await?)
     }
 }
 
 struct Entry {
     session: Arc<OnceCell<Arc<Session>>>,
-    created: Instant,
-    used: Instant,
+    created_at: Instant,
+    last_used_at: Instant,
 }
 
 pub(crate) struct Sessions {
@@ -101,7 +101,7 @@ impl Sessions {
         Ok(Some(access.user(request).await?.principal))
     }
 
-    pub(crate) async fn of(
+    pub(crate) async fn get_or_open(
         &self,
         request: &Parts,
     ) -> Result<(Option<Principal>, Arc<Session>), RestError> {
@@ -118,16 +118,16 @@ impl Sessions {
         if all.len() >= self.limit
             && !all.contains_key(&login)
             && let Some(oldest) =
-                all.iter().min_by_key(|(_, it)| it.used).map(|(key, _)| key.clone())
+                all.iter().min_by_key(|(_, it)| it.last_used_at).map(|(key, _)| key.clone())
         {
             all.remove(&oldest);
         }
         let entry = all.entry(login).or_insert_with(|| Entry {
             session: Arc::default(),
-            created: now,
-            used: now,
+            created_at: now,
+            last_used_at: now,
         });
-        entry.used = now;
+        entry.last_used_at = now;
         Arc::clone(&entry.session)
     }
 
@@ -160,7 +160,7 @@ impl Sessions {
     }
 
     pub(crate) fn expire(&self) {
-        self.all.lock().retain(|_, entry| entry.created.elapsed() < LIFETIME);
+        self.all.lock().retain(|_, entry| entry.created_at.elapsed() < LIFETIME);
     }
 
     pub(crate) fn count(&self) -> usize {

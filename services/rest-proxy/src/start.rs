@@ -56,9 +56,9 @@ impl RestProxy {
         let listener = Listener::new(&config).await?;
         let security = Security::new(&config.properties, &settings.bootstrap, listener.is_https)?;
         let registry = Arc::new(Registry::new(&config, &security)?);
-        let failed = |source| StartError::Listen { address: listener.address, source };
-        let socket = TcpListener::bind(listener.address).await.map_err(failed)?;
-        let addr = socket.local_addr().map_err(failed)?;
+        let listen_error = |source| StartError::Listen { address: listener.address, source };
+        let socket = TcpListener::bind(listener.address).await.map_err(listen_error)?;
+        let addr = socket.local_addr().map_err(listen_error)?;
         let url = listener.url(addr.port(), security.requires_tls());
         let app = Arc::new(App {
             guard: Guard::new(addr, url.as_deref()),
@@ -72,18 +72,18 @@ impl RestProxy {
             streams: TaskTracker::new(),
             settings,
         });
-        let running = app.stopping.clone().drop_guard();
-        let served = tokio::spawn(serve(Arc::clone(&app), socket));
-        Ok(ProxyHandle { addr, app, running, served })
+        let stop_guard = app.stopping.clone().drop_guard();
+        let task = tokio::spawn(serve(Arc::clone(&app), socket));
+        Ok(ProxyHandle { addr, app, stop_guard, task })
     }
 }
 
 async fn serve(app: Arc<App>, socket: TcpListener) {
     let apis = [(app.settings.has_v2, v2::routes()), (app.settings.has_v3, v3::routes())];
-    let routes = apis.into_iter().filter_map(|(is_on, routes)| is_on.then_some(routes));
+    let routes = apis.into_iter().filter_map(|(is_enabled, routes)| is_enabled.then_some(routes));
     let (router, close) = (http::router(&app, routes), CancellationToken::new());
-    let port = app.sessions.security.serve(socket, router, app.settings.port, close.clone());
-    let life = async {
+    let server = app.sessions.security.serve(socket, router, app.settings.port, close.clone());
+    let lifecycle = async {
         while timeout(EXPIRY_INTERVAL, app.stopping.cancelled()).await.is_err() {
             app.instances.expire();
             app.sessions.expire();
@@ -95,7 +95,7 @@ async fn serve(app: Arc<App>, socket: TcpListener) {
         tokio::time::sleep(STOP_TIMEOUT).await;
         tracing::warn!("some requests were not answered before the REST proxy stopped");
     };
-    tokio::select! { () = port => {}, () = life => {} }
+    tokio::select! { () = server => {}, () = lifecycle => {} }
     if timeout(STOP_TIMEOUT, app.instances.close_all()).await.is_err() {
         tracing::warn!("some consumer instances did not leave their groups in time");
     }
@@ -106,8 +106,8 @@ async fn serve(app: Arc<App>, socket: TcpListener) {
 pub struct ProxyHandle {
     addr: SocketAddr,
     app: Arc<App>,
-    running: DropGuard,
-    served: JoinHandle<()>,
+    stop_guard: DropGuard,
+    task: JoinHandle<()>,
 }
 
 impl ProxyHandle {
@@ -127,8 +127,8 @@ impl ProxyHandle {
     /// Completes in-flight requests. Consumer instances then commit, if auto-commit is enabled, and
     /// leave their groups.
     pub async fn shutdown(self) {
-        drop(self.running);
-        if let Err(error) = self.served.await {
+        drop(self.stop_guard);
+        if let Err(error) = self.task.await {
             tracing::error!(%error, "the REST proxy did not stop cleanly");
         }
     }

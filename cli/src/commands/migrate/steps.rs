@@ -55,14 +55,14 @@ fn client(bootstrap: Option<String>, file: Option<&Path>) -> anyhow::Result<Clie
 
 async fn copy(migration: &Migration, until_ready: bool) -> anyhow::Result<()> {
     let stop = crate::shutdown::on_signal()?;
-    let (mut listed, mut previous) = (BTreeSet::new(), String::new());
+    let (mut reported_omissions, mut last_line) = (BTreeSet::new(), String::new());
     let copying = migration.copy(|status| {
-        status.omissions.difference(&listed).for_each(|it| print_omission(it));
-        listed.clone_from(&status.omissions);
+        status.omissions.difference(&reported_omissions).for_each(|it| print_omission(it));
+        reported_omissions.clone_from(&status.omissions);
         let line = progress(status);
-        if line != previous {
+        if line != last_line {
             print(&line);
-            previous = line;
+            last_line = line;
         }
         if until_ready && status.is_ready() {
             ControlFlow::Break(())

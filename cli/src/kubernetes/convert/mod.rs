@@ -67,9 +67,14 @@ fn report(findings: &[Finding], sources: &[Source]) -> Vec<String> {
             Severity::Untranslated => "untranslated",
             _ => "error",
         };
-        let others = if repeats > 0 { format!(" and {repeats} more") } else { String::new() };
+        let repeat_suffix =
+            if repeats > 0 { format!(" and {repeats} more") } else { String::new() };
         let field = if path.is_empty() { String::new() } else { format!(" {path}:") };
-        format!("{}: {label}: {}{others}:{field} {message}", source.locate(path), source.object())
+        format!(
+            "{}: {label}: {}{repeat_suffix}:{field} {message}",
+            source.locate(path),
+            source.object()
+        )
     };
     distinct.into_iter().map(line).collect()
 }

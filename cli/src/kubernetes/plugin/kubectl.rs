@@ -18,7 +18,7 @@ impl Kubectl {
         Self(connection)
     }
 
-    pub(super) fn within(&self, namespace: &str) -> Self {
+    pub(super) fn with_namespace(&self, namespace: &str) -> Self {
         Self(Connection { namespace: Some(namespace.to_owned()), ..self.0.clone() })
     }
 

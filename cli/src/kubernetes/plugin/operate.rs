@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 use super::kubectl::{CLUSTERS, Kubectl, items, text};
 use crate::commands::kubectl::DrainArgs;
 
-const FOLLOW: &str = "Follow the progress with `kubectl vltava status`.";
+const PROGRESS_HINT: &str = "Follow the progress with `kubectl vltava status`.";
 
 pub(super) fn restart(kubectl: &Kubectl, resource: &str) -> Result<()> {
     let (kind, name) = resource.split_once('/').unwrap_or((CLUSTERS, resource));
@@ -33,13 +33,17 @@ pub(super) fn restart(kubectl: &Kubectl, resource: &str) -> Result<()> {
         }
         other => bail!("a {other} cannot be restarted, because it runs no process"),
     }
-    Ok(writeln!(stdout(), "Restart requested. {FOLLOW}")?)
+    Ok(writeln!(stdout(), "Restart requested. {PROGRESS_HINT}")?)
 }
 
 pub(super) fn drain(kubectl: &Kubectl, args: &DrainArgs) -> Result<()> {
     let cluster = kubectl.get(&[CLUSTERS, &args.cluster])?;
-    let Some(Brokers { replicas, remove_ids, .. }) = drained(&cluster, args)? else {
-        return Ok(writeln!(stdout(), "Broker {} is already in removeIds. {FOLLOW}", args.broker)?);
+    let Some(Brokers { replicas, remove_ids, .. }) = brokers_after_drain(&cluster, args)? else {
+        return Ok(writeln!(
+            stdout(),
+            "Broker {} is already in removeIds. {PROGRESS_HINT}",
+            args.broker
+        )?);
     };
     // The test fails if the spec has changed since it was read.
     let patch = json!([
@@ -59,13 +63,13 @@ pub(super) fn drain(kubectl: &Kubectl, args: &DrainArgs) -> Result<()> {
     ])?;
     writeln!(stdout(), "spec.brokers: {{replicas: {replicas}, removeIds: {remove_ids:?}}}")?;
     if !args.dry_run {
-        writeln!(stdout(), "Make the same change in your manifest. {FOLLOW}")?;
+        writeln!(stdout(), "Make the same change in your manifest. {PROGRESS_HINT}")?;
     }
     Ok(())
 }
 
 /// Returns the new `spec.brokers`, or `None` if the broker's removal is already requested.
-fn drained(cluster: &Value, args: &DrainArgs) -> Result<Option<Brokers>> {
+fn brokers_after_drain(cluster: &Value, args: &DrainArgs) -> Result<Option<Brokers>> {
     let DrainArgs { cluster: name, broker, .. } = args;
     let mut brokers = Brokers::deserialize(&cluster["spec"]["brokers"])
         .with_context(|| format!("cannot read spec.brokers of Cluster {name}"))?;

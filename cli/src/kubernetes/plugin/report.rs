@@ -15,8 +15,8 @@ use super::kubectl::{Kubectl, items, name, text};
 use super::status;
 use crate::commands::kubectl::ReportArgs;
 
-const MANAGED: &str = "--selector=app.kubernetes.io/managed-by=vltava-operator";
-const OPERATOR: &str = "--selector=app.kubernetes.io/name=vltava-operator";
+const MANAGED_SELECTOR: &str = "--selector=app.kubernetes.io/managed-by=vltava-operator";
+const OPERATOR_SELECTOR: &str = "--selector=app.kubernetes.io/name=vltava-operator";
 const KINDS: [&str; 6] = [
     "pods",
     "statefulsets",
@@ -41,7 +41,7 @@ pub(super) fn run(kubectl: &Kubectl, args: &ReportArgs) -> Result<()> {
     let mut tree = Vec::new();
     status::print(&status::tree(items(&lists[0].1["items"]), true), &mut tree)?;
     bundle.add("status.txt", &tree)?;
-    let versions = bundle.optional(kubectl.output(&["version"])).unwrap_or_default();
+    let versions = bundle.ok_or_record(kubectl.output(&["version"])).unwrap_or_default();
     bundle.add(
         "versions.txt",
         format!("vltava {}\n{versions}", env!("CARGO_PKG_VERSION")).as_bytes(),
@@ -72,9 +72,11 @@ impl Bundle {
     fn read_objects(&mut self, kubectl: &Kubectl) -> Result<Vec<(&'static str, Value)>> {
         let mut lists = vec![("resources", kubectl.get(&[crds::CATEGORY])?)];
         for kind in KINDS {
-            lists.extend(self.optional(kubectl.get(&[kind, MANAGED])).map(|list| (kind, list)));
+            lists.extend(
+                self.ok_or_record(kubectl.get(&[kind, MANAGED_SELECTOR])).map(|list| (kind, list)),
+            );
         }
-        if let Some(mut events) = self.optional(kubectl.get(&["events"])) {
+        if let Some(mut events) = self.ok_or_record(kubectl.get(&["events"])) {
             // The namespace can have other applications, whose secrets are unknown.
             if let Some(Value::Array(events)) = events.get_mut("items") {
                 events.retain(|event| {
@@ -85,8 +87,8 @@ impl Bundle {
             }
             lists.push(("events", events));
         }
-        let operator = kubectl.get(&["pods", OPERATOR, "--all-namespaces"]);
-        lists.extend(self.optional(operator).map(|list| ("operator", list)));
+        let operator = kubectl.get(&["pods", OPERATOR_SELECTOR, "--all-namespaces"]);
+        lists.extend(self.ok_or_record(operator).map(|list| ("operator", list)));
         lists.iter_mut().for_each(|(_, list)| self.redactor.object(list));
         lists.iter_mut().for_each(|(_, list)| self.redact_messages("", list));
         Ok(lists)
@@ -113,7 +115,7 @@ impl Bundle {
         let previous = has_restarted.then_some(("--previous", "previous.log"));
         for (flag, extension) in previous.into_iter().chain([("--previous=false", "log")]) {
             let args = [&["logs", name, flag][..], &LOG_LIMITS].concat();
-            if let Some(log) = self.optional(kubectl.within(namespace).output(&args)) {
+            if let Some(log) = self.ok_or_record(kubectl.with_namespace(namespace).output(&args)) {
                 let log = self.redactor.text(&log);
                 self.add(&format!("logs/{namespace}/{name}.{extension}"), log.as_bytes())?;
             }
@@ -122,7 +124,7 @@ impl Bundle {
     }
 
     /// Records a failure, such as a missing permission, so that the other parts are still written.
-    fn optional<T>(&mut self, result: Result<T>) -> Option<T> {
+    fn ok_or_record<T>(&mut self, result: Result<T>) -> Option<T> {
         result.map_err(|error| self.errors.push(format!("{error:#}"))).ok()
     }
 

@@ -59,10 +59,10 @@ pub(super) fn print(roots: &[Node], out: &mut impl Write) -> io::Result<()> {
 
 fn summarize(nodes: &mut Vec<Node>) {
     for kind in ["Topic", "User"] {
-        let is_plain = |node: &Node| node.state == READY && node.label.starts_with(kind);
-        let count = nodes.iter().filter(|node| is_plain(node)).count();
+        let is_collapsible = |node: &Node| node.state == READY && node.label.starts_with(kind);
+        let count = nodes.iter().filter(|node| is_collapsible(node)).count();
         if count > MAX_LISTED {
-            nodes.retain(|node| !is_plain(node));
+            nodes.retain(|node| !is_collapsible(node));
             nodes.push(Node::new(format!("{count} {kind}s"), READY, "list them with --all"));
         }
     }

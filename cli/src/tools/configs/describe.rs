@@ -21,7 +21,9 @@ pub(super) async fn print(
     let singular = entity.singular();
     let names = if let Some(name) = name {
         owner(resource, name)?;
-        if !all && !existing(cluster, resource).await?.iter().any(|known| known == name) {
+        if !all
+            && !list_existing(cluster, resource).await?.iter().any(|candidate| candidate == name)
+        {
             return outln!(
                 "The {singular} '{name}' doesn't exist and doesn't have dynamic config."
             );
@@ -32,7 +34,7 @@ pub(super) async fn print(
             resource != ConfigResourceType::BrokerLogger,
             "broker-loggers requires --entity-name"
         );
-        existing(cluster, resource).await?
+        list_existing(cluster, resource).await?
     };
     for name in names {
         if name.is_empty() {
@@ -78,7 +80,10 @@ fn source_resource(source: i8) -> Option<ConfigResourceType> {
     }
 }
 
-async fn existing(cluster: &Cluster, resource: ConfigResourceType) -> anyhow::Result<Vec<String>> {
+async fn list_existing(
+    cluster: &Cluster,
+    resource: ConfigResourceType,
+) -> anyhow::Result<Vec<String>> {
     let admin = &cluster.admin;
     Ok(match resource {
         ConfigResourceType::Topic => {
@@ -88,18 +93,18 @@ async fn existing(cluster: &Cluster, resource: ConfigResourceType) -> anyhow::Re
             cluster.node_ids().await?.iter().map(i32::to_string).chain([String::new()]).collect()
         }
         ConfigResourceType::Group => {
-            let mut names = match configured(admin, resource).await {
+            let mut names = match list_configured(admin, resource).await {
                 Err(error) if is_unavailable(&error) => BTreeSet::new(),
                 result => result?,
             };
             names.extend(admin.list_groups().await?.into_iter().map(|group| group.group_id));
             Vec::from_iter(names)
         }
-        _ => Vec::from_iter(configured(admin, resource).await?),
+        _ => Vec::from_iter(list_configured(admin, resource).await?),
     })
 }
 
-async fn configured(
+async fn list_configured(
     admin: &Admin,
     resource: ConfigResourceType,
 ) -> Result<BTreeSet<String>, ClientError> {

@@ -70,32 +70,34 @@ const DEFAULT: &str = "entity-default";
 impl Args for EntityOptions {
     fn augment_args(command: Command) -> Command {
         let option = |name: &'static str| Arg::new(name).long(name);
-        let named = |name| {
+        let name_arg = |name| {
             option(name)
                 .value_name("NAME")
                 .value_parser(clap::builder::NonEmptyStringValueParser::new())
         };
         let default =
             |name| option(name).action(ArgAction::Append).num_args(0).default_missing_value("");
-        let types = TYPES.each_ref().map(|known| known.plural);
+        let types = TYPES.each_ref().map(|entity_type| entity_type.plural);
         let mut command = command.args([
             option(TYPE)
                 .action(ArgAction::Append)
                 .value_name("TYPE")
                 .value_parser(types)
                 .help("Entity type; users and clients can be combined"),
-            named(NAME).action(ArgAction::Append).help("Name for the corresponding --entity-type"),
+            name_arg(NAME)
+                .action(ArgAction::Append)
+                .help("Name for the corresponding --entity-type"),
             default(DEFAULT).help("Default entity of the corresponding --entity-type"),
         ]);
-        for known in &TYPES {
-            let short_for = |option: Arg, long| {
+        for entity_type in &TYPES {
+            let shorthand = |option: Arg, long| {
                 option
                     .conflicts_with_all([TYPE, NAME, DEFAULT])
-                    .help(format!("Short for --{TYPE} {} --{long}", known.plural))
+                    .help(format!("Short for --{TYPE} {} --{long}", entity_type.plural))
             };
             command = command
-                .arg(short_for(named(known.name_option), NAME))
-                .args(known.default_option.map(|name| short_for(default(name), DEFAULT)));
+                .arg(shorthand(name_arg(entity_type.name_option), NAME))
+                .args(entity_type.default_option.map(|name| shorthand(default(name), DEFAULT)));
         }
         command
     }
@@ -108,30 +110,30 @@ impl Args for EntityOptions {
 impl FromArgMatches for EntityOptions {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
         let values = |option| matches.get_many::<String>(option).unwrap_or_default().cloned();
-        let positioned =
+        let indexed_values =
             |option| matches.indices_of(option).unwrap_or_default().zip(values(option));
-        let names =
-            std::collections::BTreeMap::from_iter(positioned(NAME).chain(positioned(DEFAULT)));
+        let names = std::collections::BTreeMap::from_iter(
+            indexed_values(NAME).chain(indexed_values(DEFAULT)),
+        );
         let mut names = names.into_values();
-        let types =
-            values(TYPE).filter_map(|plural| TYPES.iter().find(|known| known.plural == plural));
-        let mut parts: Vec<Part> = types.map(|known| (known, names.next())).collect();
-        let short = TYPES.iter().map(|known| (known, known.name_option));
-        for (known, option) in
-            short.chain(TYPES.iter().filter_map(|known| Some((known, known.default_option?))))
-        {
-            parts.extend(values(option).map(|name| (known, Some(name))));
+        let types = values(TYPE)
+            .filter_map(|plural| TYPES.iter().find(|entity_type| entity_type.plural == plural));
+        let mut parts: Vec<Part> = types.map(|entity_type| (entity_type, names.next())).collect();
+        let short = TYPES.iter().map(|entity_type| (entity_type, entity_type.name_option));
+        for (entity_type, option) in short.chain(
+            TYPES.iter().filter_map(|entity_type| Some((entity_type, entity_type.default_option?))),
+        ) {
+            parts.extend(values(option).map(|name| (entity_type, Some(name))));
         }
         let problem = if parts.is_empty() || names.next().is_some() {
             "specify an --entity-type for each entity"
         } else if parts.len() > 1
-            && parts.iter().any(|(known, _)| matches!(known.kind, Kind::Resource(_)))
+            && parts.iter().any(|(entity_type, _)| matches!(entity_type.kind, Kind::Resource(_)))
         {
             "only the entity types users and clients can be combined"
-        } else if parts
-            .iter()
-            .any(|(known, name)| known.default_option.is_none() && name.as_deref() == Some(""))
-        {
+        } else if parts.iter().any(|(entity_type, name)| {
+            entity_type.default_option.is_none() && name.as_deref() == Some("")
+        }) {
             "--entity-default applies only to users, clients, brokers and ips"
         } else {
             return Ok(Self(parts));

@@ -141,8 +141,8 @@ pub(super) async fn run(Options { cluster, action }: &Options) -> anyhow::Result
 
 async fn describe(cluster: &Cluster, node: Option<i32>) -> anyhow::Result<()> {
     if let Some(id) = node {
-        let known = cluster.node_ids().await?;
-        ensure!(known.contains(&id), "node {id} is unknown or offline; use one of {known:?}");
+        let node_ids = cluster.node_ids().await?;
+        ensure!(node_ids.contains(&id), "node {id} is unknown or offline; use one of {node_ids:?}");
     }
     let request = ApiVersionsRequest {
         client_software_name: "vltava".into(),

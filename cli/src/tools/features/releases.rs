@@ -47,7 +47,7 @@ pub(super) struct Release {
 
 impl Release {
     pub(super) fn at(level: i16) -> anyhow::Result<Self> {
-        let found = NAMES.iter().zip(FIRST_LEVEL..).find(|(_, known)| *known == level);
+        let found = NAMES.iter().zip(FIRST_LEVEL..).find(|(_, candidate)| *candidate == level);
         let (name, _) = found.with_context(|| format!("{METADATA} has no level {level}"))?;
         Ok(Self { name: (*name).to_owned(), level })
     }

@@ -38,7 +38,7 @@ pub(super) async fn print(
     if types.is_none() && states.is_none() {
         return groups.keys().try_for_each(|id| outln!("{}", crate::escape::line(id)));
     }
-    let selects = |filter: Option<&[String]>, value: &str| {
+    let matches_filter = |filter: Option<&[String]>, value: &str| {
         let filter = filter.unwrap_or_default();
         filter.is_empty() || filter.iter().any(|allowed| allowed.eq_ignore_ascii_case(value))
     };
@@ -46,7 +46,7 @@ pub(super) async fn print(
     for (id, group) in groups {
         let kind =
             if group.group_type.eq_ignore_ascii_case("consumer") { "Consumer" } else { "Classic" };
-        if selects(types, kind) && selects(states, &group.group_state) {
+        if matches_filter(types, kind) && matches_filter(states, &group.group_state) {
             rows.push([id, kind.to_owned(), group.group_state.to_string()]);
         }
     }

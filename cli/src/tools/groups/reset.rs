@@ -176,10 +176,10 @@ async fn require_leaders(
     partitions: &BTreeSet<TopicPartition>,
 ) -> anyhow::Result<()> {
     let topics: Vec<_> = partitions.iter().map(|id| id.topic.to_string()).collect();
-    let known = offsets::partitions(admin, &topics).await?;
-    let missing = join(partitions.iter().filter(|id| !known.contains_key(id)), ",");
+    let metadata = offsets::partitions(admin, &topics).await?;
+    let missing = join(partitions.iter().filter(|id| !metadata.contains_key(id)), ",");
     ensure!(missing.is_empty(), "The partitions \"{missing}\" do not exist");
-    let offline = join(partitions.iter().filter(|id| known[id].leader < 0), ",");
+    let offline = join(partitions.iter().filter(|id| metadata[id].leader < 0), ",");
     ensure!(offline.is_empty(), "The partitions \"{offline}\" have no leader");
     Ok(())
 }

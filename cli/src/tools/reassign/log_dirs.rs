@@ -27,17 +27,20 @@ pub(super) struct Locations {
 impl Locations {
     /// Locates the replicas of those `brokers` that are online.
     pub(super) async fn fetch(cluster: &Cluster, brokers: BTreeSet<i32>) -> anyhow::Result<Self> {
-        let mut found = Self::default();
+        let mut locations = Self::default();
         for broker in cluster.node_ids().await?.into_iter().filter(|id| brokers.contains(id)) {
             for dir in cluster.admin.describe_log_dirs(broker, None).await? {
                 for (id, replica) in dir.replicas {
-                    let dirs =
-                        if replica.is_future { &mut found.future } else { &mut found.current };
+                    let dirs = if replica.is_future {
+                        &mut locations.future
+                    } else {
+                        &mut locations.current
+                    };
                     dirs.insert((broker, id), dir.path.clone());
                 }
             }
         }
-        Ok(found)
+        Ok(locations)
     }
 
     pub(super) fn is_settled(&self, replica: &Replica) -> bool {

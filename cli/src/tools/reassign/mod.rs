@@ -144,9 +144,9 @@ async fn current_plan(cluster: &Cluster, topics: &[String]) -> anyhow::Result<Pl
 }
 
 async fn require_brokers(cluster: &Cluster, brokers: &BTreeSet<i32>) -> anyhow::Result<()> {
-    let known = cluster.node_ids().await?;
+    let node_ids = cluster.node_ids().await?;
     for id in brokers {
-        ensure!(known.contains(id), "Unknown broker id {id}");
+        ensure!(node_ids.contains(id), "Unknown broker id {id}");
     }
     Ok(())
 }

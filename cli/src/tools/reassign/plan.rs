@@ -87,25 +87,29 @@ impl Plan {
     pub(super) fn spread_over(&self, brokers: &[Node]) -> anyhow::Result<Self> {
         let mut plan = Self::default();
         let mut followers = vec![0_usize; brokers.len()];
-        for (turn, (id, current)) in self.replicas.iter().enumerate() {
+        for (position, (id, current)) in self.replicas.iter().enumerate() {
             ensure!(
                 (1..=brokers.len()).contains(&current.len()),
                 "{id} has {} replicas, but --broker-list has only {} broker(s)",
                 current.len(),
                 brokers.len()
             );
-            let mut chosen = vec![turn % brokers.len()];
+            let mut chosen = vec![position % brokers.len()];
             for _ in 1..current.len() {
-                let in_rack = |at: usize| {
-                    chosen.iter().filter(|other| brokers[**other].rack == brokers[at].rack).count()
+                let replicas_in_rack = |index: usize| {
+                    chosen
+                        .iter()
+                        .filter(|other| brokers[**other].rack == brokers[index].rack)
+                        .count()
                 };
-                let candidates = (1..brokers.len()).map(|step| (turn + step) % brokers.len());
+                let candidates = (1..brokers.len()).map(|step| (position + step) % brokers.len());
                 let best = candidates
-                    .filter(|at| !chosen.contains(at))
-                    .min_by_key(|at| (in_rack(*at), followers[*at]));
-                chosen.extend(best.inspect(|at| followers[*at] += 1));
+                    .filter(|index| !chosen.contains(index))
+                    .min_by_key(|index| (replicas_in_rack(*index), followers[*index]));
+                chosen.extend(best.inspect(|index| followers[*index] += 1));
             }
-            plan.replicas.insert(id.clone(), chosen.iter().map(|at| brokers[*at].id).collect());
+            plan.replicas
+                .insert(id.clone(), chosen.iter().map(|index| brokers[*index].id).collect());
         }
         Ok(plan)
     }

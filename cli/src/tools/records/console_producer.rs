@@ -94,7 +94,7 @@ impl Options {
 }
 
 /// A line number and the result of sending its record.
-type Sent = (u64, Result<Delivery, ProduceError>);
+type SendResult = (u64, Result<Delivery, ProduceError>);
 
 pub(crate) async fn run(options: &Options) -> anyhow::Result<ExitCode> {
     let settings = Settings::load(options.reader_config.as_deref(), &options.reader_property)?;
@@ -109,7 +109,7 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<ExitCode> {
     };
     let report = async {
         while let Some(sent) = results.recv().await {
-            if let Err(error) = acknowledged(sent, &options.topic).await {
+            if let Err(error) = await_ack(sent, &options.topic).await {
                 print::notice(&format!("ERROR {error:#}"));
             }
         }
@@ -121,7 +121,7 @@ async fn send_lines(
     options: &Options,
     reader: &LineReader,
     producer: &Producer,
-    pending: mpsc::Sender<Sent>,
+    pending: mpsc::Sender<SendResult>,
 ) -> anyhow::Result<()> {
     let is_interactive = io::stdin().is_terminal() && io::stdout().is_terminal();
     let mut lines = Lines::stdin();
@@ -133,15 +133,15 @@ async fn send_lines(
         let record = reader.record(line).with_context(|| format!("line {number}"))?;
         let sent = (number, producer.send(record).await);
         if options.sync {
-            acknowledged(sent, &options.topic).await?;
+            await_ack(sent, &options.topic).await?;
         } else {
             pending.reserve().await?.send(sent);
         }
     }
 }
 
-async fn acknowledged((number, delivery): Sent, topic: &str) -> anyhow::Result<()> {
-    let failed = || format!("cannot write line {number} to topic '{topic}'");
-    delivery.with_context(failed)?.await.with_context(failed)?;
+async fn await_ack((number, delivery): SendResult, topic: &str) -> anyhow::Result<()> {
+    let context = || format!("cannot write line {number} to topic '{topic}'");
+    delivery.with_context(context)?.await.with_context(context)?;
     Ok(())
 }

@@ -86,7 +86,7 @@ impl Report {
         let min_isr = configs.iter().find(|entry| entry.name == "min.insync.replicas");
         let min_isr = min_isr.and_then(|entry| entry.value.as_ref()?.parse().ok()).unwrap_or(1);
         for partition in &topic.partitions {
-            if !self.selects(partition, replication_factor(partition), min_isr) {
+            if !self.matches_filters(partition, replication_factor(partition), min_isr) {
                 continue;
             }
             let id = TopicPartition::new(name, partition.id);
@@ -117,7 +117,7 @@ impl Report {
             || self.at_min_isr_partitions
     }
 
-    fn selects(
+    fn matches_filters(
         &self,
         partition: &PartitionInfo,
         replication_factor: usize,

@@ -82,8 +82,8 @@ fn rejected_config(desired: &Desired, key: &ObjectKey) -> Option<ValidationError
     let cluster = desired.cluster.as_ref().filter(|_| key.kind == Kind::Cluster)?;
     let config = &cluster.spec.config;
     let message = check_broker_configs(config).err()?.to_string();
-    let named = mentioned_key(&message, config).unwrap_or_default();
-    Some(cluster.reject(&["config", named], message))
+    let config_key = mentioned_key(&message, config).unwrap_or_default();
+    Some(cluster.reject(&["config", config_key], message))
 }
 
 #[cfg(test)]

@@ -21,8 +21,8 @@ impl Report {
         self.objects.push(("a document".to_owned(), Outcome::Rejected(error)));
     }
 
-    fn count(&self, is: impl Fn(&Outcome) -> bool) -> usize {
-        self.objects.iter().filter(|(_, outcome)| is(outcome)).count()
+    fn count(&self, predicate: impl Fn(&Outcome) -> bool) -> usize {
+        self.objects.iter().filter(|(_, outcome)| predicate(outcome)).count()
     }
 
     pub(crate) fn is_rejected(&self) -> bool {
@@ -34,34 +34,34 @@ impl Report {
     }
 
     /// Writes the report: `+` created, `~` changed, `!` rejected, `?` not compared.
-    pub(crate) fn write(&self, to: &mut impl Write) -> io::Result<()> {
+    pub(crate) fn write(&self, out: &mut impl Write) -> io::Result<()> {
         for (name, outcome) in &self.objects {
             let name = escape::line(name);
             match outcome {
                 Outcome::Unchanged => {}
-                Outcome::Create(lines) => block(to, '+', &name, lines)?,
-                Outcome::Change(lines) => block(to, '~', &name, lines)?,
-                Outcome::Rejected(reason) => block(to, '!', &name, std::slice::from_ref(reason))?,
+                Outcome::Create(lines) => block(out, '+', &name, lines)?,
+                Outcome::Change(lines) => block(out, '~', &name, lines)?,
+                Outcome::Rejected(reason) => block(out, '!', &name, std::slice::from_ref(reason))?,
                 Outcome::NotCompared(reason) => {
-                    writeln!(to, "? {name} (not compared: {})", escape::line(reason))?;
+                    writeln!(out, "? {name} (not compared: {})", escape::line(reason))?;
                 }
             }
         }
         let create = self.count(|outcome| matches!(outcome, Outcome::Create(_)));
         let change = self.count(|outcome| matches!(outcome, Outcome::Change(_)));
         let rejected = self.count(|outcome| matches!(outcome, Outcome::Rejected(_)));
-        let same = self.count(|outcome| *outcome == Outcome::Unchanged);
+        let unchanged = self.count(|outcome| *outcome == Outcome::Unchanged);
         writeln!(
-            to,
-            "{create} to create, {change} to change, {same} unchanged, {rejected} rejected; nothing is deleted"
+            out,
+            "{create} to create, {change} to change, {unchanged} unchanged, {rejected} rejected; nothing is deleted"
         )
     }
 }
 
-fn block(to: &mut impl Write, sign: char, name: &str, lines: &[String]) -> io::Result<()> {
-    writeln!(to, "{sign} {name}")?;
+fn block(out: &mut impl Write, sign: char, name: &str, lines: &[String]) -> io::Result<()> {
+    writeln!(out, "{sign} {name}")?;
     let mut lines = lines.iter().flat_map(|text| text.lines());
-    lines.try_for_each(|line| writeln!(to, "    {}", escape::line(line)))
+    lines.try_for_each(|line| writeln!(out, "    {}", escape::line(line)))
 }
 
 #[cfg(test)]

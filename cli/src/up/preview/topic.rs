@@ -23,11 +23,11 @@ pub(super) fn compare(
     if let Some(reason) = validate(spec, observed, brokers) {
         return Outcome::Rejected(declared.reject(&[reason.0], reason.1).to_string());
     }
-    let is_set = |key: &str| {
+    let is_changed = |key: &str| {
         let before = observed.and_then(|observed| observed.config.get(key));
         before != spec.config.get(key)
     };
-    if let Err(error) = check_topic_configs(&spec.config, is_set) {
+    if let Err(error) = check_topic_configs(&spec.config, is_changed) {
         return Outcome::Rejected(
             declared.reject(&["config", &error.key], error.message).to_string(),
         );
@@ -42,8 +42,9 @@ pub(super) fn compare(
         ));
     }
     lines.extend(configs(&spec.config, &observed.config));
-    lines
-        .extend(spec.replicas.and_then(|replicas| moves(&observed.partitions, to_count(replicas))));
+    lines.extend(
+        spec.replicas.and_then(|replicas| describe_moves(&observed.partitions, to_count(replicas))),
+    );
     if lines.is_empty() { Outcome::Unchanged } else { Outcome::Change(lines) }
 }
 
@@ -97,22 +98,22 @@ fn properties(spec: &TopicSpec) -> Vec<String> {
 }
 
 fn configs<'a>(
-    described: &'a BTreeMap<String, String>,
-    found: &'a BTreeMap<String, String>,
+    desired: &'a BTreeMap<String, String>,
+    actual: &'a BTreeMap<String, String>,
 ) -> impl Iterator<Item = String> + 'a {
-    let set = described.iter().filter(|(key, value)| {
-        !found.get(*key).is_some_and(|found| client::same_config_value(found, value))
+    let set = desired.iter().filter(|(key, value)| {
+        !actual.get(*key).is_some_and(|actual| client::same_config_value(actual, value))
     });
-    let set = set.map(|(key, value)| match found.get(key) {
+    let set = set.map(|(key, value)| match actual.get(key) {
         Some(before) => format!("{key}: {before} -> {value}"),
         None => format!("{key}: the cluster's default -> {value}"),
     });
-    let reset = found.iter().filter(|(key, _)| !described.contains_key(*key));
+    let reset = actual.iter().filter(|(key, _)| !desired.contains_key(*key));
     set.chain(reset.map(|(key, before)| format!("{key}: {before} -> the cluster's default")))
 }
 
 /// Describes the partitions moved and bytes copied by a replication factor change.
-fn moves(partitions: &[ObservedPartition], replicas: usize) -> Option<String> {
+fn describe_moves(partitions: &[ObservedPartition], replicas: usize) -> Option<String> {
     let moving: Vec<_> = partitions.iter().filter(|p| p.replicas != replicas).collect();
     let before = moving.first()?.replicas;
     let missing = |p: &&ObservedPartition| replicas.saturating_sub(p.replicas) as u64;

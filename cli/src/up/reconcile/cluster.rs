@@ -17,7 +17,7 @@ pub(crate) fn status(
     address: &str,
 ) -> Status {
     if &cluster.spec.config == running {
-        let notice = if is_protected(&cluster.spec) { NOTICE } else { "" };
+        let notice = if is_secured(&cluster.spec) { NOTICE } else { "" };
         Status::ready(format!("Kafka at {address}{notice}"))
     } else {
         Status::reconciling("restarting with new settings")
@@ -25,7 +25,7 @@ pub(crate) fn status(
 }
 
 /// Returns whether the spec explicitly enables security.
-fn is_protected(spec: &ClusterSpec) -> bool {
+fn is_secured(spec: &ClusterSpec) -> bool {
     let security = spec.security.as_ref();
     !spec.listeners.is_empty() || security.is_some_and(|s| s.mode != Some(SecurityMode::Disabled))
 }

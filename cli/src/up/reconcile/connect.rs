@@ -35,7 +35,7 @@ pub(crate) fn wait(
     inventory: &Inventory,
     running: &Running,
 ) -> Option<Status> {
-    if inventory.settings.of(Component::Connect).is_some_and(|last| last.file.is_some()) {
+    if inventory.settings.get(Component::Connect).is_some_and(|last| last.file.is_some()) {
         return None;
     }
     let rejected = match &desired.connect {
@@ -45,10 +45,10 @@ pub(crate) fn wait(
         }
         Some(connect) => format!("Connect/{}", connect.name),
         None => {
-            let of_kind = desired.rejected.keys().find(|key| key.kind == Kind::Connect);
+            let rejected_key = desired.rejected.keys().find(|key| key.kind == Kind::Connect);
             let unidentified =
                 || desired.unidentified.first().map(|error| error.location.to_string());
-            of_kind.map(ToString::to_string).or_else(unidentified)?
+            rejected_key.map(ToString::to_string).or_else(unidentified)?
         }
     };
     let message = format!(

@@ -28,12 +28,12 @@ pub(crate) fn plan(
     if let Err(error) = check_mounts(connector).and_then(|()| file::check(connector)) {
         return Step::idle(Status::stalled(error));
     }
-    let found = actual.connectors.get(&connector.name);
+    let current = actual.connectors.get(&connector.name);
     for (topic, location) in read_topics(connector).into_iter().chain(written_topics(connector)) {
         match topics::availability(&topic, location, desired, actual) {
             Availability::Exists => {}
-            Availability::Pending(what) if found.is_none() => {
-                return Step::idle(Status::reconciling(what));
+            Availability::Pending(reason) if current.is_none() => {
+                return Step::idle(Status::reconciling(reason));
             }
             Availability::Pending(_) => {}
             Availability::Missing(_) if creates_topics(connector) => {}
@@ -43,18 +43,18 @@ pub(crate) fn plan(
     let name = connector.name.clone();
     let state = connector.spec.state;
     let mut config = effective_config(connector);
-    if let Some(found) = found {
-        file::keep_path(connector, &mut config, &found.config);
+    if let Some(current) = current {
+        file::keep_path(connector, &mut config, &current.config);
     }
-    match found {
-        Some(found) if found.config != config => {
+    match current {
+        Some(current) if current.config != config => {
             Step::with_action(Action::PutConnector { name, config, state })
         }
         None => Step::with_action(Action::PutConnector { name, config, state }),
-        Some(found) if found.target != target(state) => {
+        Some(current) if current.target != target(state) => {
             Step::with_action(Action::SetConnectorState { name, state })
         }
-        Some(found) => Step::idle(status(connector, found)),
+        Some(current) => Step::idle(status(connector, current)),
     }
 }
 
@@ -80,7 +80,7 @@ pub(crate) fn effective_config(connector: &Declared<ConnectorSpec>) -> BTreeMap<
     config.insert("name".to_owned(), connector.name.clone());
     config.insert("connector.class".to_owned(), connector.spec.class.clone());
     config.insert("tasks.max".to_owned(), connector.spec.tasks_max.to_string());
-    if let Some((_, path)) = file::of(connector) {
+    if let Some((_, path)) = file::role_and_path(connector) {
         config.insert("file".to_owned(), path.display().to_string());
     }
     config
@@ -131,13 +131,13 @@ fn read_topics(connector: &Declared<ConnectorSpec>) -> Vec<(String, crate::up::o
 fn written_topics(
     connector: &Declared<ConnectorSpec>,
 ) -> Vec<(String, crate::up::object::Location)> {
-    let placed = |topic: String| {
+    let with_location = |topic: String| {
         let keys = connector.spec.config.iter().filter(|(_, value)| value.trim() == topic);
         let key = keys.map(|(key, _)| key.as_str()).max_by_key(|key| key.contains("topic"));
         let path: Vec<&str> = ["spec", "config"].into_iter().chain(key).collect();
         (topic, connector.origin.at(&path))
     };
-    outputs(connector).into_iter().map(placed).collect()
+    outputs(connector).into_iter().map(with_location).collect()
 }
 
 /// Returns whether the source enables topic creation (KIP-158).
@@ -153,8 +153,8 @@ pub(crate) fn target(state: ConnectorState) -> TargetState {
     }
 }
 
-fn status(connector: &Declared<ConnectorSpec>, found: &ActualConnector) -> Status {
-    if let Some(failure) = &found.failure {
+fn status(connector: &Declared<ConnectorSpec>, current: &ActualConnector) -> Status {
+    if let Some(failure) = &current.failure {
         if failure.starts_with(TRYING_AGAIN) {
             return Status::reconciling(failure.clone());
         }
@@ -163,27 +163,27 @@ fn status(connector: &Declared<ConnectorSpec>, found: &ActualConnector) -> Statu
         );
         return Status::stalled(connector.reject(&[], message));
     }
-    let running = found.tasks.iter().filter(|state| *state == "RUNNING").count();
+    let running = current.tasks.iter().filter(|state| *state == "RUNNING").count();
     match connector.spec.state {
         ConnectorState::Running
-            if found.state == "RUNNING" && running > 0 && running == found.tasks.len() =>
+            if current.state == "RUNNING" && running > 0 && running == current.tasks.len() =>
         {
             if let Some(note) =
-                found.note.clone().filter(|note| is_blocked(note) || is_starting(note))
+                current.note.clone().filter(|note| is_blocked(note) || is_starting(note))
             {
                 return Status::reconciling(note);
             }
-            let about = found.note.as_ref().or(found.busy.as_ref());
-            let about = about.map_or("caught up", String::as_str);
-            let detail = format!("{} running, {about}", count(running as u64, "task"));
-            Status { note: found.note.clone(), ..Status::ready(detail) }
+            let activity = current.note.as_ref().or(current.pending_work.as_ref());
+            let activity = activity.map_or("caught up", String::as_str);
+            let detail = format!("{} running, {activity}", count(running as u64, "task"));
+            Status { note: current.note.clone(), ..Status::ready(detail) }
         }
         ConnectorState::Running => Status::reconciling(format!(
             "{running} of {} running",
-            count(found.tasks.len() as u64, "task")
+            count(current.tasks.len() as u64, "task")
         )),
         ConnectorState::Paused => Status::ready("paused, as written"),
-        ConnectorState::Stopped if found.state != "STOPPED" => Status::reconciling("stopping"),
+        ConnectorState::Stopped if current.state != "STOPPED" => Status::reconciling("stopping"),
         ConnectorState::Stopped => Status::ready("stopped, as written"),
     }
 }

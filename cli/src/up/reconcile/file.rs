@@ -25,16 +25,16 @@ fn role(connector: &Declared<ConnectorSpec>) -> Option<FileRole> {
 
 /// Returns a file connector's role and absolute path. The worker cannot resolve manifest-relative
 /// paths.
-pub(crate) fn of(connector: &Declared<ConnectorSpec>) -> Option<(FileRole, PathBuf)> {
+pub(crate) fn role_and_path(connector: &Declared<ConnectorSpec>) -> Option<(FileRole, PathBuf)> {
     let role = role(connector)?;
-    let written = connector.spec.config.get("file").filter(|path| !path.is_empty())?;
-    let path = connector.origin.dir().join(written);
+    let configured = connector.spec.config.get("file").filter(|path| !path.is_empty())?;
+    let path = connector.origin.dir().join(configured);
     Some((role, std::path::absolute(&path).unwrap_or(path)))
 }
 
 /// Rejects an inaccessible file early, before the worker would fail on it.
 pub(super) fn check(connector: &Declared<ConnectorSpec>) -> Result<(), ValidationError> {
-    let Some((role, path)) = of(connector) else { return Ok(()) };
+    let Some((role, path)) = role_and_path(connector) else { return Ok(()) };
     let reject = |message: String| Err(connector.reject(&["config", "file"], message));
     match role {
         FileRole::Source => match std::fs::File::open(&path).and_then(|file| file.metadata()) {
@@ -86,16 +86,16 @@ pub(crate) fn was_same_file(old: &Path, path: &Path) -> bool {
 
 /// Resolves `..` components lexically.
 fn normalize(path: &Path) -> PathBuf {
-    let mut short = PathBuf::new();
+    let mut normalized = PathBuf::new();
     for part in path.components() {
         match part {
             Component::ParentDir => {
-                short.pop();
+                normalized.pop();
             }
-            part => short.push(part),
+            part => normalized.push(part),
         }
     }
-    short
+    normalized
 }
 
 /// Returns whether two absolute paths have the same directory and name. A symlink counts as a

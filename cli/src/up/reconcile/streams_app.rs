@@ -14,7 +14,7 @@ use crate::up::actual::{Actual, ActualApp, AppState};
 use crate::up::desired::Desired;
 use crate::up::object::{Declared, Location, ValidationError};
 use crate::up::registry_credentials;
-use crate::up::status::{Status, count, grouped};
+use crate::up::status::{Status, count, group_digits};
 use crate::up::topics::{self, Availability};
 use crate::yaml::{Segment, parse_path};
 
@@ -46,20 +46,20 @@ impl DesiredApp {
     }
 
     pub(crate) fn commit_interval_ms(&self) -> u64 {
-        let written = self
+        let configured = self
             .declared
             .spec
             .processing
             .as_ref()
             .and_then(|processing| processing.commit_interval_ms);
-        let written = written.and_then(|ms| u64::try_from(ms).ok());
-        written.unwrap_or_else(|| self.topology.default_commit_interval_ms())
+        let configured = configured.and_then(|ms| u64::try_from(ms).ok());
+        configured.unwrap_or_else(|| self.topology.default_commit_interval_ms())
     }
 
     /// Returns the running app if it is this version.
     pub(crate) fn running<'a>(&self, actual: &'a Actual) -> Option<&'a ActualApp> {
-        let found = actual.apps.get(&self.declared.name);
-        found.filter(|found| found.version.fingerprint == self.fingerprint)
+        let current = actual.apps.get(&self.declared.name);
+        current.filter(|current| current.version.fingerprint == self.fingerprint)
     }
 
     /// Returns the input topics and their source locations.
@@ -134,8 +134,8 @@ pub(crate) fn validation_error(
 /// Locates a diagnostic, down to the line within a multi-line expression.
 fn locate(app: &Declared<StreamsAppSpec>, diagnostic: &Diagnostic) -> ValidationError {
     let mut location = location(app, &diagnostic.path);
-    let lines_down = diagnostic.line.saturating_sub(1);
-    location.at.line = location.at.line.saturating_add(lines_down);
+    let line_offset = diagnostic.line.saturating_sub(1);
+    location.at.line = location.at.line.saturating_add(line_offset);
     ValidationError::new(location, diagnostic.message.clone())
 }
 
@@ -146,25 +146,27 @@ pub(crate) fn plan(
     actual: &Actual,
     notes: &mut Vec<String>,
 ) -> Step {
-    let found = app.running(actual);
+    let current = app.running(actual);
     for (topic, location) in app.inputs().into_iter().chain(app.outputs()) {
         match topics::availability(topic, location, desired, actual) {
             Availability::Exists => {}
-            Availability::Pending(what) if found.is_none() => {
-                return Step::idle(Status::reconciling(what));
+            Availability::Pending(wait_reason) if current.is_none() => {
+                return Step::idle(Status::reconciling(wait_reason));
             }
             Availability::Pending(_) => {}
             Availability::Missing(error) => return Step::idle(Status::stalled(error)),
         }
     }
-    let Some(found) = found else { return start(app, actual, notes) };
-    let tasks = count(found.tasks as u64, "task");
-    let rest = status_details(found);
-    Step::idle(match &found.state {
-        AppState::Starting => Status::reconciling(found.note.as_deref().unwrap_or("starting")),
-        AppState::Running if found.lag == 0 => Status::ready(format!("{tasks}, caught up{rest}")),
+    let Some(current) = current else { return start(app, actual, notes) };
+    let tasks = count(current.tasks as u64, "task");
+    let details = status_details(current);
+    Step::idle(match &current.state {
+        AppState::Starting => Status::reconciling(current.note.as_deref().unwrap_or("starting")),
+        AppState::Running if current.lag == 0 => {
+            Status::ready(format!("{tasks}, caught up{details}"))
+        }
         AppState::Running => {
-            Status::ready(format!("{tasks}, {} to read{rest}", grouped(found.lag)))
+            Status::ready(format!("{tasks}, {} to read{details}", group_digits(current.lag)))
         }
         AppState::Failed(reason) => {
             let message = format!("the app failed: {reason}; it is retried once you correct it");
@@ -177,7 +179,7 @@ pub(crate) fn plan(
 /// version keeps running.
 fn start(app: &DesiredApp, actual: &Actual, notes: &mut Vec<String>) -> Step {
     let (name, id) = (&app.declared.name, app.application_id());
-    let running = actual.apps.get(name).map(|found| &found.version);
+    let running = actual.apps.get(name).map(|current| &current.version);
     let checked = running.filter(|running| running.application_id() == id).map_or_else(
         || Ok(Vec::new()),
         |running| streams::app::check_edit(&running.topology, &app.topology, &app.spec),
@@ -197,12 +199,12 @@ fn start(app: &DesiredApp, actual: &Actual, notes: &mut Vec<String>) -> Step {
 }
 
 /// Returns additional status details of a running app.
-fn status_details(found: &ActualApp) -> String {
-    let failed = found.failed.as_ref().map(|(number, topic)| {
+fn status_details(current: &ActualApp) -> String {
+    let failed = current.failed.as_ref().map(|(number, topic)| {
         format!(", {} could not be processed: see the topic {topic}", count(*number, "record"))
     });
-    let note = found.note.as_ref().filter(|_| found.tasks > 0).map(|note| format!("; {note}"));
-    let queries = found.query_addr.map(|addr| format!(", queries at http://{addr}/stores"));
-    let late = (found.late > 0).then(|| format!(", {}", count(found.late, "late record")));
+    let note = current.note.as_ref().filter(|_| current.tasks > 0).map(|note| format!("; {note}"));
+    let queries = current.query_addr.map(|addr| format!(", queries at http://{addr}/stores"));
+    let late = (current.late > 0).then(|| format!(", {}", count(current.late, "late record")));
     queries.into_iter().chain(late).chain(failed).chain(note).collect()
 }

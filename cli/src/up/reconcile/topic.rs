@@ -55,15 +55,15 @@ fn check_undeclared_cleanup(
     topic: &Declared<TopicSpec>,
     actual: &ActualTopic,
 ) -> Option<ValidationError> {
-    let found = topic.spec.unnamed_cleanup(&actual.config);
-    if found.is_empty() {
+    let undeclared = topic.spec.unnamed_cleanup(&actual.config);
+    if undeclared.is_empty() {
         return None;
     }
     let message = format!(
         "topic '{}' already exists and has {}: list each of them under config, with the same \
          value to keep it or another one to change it; nothing is changed until then",
         kafka_name_of(topic),
-        found.join(", ")
+        undeclared.join(", ")
     );
     Some(topic.reject(&["config"], message))
 }
@@ -71,12 +71,12 @@ fn check_undeclared_cleanup(
 /// Returns the configs to set and delete so that the overrides equal `desired`.
 fn diff_configs(
     desired: &BTreeMap<String, String>,
-    found: &BTreeMap<String, String>,
+    actual: &BTreeMap<String, String>,
 ) -> (BTreeMap<String, String>, Vec<String>) {
     let set = desired.iter().filter(|(key, value)| {
-        !found.get(*key).is_some_and(|found| client::same_config_value(found, value))
+        !actual.get(*key).is_some_and(|actual| client::same_config_value(actual, value))
     });
-    let reset = found.keys().filter(|key| !desired.contains_key(*key));
+    let reset = actual.keys().filter(|key| !desired.contains_key(*key));
     (set.map(|(key, value)| (key.clone(), value.clone())).collect(), reset.cloned().collect())
 }
 

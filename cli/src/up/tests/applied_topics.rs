@@ -92,7 +92,7 @@ fn topic_stays_applied_while_object_is_briefly_missing() {
     let empty = Desired { roots, ..desired("") };
     let start = Instant::now();
     for (seconds, recorded) in [(0, 1), (19, 1), (20, 0)] {
-        inventory.compare(&empty, start + Duration::from_secs(seconds));
+        inventory.update_missing(&empty, start + Duration::from_secs(seconds));
         let plan = plan(&empty, &existing, &inventory, &Running::default());
         inventory.update(&empty, &plan);
         assert_eq!(inventory.objects().count(), recorded, "after {seconds} s");

@@ -34,7 +34,7 @@ impl EarlierRun {
         let connectors = [("in".to_owned(), ActualConnector::default())].into();
         let actual = Actual { connectors, ..Actual::default() };
         let running = Running { connect_url: "http://c:1".into(), ..Running::default() };
-        self.inventory.compare(desired, Instant::now());
+        self.inventory.update_missing(desired, Instant::now());
         let plan = plan(desired, &actual, &self.inventory, &running);
         self.inventory.update(desired, &plan);
         (actions(&plan), plan.notes)

@@ -24,7 +24,7 @@ fn restart_runs_alone() {
     assert_eq!(due(&failures), [vec![cluster.clone()], vec![topic.clone()]]);
 
     // A failed restart is not retried and does not block other actions.
-    let error = ApplyError { message: "no".into(), transient: false, key: None };
+    let error = ApplyError { message: "no".into(), is_transient: false, key: None };
     failures.add(cluster.clone(), &restart(), error, Instant::now());
     assert_eq!(due(&failures), [vec![topic.clone()], vec![cluster.clone()]]);
 }

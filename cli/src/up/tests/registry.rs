@@ -66,7 +66,7 @@ fn a_connector_is_configured_only_while_its_registry_runs() {
     {
         let plan = planned_in(state, &text);
         assert_eq!(actions(&plan), ["start schema registry demo"]);
-        assert_eq!(plan.statuses[&ObjectKey::new(Kind::Connector, "demo")].state.word(), word);
+        assert_eq!(plan.statuses[&ObjectKey::new(Kind::Connector, "demo")].state.as_str(), word);
     }
     assert_eq!(actions(&planned_in(running(), &text)), ["configure connector demo"]);
 }
@@ -148,7 +148,7 @@ fn registry_and_address_survive_partial_file_write() {
     inventory.settings.registry = last;
     let (start, running) = (Instant::now(), Running { registry: running(), ..Running::default() });
     let stops = [start, start + GRACE_PERIOD].map(|now| {
-        inventory.compare(&desired, now);
+        inventory.update_missing(&desired, now);
         let plan = plan(&desired, &Actual::default(), &inventory, &running);
         actions(&plan).contains(&"stop the schema registry".to_owned())
     });
@@ -164,7 +164,7 @@ fn keeps_registry_while_unreadable_file_may_declare_it() {
     inventory.settings.registry = last_registry();
     let (start, running) = (Instant::now(), Running { registry: running(), ..Running::default() });
     for now in [start, start + GRACE_PERIOD] {
-        inventory.compare(&desired, now);
+        inventory.update_missing(&desired, now);
         assert!(plan(&desired, &Actual::default(), &inventory, &running).actions.is_empty());
     }
 }

@@ -26,8 +26,8 @@ fn removes_only_previously_declared_objects() {
     let roots = ["pipeline.yaml", "broken.yaml"].map(|root| absolute(root.as_ref())).into();
     let desired = Desired { roots, ..Desired::resolve(load(&contents.into())) };
     let start = Instant::now();
-    inventory.compare(&desired, start);
-    inventory.compare(&desired, start + GRACE_PERIOD);
+    inventory.update_missing(&desired, start);
+    inventory.update_missing(&desired, start + GRACE_PERIOD);
     let plan = plan(&desired, &actual, &inventory, &Running::default());
     assert_eq!(actions(&plan), ["remove connector ours"]);
     assert!(plan.finalized.is_empty(), "what cannot be read may describe the topic");
@@ -51,7 +51,7 @@ fn keeps_unmanaged_connector() {
     // Once its config is applied, the connector is deleted with its object.
     planned.applied.insert(ObjectKey::new(Kind::Connector, "in"));
     inventory.update(&desired(&text), &planned);
-    inventory.compare(&desired(""), Instant::now());
+    inventory.update_missing(&desired(""), Instant::now());
     let removed = plan(&desired(""), &actual, &inventory, &Running::default());
     assert_eq!(actions(&removed), ["remove connector in"]);
 }
@@ -93,7 +93,7 @@ impl WithoutTopic {
         let contents = files.iter().map(|(path, text)| (PathBuf::from(path), Ok(Arc::from(*text))));
         let roots = vec![absolute(self.root.as_ref())];
         let desired = Desired { roots, ..Desired::resolve(load(&contents.collect())) };
-        self.inventory.compare(&desired, self.started + Duration::from_secs(seconds));
+        self.inventory.update_missing(&desired, self.started + Duration::from_secs(seconds));
         let topics = [(self.topic.into(), actual_topic(1))].into();
         let actual = Actual { topics, ..Actual::default() };
         let plan = plan(&desired, &actual, &self.inventory, &Running::default());
@@ -160,7 +160,7 @@ fn keeps_topic_whose_file_moved_to_subdirectory() {
     inventory.record(ObjectKey::new(Kind::Topic, "lines"), applied);
     let desired = Desired { roots: vec![absolute(dir.path())], ..Desired::default() };
     let missing = |inventory: &mut Inventory| {
-        inventory.compare(&desired, Instant::now());
+        inventory.update_missing(&desired, Instant::now());
         inventory.missing().contains(&ObjectKey::new(Kind::Topic, "lines"))
     };
     assert!(missing(&mut inventory));

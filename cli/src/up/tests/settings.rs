@@ -85,7 +85,7 @@ fn keeps_settings_during_grace_period() {
     let start = Instant::now();
     let mut after = |seconds: u64, text: &str| {
         let desired = load_cluster(text);
-        inventory.compare(&desired, start + Duration::from_secs(seconds));
+        inventory.update_missing(&desired, start + Duration::from_secs(seconds));
         actions(&plan(&desired, &Actual::default(), &inventory, &running))
     };
     assert!(after(0, "").is_empty() && after(19, "").is_empty());

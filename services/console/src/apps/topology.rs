@@ -42,9 +42,9 @@ impl Topology {
     /// Adds another worker's counts. Steps match by name, as topologies differ during a rollout.
     pub(super) fn add(&mut self, other: &Topology) {
         for step in &mut self.steps {
-            if let Some(same) = other.steps.iter().find(|other| other.name == step.name) {
-                step.records = step.records.saturating_add(same.records);
-                step.records_per_second += same.records_per_second;
+            if let Some(matching) = other.steps.iter().find(|other| other.name == step.name) {
+                step.records = step.records.saturating_add(matching.records);
+                step.records_per_second += matching.records_per_second;
             }
         }
     }

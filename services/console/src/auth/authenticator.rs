@@ -74,15 +74,15 @@ impl Authenticator {
             return Some(Arc::clone(session));
         }
         let session = self.sessions.lock().get(id, now)?;
-        let mut checked = session.checked.lock().await;
-        if now.saturating_duration_since(*checked) >= RECHECK_INTERVAL {
+        let mut checked_at = session.checked_at.lock().await;
+        if now.saturating_duration_since(*checked_at) >= RECHECK_INTERVAL {
             // An outage must not log out the users who are investigating it.
             let result = self.connect(session.client.security().clone()).await;
             if result.is_err_and(|error| error.is_authentication()) {
                 self.log_out(id);
                 return None;
             }
-            *checked = now;
+            *checked_at = now;
         }
         Some(Arc::clone(&session))
     }

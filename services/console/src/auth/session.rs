@@ -22,7 +22,7 @@ pub(crate) struct Session {
     pub(crate) csrf_token: String,
     pub(crate) state: Mutex<Extensions>,
     /// Time of the last credential check. Requests wait on the lock for a check in progress.
-    pub(super) checked: tokio::sync::Mutex<Instant>,
+    pub(super) checked_at: tokio::sync::Mutex<Instant>,
 }
 
 impl Session {
@@ -32,7 +32,7 @@ impl Session {
             credentials,
             csrf_token: random_token(),
             state: Mutex::default(),
-            checked: Instant::now().into(),
+            checked_at: Instant::now().into(),
         })
     }
 
@@ -52,8 +52,8 @@ pub(super) struct Sessions(Vec<Entry>);
 struct Entry {
     id: String,
     session: Arc<Session>,
-    created: Instant,
-    used: Instant,
+    created_at: Instant,
+    last_used_at: Instant,
 }
 
 impl Sessions {
@@ -61,18 +61,19 @@ impl Sessions {
     /// preferring those of the same user, so that one user cannot log out all others.
     pub(super) fn insert(&mut self, session: Arc<Session>, now: Instant) -> String {
         if self.0.len() >= MAX_SESSIONS {
-            self.0.sort_by_key(|it| (it.session.credentials != session.credentials, it.used));
+            self.0
+                .sort_by_key(|it| (it.session.credentials != session.credentials, it.last_used_at));
             self.0.remove(0);
         }
         let id = random_token();
-        self.0.push(Entry { id: id.clone(), session, created: now, used: now });
+        self.0.push(Entry { id: id.clone(), session, created_at: now, last_used_at: now });
         id
     }
 
     pub(super) fn get(&mut self, id: &str, now: Instant) -> Option<Arc<Session>> {
         self.expire(now);
         let entry = self.0.iter_mut().find(|it| it.id.as_bytes().ct_eq(id.as_bytes()).into())?;
-        entry.used = now;
+        entry.last_used_at = now;
         Some(Arc::clone(&entry.session))
     }
 
@@ -88,7 +89,9 @@ impl Sessions {
     }
 
     pub(super) fn expire(&mut self, now: Instant) {
-        self.0.retain(|entry| now - entry.used < IDLE_TIMEOUT && now - entry.created < MAX_AGE);
+        self.0.retain(|entry| {
+            now - entry.last_used_at < IDLE_TIMEOUT && now - entry.created_at < MAX_AGE
+        });
     }
 }
 

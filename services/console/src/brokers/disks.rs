@@ -25,7 +25,7 @@ pub(super) struct Disk {
 
 impl LogDirs {
     /// Describes the replicas of some topics.
-    pub(crate) async fn of_topics(client: &Client, topics: &[&Topic]) -> Self {
+    pub(crate) async fn describe_topics(client: &Client, topics: &[&Topic]) -> Self {
         let logs: Vec<_> = topics.iter().flat_map(|topic| topic.logs()).collect();
         let leaders = logs.iter().map(|log| log.leader).filter(|id| *id >= 0).collect();
         let partitions: Vec<_> = logs.into_iter().map(|log| log.id).collect();

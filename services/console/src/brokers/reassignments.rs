@@ -29,12 +29,13 @@ pub(super) async fn list(client: &Client, cluster: &Cluster) -> Result<Vec<Reass
         let size = |broker: &i32| cluster.log_dirs.size(&id, *broker);
         let sources =
             reassignment.replicas.iter().filter(|id| !reassignment.adding_replicas.contains(id));
-        let complete = sources.filter_map(size).max();
+        let source_bytes = sources.filter_map(size).max();
         Reassignment {
             topic: id.topic.to_string(),
             partition: id.partition,
             copied_bytes: reassignment.adding_replicas.iter().filter_map(size).sum(),
-            total_bytes: complete.map(|bytes| bytes * reassignment.adding_replicas.len() as i64),
+            total_bytes: source_bytes
+                .map(|bytes| bytes * reassignment.adding_replicas.len() as i64),
             adding: reassignment.adding_replicas,
             removing: reassignment.removing_replicas,
         }

@@ -77,8 +77,8 @@ impl Replication {
             for partition in partitions.iter().filter(|p| p.replicas.contains(&broker)) {
                 visible_replicas += 1;
                 let (index, replicas) = (partition.id, partition.replicas.len());
-                let remains = |id: &&i32| **id != broker && !partition.offline.contains(id);
-                let remaining = partition.isr.iter().filter(remains).count();
+                let is_remaining = |id: &&i32| **id != broker && !partition.offline.contains(id);
+                let remaining = partition.isr.iter().filter(is_remaining).count();
                 let needed = min_isr.unwrap_or(1).min(replicas);
                 if replicas == 1 {
                     safety.add(Level::Outage, format_args!("{name}-{index} has no other replica."));
@@ -111,12 +111,12 @@ impl Replication {
 fn check_quorum(quorum: &Quorum, broker: i32, safety: &mut SafetyCheck) {
     let voters = &quorum.current_voters;
     let now_ms = voters.iter().map(|voter| voter.last_fetch_timestamp).max().unwrap_or(0);
-    let remains = |voter: &&ReplicaState| {
+    let is_remaining = |voter: &&ReplicaState| {
         voter.replica_id != broker
             && voter.log_end_offset >= (quorum.high_watermark - MAX_VOTER_LAG).max(0)
             && voter.last_fetch_timestamp >= now_ms - MAX_VOTER_SILENCE_MS
     };
-    let (remaining, needed) = (voters.iter().filter(remains).count(), voters.len() / 2 + 1);
+    let (remaining, needed) = (voters.iter().filter(is_remaining).count(), voters.len() / 2 + 1);
     if remaining < needed && voters.iter().any(|voter| voter.replica_id == broker) {
         let level = if voters.len() > needed { Level::Wait } else { Level::Outage };
         safety.add(

@@ -21,7 +21,7 @@ pub(super) async fn set_state(cx: Context, connector: Connector) -> Result<Respo
         return cx.propose(&resource, json!({ "state": state }));
     }
     connector.send(Method::PUT, &[action], &[]).await?;
-    Ok(cx.done(&connector.url(), &format!("{progress} {}.", connector.name)))
+    Ok(cx.redirect_with_notice(&connector.url(), &format!("{progress} {}.", connector.name)))
 }
 
 /// Restarts one task, or the connector with all its tasks.
@@ -33,7 +33,7 @@ pub(super) async fn restart(cx: Context, connector: Connector) -> Result<Respons
         connector.send(Method::POST, &["restart"], &[("includeTasks", "true")]).await?;
         format!("Restarting {}.", connector.name)
     };
-    Ok(cx.done(&connector.url(), &notice))
+    Ok(cx.redirect_with_notice(&connector.url(), &notice))
 }
 
 pub(super) async fn reset_offsets(
@@ -43,7 +43,7 @@ pub(super) async fn reset_offsets(
 ) -> Result<Response> {
     form.confirm(&connector.name)?;
     connector.send(Method::DELETE, &["offsets"], &[]).await?;
-    Ok(cx.done(&format!("{}/offsets", connector.url()), "Reset the offsets."))
+    Ok(cx.redirect_with_notice(&format!("{}/offsets", connector.url()), "Reset the offsets."))
 }
 
 pub(super) async fn delete(cx: Context, connector: Connector, form: Params) -> Result<Response> {
@@ -53,5 +53,5 @@ pub(super) async fn delete(cx: Context, connector: Connector, form: Params) -> R
         return Err(resource.reject_change());
     }
     connector.send(Method::DELETE, &[], &[]).await?;
-    Ok(cx.done("/connectors", &format!("Deleted {}.", connector.name)))
+    Ok(cx.redirect_with_notice("/connectors", &format!("Deleted {}.", connector.name)))
 }

@@ -63,8 +63,8 @@ impl Config {
 
     pub(super) fn redacted(&self) -> Values {
         let redact = |(key, value): (&String, &String)| {
-            let hides = !value.is_empty() && self.is_secret(key);
-            (key.clone(), if hides { HIDDEN.to_owned() } else { value.clone() })
+            let is_hidden = !value.is_empty() && self.is_secret(key);
+            (key.clone(), if is_hidden { HIDDEN.to_owned() } else { value.clone() })
         };
         self.values.iter().map(redact).collect()
     }

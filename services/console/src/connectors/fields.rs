@@ -44,13 +44,15 @@ pub(super) fn groups(config: &Config) -> Vec<(String, Vec<Field>)> {
             Some(group) => group,
             None => "Other",
         };
-        let index = groups.iter().position(|(known, _)| known == title).unwrap_or_else(|| {
-            groups.push((title.to_owned(), Vec::new()));
-            groups.len() - 1
-        });
-        let connects = CONNECTION_WORDS.iter().any(|word| key.to_lowercase().contains(word));
+        let index =
+            groups.iter().position(|(group_title, _)| group_title == title).unwrap_or_else(|| {
+                groups.push((title.to_owned(), Vec::new()));
+                groups.len() - 1
+            });
+        let is_connection_key =
+            CONNECTION_WORDS.iter().any(|word| key.to_lowercase().contains(word));
         let value = if is_secret { "" } else { config.get(key) }.to_owned();
-        let validates_on_input = !is_secret && !connects;
+        let validates_on_input = !is_secret && !is_connection_key;
         groups[index].1.push(Field { definition, value, is_set, is_secret, validates_on_input });
     }
     groups

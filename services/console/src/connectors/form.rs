@@ -25,7 +25,7 @@ fn selected_cluster(cx: &Context) -> Result<Upstream> {
     }
 }
 
-async fn blank(api: &Upstream, class: &str) -> Result<Config> {
+async fn empty_config(api: &Upstream, class: &str) -> Result<Config> {
     let definitions = api::definitions(api, class).await?;
     Ok(Config { values: [(CLASS.to_owned(), class.to_owned())].into(), definitions })
 }
@@ -33,7 +33,7 @@ async fn blank(api: &Upstream, class: &str) -> Result<Config> {
 pub(super) async fn new(cx: Context) -> Result<Response> {
     let api = selected_cluster(&cx)?;
     match cx.query().get("class") {
-        Some(class) => render(&cx, &blank(&api, class).await?, None),
+        Some(class) => render(&cx, &empty_config(&api, class).await?, None),
         None => plugins(&cx, api).await,
     }
 }
@@ -89,7 +89,8 @@ fn render(cx: &Context, config: &Config, connector: Option<&Connector>) -> Resul
 
 pub(super) async fn create(cx: Context, form: Params) -> Result<Response> {
     let api = selected_cluster(&cx)?;
-    let mut config = fields::apply(&blank(&api, cx.query().required("class")?).await?, &form)?;
+    let mut config =
+        fields::apply(&empty_config(&api, cx.query().required("class")?).await?, &form)?;
     if cx.query().get("validate").is_some() {
         return report(&cx, api::validate(&api, &config).await?);
     }
@@ -117,7 +118,7 @@ pub(super) async fn update(cx: Context, connector: Connector, form: Params) -> R
         return report(&cx, api::validate(&connector.api, &config).await?);
     }
     if config.values == stored.values {
-        return Ok(cx.done(&connector.url(), "The configuration is unchanged."));
+        return Ok(cx.redirect_with_notice(&connector.url(), "The configuration is unchanged."));
     }
     if let Some(resource) = connector.resource(&cx) {
         // Editing a manifest does not require the permission to validate.
@@ -139,7 +140,7 @@ async fn save(
     body: Value,
 ) -> Result<Response> {
     let Err(error) = connector.api.send(method, path, &[], Some(&body)).await else {
-        return Ok(cx.done(&connector.url(), &format!("Saved {}.", connector.name)));
+        return Ok(cx.redirect_with_notice(&connector.url(), &format!("Saved {}.", connector.name)));
     };
     if error.status == StatusCode::BAD_REQUEST
         && let Ok(problems) = api::validate(&connector.api, config).await

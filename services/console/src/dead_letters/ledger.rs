@@ -24,7 +24,7 @@ pub(super) struct Ledger<'a> {
 }
 
 impl<'a> Ledger<'a> {
-    pub(super) fn of(client: &'a Client, dead_letter_topic: &str) -> Self {
+    pub(super) fn new(client: &'a Client, dead_letter_topic: &str) -> Self {
         Self { client, name: format!("{dead_letter_topic}-replayed") }
     }
 

@@ -27,15 +27,15 @@ async fn writers(cx: &Context) -> (Vec<Writer>, Vec<Error>) {
         join_all(connects.iter().map(connectors::api::list)),
         join_all(apps.iter().map(|app| app.report(cx))),
     );
-    let of_connectors = clusters.iter().flatten().flatten().filter_map(|it| {
+    let connector_writers = clusters.iter().flatten().flatten().filter_map(|it| {
         let topic = it.dead_letter_topic()?.to_owned();
         Some(Writer { topic, name: it.connector.name.clone(), url: it.connector.url() })
     });
-    let of_apps = apps.iter().zip(&reports).filter_map(|(app, report)| {
+    let app_writers = apps.iter().zip(&reports).filter_map(|(app, report)| {
         let topic = report.as_ref().ok()?.topology.dead_letter_topic.clone();
         Some(Writer { topic, name: app.name.clone(), url: format!("/apps/{}", segment(&app.name)) })
     });
-    let writers = of_connectors.chain(of_apps).collect();
+    let writers = connector_writers.chain(app_writers).collect();
     let errors = clusters
         .into_iter()
         .filter_map(Result::err)

@@ -68,7 +68,7 @@ async fn survey(cx: &Context, name: &str) -> Result<(Topic, Survey)> {
 
 async fn pending(cx: &Context, topic: &str, groups: &[Group]) -> Result<HashSet<u128>> {
     let mut pending = groups.iter().flat_map(Group::fingerprints).collect();
-    let ledger = Ledger::of(cx.client(), topic);
+    let ledger = Ledger::new(cx.client(), topic);
     if !groups.is_empty() && ledger.exists().await? {
         ledger.remove_replayed(&mut pending).await?;
     }
@@ -164,5 +164,5 @@ pub(super) async fn replay(
         0 => "These records were already replayed.".to_owned(),
         records => format!("Replayed {} to {target}.", plural(records, "record")),
     };
-    Ok(cx.done(&url, &notice))
+    Ok(cx.redirect_with_notice(&url, &notice))
 }

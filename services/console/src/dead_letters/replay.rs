@@ -35,7 +35,7 @@ pub(super) async fn run(client: Client, topic: Topic, group: Group) -> Result<u6
     // The producer could create a deleted topic, which nothing would read.
     let target = metadata::topic(&client, group.cause.topic.as_deref().unwrap_or_default()).await?;
     let _guard = REPLAY_LOCK.lock().await;
-    let ledger = Ledger::of(&client, &topic.name);
+    let ledger = Ledger::new(&client, &topic.name);
     let config = ProducerConfig {
         max_request_bytes: MAX_REQUEST_BYTES,
         max_block_ms: TIMEOUT_MS,

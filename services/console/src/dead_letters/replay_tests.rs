@@ -84,7 +84,7 @@ async fn continues_after_a_rejected_record() {
 #[tokio::test]
 async fn takes_over_from_a_console_that_stalled_in_a_transaction() {
     let (_broker, client) = start([dead_letter(0, &[])]).await;
-    let ledger = Ledger::of(&client, "letters");
+    let ledger = Ledger::new(&client, "letters");
     ledger.create_if_missing().await.unwrap();
     let stalled = TransactionalProducer::new(
         &client,

@@ -115,7 +115,7 @@ pub(super) async fn delete(
     form.confirm(&name)?;
     require_inactive(&describe(&cx, &name).await?)?;
     cx.admin().delete_group(&name).await?;
-    Ok(cx.done("/groups", &format!("Deleted group {name}.")))
+    Ok(cx.redirect_with_notice("/groups", &format!("Deleted group {name}.")))
 }
 
 pub(super) async fn describe(cx: &Context, name: &str) -> Result<GroupDescription> {

@@ -62,8 +62,8 @@ impl PartitionLag {
 /// Returns the position of the oldest unconsumed record. It compares timestamps, because rounded
 /// ages tie at some moments only, which would make a stuck group appear to move.
 pub(crate) fn oldest(partitions: &[PartitionLag]) -> Option<(TopicPartition, i64)> {
-    let dated = partitions.iter().filter(|lag| lag.timestamp_ms().is_some());
-    let oldest = dated.min_by_key(|lag| lag.timestamp_ms())?;
+    let timestamped = partitions.iter().filter(|lag| lag.timestamp_ms().is_some());
+    let oldest = timestamped.min_by_key(|lag| lag.timestamp_ms())?;
     Some((oldest.log.id.clone(), oldest.unread.as_ref()?.offsets.start))
 }
 
@@ -94,7 +94,7 @@ impl Lag {
 }
 
 /// Measures each group's lag in the partitions for which it has committed offsets.
-pub(crate) async fn of_groups(
+pub(crate) async fn measure_groups(
     client: &Client,
     prober: &Prober,
     groups: &[&Group],

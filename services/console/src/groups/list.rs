@@ -84,7 +84,7 @@ pub(super) async fn page(cx: Context) -> Result<Response> {
     let (page_groups, prober) = (Vec::from_iter(&groups), cx.state::<Prober>());
     let active: Vec<_> = groups.iter().filter(|group| group.state != "Empty").collect();
     let (mut lags, members) = tokio::join!(
-        lag::of_groups(cx.client(), &prober, &page_groups),
+        lag::measure_groups(cx.client(), &prober, &page_groups),
         batch::fetch::<Members>(cx.client(), &active)
     );
     for group in page_groups {

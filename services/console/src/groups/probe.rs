@@ -117,9 +117,9 @@ impl Prober {
         let mut bytes = MIN_PARTITION_BYTES;
         for _ in 0..MAX_FETCHES_PER_BROKER {
             // A fetch can name a partition only once.
-            let mut named = HashSet::new();
+            let mut requested = HashSet::new();
             let probes: Vec<_> = pending
-                .extract_if(.., |probe| named.insert(probe.log.id.clone()))
+                .extract_if(.., |probe| requested.insert(probe.log.id.clone()))
                 .take(PARTITIONS_PER_FETCH)
                 .collect();
             let starts: Vec<_> =

@@ -168,7 +168,7 @@ pub(super) async fn apply(cx: Context, Path(name): Path<String>, form: Params) -
              consumers.",
         )
     })?;
-    Ok(cx.done(&super::url(&name), "The offsets were reset."))
+    Ok(cx.redirect_with_notice(&super::url(&name), "The offsets were reset."))
 }
 
 fn parse_move(text: &str) -> Option<(TopicPartition, i64)> {

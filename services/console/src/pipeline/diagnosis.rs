@@ -43,7 +43,7 @@ pub(super) fn of_stage(stage: &Stage, now: Instant) -> Option<Problem> {
     let records = stage.lag.records.unwrap_or(0).unsigned_abs();
     let backlog = plural(records, "record");
     let age = stage.lag.seconds.unwrap_or(0) as f64;
-    let stuck = stage.head.as_ref().filter(|head| head.waited(now) >= MAX_HEALTHY_DELAY);
+    let stuck = stage.head.as_ref().filter(|head| head.elapsed(now) >= MAX_HEALTHY_DELAY);
     let group_url = stage.group.as_ref().map(|group| format!("/groups/{}", segment(group)));
     let if_running = |next_step| match stage.is_manually_assigned {
         true => "Check that its consumers are running. They commit without joining the group.",
@@ -96,7 +96,7 @@ pub(super) fn of_stage(stage: &Stage, now: Instant) -> Option<Problem> {
         (_, _, Some(head)) => {
             let (topic, partition, offset) =
                 (&head.partition.topic, head.partition.partition, head.offset);
-            let waited = duration(head.waited(now).as_secs_f64());
+            let waited = duration(head.elapsed(now).as_secs_f64());
             let cause = format!(
                 "It has not committed past offset {offset} of {} for {waited}.",
                 head.partition
@@ -217,7 +217,7 @@ mod tests {
             (State::Paused, 7, None),
         ] {
             let mut current = stage(State::Running, 7, now);
-            current.follow(&stage(state, offset, start));
+            current.inherit_head_since(&stage(state, offset, start));
             assert_eq!(of_stage(&current, now).and_then(|it| it.url).as_deref(), expected);
         }
     }

@@ -46,7 +46,7 @@ impl Snapshot {
             standalone.extend(group.as_ref().filter(|_| stage.kind == Kind::Group));
         }
         let (lags, members) = tokio::join!(
-            lag::of_groups(cx.client(), &prober, &all),
+            lag::measure_groups(cx.client(), &prober, &all),
             batch::fetch(cx.client(), &standalone)
         );
         Self { lags, members }

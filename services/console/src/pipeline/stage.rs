@@ -43,7 +43,7 @@ pub(super) struct Head {
 }
 
 impl Head {
-    pub(super) fn waited(&self, now: Instant) -> Duration {
+    pub(super) fn elapsed(&self, now: Instant) -> Duration {
         now - self.since
     }
 }
@@ -105,7 +105,7 @@ impl Stage {
     }
 
     /// Keeps the time since which the stage has been at the same record.
-    pub(super) fn follow(&mut self, previous: &Self) {
+    pub(super) fn inherit_head_since(&mut self, previous: &Self) {
         if let (Some(head), Some(old)) = (&mut self.head, &previous.head)
             && (&head.partition, head.offset) == (&old.partition, old.offset)
             && self.state == previous.state

@@ -42,7 +42,7 @@ impl Survey {
 
     pub(super) fn record(&mut self, stage: &mut Stage, filter: &Listing, now: Instant) {
         if let Some((_, previous)) = self.0.get(&stage.url) {
-            stage.follow(previous);
+            stage.inherit_head_since(previous);
         }
         stage.limit_topics(MAX_CACHED_TOPICS, &|topic| filter.matches(topic));
         self.0.insert(stage.url.clone(), (now, stage.clone()));

@@ -50,7 +50,8 @@ struct Progress {
 }
 
 pub(super) async fn page(cx: Context, Path(name): Path<String>) -> Result<Response> {
-    let (topic, start) = (metadata::topic(cx.client(), &name).await?, Start::of(cx.query())?);
+    let (topic, start) =
+        (metadata::topic(cx.client(), &name).await?, Start::from_query(cx.query())?);
     let (scan, error) = match step(&cx, &topic, start).await {
         Ok(progress) => (Some(progress), None),
         Err(error) => (None, Some(error)),

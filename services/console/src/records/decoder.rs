@@ -25,7 +25,7 @@ impl Part {
         }
     }
 
-    pub(super) fn of(self, record: &Record) -> Option<&Bytes> {
+    pub(super) fn bytes_in(self, record: &Record) -> Option<&Bytes> {
         match self {
             Self::Key => record.key.as_ref(),
             Self::Value => record.value.as_ref(),
@@ -62,7 +62,7 @@ impl Decoder {
 
     pub(crate) fn decode(&self, record: &Record, part: Part) -> Payload {
         let format = self.formats[part as usize];
-        let plain = || Payload::decode(part.of(record).map(|bytes| &**bytes), format);
+        let plain = || Payload::decode(part.bytes_in(record).map(|bytes| &**bytes), format);
         match format.is_none().then(|| self.registry.decode(record, part)).flatten() {
             None => plain(),
             Some(Ok(payload)) => payload,

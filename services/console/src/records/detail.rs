@@ -41,7 +41,7 @@ pub(super) async fn page(
         )
     })?;
     if let Some(part) = cx.query().choice::<Part>("download")? {
-        let bytes = part.of(&record).cloned().unwrap_or_default();
+        let bytes = part.bytes_in(&record).cloned().unwrap_or_default();
         let name = format!("{}-{offset}-{}.bin", log.id, part.name());
         return Ok(attachment(&name, "application/octet-stream", bytes.into()));
     }

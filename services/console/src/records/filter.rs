@@ -37,7 +37,7 @@ pub enum FilterValue<'a> {
 }
 
 impl<'a> FilterValue<'a> {
-    pub(super) fn of(payload: &'a Payload) -> Self {
+    pub(super) fn from_payload(payload: &'a Payload) -> Self {
         match payload.format {
             Format::Null | Format::Binary => Self::Raw,
             Format::Text => Self::Text(&payload.text),

@@ -22,7 +22,7 @@ impl Registry {
     pub(super) async fn prepare(&self, _: &[Record], _: Part) {}
 
     pub(super) fn decode(&self, record: &Record, part: Part) -> Option<Result<Payload>> {
-        let has_schema_id = matches!(**part.of(record)?, [0, _, _, _, _, ..]);
+        let has_schema_id = matches!(**part.bytes_in(record)?, [0, _, _, _, _, ..]);
         (self.is_configured && has_schema_id).then(|| Err(Error::not_found(MISSING)))
     }
 }

@@ -155,9 +155,9 @@ pub(crate) fn indent_json(json: &str, limit: usize) -> String {
             is_escaped = !is_escaped && c == '\\';
             out.push(c);
         } else if !c.is_ascii_whitespace() {
-            let closes = matches!(c, '}' | ']');
-            depth = depth.saturating_sub(closes.into());
-            if out.ends_with(['{', '[', ',']) != closes {
+            let is_closing = matches!(c, '}' | ']');
+            depth = depth.saturating_sub(is_closing.into());
+            if out.ends_with(['{', '[', ',']) != is_closing {
                 out.push('\n');
                 out.push_str(&"  ".repeat(depth));
             } else if out.ends_with(':') {

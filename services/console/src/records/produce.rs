@@ -36,7 +36,7 @@ pub(super) async fn send(cx: Context, Path(name): Path<String>, form: Params) ->
     let written = producer.send(record).await.map_err(failure)?.await.map_err(failure)?;
     let notice =
         format!("Produced to partition {} at offset {}.", written.partition, written.offset);
-    Ok(cx.done(&format!("{}/records", topics::url(&name)), &notice))
+    Ok(cx.redirect_with_notice(&format!("{}/records", topics::url(&name)), &notice))
 }
 
 async fn encode(cx: &Context, topic: &str, form: &Params, part: Part) -> Result<Option<Bytes>> {

@@ -205,7 +205,7 @@ impl Fetched {
             }
             let Some(batch) = self.batches.next().transpose()? else { return Ok(None) };
             let next_offset = batch.header().next_offset();
-            if self.skips(batch.header()) {
+            if self.should_skip(batch.header()) {
                 self.position = self.position.max(next_offset);
             } else {
                 batch.verify_crc()?;
@@ -214,11 +214,11 @@ impl Fetched {
         }
     }
 
-    fn skips(&mut self, header: &BatchHeader) -> bool {
-        while let Some(begun) =
+    fn should_skip(&mut self, header: &BatchHeader) -> bool {
+        while let Some(transaction) =
             self.aborted.pop_if(|next| next.first_offset <= header.last_offset())
         {
-            self.aborting_producers.insert(begun.producer_id);
+            self.aborting_producers.insert(transaction.producer_id);
         }
         if header.is_control() {
             self.aborting_producers.remove(&header.producer_id);

@@ -54,7 +54,7 @@ impl Registry {
     /// Returns `None` if the schema should be looked up.
     fn find(&self, id: SchemaId, part: Part) -> Option<Result<Arc<Schema>>> {
         let lookups = self.lookups[part as usize].read();
-        match (lookups.iter().find(|(known, _)| *known == id), lookups.last()) {
+        match (lookups.iter().find(|(cached_id, _)| *cached_id == id), lookups.last()) {
             (Some((_, schema)), _) => Some(schema.clone()),
             // Each further lookup would wait for the unavailable registry.
             (_, Some((_, Err(error)))) if error.status.is_server_error() => {
@@ -67,7 +67,7 @@ impl Registry {
 
     /// Returns `None` if the part has no schema ID, or no registry is configured.
     pub(super) fn decode(&self, record: &Record, part: Part) -> Option<Result<Payload>> {
-        let ((id, payload), bytes) = (split(record, part)?, part.of(record)?.len());
+        let ((id, payload), bytes) = (split(record, part)?, part.bytes_in(record)?.len());
         let decoded = self.find(id, part)?.and_then(|schema| {
             let mut json = Vec::new();
             convert(|| schema.codec.decode(&payload, &mut json))?;
@@ -93,7 +93,7 @@ fn split(record: &Record, part: Part) -> Option<(SchemaId, Bytes)> {
         Part::Key => Role::Key,
         Part::Value => Role::Value,
     };
-    wire::split(role, &record.headers, part.of(record)?)
+    wire::split(role, &record.headers, part.bytes_in(record)?)
         .ok()
         .filter(|(id, _)| !matches!(id, SchemaId::Id(..=0)))
 }

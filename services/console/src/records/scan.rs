@@ -115,14 +115,14 @@ impl Step {
             logs.iter().filter_map(|log| Some((log, unread(log)?))).collect();
         *cursor =
             Cursor(waiting.iter().map(|(log, range)| (log.id.partition, range.clone())).collect());
-        let share =
+        let time_slice =
             self.duration.div_f64(waiting.len().div_ceil(CONCURRENT_PARTITIONS).max(1) as f64);
         let (started, mut running, mut rows) = (Instant::now(), FuturesOrdered::new(), Vec::new());
         loop {
             while running.len() < CONCURRENT_PARTITIONS
                 && let Some((log, unread)) = waiting.pop_front()
             {
-                running.push_back(self.scan(log, unread, share));
+                running.push_back(self.scan(log, unread, time_slice));
             }
             let Some((partition, unread, found)) = running.next().await.transpose()? else { break };
             cursor.0.insert(partition, unread);

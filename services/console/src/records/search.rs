@@ -63,13 +63,13 @@ impl Search {
     }
 
     /// Tests records until the deadline, but at least one. Returns the matches, converted by
-    /// `keep`, and the untested records.
+    /// `convert`, and the untested records.
     pub(super) async fn select<T: Send + 'static>(
         self: &Arc<Self>,
         partition: &TopicPartition,
         records: Vec<Record>,
         deadline: Instant,
-        keep: fn(i32, Match) -> T,
+        convert: fn(i32, Match) -> T,
     ) -> (Vec<T>, Vec<Record>) {
         self.decoder.prepare(&records).await;
         let (search, partition) = (Arc::clone(self), partition.clone());
@@ -77,7 +77,9 @@ impl Search {
             let (mut matches, mut records) = (Vec::new(), records.into_iter());
             for record in records.by_ref() {
                 matches.extend(
-                    search.test(&partition, record).map(|found| keep(partition.partition, found)),
+                    search
+                        .test(&partition, record)
+                        .map(|found| convert(partition.partition, found)),
                 );
                 if Instant::now() >= deadline {
                     break;
@@ -114,11 +116,11 @@ impl Search {
         let input = FilterInput {
             partition,
             record: &record,
-            key: FilterValue::of(&key),
-            value: FilterValue::of(&value),
+            key: FilterValue::from_payload(&key),
+            value: FilterValue::from_payload(&value),
         };
-        let holds =
+        let passes =
             |filter: &Filter| filter(&input).inspect_err(|error| report(error)).unwrap_or(false);
-        self.filter.as_ref().is_none_or(holds).then_some(Match { record, key, value })
+        self.filter.as_ref().is_none_or(passes).then_some(Match { record, key, value })
     }
 }

@@ -19,7 +19,7 @@ pub(super) enum Start {
 }
 
 impl Start {
-    pub(super) fn of(query: &Params) -> Result<Self> {
+    pub(super) fn from_query(query: &Params) -> Result<Self> {
         Ok(query.choice("start")?.unwrap_or(Self::Newest))
     }
 }
@@ -43,7 +43,7 @@ impl Selection {
             None => topic.logs(),
         };
         let mut ranges = metadata::ranges(client, &logs, isolation).await;
-        match Start::of(query)? {
+        match Start::from_query(query)? {
             Start::Offset => {
                 let offset = query
                     .parse::<i64>("offset")?

@@ -175,7 +175,7 @@ async fn groups_that_share_a_partition_have_separate_lag() {
     client.admin().alter_offsets("a", &[at(0, 100), at(1, 120)]).await.unwrap();
     client.admin().alter_offsets("b", &[at(1, 3)]).await.unwrap();
     let (groups, _) = crate::groups::all(&client).await.unwrap();
-    let lags = lag::of_groups(&client, &Prober::default(), &Vec::from_iter(&groups)).await;
+    let lags = lag::measure_groups(&client, &Prober::default(), &Vec::from_iter(&groups)).await;
     for (group, records) in [("a", 26), ("b", 120)] {
         let lag = Lag::total(lags[group].as_ref().unwrap());
         assert_eq!((lag.records, lag.is_partial), (Some(records), false));

@@ -18,7 +18,7 @@ pub(super) async fn create(cx: Context, form: Params) -> Result<Response> {
     }
     outcome(cx.admin().create_topics(vec![topic]).await?)?;
     await_leader(&cx, name, 0).await;
-    Ok(cx.done(&url(name), &format!("Created topic {name}.")))
+    Ok(cx.redirect_with_notice(&url(name), &format!("Created topic {name}.")))
 }
 
 pub(super) async fn configure(
@@ -39,7 +39,7 @@ pub(super) async fn configure(
     }
     let change = value.map_or(ConfigOp::Delete, |value| ConfigOp::Set(value.to_owned()));
     cx.admin().alter_topic_configs(&name, vec![(key.to_owned(), change)]).await?;
-    Ok(cx.done(&format!("{}/config", url(&name)), &format!("Updated {key}.")))
+    Ok(cx.redirect_with_notice(&format!("{}/config", url(&name)), &format!("Updated {key}.")))
 }
 
 pub(super) async fn add_partitions(
@@ -59,7 +59,7 @@ pub(super) async fn add_partitions(
     }
     outcome(cx.admin().create_partitions(&[(name.clone(), total)]).await?)?;
     await_leader(&cx, &name, total - 1).await;
-    Ok(cx.done(&url(&name), &format!("Topic {name} now has {total} partitions.")))
+    Ok(cx.redirect_with_notice(&url(&name), &format!("Topic {name} now has {total} partitions.")))
 }
 
 pub(super) async fn delete(
@@ -76,7 +76,7 @@ pub(super) async fn delete(
         return Err(resource.reject_change().with_remedy(remedy));
     }
     outcome(cx.admin().delete_topics(std::slice::from_ref(&name)).await?)?;
-    Ok(cx.done("/topics", &format!("Deleted topic {name}.")))
+    Ok(cx.redirect_with_notice("/topics", &format!("Deleted topic {name}.")))
 }
 
 fn outcome(mut results: Vec<(String, Result<(), ApiError>)>) -> Result<()> {

@@ -43,7 +43,7 @@ pub(super) async fn partitions(cx: Context, Path(name): Path<String>) -> Result<
     let topic = metadata::topic(cx.client(), &name).await?;
     let logs = topic.logs();
     let ranges = metadata::ranges(cx.client(), &logs, Isolation::ReadUncommitted).await;
-    let dirs = LogDirs::of_topics(cx.client(), &[&topic]).await;
+    let dirs = LogDirs::describe_topics(cx.client(), &[&topic]).await;
     let rows = topic.partitions.iter().zip(logs).map(|(partition, log)| Partition {
         id: log.id.partition,
         leader: log.leader,

@@ -56,7 +56,7 @@ pub(super) async fn page(cx: Context) -> Result<Response> {
 
 async fn measure_sizes(client: &Client, rows: &mut [(&Topic, Usage)]) {
     let topics: Vec<_> = rows.iter().map(|(topic, _)| *topic).collect();
-    let dirs = LogDirs::of_topics(client, &topics).await;
+    let dirs = LogDirs::describe_topics(client, &topics).await;
     for (topic, usage) in rows {
         usage.bytes = topic.logs().iter().map(|log| dirs.size(&log.id, log.leader)).sum();
     }

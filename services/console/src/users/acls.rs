@@ -28,7 +28,7 @@ pub(super) async fn create(cx: Context, form: Params) -> Result<Response> {
         return cx.propose(&resource, json!({ "acls": entries }));
     }
     cx.admin().create_acls(std::slice::from_ref(&acl)).await?;
-    Ok(cx.done(&url(&acl.principal), "Added the ACL."))
+    Ok(cx.redirect_with_notice(&url(&acl.principal), "Added the ACL."))
 }
 
 pub(super) async fn delete(cx: Context, form: Params) -> Result<Response> {
@@ -39,7 +39,7 @@ pub(super) async fn delete(cx: Context, form: Params) -> Result<Response> {
         return Err(resource.reject_change());
     }
     cx.admin().delete_acls(&[filter]).await?;
-    Ok(cx.done(&url(&acl.principal), "Removed the ACL."))
+    Ok(cx.redirect_with_notice(&url(&acl.principal), "Removed the ACL."))
 }
 
 fn parse(form: &Params) -> Result<Acl> {

@@ -24,11 +24,11 @@ pub(super) async fn create(cx: Context, form: Params) -> Result<Response> {
     let hash =
         hash.ok_or_else(|| Error::invalid(format!("{mechanism} is not a SCRAM mechanism.")))?;
     let principal = Principal::user(name);
-    if !editable(&cx, &principal).await?.is_empty() {
+    if !describe_unmanaged(&cx, &principal).await?.is_empty() {
         return Err(Error::conflict(format!("User {name} already exists.")));
     }
     store(&cx, name, hash, DEFAULT_ITERATIONS, form.required("password")?).await?;
-    Ok(cx.done(&url(&principal), &format!("Created user {name}.")))
+    Ok(cx.redirect_with_notice(&url(&principal), &format!("Created user {name}.")))
 }
 
 /// Replaces the credential of every mechanism, so that the old password stops working.
@@ -38,7 +38,7 @@ pub(super) async fn change_password(
     form: Params,
 ) -> Result<Response> {
     let principal = principal(&text)?;
-    let credentials = editable(&cx, &principal).await?;
+    let credentials = describe_unmanaged(&cx, &principal).await?;
     if credentials.is_empty() {
         return Err(Error::not_found(format!("{principal} has no password.")));
     }
@@ -46,7 +46,7 @@ pub(super) async fn change_password(
         store(&cx, principal.name(), hash, iterations, form.required("password")?).await?;
         cx.log_out_user(principal.name());
     }
-    Ok(cx.done(&url(&principal), "Changed the password."))
+    Ok(cx.redirect_with_notice(&url(&principal), "Changed the password."))
 }
 
 pub(super) async fn delete(
@@ -56,27 +56,27 @@ pub(super) async fn delete(
 ) -> Result<Response> {
     let principal = principal(&text)?;
     form.confirm(principal.name())?;
-    for hash in editable(&cx, &principal).await?.into_keys() {
+    for hash in describe_unmanaged(&cx, &principal).await?.into_keys() {
         cx.admin().delete_scram_credential(principal.name(), hash).await?;
         cx.log_out_user(principal.name());
     }
-    let filter = grants(&principal);
+    let filter = allow_acl_filter(&principal);
     if acls::describe(&cx, &filter).await?.is_some() {
         cx.admin().delete_acls(&[filter]).await?;
     }
-    Ok(cx.done("/users", &format!("Deleted user {}.", principal.name())))
+    Ok(cx.redirect_with_notice("/users", &format!("Deleted user {}.", principal.name())))
 }
 
 /// Selects the ACLs that are deleted with a user. Deleting a Deny ACL would widen the access of
 /// the user's open connections and certificates.
-fn grants(principal: &Principal) -> AclFilter {
+fn allow_acl_filter(principal: &Principal) -> AclFilter {
     let mut filter = AclFilter::of_principal(principal);
     filter.permission = Some(Permission::Allow);
     filter
 }
 
 /// Returns the credentials of a user that no resource manages.
-async fn editable(cx: &Context, principal: &Principal) -> Result<Credentials> {
+async fn describe_unmanaged(cx: &Context, principal: &Principal) -> Result<Credentials> {
     let credentials = describe(cx, principal).await?;
     resource(cx, principal).map_or(Ok(credentials), |resource| Err(resource.reject_change()))
 }
@@ -100,7 +100,7 @@ mod tests {
 
     #[test]
     fn deletes_only_the_allow_acls_of_the_user() {
-        let filter = grants(&Principal::user("a"));
+        let filter = allow_acl_filter(&Principal::user("a"));
         assert_eq!(filter.principal.as_deref(), Some("User:a"));
         assert_eq!(filter.permission, Some(Permission::Allow));
     }

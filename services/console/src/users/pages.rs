@@ -47,7 +47,7 @@ pub(super) async fn list(cx: Context) -> Result<Response> {
     for (principal, summary) in &mut rows {
         summary.is_managed = resource(&cx, principal).is_some();
     }
-    let error = credentials.err().map(|error| unlisted(error.into()));
+    let error = credentials.err().map(|error| list_credentials_error(error.into()));
     cx.render("users/list.html", &ListView { rows, pager, has_authorizer: acls.is_some(), error })
 }
 
@@ -102,7 +102,7 @@ pub(super) async fn detail(cx: Context, Path(text): Path<String>) -> Result<Resp
         quotas,
         acls,
         managed: resource(&cx, &principal).map(|resource| resource.managed()),
-        error: credentials.err().map(unlisted),
+        error: credentials.err().map(list_credentials_error),
     };
     cx.render("users/detail.html", &view)
 }
@@ -112,6 +112,6 @@ fn mechanisms(credentials: &BTreeMap<Hash, u32>) -> Vec<&'static str> {
 }
 
 /// Hosted clusters often do not support the SCRAM APIs.
-fn unlisted(error: Error) -> Error {
+fn list_credentials_error(error: Error) -> Error {
     Error { title: "Cannot list SCRAM credentials", remedy: None, ..error }
 }

@@ -40,11 +40,11 @@ pub(super) fn display_path(path: &str) -> &str {
 pub(super) struct Walk<K, C = ()> {
     /// Format-specific cache.
     pub(super) cache: C,
-    seen: HashSet<K>,
-    /// The keys of `seen`, oldest first.
+    visited: HashSet<K>,
+    /// The keys of `visited`, oldest first.
     order: Vec<K>,
-    found: Vec<Incompatibility>,
-    /// Total number of findings, including those beyond the limit of `found`.
+    findings: Vec<Incompatibility>,
+    /// Total number of findings, including those beyond the limit of `findings`.
     failures: usize,
     steps: usize,
     depth: usize,
@@ -54,14 +54,23 @@ pub(super) struct Walk<K, C = ()> {
 
 impl<K: Clone + Eq + Hash, C: Default> Walk<K, C> {
     pub(super) fn new() -> Self {
-        let (cache, seen, order, found) = Default::default();
-        Walk { cache, seen, order, found, failures: 0, steps: 0, depth: 0, exceeded_limit: None }
+        let (cache, visited, order, findings) = Default::default();
+        Walk {
+            cache,
+            visited,
+            order,
+            findings,
+            failures: 0,
+            steps: 0,
+            depth: 0,
+            exceeded_limit: None,
+        }
     }
 
     pub(super) fn report(&mut self, kind: &'static str, path: &str, message: impl Into<String>) {
         self.failures += 1;
-        if self.found.len() < MAX_FINDINGS {
-            self.found.push(Incompatibility::new(kind, path, message));
+        if self.findings.len() < MAX_FINDINGS {
+            self.findings.push(Incompatibility::new(kind, path, message));
         }
     }
 
@@ -79,8 +88,8 @@ impl<K: Clone + Eq + Hash, C: Default> Walk<K, C> {
     }
 
     /// Compares a pair only on its first visit, which reports all of its incompatibilities.
-    pub(super) fn once(&mut self, pair: K, compare: impl FnOnce(&mut Self)) {
-        if self.step() && self.seen.insert(pair.clone()) {
+    pub(super) fn visit_once(&mut self, pair: K, compare: impl FnOnce(&mut Self)) {
+        if self.step() && self.visited.insert(pair.clone()) {
             self.order.push(pair);
             self.depth += 1;
             compare(self);
@@ -89,16 +98,17 @@ impl<K: Clone + Eq + Hash, C: Default> Walk<K, C> {
     }
 
     /// Tries one alternative. On failure, rolls back its state because its assumptions do not hold.
-    pub(super) fn fits(&mut self, compare: impl FnOnce(&mut Self)) -> bool {
-        let (seen, found, failures) = (self.order.len(), self.found.len(), self.failures);
+    pub(super) fn try_alternative(&mut self, compare: impl FnOnce(&mut Self)) -> bool {
+        let (visited_len, findings_len, failures) =
+            (self.order.len(), self.findings.len(), self.failures);
         compare(self);
         if self.failures == failures {
             return true;
         }
-        for pair in self.order.drain(seen..) {
-            self.seen.remove(&pair);
+        for pair in self.order.drain(visited_len..) {
+            self.visited.remove(&pair);
         }
-        self.found.truncate(found);
+        self.findings.truncate(findings_len);
         self.failures = failures;
         false
     }
@@ -108,8 +118,8 @@ impl<K: Clone + Eq + Hash, C: Default> Walk<K, C> {
             let message = format!(
                 "the comparison takes more than {limit}; simplify the schema, or use the level NONE"
             );
-            self.found.push(Incompatibility::new("TOO_COMPLEX", "", message));
+            self.findings.push(Incompatibility::new("TOO_COMPLEX", "", message));
         }
-        self.found
+        self.findings
     }
 }

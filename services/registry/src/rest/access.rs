@@ -25,7 +25,7 @@ pub(crate) struct TopicAccess {
 
 impl TopicAccess {
     /// Authenticates a request and attaches its sender.
-    pub(super) async fn log_in(&self, request: &mut Parts) -> Result<(), ApiError> {
+    pub(super) async fn authenticate(&self, request: &mut Parts) -> Result<(), ApiError> {
         if self.access.exempts(request) {
             request.extensions.insert(Caller::Exempt);
         } else if !OPEN_PATHS.contains(&request.uri.path()) {
@@ -41,16 +41,16 @@ impl TopicAccess {
             Caller::User(user) => user,
             Caller::Exempt => return Ok(()),
         };
-        let of_all = self.require(user, Operation::Write, &self.topic).await;
+        let global_result = self.require(user, Operation::Write, &self.topic).await;
         // Without its schema, the records of a topic cannot be read.
-        let deletes = input.method == Method::DELETE && !input.uri.path().starts_with("/config");
-        let operation = if deletes { Operation::Delete } else { Operation::Write };
+        let is_delete = input.method == Method::DELETE && !input.uri.path().starts_with("/config");
+        let operation = if is_delete { Operation::Delete } else { Operation::Write };
         // The mode IMPORT lets a client choose ids, which all subjects share.
         let subject = input.scope()?.filter(|_| !input.uri.path().starts_with("/mode"));
         let topic = subject.as_deref().and_then(topic_of);
-        match (of_all, topic) {
+        match (global_result, topic) {
             (Err(_), Some(topic)) => self.require(user, operation, topic).await,
-            (of_all, _) => of_all,
+            (global_result, _) => global_result,
         }
     }
 

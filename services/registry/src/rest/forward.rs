@@ -20,7 +20,7 @@ pub(super) const FORWARDED: &str = "x-registry-forwarded";
 /// How long a write waits for a leader. Longer than a failover.
 const LEADER_TIMEOUT: Duration = Duration::from_secs(25);
 /// Delay between leader lookups.
-const PAUSE: Duration = Duration::from_millis(50);
+const RETRY_DELAY: Duration = Duration::from_millis(50);
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(2);
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 
@@ -61,7 +61,7 @@ impl App {
             };
             match response {
                 Err(ApiError::NoLeader(_)) if !input.is_forwarded && Instant::now() < deadline => {
-                    sleep(PAUSE).await;
+                    sleep(RETRY_DELAY).await;
                 }
                 response => return response,
             }
@@ -91,7 +91,7 @@ impl App {
             biased;
             exchanged = exchange => exchanged,
             // Stop waiting for a leader that may be paused.
-            () = self.store.election.replaced(&leader) => return Err(unknown("it was replaced".to_owned())),
+            () = self.store.election.wait_for_new_leader(&leader) => return Err(unknown("it was replaced".to_owned())),
         };
         let (status, body) = exchanged.map_err(|error| match error.is_connect() {
             true => ApiError::NoLeader(format!("{url} cannot be reached or authenticated")),

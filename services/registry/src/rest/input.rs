@@ -162,7 +162,7 @@ impl Input {
         let number =
             |key| match body.get(key).map(|value| value.to_string().trim_matches('"').parse()) {
                 Some(Err(_)) => Err(bad_request(format!("\"{key}\" must be a number below 2^31"))),
-                given => Ok(given.and_then(Result::ok).filter(|number: &i32| *number > 0)),
+                parsed => Ok(parsed.and_then(Result::ok).filter(|number: &i32| *number > 0)),
             };
         let (id, version) = (number("id")?, number("version")?);
         let definition: Definition = serde_json::from_value(body.into()).map_err(bad_request)?;

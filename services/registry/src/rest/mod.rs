@@ -106,13 +106,13 @@ async fn admit(
     checked.map_err(|forbidden| ApiError::Http(403, forbidden.to_string()))?;
     let uri = request.uri();
     if let Some(path) = uri.path().strip_suffix('/').filter(|path| !path.is_empty())
-        && let Ok(shorter) = format!("{path}?{}", uri.query().unwrap_or_default()).parse()
+        && let Ok(trimmed) = format!("{path}?{}", uri.query().unwrap_or_default()).parse()
     {
-        *request.uri_mut() = shorter;
+        *request.uri_mut() = trimmed;
     }
     let (mut parts, body) = request.into_parts();
     if let Some(access) = access {
-        access.log_in(&mut parts).await?;
+        access.authenticate(&mut parts).await?;
     }
     Ok(next.run(Request::from_parts(parts, body)).await)
 }
@@ -129,12 +129,12 @@ impl IntoResponse for ApiError {
     fn into_response(self) -> Response {
         let status =
             StatusCode::from_u16(self.status()).unwrap_or(StatusCode::INTERNAL_SERVER_ERROR);
-        let in_format = |status, message: String| {
+        let error_response = |status, message: String| {
             respond(status, json!({ "error_code": self.code(), "message": message }).to_string())
         };
         match &self {
-            ApiError::Denied(denied) => denied.respond(in_format),
-            _ => in_format(status, self.to_string()),
+            ApiError::Denied(denied) => denied.respond(error_response),
+            _ => error_response(status, self.to_string()),
         }
     }
 }

@@ -19,9 +19,11 @@ pub(super) fn render(
     definition: &Definition,
     input: &Input,
 ) -> Result<Value, ApiError> {
-    let mut shown = json!(definition);
+    let mut rendered = json!(definition);
     match (input.text("format"), definition.schema_type.as_str()) {
-        ("serialized", PROTOBUF) => shown["schema"] = json!(state.parse(definition)?.serialized()),
+        ("serialized", PROTOBUF) => {
+            rendered["schema"] = json!(state.parse(definition)?.serialized())
+        }
         (format @ "resolved", AVRO) | (format @ "ignore_extensions", PROTOBUF) => {
             return Err(ApiError::Unsupported(format!("format={format}")));
         }
@@ -29,7 +31,7 @@ pub(super) fn render(
         // such format.
         _ => {}
     }
-    Ok(shown)
+    Ok(rendered)
 }
 
 pub(super) fn render_version(
@@ -38,19 +40,19 @@ pub(super) fn render_version(
     input: &Input,
 ) -> Result<Value, ApiError> {
     let Version { subject, version: number, id, .. } = version;
-    let mut shown =
+    let mut rendered =
         json!({ "subject": subject, "version": number, "id": id, "guid": version.guid() });
-    if let (Some(shown), Value::Object(schema)) =
-        (shown.as_object_mut(), render(state, &version.definition, input)?)
+    if let (Some(rendered), Value::Object(schema)) =
+        (rendered.as_object_mut(), render(state, &version.definition, input)?)
     {
-        shown.extend(schema);
+        rendered.extend(schema);
     }
-    Ok(shown)
+    Ok(rendered)
 }
 
 /// Returns only the schema text from the output of [`show`].
-pub(super) fn schema_only(shown: Value) -> Response {
-    respond(StatusCode::OK, shown["schema"].as_str().unwrap_or_default().to_owned())
+pub(super) fn schema_only(rendered: Value) -> Response {
+    respond(StatusCode::OK, rendered["schema"].as_str().unwrap_or_default().to_owned())
 }
 
 pub(super) async fn types() -> Response {
@@ -58,11 +60,11 @@ pub(super) async fn types() -> Response {
 }
 
 pub(super) async fn list(app: extract::State<App>, input: Input) -> HandlerResult {
-    let (shown, latest_only) = (input.deleted_filter()?, input.flag("latestOnly")?);
+    let (filter, latest_only) = (input.deleted_filter()?, input.flag("latestOnly")?);
     app.read(move |state| {
         let versions = state.subjects(input.prefix(), DeletedFilter::All).flat_map(|subject| {
-            let count = state.versions(subject, shown).count();
-            state.versions(subject, shown).skip(if latest_only {
+            let count = state.versions(subject, filter).count();
+            state.versions(subject, filter).skip(if latest_only {
                 count.saturating_sub(1)
             } else {
                 0
@@ -80,12 +82,12 @@ async fn find(app: &App, id: i32, input: Input) -> Result<Value, ApiError> {
     let is_known =
         !with_max_id && app.store.log.query_inline(|state| state.by_id(id).is_ok()).await;
     let query = move |state: &State| {
-        let mut shown = render(state, state.by_id(id)?, &input)?;
-        shown["guid"] = state.uses(id).next().map(Version::guid).into();
+        let mut rendered = render(state, state.by_id(id)?, &input)?;
+        rendered["guid"] = state.uses(id).next().map(Version::guid).into();
         if with_max_id {
-            shown["maxId"] = state.max_id().into();
+            rendered["maxId"] = state.max_id().into();
         }
-        Ok(shown)
+        Ok(rendered)
     };
     if is_known { app.store.log.query(query).await } else { app.store.log.read(query).await }
 }
@@ -108,9 +110,9 @@ pub(super) async fn text(app: extract::State<App>, input: Input) -> HandlerResul
 }
 
 fn uses<'a>(state: &'a State, input: &Input) -> Result<Vec<&'a Version>, ApiError> {
-    let (id, shown) = (input.id()?, input.deleted_filter()?);
+    let (id, filter) = (input.id()?, input.deleted_filter()?);
     state.by_id(id)?;
-    Ok(state.uses(id).filter(|version| shown.has(version)).collect())
+    Ok(state.uses(id).filter(|version| filter.includes(version)).collect())
 }
 
 pub(super) async fn subjects(app: extract::State<App>, input: Input) -> HandlerResult {
@@ -122,7 +124,7 @@ pub(super) async fn subjects(app: extract::State<App>, input: Input) -> HandlerR
 }
 
 pub(super) async fn versions(app: extract::State<App>, input: Input) -> HandlerResult {
-    let place = |v: &Version| json!({ "subject": v.subject, "version": v.version });
-    app.read(move |state| Ok(input.page(uses(state, &input)?)?.into_iter().map(place).collect()))
+    let to_json = |v: &Version| json!({ "subject": v.subject, "version": v.version });
+    app.read(move |state| Ok(input.page(uses(state, &input)?)?.into_iter().map(to_json).collect()))
         .await
 }

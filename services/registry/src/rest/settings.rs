@@ -13,9 +13,9 @@ fn text(value: &Value) -> String {
 }
 
 pub(super) async fn config(app: extract::State<App>, input: Input) -> HandlerResult {
-    let (scope, or_global) = (input.scope()?, input.flag("defaultToGlobal")?);
+    let (scope, default_to_global) = (input.scope()?, input.flag("defaultToGlobal")?);
     app.read(move |state| match scope.as_deref() {
-        Some(subject) if !or_global => Ok(json!(state.subject_config(subject)?)),
+        Some(subject) if !default_to_global => Ok(json!(state.subject_config(subject)?)),
         scope => Ok(json!(state.config(scope))),
     })
     .await
@@ -64,9 +64,9 @@ fn render(mode: Mode) -> Value {
 }
 
 pub(super) async fn mode(app: extract::State<App>, input: Input) -> HandlerResult {
-    let (scope, or_global) = (input.scope()?, input.flag("defaultToGlobal")?);
+    let (scope, default_to_global) = (input.scope()?, input.flag("defaultToGlobal")?);
     app.read(move |state| match scope.as_deref() {
-        Some(subject) if !or_global => state.subject_mode(subject).map(render),
+        Some(subject) if !default_to_global => state.subject_mode(subject).map(render),
         scope => Ok(render(state.mode(scope))),
     })
     .await

@@ -19,19 +19,19 @@ pub(super) async fn list(app: extract::State<App>, input: Input) -> HandlerResul
 }
 
 pub(super) async fn versions(app: extract::State<App>, input: Input) -> HandlerResult {
-    let (subject, shown) = (input.subject()?, input.deleted_filter()?);
+    let (subject, filter) = (input.subject()?, input.deleted_filter()?);
     app.read(move |state| {
         state.require(
             &subject,
-            if shown == DeletedFilter::Live { shown } else { DeletedFilter::All },
+            if filter == DeletedFilter::Live { filter } else { DeletedFilter::All },
         )?;
-        Ok(json!(input.page(state.versions(&subject, shown).map(|version| version.version))?))
+        Ok(json!(input.page(state.versions(&subject, filter).map(|version| version.version))?))
     })
     .await
 }
 
 /// The version that the path names.
-fn named<'a>(state: &'a State, input: &Input) -> Result<&'a Version, ApiError> {
+fn version_from_path<'a>(state: &'a State, input: &Input) -> Result<&'a Version, ApiError> {
     state.version(
         &input.subject()?,
         input.version()?.unwrap_or(Selector::Latest),
@@ -40,33 +40,37 @@ fn named<'a>(state: &'a State, input: &Input) -> Result<&'a Version, ApiError> {
 }
 
 pub(super) async fn version(app: extract::State<App>, input: Input) -> HandlerResult {
-    app.read(move |state| render_version(state, named(state, &input)?, &input)).await
+    app.read(move |state| render_version(state, version_from_path(state, &input)?, &input)).await
 }
 
 pub(super) async fn text(app: extract::State<App>, input: Input) -> HandlerResult {
-    let query = move |state: &State| render_version(state, named(state, &input)?, &input);
+    let query =
+        move |state: &State| render_version(state, version_from_path(state, &input)?, &input);
     app.store.log.read(query).await.map(schema_only)
 }
 
 pub(super) async fn referenced_by(app: extract::State<App>, input: Input) -> HandlerResult {
     app.read(move |state| {
-        let referrers = state.referrers(named(state, &input)?).filter(|by| !by.deleted);
-        Ok(json!(input.page(referrers.map(|by| by.id).collect::<BTreeSet<_>>())?))
+        let referrers =
+            state.referrers(version_from_path(state, &input)?).filter(|referrer| !referrer.deleted);
+        Ok(json!(input.page(referrers.map(|referrer| referrer.id).collect::<BTreeSet<_>>())?))
     })
     .await
 }
 
 pub(super) async fn lookup(app: extract::State<App>, input: Input) -> HandlerResult {
-    let (candidate, shown) = (input.candidate()?, input.deleted_filter()?);
-    app.read(move |state| render_version(state, state.lookup(&candidate, shown)?, &input)).await
+    let (candidate, filter) = (input.candidate()?, input.deleted_filter()?);
+    app.read(move |state| render_version(state, state.lookup(&candidate, filter)?, &input)).await
 }
 
 pub(super) async fn register(app: extract::State<App>, input: Input) -> HandlerResult {
     let candidate = input.candidate()?;
     // Most requests are from starting serializers with a registered schema, and need no leader.
-    let (known, request) = (candidate.clone(), input.clone());
+    let (lookup_candidate, request) = (candidate.clone(), input.clone());
     let found = app.store.log.read(move |state| {
-        Ok(state.registered(&known).and_then(|version| render_version(state, version, &request)))
+        Ok(state
+            .registered(&lookup_candidate)
+            .and_then(|version| render_version(state, version, &request)))
     });
     match found.await? {
         Err(ApiError::NoSchema | ApiError::InvalidSchema(_)) => {}

@@ -74,19 +74,19 @@ impl State {
             Some((shared, _)) => Arc::clone(shared),
             None => Arc::new(definition),
         };
-        let place = (subject.clone(), version);
+        let subject_version = (subject.clone(), version);
         for reference in &definition.references {
             let target = (reference.subject.clone(), reference.version);
-            self.referrers.entry(target).or_default().insert(place.clone());
+            self.referrers.entry(target).or_default().insert(subject_version.clone());
         }
         self.max_id = self.max_id.max(id);
         if self.retired.get(&id).is_some_and(|retired| !retired.is_recorded) {
             self.retired.remove(&id);
         }
-        self.uses.entry(id).or_default().insert(place.clone());
+        self.uses.entry(id).or_default().insert(subject_version.clone());
         self.ids.entry(Arc::clone(&definition)).or_default().insert(id);
         let stored = Version { subject: subject.clone(), version, id, definition, deleted, others };
-        self.guids.entry(stored.guid()).or_default().insert((id, place));
+        self.guids.entry(stored.guid()).or_default().insert((id, subject_version));
         let entry = Entry { version: stored, normalized: OnceLock::new() };
         self.subjects.entry(subject).or_default().insert(version, entry);
     }
@@ -99,17 +99,17 @@ impl State {
         }
         let guid = entry.version.guid();
         let Version { id, definition, subject, .. } = entry.version;
-        let place = (subject, version);
-        remove_from_set(&mut self.guids, &guid, &(id, place.clone()));
+        let subject_version = (subject, version);
+        remove_from_set(&mut self.guids, &guid, &(id, subject_version.clone()));
         for reference in &definition.references {
             remove_from_set(
                 &mut self.referrers,
                 &(reference.subject.clone(), reference.version),
-                &place,
+                &subject_version,
             );
         }
         let uses = self.uses.entry(id).or_default();
-        uses.remove(&place);
+        uses.remove(&subject_version);
         if uses.is_empty() {
             self.uses.remove(&id);
             remove_from_set(&mut self.ids, &definition, &id);
@@ -121,9 +121,9 @@ impl State {
 
     /// Drops soft-deleted versions, as other registries do before an import.
     fn clear(&mut self, subject: Option<&str>) {
-        let deleted = self.within(subject).filter(|version| version.deleted);
-        let places: Vec<_> = deleted.map(|v| (v.subject.clone(), v.version)).collect();
-        for (subject, version) in places {
+        let deleted = self.versions_in_scope(subject).filter(|version| version.deleted);
+        let subject_versions: Vec<_> = deleted.map(|v| (v.subject.clone(), v.version)).collect();
+        for (subject, version) in subject_versions {
             self.remove(&subject, version);
             self.cleared.insert((subject, version));
         }

@@ -61,24 +61,26 @@ fn is_avro(schema_type: &str) -> bool {
     schema_type == AVRO
 }
 
-fn schema_type<'de, D: Deserializer<'de>>(from: D) -> Result<String, D::Error> {
-    let given = Option::<String>::deserialize(from)?.map(|text| text.trim().to_ascii_uppercase());
-    Ok(given.filter(|text| !text.is_empty()).unwrap_or_else(avro))
+fn schema_type<'de, D: Deserializer<'de>>(deserializer: D) -> Result<String, D::Error> {
+    let value =
+        Option::<String>::deserialize(deserializer)?.map(|text| text.trim().to_ascii_uppercase());
+    Ok(value.filter(|text| !text.is_empty()).unwrap_or_else(avro))
 }
 
-fn list<'de, D: Deserializer<'de>>(from: D) -> Result<Vec<Reference>, D::Error> {
-    Ok(Option::deserialize(from)?.unwrap_or_default())
+fn list<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Vec<Reference>, D::Error> {
+    Ok(Option::deserialize(deserializer)?.unwrap_or_default())
 }
 
 impl Definition {
     /// Returns the canonical or normalized definition, given its `parsed` text.
     pub(super) fn canonicalized(&self, parsed: &Parsed, normalize: bool) -> Definition {
-        let mut formed = Definition { schema: parsed.form(normalize).to_owned(), ..self.clone() };
+        let mut canonical =
+            Definition { schema: parsed.form(normalize).to_owned(), ..self.clone() };
         if normalize {
-            formed.references.sort();
-            formed.references.dedup();
+            canonical.references.sort();
+            canonical.references.dedup();
         }
-        formed
+        canonical
     }
 }
 
@@ -93,7 +95,9 @@ impl State {
     /// Fingerprints a permanently deleted schema. Uses the ids of its references, because version
     /// numbers are reused.
     pub(super) fn fingerprint(&self, definition: &Definition) -> String {
-        let id = |to: &Reference| self.entry(&to.subject, to.version).map(|target| target.id);
+        let id = |reference: &Reference| {
+            self.entry(&reference.subject, reference.version).map(|target| target.id)
+        };
         let targets: Vec<_> = definition.references.iter().map(id).collect();
         format!("{:032x}", xxh3_128(json!([definition, targets]).to_string().as_bytes()))
     }
@@ -126,8 +130,8 @@ impl State {
                 });
             }
             // Avro finds types by their own names, and must not see a definition twice.
-            let known_as = if is_avro(&target.schema_type) { "" } else { name.as_str() };
-            if !imports.seen.insert((known_as, id)) {
+            let import_name = if is_avro(&target.schema_type) { "" } else { name.as_str() };
+            if !imports.seen.insert((import_name, id)) {
                 continue;
             }
             if imports.seen.len() > MAX_REFERENCES || depth >= MAX_REFERENCE_DEPTH {

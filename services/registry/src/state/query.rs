@@ -19,7 +19,7 @@ pub(crate) enum DeletedFilter {
 }
 
 impl DeletedFilter {
-    pub(crate) fn has(self, version: &Version) -> bool {
+    pub(crate) fn includes(self, version: &Version) -> bool {
         self == DeletedFilter::All || version.deleted == (self == DeletedFilter::Deleted)
     }
 }
@@ -75,11 +75,11 @@ impl State {
         filter: DeletedFilter,
     ) -> impl DoubleEndedIterator<Item = &'a Version> + use<'a> {
         let entries = self.subjects.get(subject).into_iter().flat_map(|versions| versions.values());
-        entries.map(|entry| &entry.version).filter(move |version| filter.has(version))
+        entries.map(|entry| &entry.version).filter(move |version| filter.includes(version))
     }
 
     /// All versions of a subject, or of all subjects.
-    pub(super) fn within<'a>(
+    pub(super) fn versions_in_scope<'a>(
         &'a self,
         subject: Option<&'a str>,
     ) -> impl Iterator<Item = &'a Version> {
@@ -122,13 +122,13 @@ impl State {
             Selector::Latest => (self.versions(subject, filter).next_back(), "latest".to_owned()),
             Selector::Number(number) => (self.entry(subject, number), number.to_string()),
         };
-        found.filter(|version| filter.has(version)).ok_or(ApiError::NoVersion(name))
+        found.filter(|version| filter.includes(version)).ok_or(ApiError::NoVersion(name))
     }
 
     /// Returns the versions with this id, including soft-deleted ones, whose data may still exist.
     pub(crate) fn uses(&self, id: i32) -> impl Iterator<Item = &Version> {
-        let places = self.uses.get(&id).into_iter().flatten();
-        places.filter_map(|(subject, version)| self.entry(subject, *version))
+        let subject_versions = self.uses.get(&id).into_iter().flatten();
+        subject_versions.filter_map(|(subject, version)| self.entry(subject, *version))
     }
 
     pub(crate) fn by_id(&self, id: i32) -> Result<&Definition, ApiError> {
@@ -142,9 +142,10 @@ impl State {
         first.map(|(id, _)| *id).ok_or_else(|| ApiError::NoId(guid.to_owned()))
     }
 
-    pub(crate) fn referrers(&self, to: &Version) -> impl Iterator<Item = &Version> {
-        let places = self.referrers.get(&(to.subject.clone(), to.version)).into_iter().flatten();
-        places.filter_map(|(subject, version)| self.entry(subject, *version))
+    pub(crate) fn referrers(&self, target: &Version) -> impl Iterator<Item = &Version> {
+        let subject_versions =
+            self.referrers.get(&(target.subject.clone(), target.version)).into_iter().flatten();
+        subject_versions.filter_map(|(subject, version)| self.entry(subject, *version))
     }
 
     pub(crate) fn max_id(&self) -> i32 {
@@ -156,14 +157,16 @@ impl State {
     }
 
     pub(super) fn prepare(&self, candidate: &Candidate) -> Result<Prepared, ApiError> {
-        let mut given = candidate.definition.clone();
-        for reference in given.references.iter_mut().filter(|reference| reference.version == -1) {
+        let mut definition = candidate.definition.clone();
+        for reference in
+            definition.references.iter_mut().filter(|reference| reference.version == -1)
+        {
             let latest = self.versions(&reference.subject, DeletedFilter::Live).next_back();
             reference.version = latest.map_or(-1, |latest| latest.version);
         }
         let normalize = candidate.normalize || self.normalizes(&candidate.subject);
-        let parsed = self.parse(&given)?;
-        Ok(Prepared { definition: given.canonicalized(&parsed, normalize), parsed, normalize })
+        let parsed = self.parse(&definition)?;
+        Ok(Prepared { definition: definition.canonicalized(&parsed, normalize), parsed, normalize })
     }
 
     /// The versions of a subject that have this schema, newest first.
@@ -186,12 +189,13 @@ impl State {
             (&other.schema_type, &other.references, &other.schema)
                 == (schema_type, references, schema)
         };
-        let own_hash = || self.parse(stored).ok().map(|own| xxh3_64(own.normalized.as_bytes()));
+        let stored_hash =
+            || self.parse(stored).ok().map(|parsed| xxh3_64(parsed.normalized.as_bytes()));
         equals(stored)
-            || (*entry.normalized.get_or_init(own_hash) == Some(hash)
+            || (*entry.normalized.get_or_init(stored_hash) == Some(hash)
                 && self
                     .parse(stored)
-                    .is_ok_and(|own| equals(&stored.canonicalized(&own, expected.normalize))))
+                    .is_ok_and(|parsed| equals(&stored.canonicalized(&parsed, expected.normalize))))
     }
 
     pub(crate) fn lookup(
@@ -201,7 +205,8 @@ impl State {
     ) -> Result<&Version, ApiError> {
         self.require(&candidate.subject, filter)?;
         let prepared = self.prepare(candidate)?;
-        let found = self.matches(&candidate.subject, &prepared).find(|version| filter.has(version));
+        let found =
+            self.matches(&candidate.subject, &prepared).find(|version| filter.includes(version));
         found.ok_or(ApiError::NoSchema)
     }
 

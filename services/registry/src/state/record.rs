@@ -89,8 +89,11 @@ impl Version {
     }
 }
 
-fn shared<S: serde::Serializer>(definition: &Arc<Definition>, to: S) -> Result<S::Ok, S::Error> {
-    Definition::serialize(definition, to)
+fn shared<S: serde::Serializer>(
+    definition: &Arc<Definition>,
+    serializer: S,
+) -> Result<S::Ok, S::Error> {
+    Definition::serialize(definition, serializer)
 }
 
 #[derive(Deserialize)]

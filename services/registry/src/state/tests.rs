@@ -271,7 +271,8 @@ fn versions_cleared_by_another_registry_stay_removed() {
 
 #[test]
 fn ids_are_never_reused_and_compaction_preserves_state() {
-    let everything = |topic: &Topic| topic.state.within(None).cloned().collect::<Vec<_>>();
+    let everything =
+        |topic: &Topic| topic.state.versions_in_scope(None).cloned().collect::<Vec<_>>();
     for seed in 0..100 {
         let mut random = fastrand::Rng::with_seed(seed);
         let (mut topic, mut meanings) = (Topic::default(), HashMap::new());

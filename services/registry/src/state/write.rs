@@ -143,9 +143,13 @@ impl State {
         if let Some(defect) = prepared.parsed.defect() {
             return Err(ApiError::InvalidSchema(defect.to_string()));
         }
-        for to in &prepared.definition.references {
-            if self.entry(&to.subject, to.version).is_some_and(|target| target.deleted) {
-                let reason = format!("the reference '{}' names a version that is deleted", to.name);
+        for reference in &prepared.definition.references {
+            if self
+                .entry(&reference.subject, reference.version)
+                .is_some_and(|target| target.deleted)
+            {
+                let reason =
+                    format!("the reference '{}' names a version that is deleted", reference.name);
                 return Err(ApiError::InvalidSchema(reason));
             }
         }
@@ -160,8 +164,8 @@ impl State {
             return Err(ApiError::Incompatible { subject: subject.clone(), details });
         }
         // Another registry may have given one id to two schemas, of which only one is served.
-        let mut known = self.ids.get(&prepared.definition).into_iter().flatten().copied();
-        let id = known
+        let mut existing_ids = self.ids.get(&prepared.definition).into_iter().flatten().copied();
+        let id = existing_ids
             .find(|id| self.by_id(*id) == Ok(&prepared.definition))
             .or(self.max_id.checked_add(1))
             .ok_or_else(|| ApiError::NotPermitted("all ids are used up".to_owned()))?;
@@ -176,11 +180,11 @@ impl State {
         definition: &Definition,
     ) -> Result<(i32, i32), ApiError> {
         let is_free = match (self.by_id(id), self.retired.get(&id)) {
-            (Ok(known), _) => {
-                known == definition
+            (Ok(existing), _) => {
+                existing == definition
                     || self
-                        .parse(known)
-                        .is_ok_and(|own| known.canonicalized(&own, false) == *definition)
+                        .parse(existing)
+                        .is_ok_and(|parsed| existing.canonicalized(&parsed, false) == *definition)
             }
             (_, Some(retired)) => retired.fingerprint == self.fingerprint(definition),
             _ => true,
@@ -194,9 +198,9 @@ impl State {
         let subject = &candidate.subject;
         let version = candidate.version.map_or_else(|| self.next_version(subject), Ok)?;
         match self.entry(subject, version) {
-            Some(taken) if taken.id != id => Err(ApiError::NotPermitted(format!(
+            Some(occupant) if occupant.id != id => Err(ApiError::NotPermitted(format!(
                 "Version {version} of '{subject}' has the schema {}: delete it permanently first",
-                taken.id
+                occupant.id
             ))),
             _ => Ok((id, version)),
         }
@@ -205,10 +209,11 @@ impl State {
     fn next_version(&self, subject: &str) -> Result<i32, ApiError> {
         let last =
             self.versions(subject, DeletedFilter::All).next_back().map_or(0, |last| last.version);
-        let used_up = || ApiError::NotPermitted(format!("all versions of '{subject}' are used up"));
+        let exhausted =
+            || ApiError::NotPermitted(format!("all versions of '{subject}' are used up"));
         // Another registry may have removed a version that a soft deleted one still refers to.
         let is_free = |next: &i32| !self.referrers.contains_key(&(subject.to_owned(), *next));
-        (last..i32::MAX).map(|before| before + 1).find(is_free).ok_or_else(used_up)
+        (last..i32::MAX).map(|previous| previous + 1).find(is_free).ok_or_else(exhausted)
     }
 
     pub(crate) fn delete_version(
@@ -259,7 +264,9 @@ impl State {
             (false, false) => return Err(ApiError::SubjectSoftDeleted(subject.to_owned())),
             (false, true) => {
                 for version in &versions {
-                    self.check_unreferenced(version, |by| !by.deleted && by.subject != subject)?;
+                    self.check_unreferenced(version, |referrer| {
+                        !referrer.deleted && referrer.subject != subject
+                    })?;
                 }
                 [vec![Record::delete_subject(subject, last)], self.delete_settings(subject)]
                     .concat()
@@ -271,14 +278,14 @@ impl State {
     /// Removes sorted versions of one subject. Soft-deleted referrers also block this, as their ids
     /// remain readable.
     fn delete_permanently(&self, versions: &[&Version]) -> Result<Vec<Record>, ApiError> {
-        let stays = |other: &Version| {
+        let is_retained = |other: &Version| {
             let found = versions.binary_search_by_key(&other.version, |version| version.version);
             !found.is_ok_and(|index| versions[index].subject == other.subject)
         };
         let mut retired = BTreeMap::new();
         for version in versions {
-            self.check_unreferenced(version, stays)?;
-            if !self.uses(version.id).any(stays) {
+            self.check_unreferenced(version, is_retained)?;
+            if !self.uses(version.id).any(is_retained) {
                 retired.insert(version.id, self.fingerprint(&version.definition));
             }
         }
@@ -289,9 +296,13 @@ impl State {
     fn check_unreferenced(
         &self,
         version: &Version,
-        counts: impl Fn(&Version) -> bool,
+        is_blocking: impl Fn(&Version) -> bool,
     ) -> Result<(), ApiError> {
-        let ids: Vec<_> = self.referrers(version).filter(|by| counts(by)).map(|by| by.id).collect();
+        let ids: Vec<_> = self
+            .referrers(version)
+            .filter(|referrer| is_blocking(referrer))
+            .map(|referrer| referrer.id)
+            .collect();
         if ids.is_empty() {
             return Ok(());
         }
@@ -305,8 +316,8 @@ impl State {
     /// Returns the effective config.
     pub(crate) fn config(&self, subject: Option<&str>) -> Config {
         let default = Config { compatibility_level: Some(self.default_level), ..Config::default() };
-        let own = self.configs.get(&owned(subject)).cloned().unwrap_or_default();
-        own.or(self.configs.get(&None)).or(Some(&default))
+        let configured = self.configs.get(&owned(subject)).cloned().unwrap_or_default();
+        configured.or(self.configs.get(&None)).or(Some(&default))
     }
 
     pub(crate) fn subject_config(&self, subject: &str) -> Result<&Config, ApiError> {
@@ -356,8 +367,8 @@ impl State {
     }
 
     pub(crate) fn subject_mode(&self, subject: &str) -> Result<Mode, ApiError> {
-        let own = self.modes.get(&owned(Some(subject))).copied();
-        own.ok_or_else(|| ApiError::NoMode(subject.to_owned()))
+        let configured = self.modes.get(&owned(Some(subject))).copied();
+        configured.ok_or_else(|| ApiError::NoMode(subject.to_owned()))
     }
 
     pub(crate) fn set_mode(
@@ -367,7 +378,10 @@ impl State {
         force: bool,
     ) -> Result<Decision<()>, ApiError> {
         let begins_import = mode == Mode::Import && self.mode(subject) != Mode::Import;
-        if begins_import && !force && self.within(subject).any(|version| !version.deleted) {
+        if begins_import
+            && !force
+            && self.versions_in_scope(subject).any(|version| !version.deleted)
+        {
             let reason =
                 "Cannot import since found existing subjects: delete them, or set force=true";
             return Err(ApiError::NotPermitted(reason.to_owned()));
@@ -404,7 +418,7 @@ impl State {
         if matches!(self.mode(subject), Mode::Readwrite | Mode::Import) {
             return Ok(());
         }
-        let who = subject.map_or("The registry".to_owned(), |name| format!("Subject {name}"));
-        Err(ApiError::NotPermitted(format!("{who} is in read-only mode")))
+        let scope = subject.map_or("The registry".to_owned(), |name| format!("Subject {name}"));
+        Err(ApiError::NotPermitted(format!("{scope} is in read-only mode")))
     }
 }

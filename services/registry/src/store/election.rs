@@ -51,12 +51,12 @@ struct Participant {
     topic: String,
     peers: PeerClient,
     leader: watch::Sender<Leader>,
-    record: Mutex<Record>,
+    history: Mutex<History>,
 }
 
 /// This instance's election history.
 #[derive(Debug, Default)]
-struct Record {
+struct History {
     led_in: Option<i32>,
     /// Number of times this instance has become leader.
     term: u64,
@@ -83,7 +83,7 @@ impl Election {
             topic: config.topic.clone(),
             peers,
             leader,
-            record: Mutex::default(),
+            history: Mutex::default(),
         });
         Election {
             member: GroupMember::start(client, group, Arc::clone(&participant) as _),
@@ -100,8 +100,8 @@ impl Election {
     }
 
     /// Waits until a leader other than `old` is elected.
-    pub(crate) async fn replaced(&self, old: &Leader) {
-        let is_new = |now: &Leader| now != old && !matches!(now, Leader::Unknown(_));
+    pub(crate) async fn wait_for_new_leader(&self, old: &Leader) {
+        let is_new = |current: &Leader| current != old && !matches!(current, Leader::Unknown(_));
         // The sender lives as long as `self`.
         let _ = self.participant.leader.subscribe().wait_for(is_new).await;
     }
@@ -109,8 +109,8 @@ impl Election {
     /// Returns the current leadership term, or `None` if this instance is not the leader or was
     /// paused too long to be sure.
     pub(super) fn term(&self) -> Option<u64> {
-        let leads = self.leader() == Leader::This && self.member.is_current();
-        leads.then(|| self.participant.record.lock().term)
+        let is_leader = self.leader() == Leader::This && self.member.is_current();
+        is_leader.then(|| self.participant.history.lock().term)
     }
 
     /// Steps down after being fenced, until the group elects this instance again.
@@ -121,7 +121,7 @@ impl Election {
 
     /// Retries a rejected join.
     pub(super) fn retry_join(&self) {
-        if std::mem::take(&mut self.participant.record.lock().is_rejected) {
+        if std::mem::take(&mut self.participant.history.lock().is_rejected) {
             self.member.rejoin();
         }
     }
@@ -137,7 +137,7 @@ impl Participant {
     /// an impostor only blocks writes: forwarding authenticates the leader again.
     async fn elect_peer(&self, members: &[(&str, MemberMetadata)]) -> Option<Elected> {
         let mut candidates = members.to_vec();
-        candidates.retain(|(_, introduction)| introduction.topic == self.topic);
+        candidates.retain(|(_, metadata)| metadata.topic == self.topic);
         for _ in 0..candidates.len().saturating_sub(1).min(MAX_CANDIDATES) {
             let Elected { member_id, url: Some(url) } = elect(&candidates, &self.topic)? else {
                 break;
@@ -159,7 +159,7 @@ impl Participant {
         }
         match &leader {
             Leader::This => {
-                self.record.lock().term += 1;
+                self.history.lock().term += 1;
                 tracing::info!("this instance leads the schema registry");
             }
             Leader::Other(url) => tracing::info!(url, "another instance leads the schema registry"),
@@ -175,7 +175,7 @@ impl GroupProtocol for Participant {
     }
 
     fn protocols(&self) -> Vec<(Str, Bytes)> {
-        let led_in = self.record.lock().led_in;
+        let led_in = self.history.lock().led_in;
         let metadata = MemberMetadata { url: self.url.clone(), topic: self.topic.clone(), led_in };
         vec![(Str::from_static(PROTOCOL), json!(metadata).to_string().into())]
     }
@@ -212,7 +212,7 @@ impl GroupProtocol for Participant {
     fn assigned(&self, assigned: Assigned) {
         self.set_leader(match serde_json::from_slice::<Elected>(&assigned.data) {
             Ok(elected) if elected.member_id == *assigned.member_id => {
-                self.record.lock().led_in = Some(assigned.generation);
+                self.history.lock().led_in = Some(assigned.generation);
                 Leader::This
             }
             Ok(elected) => Leader::Other(elected.url),
@@ -221,7 +221,7 @@ impl GroupProtocol for Participant {
     }
 
     fn failed(&self, error: GroupError) {
-        self.record.lock().is_rejected = true;
+        self.history.lock().is_rejected = true;
         let code = match &error {
             GroupError::Refused { error, .. } => Some(error.code),
             GroupError::Client { error, .. } => error.code(),

@@ -98,8 +98,9 @@ impl Log {
     pub(super) async fn check_topic(&self) -> Result<(), ApiError> {
         let topic = &self.partition.topic;
         let found = super::topic::find(&self.client.admin(), topic).await;
-        let failed = |error| ApiError::Store(format!("failed to find the topic {topic}: {error}"));
-        if found.map_err(failed)?.topic_id != self.topic_id {
+        let store_error =
+            |error| ApiError::Store(format!("failed to find the topic {topic}: {error}"));
+        if found.map_err(store_error)?.topic_id != self.topic_id {
             self.stopped.cancel();
         }
         self.check()
@@ -113,9 +114,9 @@ impl Log {
             let read = *self.progress.borrow();
             let requests = [(self.partition.clone(), OffsetSpec::Latest)];
             for (_, end) in self.client.admin().list_offsets(&requests).await {
-                let failed =
+                let store_error =
                     |error| ApiError::Store(format!("failed to find the end of {topic}: {error}"));
-                let end = end.map_err(failed)?.offset;
+                let end = end.map_err(store_error)?.offset;
                 if end < read {
                     return Err(ApiError::Store(format!(
                         "{topic} ends at offset {end}, and was read up to {read}"

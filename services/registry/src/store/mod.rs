@@ -59,20 +59,20 @@ impl Store {
         decide: impl FnOnce(&State) -> Result<Decision<T>, ApiError> + Send + 'static,
     ) -> Result<T, ApiError> {
         let store = Arc::clone(self);
-        let changed = tokio::spawn(async move {
+        let task = tokio::spawn(async move {
             let mut writer =
                 timeout(WRITER_LOCK_TIMEOUT, store.writer.lock()).await.map_err(|_| {
                     ApiError::Timeout("earlier changes are not written yet; try again".to_owned())
                 })?;
             writer.change(&store.log, &store.election, decide).await
         });
-        changed.await.map_err(|error| ApiError::Http(500, error.to_string()))?
+        task.await.map_err(|error| ApiError::Http(500, error.to_string()))?
     }
 
     /// Initializes a producer as soon as this instance leads, because a dangling transaction blocks
     /// all readers until then. Never returns.
     pub(crate) async fn lead(&self) {
-        let mut failing = false;
+        let mut is_failing = false;
         loop {
             self.election.retry_join();
             if self.election.term().is_some() {
@@ -84,10 +84,10 @@ impl Store {
                     };
                     result = writer.change(&self.log, &self.election, record_removals).await;
                 }
-                if let (Err(error), false) = (&result, failing) {
+                if let (Err(error), false) = (&result, is_failing) {
                     tracing::warn!(%error, "failed to begin as the leader; trying again");
                 }
-                failing = result.is_err();
+                is_failing = result.is_err();
             }
             tokio::time::sleep(RETRY_BACKOFF).await;
         }

@@ -9,7 +9,7 @@ use tokio::sync::{Notify, RwLock, watch};
 use super::RETRY_BACKOFF;
 use crate::state::{Record, State};
 
-const POLL: Duration = Duration::from_secs(1);
+const POLL_TIMEOUT: Duration = Duration::from_secs(1);
 
 pub(super) struct Tail {
     pub(super) consumer: Consumer,
@@ -25,17 +25,17 @@ impl Tail {
     /// Runs until the topic loses records that the state was built from.
     pub(super) async fn run(self) {
         let topic = &self.partition.topic;
-        let (mut next, mut topic_id, mut failing) = (0, None, false);
+        let (mut next, mut topic_id, mut is_failing) = (0, None, false);
         loop {
             let polled = tokio::select! {
                 biased;
-                polled = self.consumer.poll(POLL) => polled,
+                polled = self.consumer.poll(POLL_TIMEOUT) => polled,
                 () = self.wake.notified() => Ok(Vec::new()),
             };
             let records = match polled {
                 Ok(records) => records,
                 Err(error) => {
-                    if !std::mem::replace(&mut failing, true) {
+                    if !std::mem::replace(&mut is_failing, true) {
                         tracing::warn!(%topic, %error, "failed to read the schemas; trying again");
                     }
                     tokio::time::sleep(RETRY_BACKOFF).await;
@@ -45,9 +45,10 @@ impl Tail {
             let position = self.consumer.position(&self.partition).unwrap_or(next);
             let mut is_lost = position < next;
             if let Some(first) = records.first() {
-                failing = false;
+                is_failing = false;
                 let id = self.consumer.topic_id(&self.partition);
-                is_lost |= first.offset < next || topic_id.is_some_and(|known| Some(known) != id);
+                is_lost |=
+                    first.offset < next || topic_id.is_some_and(|previous| Some(previous) != id);
                 topic_id = id;
             }
             if is_lost {

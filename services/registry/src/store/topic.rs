@@ -9,8 +9,8 @@ use crate::{RegistryConfig, StartError};
 
 const DEFAULT_REPLICAS: usize = 3;
 /// Retry count and delay while a new topic's metadata propagates.
-const ATTEMPTS: usize = 300;
-const PAUSE: Duration = Duration::from_millis(100);
+const MAX_ATTEMPTS: usize = 300;
+const RETRY_DELAY: Duration = Duration::from_millis(100);
 
 /// Creates or validates the topic and returns its id.
 pub(super) async fn ensure(admin: &Admin, config: &RegistryConfig) -> Result<Uuid, StartError> {
@@ -36,23 +36,23 @@ async fn describe_or_create(
     config: &RegistryConfig,
 ) -> Result<(Uuid, usize, String), ClientError> {
     let mut described = describe(admin, &config.topic).await;
-    if is(&described, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) {
+    if has_error_code(&described, ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) {
         let created = create(admin, config).await;
-        if !is(&created, ErrorCode::TOPIC_ALREADY_EXISTS) {
+        if !has_error_code(&created, ErrorCode::TOPIC_ALREADY_EXISTS) {
             created?;
         }
     }
-    for _ in 0..ATTEMPTS {
+    for _ in 0..MAX_ATTEMPTS {
         if !described.as_ref().is_err_and(|e| e.code().is_some_and(|code| code.is_retriable())) {
             break;
         }
-        tokio::time::sleep(PAUSE).await;
+        tokio::time::sleep(RETRY_DELAY).await;
         described = describe(admin, &config.topic).await;
     }
     described
 }
 
-fn is<T>(result: &Result<T, ClientError>, code: ErrorCode) -> bool {
+fn has_error_code<T>(result: &Result<T, ClientError>, code: ErrorCode) -> bool {
     result.as_ref().is_err_and(|error| error.code() == Some(code))
 }
 
@@ -62,7 +62,7 @@ async fn create(admin: &Admin, config: &RegistryConfig) -> Result<(), ClientErro
         .with_config("cleanup.policy", "compact")
         .with_config("unclean.leader.election.enable", "false");
     topic.replication_factor = match config.replication_factor {
-        Some(given) => given,
+        Some(configured) => configured,
         None => admin.describe_cluster().await?.brokers.len().clamp(1, DEFAULT_REPLICAS) as i16,
     };
     if topic.replication_factor >= 3 {

@@ -50,12 +50,16 @@ impl Writer {
             term.ok_or_else(|| ApiError::NoLeader("this instance is not the leader".to_owned()))?;
         // Read the topic after initializing the producer, so that any later writer must fence it.
         let producer = match self.producer.take() {
-            Some((producer, began)) if began == term && log.catch_up(SLOW_READ).await.is_ok() => {
+            Some((producer, producer_term))
+                if producer_term == term && log.catch_up(SLOW_READ).await.is_ok() =>
+            {
                 producer
             }
             _ => {
-                let producer =
-                    self.begin().await.map_err(|error| self.pre_commit_error(error, election))?;
+                let producer = self
+                    .init_producer()
+                    .await
+                    .map_err(|error| self.pre_commit_error(error, election))?;
                 log.catch_up(TIMEOUT).await?;
                 producer
             }
@@ -77,7 +81,7 @@ impl Writer {
         decision.map(|decision| decision.output)
     }
 
-    async fn begin(&self) -> Result<TransactionalProducer, TransactionError> {
+    async fn init_producer(&self) -> Result<TransactionalProducer, TransactionError> {
         let config = ProducerConfig {
             linger_ms: 0,
             max_block_ms: TIMEOUT_MS,

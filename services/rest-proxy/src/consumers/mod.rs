@@ -51,7 +51,7 @@ impl Instances {
     pub(crate) fn create(
         &self,
         name: Name,
-        make: impl FnOnce() -> Reader,
+        new_reader: impl FnOnce() -> Reader,
     ) -> Result<(), RestError> {
         let mut all = self.all.lock();
         if all.contains_key(&name) {
@@ -67,7 +67,7 @@ impl Instances {
                     .with(format!("{key} allows {limit} consumer instances; delete one")));
             }
         }
-        let reader = make();
+        let reader = new_reader();
         all.insert(
             name,
             Instance { deleted: reader.deleted.clone(), reader: Arc::new(reader.into()) },

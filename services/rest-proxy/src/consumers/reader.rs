@@ -31,9 +31,9 @@ pub(crate) struct Reader {
     unsent: VecDeque<ConsumerRecord>,
     /// Whether the next poll revokes partitions.
     is_revoked: bool,
-    polled: Instant,
-    committed: Instant,
-    used: Instant,
+    polled_at: Instant,
+    committed_at: Instant,
+    last_used_at: Instant,
 }
 
 pub(super) fn consumer(client: &Client, settings: &ConsumerDefaults) -> Consumer {
@@ -54,18 +54,18 @@ impl Reader {
             subscription_type: SubscriptionType::None,
             unsent: VecDeque::new(),
             is_revoked: false,
-            polled: now,
-            committed: now,
-            used: now,
+            polled_at: now,
+            committed_at: now,
+            last_used_at: now,
         }
     }
 
     pub(super) fn touch(&mut self) {
-        self.used = Instant::now();
+        self.last_used_at = Instant::now();
     }
 
     pub(super) fn idle(&self) -> Duration {
-        self.used.elapsed()
+        self.last_used_at.elapsed()
     }
 
     pub(crate) fn unsent(&self) -> &VecDeque<ConsumerRecord> {
@@ -81,12 +81,12 @@ impl Reader {
     /// Returns when there are unsent records, or after `wait`.
     pub(crate) async fn fill(&mut self, wait: Duration) -> Result<(), RestError> {
         let deadline = Instant::now() + wait;
-        if self.polled.elapsed() > UNSENT_LIFETIME {
+        if self.polled_at.elapsed() > UNSENT_LIFETIME {
             self.rewind();
         }
         let has_partitions = self.refresh_pattern().await?;
         loop {
-            if self.is_revoked || self.committed.elapsed() >= self.settings.commit_interval {
+            if self.is_revoked || self.committed_at.elapsed() >= self.settings.commit_interval {
                 self.maybe_auto_commit().await;
                 self.is_revoked = false;
             }
@@ -98,10 +98,10 @@ impl Reader {
                 return Ok(());
             }
             self.unsent = self.consumer.poll(deadline - Instant::now()).await?.into();
-            self.polled = Instant::now();
+            self.polled_at = Instant::now();
             let events = self.consumer.take_rebalance_events();
             self.is_revoked = events.iter().any(|it| matches!(it, RebalanceEvent::Revoked(_)));
-            if !self.unsent.is_empty() || self.polled >= deadline {
+            if !self.unsent.is_empty() || self.polled_at >= deadline {
                 return Ok(());
             }
         }
@@ -110,12 +110,12 @@ impl Reader {
     /// Omits partitions that were reset by topic recreation or log truncation, where an unsent
     /// record's offset would skip other records.
     fn first_unsent(&self) -> BTreeMap<TopicPartition, i64> {
-        let mut firsts = BTreeMap::new();
+        let mut offsets = BTreeMap::new();
         for record in &self.unsent {
-            firsts.entry(record.topic_partition()).or_insert(record.offset);
+            offsets.entry(record.topic_partition()).or_insert(record.offset);
         }
-        firsts.retain(|partition, first| self.consumer.position(partition) > Some(*first));
-        firsts
+        offsets.retain(|partition, first| self.consumer.position(partition) > Some(*first));
+        offsets
     }
 
     /// Seeks back to the unsent records and discards them.
@@ -150,7 +150,7 @@ impl Reader {
 
     /// If the commit fails, records are redelivered unless a later commit succeeds.
     pub(super) async fn maybe_auto_commit(&mut self) {
-        self.committed = Instant::now();
+        self.committed_at = Instant::now();
         if self.settings.auto_commit
             && let Err(error) = self.commit().await
         {

@@ -9,7 +9,7 @@ use tokio::time::Instant;
 use super::reader::{Reader, consumer};
 use crate::error::{Code, RestError};
 
-const PATTERN_INTERVAL: Duration = Duration::from_secs(5);
+const PATTERN_REFRESH_INTERVAL: Duration = Duration::from_secs(5);
 const MAX_PATTERN_BYTES: usize = 16 << 10;
 const MAX_COMPILED_BYTES: usize = 1 << 20;
 
@@ -17,13 +17,13 @@ const MAX_COMPILED_BYTES: usize = 1 << 20;
 pub(crate) enum SubscriptionType {
     None,
     Topics(Vec<String>),
-    Pattern { pattern: Regex, topics: Vec<String>, matched: Option<Instant> },
+    Pattern { pattern: Regex, topics: Vec<String>, matched_at: Option<Instant> },
     Partitions,
 }
 
 impl SubscriptionType {
     /// The pattern has to match the whole name.
-    pub(crate) fn of_pattern(text: &str) -> Result<SubscriptionType, RestError> {
+    pub(crate) fn from_pattern(text: &str) -> Result<SubscriptionType, RestError> {
         if text.len() > MAX_PATTERN_BYTES {
             return Err(Code::Unprocessable
                 .with(format!("topic_pattern has more than {MAX_PATTERN_BYTES} bytes")));
@@ -32,11 +32,11 @@ impl SubscriptionType {
             RegexBuilder::new(&format!("^(?:{text})$")).size_limit(MAX_COMPILED_BYTES).build();
         let pattern =
             pattern.map_err(|error| Code::Unprocessable.with(format!("topic_pattern: {error}")))?;
-        Ok(SubscriptionType::Pattern { pattern, topics: Vec::new(), matched: None })
+        Ok(SubscriptionType::Pattern { pattern, topics: Vec::new(), matched_at: None })
     }
 }
 
-fn exclusive() -> RestError {
+fn subscription_conflict() -> RestError {
     Code::IllegalState.with(
         "an instance has a subscription or assignments, not both; delete the subscription first",
     )
@@ -55,7 +55,7 @@ impl Reader {
         subscription_type: SubscriptionType,
     ) -> Result<(), RestError> {
         match (&self.subscription_type, &subscription_type) {
-            (SubscriptionType::Partitions, _) => return Err(exclusive()),
+            (SubscriptionType::Partitions, _) => return Err(subscription_conflict()),
             (SubscriptionType::Topics(old), SubscriptionType::Topics(new)) if old == new => {
                 return Ok(());
             }
@@ -81,7 +81,7 @@ impl Reader {
             self.subscription_type,
             SubscriptionType::Topics(_) | SubscriptionType::Pattern { .. }
         ) {
-            return Err(exclusive());
+            return Err(subscription_conflict());
         }
         self.maybe_auto_commit().await;
         self.rewind();
@@ -109,8 +109,10 @@ impl Reader {
 
     /// Subscribes to the topics that match a pattern now. False while none does.
     pub(super) async fn refresh_pattern(&mut self) -> Result<bool, RestError> {
-        let (pattern, topics, matched) = match &mut self.subscription_type {
-            SubscriptionType::Pattern { pattern, topics, matched } => (pattern, topics, matched),
+        let (pattern, topics, matched_at) = match &mut self.subscription_type {
+            SubscriptionType::Pattern { pattern, topics, matched_at } => {
+                (pattern, topics, matched_at)
+            }
             SubscriptionType::None => {
                 return Err(
                     Code::IllegalState.with("the instance has no subscription and no assignments")
@@ -118,17 +120,17 @@ impl Reader {
             }
             _ => return Ok(true),
         };
-        if matched.is_none_or(|at| at.elapsed() > PATTERN_INTERVAL) {
+        if matched_at.is_none_or(|at| at.elapsed() > PATTERN_REFRESH_INTERVAL) {
             let listed = self.client.admin().list_topics().await?.into_iter();
-            let now: Vec<_> = listed
+            let matching: Vec<_> = listed
                 .filter(|it| !it.is_internal && pattern.is_match(&it.name))
                 .map(|it| it.name)
                 .collect();
-            *matched = Some(Instant::now());
-            match std::mem::replace(topics, now.clone()) == now {
+            *matched_at = Some(Instant::now());
+            match std::mem::replace(topics, matching.clone()) == matching {
                 true => {}
-                false if now.is_empty() => self.leave().await,
-                false => self.consumer.subscribe(now)?,
+                false if matching.is_empty() => self.leave().await,
+                false => self.consumer.subscribe(matching)?,
             }
         }
         Ok(!self.subscription().is_empty())

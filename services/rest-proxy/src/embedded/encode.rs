@@ -44,18 +44,18 @@ impl<'c, 'a> Encoder<'c, 'a> {
         data: Option<&'a RawValue>,
     ) -> Result<Option<Bytes>, RestError> {
         let Some(data) = data else { return Ok(None) };
-        let shared = |text: Cow<'a, str>| match text {
+        let to_bytes = |text: Cow<'a, str>| match text {
             Cow::Borrowed(text) => self.body.slice_ref(text.as_bytes()),
             Cow::Owned(text) => Bytes::from(text),
         };
         Ok(Some(match (schema, format) {
             (Some(schema), _) => {
-                let json = shared(normalize_escapes(compact(data.get())));
+                let json = to_bytes(normalize_escapes(compact(data.get())));
                 self.with_schema(schema, &json).await?
             }
             (None, Format::Binary) => base64(data)?,
-            (None, Format::String) => shared(string(data)?),
-            (None, _) => shared(normalize_escapes(compact(data.get()))),
+            (None, Format::String) => to_bytes(string(data)?),
+            (None, _) => to_bytes(normalize_escapes(compact(data.get()))),
         }))
     }
 
@@ -63,8 +63,8 @@ impl<'c, 'a> Encoder<'c, 'a> {
         self.time_slice.yield_if_expired().await;
         let RequestContext { app, session, .. } = self.cx;
         let too_large = || Code::TooLarge.with("the data are too large for a record or a request");
-        let longest = app.settings.producer.max_request_bytes.saturating_mul(JSON_PER_BYTE);
-        if json.len() > longest || self.remaining_bytes == 0 {
+        let max_json_bytes = app.settings.producer.max_request_bytes.saturating_mul(JSON_PER_BYTE);
+        if json.len() > max_json_bytes || self.remaining_bytes == 0 {
             return Err(too_large());
         }
         let mut out = Vec::with_capacity(json.len() / 2 + 16);
@@ -73,10 +73,10 @@ impl<'c, 'a> Encoder<'c, 'a> {
         self.remaining_bytes = self.remaining_bytes.saturating_sub(out.len());
         encoded.map_err(|error| Code::Conversion.with(error))?;
         if out.len() > json.len() {
-            let more = reserve_space(app, out.len() - json.len())?;
+            let permit = reserve_space(app, out.len() - json.len())?;
             match &mut self.memory {
-                Some(memory) => memory.merge(more),
-                None => self.memory = Some(more),
+                Some(memory) => memory.merge(permit),
+                None => self.memory = Some(permit),
             }
         }
         Ok(out.into())

@@ -41,7 +41,7 @@ impl Format {
         }
     }
 
-    pub(crate) fn named(name: &str) -> Option<Format> {
+    pub(crate) fn from_name(name: &str) -> Option<Format> {
         Self::ALL.into_iter().find(|format| format.name().eq_ignore_ascii_case(name.trim()))
     }
 
@@ -49,10 +49,10 @@ impl Format {
         format!("application/vnd.kafka.{}.v2+json", self.name().to_ascii_lowercase())
     }
 
-    pub(crate) fn of_media_type(text: &str) -> Option<Format> {
+    pub(crate) fn from_media_type(text: &str) -> Option<Format> {
         let bare = text.split(';').next()?.trim().to_ascii_lowercase();
         let name = bare.strip_prefix("application/vnd.kafka.")?.strip_suffix(".v2+json")?;
-        Format::named(name).filter(|format| *format != Format::String)
+        Format::from_name(name).filter(|format| *format != Format::String)
     }
 
     /// Returns the registry's schema type, if the format uses schemas.
@@ -65,7 +65,7 @@ impl Format {
         }
     }
 
-    pub(crate) fn of_schema_type(name: &str) -> Option<Format> {
+    pub(crate) fn from_schema_type(name: &str) -> Option<Format> {
         Self::ALL.into_iter().find(|format| format.schema_type() == Some(name))
     }
 

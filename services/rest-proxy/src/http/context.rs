@@ -30,7 +30,7 @@ pub(crate) struct RequestContext {
     pub(crate) user: Option<Principal>,
     pub(crate) session: Arc<Session>,
     pub(crate) request: Parts,
-    names: RawPathParams,
+    path_params: RawPathParams,
 }
 
 impl FromRequestParts<Arc<App>> for RequestContext {
@@ -40,15 +40,21 @@ impl FromRequestParts<Arc<App>> for RequestContext {
         request: &mut Parts,
         app: &Arc<App>,
     ) -> Result<RequestContext, RestError> {
-        let (user, session) = app.sessions.of(request).await?;
-        let names = RawPathParams::from_request_parts(request, app).await;
-        let names = names.map_err(|error| Code::BadRequest.with(error))?;
-        if let Some((key, _)) = names.iter().find(|(_, name)| name.len() > MAX_NAME_BYTES) {
+        let (user, session) = app.sessions.get_or_open(request).await?;
+        let path_params = RawPathParams::from_request_parts(request, app).await;
+        let path_params = path_params.map_err(|error| Code::BadRequest.with(error))?;
+        if let Some((key, _)) = path_params.iter().find(|(_, name)| name.len() > MAX_NAME_BYTES) {
             return Err(
                 Code::BadRequest.with(format!("the {key} has more than {MAX_NAME_BYTES} bytes"))
             );
         }
-        Ok(RequestContext { app: Arc::clone(app), user, session, request: request.clone(), names })
+        Ok(RequestContext {
+            app: Arc::clone(app),
+            user,
+            session,
+            request: request.clone(),
+            path_params,
+        })
     }
 }
 
@@ -58,7 +64,7 @@ impl RequestContext {
     }
 
     pub(crate) fn find(&self, key: &str) -> Option<&str> {
-        self.names.iter().find_map(|(known, name)| (known == key).then_some(name))
+        self.path_params.iter().find_map(|(param, name)| (param == key).then_some(name))
     }
 
     pub(crate) fn name(&self, key: &str) -> &str {
@@ -75,7 +81,7 @@ impl RequestContext {
     pub(crate) fn query(&self, key: &str) -> Result<Option<String>, RestError> {
         let pairs = Query::<Vec<(String, String)>>::try_from_uri(&self.request.uri);
         let mut pairs = pairs.map_err(|error| Code::BadRequest.with(error))?.0.into_iter();
-        Ok(pairs.find_map(|(known, value)| (known == key && !value.is_empty()).then_some(value)))
+        Ok(pairs.find_map(|(param, value)| (param == key && !value.is_empty()).then_some(value)))
     }
 
     /// Parses a query parameter as a number or boolean.

@@ -52,9 +52,9 @@ async fn admit(State(app): State<Arc<App>>, mut request: Request, next: Next) ->
     let (started, uri) = (Instant::now(), request.uri());
     let is_v3 = uri.path().starts_with("/v3/");
     if let Some(path) = uri.path().strip_suffix('/').filter(|path| !path.is_empty())
-        && let Ok(shorter) = format!("{path}?{}", uri.query().unwrap_or_default()).parse()
+        && let Ok(trimmed) = format!("{path}?{}", uri.query().unwrap_or_default()).parse()
     {
-        *request.uri_mut() = shorter;
+        *request.uri_mut() = trimmed;
     }
     let timed_out = |_| {
         Code::Retriable

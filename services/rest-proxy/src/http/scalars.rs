@@ -13,8 +13,8 @@ use serde::{Deserialize, Deserializer};
 pub(crate) struct Lenient<T>(pub(crate) T);
 
 impl<'de, T: FromStr> Deserialize<'de> for Lenient<T> {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        from.deserialize_any(Scalar(PhantomData))
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_any(Scalar(PhantomData))
     }
 }
 
@@ -60,8 +60,8 @@ impl<T: FromStr> Visitor<'_> for Scalar<T> {
 pub(crate) struct Time(pub(crate) i64);
 
 impl<'de> Deserialize<'de> for Time {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Time, D::Error> {
-        let Lenient::<String>(text) = Lenient::deserialize(from)?;
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Time, D::Error> {
+        let Lenient::<String>(text) = Lenient::deserialize(deserializer)?;
         let ms =
             text.trim().parse().ok().map(jiff::Timestamp::as_millisecond).filter(|ms| *ms >= 0);
         ms.map(Time).ok_or_else(|| {
@@ -75,8 +75,8 @@ impl<'de> Deserialize<'de> for Time {
 pub(crate) struct AtMost<T, const N: usize>(pub(crate) Vec<T>);
 
 impl<'de, T: Deserialize<'de>, const N: usize> Deserialize<'de> for AtMost<T, N> {
-    fn deserialize<D: Deserializer<'de>>(from: D) -> Result<Self, D::Error> {
-        from.deserialize_seq(AtMost(Vec::new()))
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        deserializer.deserialize_seq(AtMost(Vec::new()))
     }
 }
 

@@ -11,25 +11,25 @@ pub(crate) struct Splitter {
     strings: StringScanner,
     depth: usize,
     /// Number of bytes already scanned.
-    seen: usize,
+    scanned: usize,
 }
 
 impl Splitter {
     /// Returns the length of the first complete object, including leading whitespace. The caller
     /// must then remove that prefix from `buffer`, and otherwise only append.
     pub(crate) fn first(&mut self, buffer: &[u8]) -> Result<Option<usize>, NoObject> {
-        while let Some(&byte) = buffer.get(self.seen) {
+        while let Some(&byte) = buffer.get(self.scanned) {
             if self.depth == 0 && byte != b'{' && !is_whitespace(byte) {
                 return Err(NoObject);
             }
-            self.seen += 1;
+            self.scanned += 1;
             match byte {
                 _ if !self.strings.is_outside(byte) => {}
                 b'{' => self.depth += 1,
                 b'}' => {
                     self.depth -= 1;
                     if self.depth == 0 {
-                        return Ok(Some(std::mem::take(&mut self.seen)));
+                        return Ok(Some(std::mem::take(&mut self.scanned)));
                     }
                 }
                 _ => {}

@@ -31,8 +31,8 @@ pub(crate) struct Schemas {
     caller: Option<Credentials>,
     pub(crate) threads: CodecPool,
     /// Grouped by topic.
-    written: Mutex<Cache<SchemaSelector, Arc<Schema>>>,
-    read: Mutex<Cache<SchemaId, Arc<dyn JsonCodec>>>,
+    writer_cache: Mutex<Cache<SchemaSelector, Arc<Schema>>>,
+    reader_cache: Mutex<Cache<SchemaId, Arc<dyn JsonCodec>>>,
 }
 
 impl Schemas {
@@ -41,18 +41,19 @@ impl Schemas {
         caller: Option<Credentials>,
         threads: CodecPool,
     ) -> Schemas {
-        let (written, read) = (Cache::new(MAX_SCHEMAS).into(), Cache::new(MAX_SCHEMAS).into());
-        Schemas { registry, caller, threads, written, read }
+        let (writer_cache, reader_cache) =
+            (Cache::new(MAX_SCHEMAS).into(), Cache::new(MAX_SCHEMAS).into());
+        Schemas { registry, caller, threads, writer_cache, reader_cache }
     }
 
     pub(crate) async fn reader(&self, id: SchemaId) -> Result<Arc<dyn JsonCodec>, RestError> {
-        if let Some((_, codec)) = self.read.lock().get("", |known| *known == id) {
+        if let Some((_, codec)) = self.reader_cache.lock().get("", |cached| *cached == id) {
             return Ok(Arc::clone(codec));
         }
         let found =
             self.call_registry(ANY_TYPE, |client| async move { client.schema(id).await }).await?;
         let codec = self.compile(found).await?;
-        self.read.lock().insert("", id, Arc::clone(&codec));
+        self.reader_cache.lock().insert("", id, Arc::clone(&codec));
         Ok(codec)
     }
 
@@ -62,8 +63,8 @@ impl Schemas {
         topic: &str,
         selector: &SchemaSelector,
     ) -> Result<Arc<Schema>, RestError> {
-        if let Some((_, schema)) = self.written.lock().get(topic, |known| known == selector)
-            && (selector.source != Source::Latest || schema.found.elapsed() < LATEST_LIFETIME)
+        if let Some((_, schema)) = self.writer_cache.lock().get(topic, |cached| cached == selector)
+            && (selector.source != Source::Latest || schema.fetched_at.elapsed() < LATEST_LIFETIME)
         {
             return Ok(Arc::clone(schema));
         }
@@ -72,11 +73,11 @@ impl Schemas {
         let (id, subject, found) = self.call_registry(schema_type, find).await?;
         let unknown =
             || Code::InvalidSchema.with(format!("{} is not a known format", found.schema_type));
-        let format = Format::of_schema_type(&found.schema_type).ok_or_else(unknown)?;
+        let format = Format::from_schema_type(&found.schema_type).ok_or_else(unknown)?;
         let registration = Arc::new(Registration { id, subject, version: found.version });
         let codec = self.compile(found).await?;
-        let schema = Arc::new(Schema { registration, format, codec, found: Instant::now() });
-        self.written.lock().insert(topic, selector.clone(), Arc::clone(&schema));
+        let schema = Arc::new(Schema { registration, format, codec, fetched_at: Instant::now() });
+        self.writer_cache.lock().insert(topic, selector.clone(), Arc::clone(&schema));
         Ok(schema)
     }
 
@@ -117,9 +118,9 @@ impl Schemas {
             Source::Id(id) => *id,
             Source::Text(text) => {
                 let subject = subject(selector.format, Some(&Definition::new(text)))?;
-                match self.registry.registers {
-                    true => client.register(&subject, text, self.registry.normalizes).await?,
-                    false => client.look_up(&subject, text, self.registry.normalizes).await?,
+                match self.registry.auto_register {
+                    true => client.register(&subject, text, self.registry.normalize).await?,
+                    false => client.look_up(&subject, text, self.registry.normalize).await?,
                 }
             }
             Source::Version(_) | Source::Latest => {
@@ -132,7 +133,7 @@ impl Schemas {
         };
         let mut found = client.schema(SchemaId::Id(id)).await?;
         let subject =
-            subject(Format::of_schema_type(&found.schema_type), Some(&found.definition)).ok();
+            subject(Format::from_schema_type(&found.schema_type), Some(&found.definition)).ok();
         found.version = match &subject {
             Some(subject) => client.version(subject, &found).await?,
             None => None,

@@ -30,8 +30,8 @@ pub(crate) struct Registry {
     has_authentication: bool,
     /// The `ssl.truststore.*` properties. The file is reread per request, so it can be rotated.
     trust: Properties,
-    pub(super) registers: bool,
-    pub(super) normalizes: bool,
+    pub(super) auto_register: bool,
+    pub(super) normalize: bool,
     /// Subject name strategies for keys and values.
     strategies: [Strategy; 2],
 }
@@ -75,8 +75,8 @@ impl Registry {
             credentials: credentials.transpose()?,
             has_authentication: security.access.is_some(),
             trust,
-            registers: keys.flag("auto.register.schemas", true)?,
-            normalizes: keys.flag("normalize.schemas", false)?,
+            auto_register: keys.flag("auto.register.schemas", true)?,
+            normalize: keys.flag("normalize.schemas", false)?,
             strategies: [strategy("key")?, strategy("value")?],
         };
         if let Some(urls) = config.registry_url.as_deref().or(keys.text(URL)) {
@@ -112,15 +112,16 @@ impl Registry {
         caller: Option<&Credentials>,
         with_tls: bool,
     ) -> Result<RegistryClient, RegistryError> {
-        let none =
+        let not_configured =
             || RegistryError::Unusable(format!("this proxy has no schema registry; set {URL}"));
-        let endpoints = self.endpoints.get().ok_or_else(none)?.iter().cloned().map(|endpoint| {
-            let endpoint = if with_tls { endpoint.with_tls() } else { endpoint };
-            match caller.filter(|_| endpoint.is_https()) {
-                Some(caller) => endpoint.with_credentials(caller.clone()),
-                None => endpoint,
-            }
-        });
+        let endpoints =
+            self.endpoints.get().ok_or_else(not_configured)?.iter().cloned().map(|endpoint| {
+                let endpoint = if with_tls { endpoint.with_tls() } else { endpoint };
+                match caller.filter(|_| endpoint.is_https()) {
+                    Some(caller) => endpoint.with_credentials(caller.clone()),
+                    None => endpoint,
+                }
+            });
         let trust =
             trust_store(&self.trust).map_err(|error| RegistryError::Unusable(error.to_string()))?;
         RegistryClient::new(endpoints.collect(), trust, TIMEOUT, schema_type)

@@ -43,5 +43,5 @@ pub(crate) struct Schema {
     pub(crate) registration: Arc<Registration>,
     pub(crate) format: Format,
     pub(crate) codec: Arc<dyn JsonCodec>,
-    pub(super) found: Instant,
+    pub(super) fetched_at: Instant,
 }

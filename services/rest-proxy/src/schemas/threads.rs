@@ -95,11 +95,11 @@ impl CodecPool {
         let caller_permits = Arc::clone(&self.caller_permits).acquire_owned().await;
         let (total_permits, limit) =
             (Arc::clone(&self.total_permits).acquire_owned().await, self.limit);
-        let done = tokio::task::spawn_blocking(move || {
+        let task = tokio::task::spawn_blocking(move || {
             let _permits = (caller_permits, total_permits);
             within(limit, work)
         });
-        let result = done.await.map_err(|error| FormatError::Data(error.to_string()))?;
+        let result = task.await.map_err(|error| FormatError::Data(error.to_string()))?;
         result.ok_or_else(|| {
             FormatError::Data(format!("its schema needs more than {limit:?} for it"))
         })?

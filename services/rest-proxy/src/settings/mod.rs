@@ -66,9 +66,14 @@ impl Settings {
     pub(crate) fn new(config: &ProxyConfig) -> Result<Settings, SettingsError> {
         unsupported::check(&config.properties)?;
         let keys = Keys::new(&config.properties, &[""]);
-        let file_keys = Keys::new(&config.properties, &["client.", ""]).text("bootstrap.servers");
-        let servers =
-            config.bootstrap.as_deref().or(file_keys).unwrap_or("127.0.0.1:9092").split(',');
+        let configured_servers =
+            Keys::new(&config.properties, &["client.", ""]).text("bootstrap.servers");
+        let servers = config
+            .bootstrap
+            .as_deref()
+            .or(configured_servers)
+            .unwrap_or("127.0.0.1:9092")
+            .split(',');
         let servers = servers.map(|it| it.split_once("://").map_or(it, |(_, address)| address));
         let bootstrap = servers.collect::<Vec<_>>().join(",");
         let time = |key, default| keys.number(key, default, 1..=MAX_MS).map(Duration::from_millis);
@@ -79,7 +84,7 @@ impl Settings {
             port: http_server::Limits {
                 connections: match keys.number("server.connection.limit", 0, 0..=1_000_000)? {
                     0 => 1_024,
-                    properties => properties,
+                    limit => limit,
                 },
                 request_timeout: time("idle.timeout.ms", 30_000)?,
             },

@@ -10,7 +10,7 @@ use transport::{Properties, SettingsError, laid_over};
 
 use super::Keys;
 
-const LISTENER_PREFIXES: &str = "listeners.https.";
+const LISTENER_PREFIX: &str = "listeners.https.";
 
 pub(crate) struct Security {
     /// Set with `rest.authentication=cluster` or `optional`.
@@ -38,15 +38,16 @@ impl Security {
         is_https: bool,
     ) -> Result<Security, SettingsError> {
         let mut properties = flattened(configured, is_https);
-        let of_port = with_prefix(&properties, LISTENER_PREFIXES);
+        let listener_properties = with_prefix(&properties, LISTENER_PREFIX);
         if is_https
             && !properties.keys().any(|key| key.starts_with("rest.") && http_login::is_key(key))
         {
             properties.insert(AUTHENTICATION.to_owned(), "none".to_owned());
         }
         let access = Access::new(&properties, bootstrap)?;
-        let https =
-            (is_https && access.is_none()).then(|| Https::new(&of_port, false)).transpose()?;
+        let https = (is_https && access.is_none())
+            .then(|| Https::new(&listener_properties, false))
+            .transpose()?;
         let anonymous =
             if access.is_some() { ClientSecurity::default() } else { without_login(&properties)? };
         properties.retain(|key, _| key.starts_with("ssl.truststore."));
@@ -84,19 +85,17 @@ fn with_prefix(properties: &Properties, prefix: &str) -> Properties {
 /// Converts properties for `http_login`. Confluent uses `ssl.*` for the listener and `client.ssl.*`
 /// for clients.
 fn flattened(properties: &Properties, is_https: bool) -> Properties {
-    let (mut all, of_client) = (properties.clone(), with_prefix(properties, "client."));
+    let (mut all, client_properties) = (properties.clone(), with_prefix(properties, "client."));
     let is_ssl = |key: &String| key.starts_with("ssl.");
     let has_port_tls = is_https || properties.contains_key(AUTHENTICATION);
-    if has_port_tls && with_prefix(properties, LISTENER_PREFIXES).is_empty() {
+    if has_port_tls && with_prefix(properties, LISTENER_PREFIX).is_empty() {
         let prefixed = properties.iter().filter(|(key, _)| is_ssl(key));
-        all.extend(
-            prefixed.map(|(key, value)| (format!("{LISTENER_PREFIXES}{key}"), value.clone())),
-        );
+        all.extend(prefixed.map(|(key, value)| (format!("{LISTENER_PREFIX}{key}"), value.clone())));
     }
-    if of_client.keys().any(|key| ClientSecurity::is_key(key)) {
+    if client_properties.keys().any(|key| ClientSecurity::is_key(key)) {
         all.retain(|key, _| !is_ssl(key));
     }
-    laid_over(all, of_client)
+    laid_over(all, client_properties)
 }
 
 fn without_login(properties: &Properties) -> Result<ClientSecurity, SettingsError> {

@@ -36,16 +36,16 @@ const REJECTED: [(&str, &[&str], &str); 18] = [
 pub(super) fn check(properties: &Properties) -> Result<(), SettingsError> {
     for (key, value) in properties {
         let value = value.trim().to_ascii_lowercase();
-        let of_one =
+        let client_key =
             ["producer.", "consumer.", "admin."].iter().find_map(|it| key.strip_prefix(it));
-        let bare = of_one.or(key.strip_prefix("client.")).unwrap_or(key);
+        let bare = client_key.or(key.strip_prefix("client.")).unwrap_or(key);
         let found = REJECTED
             .iter()
             .find(|(name, no_op_values, _)| *name == bare && !no_op_values.contains(&&*value));
         let error = match found {
             _ if value.is_empty() => continue,
             Some((_, _, error)) => error,
-            None if of_one.is_some_and(ClientSecurity::is_key) => {
+            None if client_key.is_some_and(ClientSecurity::is_key) => {
                 "producer, consumers and admin share their connections; write it with the prefix client."
             }
             None => continue,

@@ -57,7 +57,7 @@ pub(super) async fn create(
     JsonBody(body): JsonBody<CreateConsumerRequest>,
 ) -> HandlerResult {
     let invalid = |error| Code::InvalidConsumerConfig.with(error);
-    let format = body.format.as_deref().map_or(Some(Format::Binary), Format::named);
+    let format = body.format.as_deref().map_or(Some(Format::Binary), Format::from_name);
     let format = format.filter(|format| *format != Format::String);
     let format = format
         .ok_or_else(|| invalid("format must be binary, json, avro, jsonschema or protobuf"))?;
@@ -83,8 +83,8 @@ pub(super) async fn create(
     if matches!(&*instance, "" | "." | "..") || instance.len() > MAX_NAME_BYTES {
         return Err(invalid("name must have 1 to 255 bytes, and not be . or .."));
     }
-    let make = || Reader::new(&cx.session.client, format, settings);
-    cx.app.instances.create(name_of(&cx, &instance), make)?;
+    let new_reader = || Reader::new(&cx.session.client, format, settings);
+    cx.app.instances.create(name_of(&cx, &instance), new_reader)?;
     let (base, group) = (cx.base_url(), segment(cx.name("group")));
     let uri = format!("{base}/consumers/{group}/instances/{}", segment(&instance));
     ok(json!({ "instance_id": instance, "base_uri": uri }))
@@ -105,7 +105,7 @@ pub(super) async fn subscribe(
 ) -> HandlerResult {
     let subscription_type = match (body.topics, body.topic_pattern) {
         (Some(topics), None) => SubscriptionType::Topics(topics.0),
-        (None, Some(pattern)) => SubscriptionType::of_pattern(&pattern)?,
+        (None, Some(pattern)) => SubscriptionType::from_pattern(&pattern)?,
         (Some(_), Some(_)) => {
             return Err(Code::IllegalState.with("topics and topic_pattern exclude each other"));
         }

@@ -80,6 +80,7 @@ pub(crate) async fn offset_range(
     cx: &RequestContext,
     id: &TopicPartition,
 ) -> Result<[Option<i64>; 2], RestError> {
-    let one = async |spec| Ok::<_, RestError>(list_offsets(cx, &[(id.clone(), spec)]).await?.pop());
-    Ok([one(OffsetSpec::Earliest).await?, one(OffsetSpec::Latest).await?])
+    let list_offset =
+        async |spec| Ok::<_, RestError>(list_offsets(cx, &[(id.clone(), spec)]).await?.pop());
+    Ok([list_offset(OffsetSpec::Earliest).await?, list_offset(OffsetSpec::Latest).await?])
 }

@@ -21,8 +21,10 @@ pub(super) struct Offsets {
 
 /// Go writes an empty list as null. Its client has processed nothing, so that must not commit
 /// everything.
-fn null_as_empty<'de, D: Deserializer<'de>>(from: D) -> Result<Option<Listed<Offset>>, D::Error> {
-    Ok(Option::deserialize(from)?.or(Some(AtMost(Vec::new()))))
+fn null_as_empty<'de, D: Deserializer<'de>>(
+    deserializer: D,
+) -> Result<Option<Listed<Offset>>, D::Error> {
+    Ok(Option::deserialize(deserializer)?.or(Some(AtMost(Vec::new()))))
 }
 
 #[derive(Deserialize)]

@@ -43,18 +43,18 @@ struct Record<'a> {
 
 pub(super) async fn produce(cx: RequestContext, body: Body) -> HandlerResult {
     let expected = "the Content-Type must be application/vnd.kafka.FORMAT.v2+json, with binary, json, avro, jsonschema or protobuf";
-    let format = Format::of_media_type(cx.header(header::CONTENT_TYPE));
+    let format = Format::from_media_type(cx.header(header::CONTENT_TYPE));
     let body = BufferedBody::new(&cx.app, body, cx.app.settings.request_bytes).await?;
     let format = format.ok_or_else(|| Code::UnsupportedMediaType.with(expected))?;
     let request: Request<'_> = parse(&body.bytes)?;
     if request.records.0.is_empty() {
         return Err(Code::Unprocessable.with("records may not be empty"));
     }
-    let of_path = cx.number("partition")?;
-    let partition = |record: &Record<'_>| record.partition.map(|it| it.0).or(of_path);
+    let path_partition = cx.number("partition")?;
+    let partition = |record: &Record<'_>| record.partition.map(|it| it.0).or(path_partition);
     let topic = topic(&cx, request.records.0.iter().filter_map(partition).collect()).await?;
-    let keys = schema(&cx, &request, format, Role::Key).await?;
-    let values = schema(&cx, &request, format, Role::Value).await?;
+    let key_schema = schema(&cx, &request, format, Role::Key).await?;
+    let value_schema = schema(&cx, &request, format, Role::Value).await?;
     let mut encoder = Encoder::new(&body.bytes, &cx);
     let mut records = Vec::with_capacity(request.records.0.len());
     for (at, record) in request.records.0.iter().enumerate() {
@@ -63,18 +63,21 @@ pub(super) async fn produce(cx: RequestContext, body: Body) -> HandlerResult {
             topic: topic.clone(),
             partition: partition(record),
             key: encoder
-                .encode(format, keys.as_deref(), record.key)
+                .encode(format, key_schema.as_deref(), record.key)
                 .await
                 .map_err(locate("key"))?,
             value: encoder
-                .encode(format, values.as_deref(), record.value)
+                .encode(format, value_schema.as_deref(), record.value)
                 .await
                 .map_err(locate("value"))?,
             ..ProducerRecord::default()
         });
     }
     let outcomes = Sent::new(&cx.session, &records).await.outcomes(&cx.app.metrics).await;
-    response(&outcomes, [keys, values].map(|schema| schema.map(|it| it.registration.id)))
+    response(
+        &outcomes,
+        [key_schema, value_schema].map(|schema| schema.map(|it| it.registration.id)),
+    )
 }
 
 /// The topic's name, if it has these partitions.

@@ -18,13 +18,13 @@ pub(super) async fn records(cx: RequestContext) -> HandlerResult {
     if cx.request.method != axum::http::Method::GET {
         return Err(Code::MethodNotAllowed.with("HTTP 405 Method Not Allowed"));
     }
-    let positive =
+    let non_negative =
         |key| Ok::<_, RestError>(cx.parsed::<i64>(key)?.and_then(|it| u64::try_from(it).ok()));
     let (wait, max_bytes) =
-        (positive("timeout")?, positive("max_bytes")?.filter(|bytes| *bytes > 0));
+        (non_negative("timeout")?, non_negative("max_bytes")?.filter(|bytes| *bytes > 0));
     let mut reader = reader(&cx).await?;
     let accepted: Vec<_> =
-        cx.header(header::ACCEPT).split(',').filter_map(Format::of_media_type).collect();
+        cx.header(header::ACCEPT).split(',').filter_map(Format::from_media_type).collect();
     if !accepted.is_empty() && !accepted.contains(&reader.format) {
         return Err(Code::FormatMismatch
             .with(format!("this instance answers with {}", reader.format.media_type())));

@@ -9,7 +9,7 @@ use security::acl::{
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::resource::{Cluster, constant_of};
+use super::resource::{Cluster, variant_name};
 use crate::error::{Code, RestError};
 use crate::http::{HandlerResult, JsonBody, no_content, ok, respond, segment};
 
@@ -33,9 +33,9 @@ pub(super) struct Batch {
 }
 
 fn variant<T: Copy + Debug>(key: &str, text: &str, all: &[T]) -> Result<T, RestError> {
-    let found = all.iter().find(|it| constant_of(it).eq_ignore_ascii_case(text.trim()));
+    let found = all.iter().find(|it| variant_name(it).eq_ignore_ascii_case(text.trim()));
     found.copied().ok_or_else(|| {
-        let names: Vec<_> = all.iter().map(constant_of).collect();
+        let names: Vec<_> = all.iter().map(variant_name).collect();
         Code::BadRequest.with(format!("{key} must be one of {}", names.join(", ")))
     })
 }
@@ -123,13 +123,13 @@ pub(super) async fn delete(cluster: Cluster) -> HandlerResult {
 
 fn fields(acl: &Acl) -> [(&'static str, String); 7] {
     [
-        ("resource_type", constant_of(acl.resource_type)),
+        ("resource_type", variant_name(acl.resource_type)),
         ("resource_name", acl.resource_name.clone()),
-        ("pattern_type", constant_of(acl.pattern_type)),
+        ("pattern_type", variant_name(acl.pattern_type)),
         ("principal", acl.principal.to_string()),
         ("host", acl.host.clone()),
-        ("operation", constant_of(acl.operation)),
-        ("permission", constant_of(acl.permission)),
+        ("operation", variant_name(acl.operation)),
+        ("permission", variant_name(acl.permission)),
     ]
 }
 

@@ -11,7 +11,7 @@ pub(super) async fn list(cluster: Cluster) -> HandlerResult {
     cluster.list("KafkaCluster", [to_json(&cluster).await?])
 }
 
-pub(super) async fn one(cluster: Cluster) -> HandlerResult {
+pub(super) async fn get_one(cluster: Cluster) -> HandlerResult {
     ok(to_json(&cluster).await?)
 }
 

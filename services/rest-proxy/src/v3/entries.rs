@@ -64,7 +64,7 @@ impl Data<'_> {
         let format = self
             .format
             .as_deref()
-            .map(|it| Format::named(it).ok_or_else(|| invalid(formats)))
+            .map(|it| Format::from_name(it).ok_or_else(|| invalid(formats)))
             .transpose()?;
         let source = match (self.schema_id, self.schema_version, &self.schema) {
             (None, None, None) => Source::Latest,
@@ -83,11 +83,11 @@ impl Data<'_> {
             })
         });
         let (strategy, subject) = (strategy.transpose()?, self.subject.clone());
-        let names_schema = source != Source::Latest || subject.is_some() || strategy.is_some();
+        let has_schema = source != Source::Latest || subject.is_some() || strategy.is_some();
         match format.filter(|format| format.schema_type().is_none()) {
-            Some(_) if names_schema => Err(invalid("this type has no schema and no subject")),
+            Some(_) if has_schema => Err(invalid("this type has no schema and no subject")),
             Some(plain) => Ok(Encoding::Plain(plain)),
-            None if self.data.is_none() && !names_schema => {
+            None if self.data.is_none() && !has_schema => {
                 Ok(Encoding::Plain(format.unwrap_or(Format::Binary)))
             }
             None => {

@@ -4,7 +4,7 @@ use client::{GroupDescription, GroupMemberDescription};
 use serde_json::{Value, json};
 
 use super::partitions;
-use super::resource::{Cluster, constant};
+use super::resource::{Cluster, constant_name};
 use crate::error::{Code, RestError};
 use crate::http::{HandlerResult, ok, segment};
 
@@ -49,7 +49,7 @@ pub(super) async fn list(cluster: Cluster) -> HandlerResult {
     cluster.list("KafkaConsumerGroup", all)
 }
 
-pub(super) async fn one(cluster: Cluster) -> HandlerResult {
+pub(super) async fn get_one(cluster: Cluster) -> HandlerResult {
     ok(to_json(&cluster, &from_path(&cluster).await?).await?)
 }
 
@@ -82,7 +82,7 @@ async fn to_json(cluster: &Cluster, group: &GroupDescription) -> Result<Value, R
         "consumer_group_id": group.group_id,
         "is_simple": group.protocol_type.is_empty(),
         "partition_assignor": group.protocol,
-        "state": constant(&group.state),
+        "state": constant_name(&group.state),
         "type": type_,
         "is_mixed_consumer_group": is_mixed,
         "coordinator": cluster.related(&format!("/brokers/{coordinator}")),
@@ -125,12 +125,12 @@ pub(super) async fn assignments(cluster: Cluster) -> HandlerResult {
     let group = from_path(&cluster).await?;
     let member = group.members.iter().find(|it| it.member_id == cluster.name("consumer"));
     let member = member.ok_or_else(|| cluster.missing("consumer"))?;
-    let ((path, name), (of_group, _)) =
+    let ((path, name), (group_path, _)) =
         (member_path_and_name(&group.group_id, member), path_and_name(&group.group_id));
     let found = member
         .assigned_partitions()
         .into_iter()
-        .filter(|it| cluster.selects(&it.topic, it.partition));
+        .filter(|it| cluster.path_matches(&it.topic, it.partition));
     let found = found.map(|it| {
         let (topic, number) = (segment(&it.topic), it.partition);
         let fields = json!({
@@ -139,7 +139,7 @@ pub(super) async fn assignments(cluster: Cluster) -> HandlerResult {
             "topic_name": it.topic.as_str(),
             "partition_id": number,
             "partition": cluster.related(&partitions::path(&it.topic, number)),
-            "lag": cluster.related(&format!("{of_group}/lags/{topic}/partitions/{number}")),
+            "lag": cluster.related(&format!("{group_path}/lags/{topic}/partitions/{number}")),
         });
         let path = format!("{path}/assignments/{topic}/partitions/{number}");
         let name = format!("{name}/assignment={topic}/partition={number}");

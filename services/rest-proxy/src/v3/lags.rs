@@ -46,7 +46,7 @@ async fn lags<'a>(
     if committed.is_empty() {
         return Err(no_offset());
     }
-    committed.retain(|id, _| cluster.selects(&id.topic, id.partition));
+    committed.retain(|id, _| cluster.path_matches(&id.topic, id.partition));
     let specs: Vec<_> = committed.keys().map(|id| (id.clone(), OffsetSpec::Latest)).collect();
     let ends = list_offsets(cluster, &specs).await?;
     let owners = group

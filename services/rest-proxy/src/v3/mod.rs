@@ -19,13 +19,13 @@ use axum::routing::{MethodRouter, get, post};
 use crate::http::Routes;
 
 pub(crate) fn routes() -> Routes {
-    let config = || get(configs::one).put(configs::set).delete(configs::reset);
+    let config = || get(configs::get_one).put(configs::set).delete(configs::reset);
     let (topic, broker, group) =
         ("/topics/{topic}", "/brokers/{broker}", "/consumer-groups/{group}");
     let partition = &format!("{topic}/partitions/{{partition}}");
     let consumer = &format!("{group}/consumers/{{consumer}}");
     let all: Vec<(&str, &str, MethodRouter<_>)> = vec![
-        ("", "", get(clusters::one)),
+        ("", "", get(clusters::get_one)),
         ("/acls", "", get(acls::search).post(acls::create).delete(acls::delete)),
         ("/acls:batch", "", post(acls::create_all)),
         ("/broker-configs", "", get(configs::list)),
@@ -39,7 +39,7 @@ pub(crate) fn routes() -> Routes {
         (broker, "/configs/{config}", config()),
         (broker, "/partition-replicas", get(partitions::replicas_of_broker)),
         ("/consumer-groups", "", get(groups::list)),
-        (group, "", get(groups::one)),
+        (group, "", get(groups::get_one)),
         (group, "/consumers", get(groups::consumers)),
         (group, "/lag-summary", get(lags::summary)),
         (group, "/lags", get(lags::list)),
@@ -51,7 +51,7 @@ pub(crate) fn routes() -> Routes {
         ("/topics", "/-/configs", get(configs::list_for_all_topics)),
         ("/topics", "/-/configs:alter", post(configs::alter_topics)),
         ("/topics", "/-/partitions/-/reassignment", get(partitions::reassignments)),
-        (topic, "", get(topics::one).patch(topics::add_partitions).delete(topics::delete)),
+        (topic, "", get(topics::get_one).patch(topics::add_partitions).delete(topics::delete)),
         (topic, "/configs", get(configs::list)),
         (topic, "/configs:alter", post(configs::alter_all)),
         (topic, "/configs/{config}", config()),

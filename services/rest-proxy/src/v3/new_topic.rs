@@ -49,16 +49,17 @@ struct Config {
 impl Assignments {
     /// A non-numeric partition becomes -1, which the brokers reject.
     fn into_pairs(self) -> Vec<(i32, Vec<i32>)> {
-        let one = |partition, brokers: Vec<Lenient<i32>>| {
+        let to_pair = |partition, brokers: Vec<Lenient<i32>>| {
             (partition, brokers.into_iter().map(|id| id.0).collect())
         };
         match self {
             Self::Listed(all) => {
-                all.into_iter().map(|it| one(it.partition_id.0, it.broker_ids)).collect()
+                all.into_iter().map(|it| to_pair(it.partition_id.0, it.broker_ids)).collect()
             }
-            Self::ByPartition(all) => {
-                all.into_iter().map(|(id, it)| one(id.trim().parse().unwrap_or(-1), it)).collect()
-            }
+            Self::ByPartition(all) => all
+                .into_iter()
+                .map(|(id, it)| to_pair(id.trim().parse().unwrap_or(-1), it))
+                .collect(),
         }
     }
 }

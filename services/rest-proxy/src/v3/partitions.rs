@@ -29,13 +29,14 @@ fn resource(
 
 async fn from_path(cluster: &Cluster) -> Result<PartitionInfo, RestError> {
     let mut all = topics::from_path(cluster).await?.partitions.into_iter();
-    all.find(|it| cluster.selects(cluster.name("topic"), it.id))
+    all.find(|it| cluster.path_matches(cluster.name("topic"), it.id))
         .ok_or_else(|| cluster.missing("partition"))
 }
 
 pub(super) async fn list(cluster: Cluster) -> HandlerResult {
     let topic = topics::from_path(&cluster).await?;
-    let found = topic.partitions.iter().filter(|it| cluster.selects(&topic.name, it.id)).map(|it| {
+    let selected = topic.partitions.iter().filter(|it| cluster.path_matches(&topic.name, it.id));
+    let found = selected.map(|it| {
         let path = path(&topic.name, it.id);
         let fields = json!({
             "leader": (it.leader >= 0).then(|| cluster.related(&format!("{path}/replicas/{}", it.leader))),
@@ -86,7 +87,7 @@ fn replica(cluster: &Cluster, topic: &str, partition: &PartitionInfo, broker: i3
 
 pub(super) async fn reassignments(cluster: Cluster) -> HandlerResult {
     let listed = cluster.admin().list_partition_reassignments(None).await?;
-    let selected = listed.iter().filter(|(id, _)| cluster.selects(&id.topic, id.partition));
+    let selected = listed.iter().filter(|(id, _)| cluster.path_matches(&id.topic, id.partition));
     let found = selected.map(|(id, reassignment)| {
         let fields = json!({
             "adding_replicas": reassignment.adding_replicas,

@@ -102,9 +102,9 @@ impl<'a> Writer<'_, 'a> {
             Ok((header.name.into(), value))
         });
         let headers = headers.collect::<Result<_, RestError>>()?;
-        let (key, of_key) =
+        let (key, key_info) =
             self.data(entry.key, Role::Key).await.map_err(|error| error.at("key"))?;
-        let (value, of_value) =
+        let (value, value_info) =
             self.data(entry.value, Role::Value).await.map_err(|error| error.at("value"))?;
         let (partition, timestamp_ms) =
             (entry.partition_id.map(|it| it.0), entry.timestamp.map(|it| it.0));
@@ -116,7 +116,7 @@ impl<'a> Writer<'_, 'a> {
             headers,
             timestamp_ms,
         };
-        Ok((record, [of_key, of_value]))
+        Ok((record, [key_info, value_info]))
     }
 
     async fn data(

@@ -19,8 +19,8 @@ pub(super) struct DataInfo {
 }
 
 impl Serialize for DataInfo {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        let mut members = to.serialize_map(None)?;
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut members = serializer.serialize_map(None)?;
         members.serialize_entry("type", self.format.name())?;
         if let Some(schema) = &self.schema {
             members.serialize_entry("subject", &schema.subject)?;
@@ -53,8 +53,8 @@ struct Written<'a> {
     value: Option<DataInfo>,
 }
 
-fn as_time<S: Serializer>(ms: &i64, to: S) -> Result<S::Ok, S::Error> {
-    to.collect_str(&jiff::Timestamp::from_millisecond(*ms).unwrap_or_default())
+fn as_time<S: Serializer>(ms: &i64, serializer: S) -> Result<S::Ok, S::Error> {
+    serializer.collect_str(&jiff::Timestamp::from_millisecond(*ms).unwrap_or_default())
 }
 
 #[derive(Serialize)]
@@ -81,10 +81,11 @@ impl Pending {
         let (cluster_id, topic_name) = (cluster.id.as_str(), cluster.name("topic"));
         let written = self.data_infos.into_iter().map(|data_infos| {
             let [key, value] = data_infos?;
-            let it = outcomes
+            let metadata = outcomes
                 .next()
                 .unwrap_or_else(|| Err(Code::Kafka.with("the record has no outcome")))?;
-            let (partition_id, offset, timestamp) = (it.partition, it.offset, it.timestamp_ms);
+            let (partition_id, offset, timestamp) =
+                (metadata.partition, metadata.offset, metadata.timestamp_ms);
             Ok(Written { cluster_id, topic_name, partition_id, offset, timestamp, key, value })
         });
         let report = |written: Result<_, RestError>| Report {

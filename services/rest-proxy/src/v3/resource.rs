@@ -24,7 +24,7 @@ impl FromRequestParts<Arc<App>> for Cluster {
     async fn from_request_parts(request: &mut Parts, app: &Arc<App>) -> Result<Cluster, RestError> {
         let cx = RequestContext::from_request_parts(request, app).await?;
         let id = cx.session.cluster_id().await?.to_owned();
-        if cx.find("cluster").is_some_and(|named| named != id) {
+        if cx.find("cluster").is_some_and(|requested| requested != id) {
             return Err(Code::NotFound.with(format!("this proxy serves the cluster {id} alone")));
         }
         Ok(Cluster { cx, id })
@@ -91,14 +91,16 @@ impl Cluster {
     }
 
     /// Whether the path names this partition, or names none.
-    pub(super) fn selects(&self, topic: &str, partition: i32) -> bool {
-        self.find("topic").is_none_or(|named| named == topic)
-            && self.number("partition").is_ok_and(|named| named.is_none_or(|it| it == partition))
+    pub(super) fn path_matches(&self, topic: &str, partition: i32) -> bool {
+        self.find("topic").is_none_or(|requested| requested == topic)
+            && self
+                .number("partition")
+                .is_ok_and(|requested| requested.is_none_or(|it| it == partition))
     }
 }
 
 /// Converts `DescribeConfigs` to `DESCRIBE_CONFIGS`.
-pub(super) fn constant(name: &str) -> String {
+pub(super) fn constant_name(name: &str) -> String {
     let letters = name.chars().enumerate().flat_map(|(at, letter)| {
         (at > 0 && letter.is_ascii_uppercase())
             .then_some('_')
@@ -108,6 +110,6 @@ pub(super) fn constant(name: &str) -> String {
     letters.collect()
 }
 
-pub(super) fn constant_of(variant: impl Debug) -> String {
-    constant(&format!("{variant:?}"))
+pub(super) fn variant_name(variant: impl Debug) -> String {
+    constant_name(&format!("{variant:?}"))
 }

@@ -25,7 +25,7 @@ const MAX_GROUPS: usize = 16;
 
 pub(super) async fn produce(cluster: Cluster, body: Body) -> HandlerResult {
     let (cluster, chunks) = (Arc::new(cluster), body.into_data_stream());
-    let (memory, running) = (reserve_space(&cluster.app, 0)?, cluster.app.streams.token());
+    let (memory, task_token) = (reserve_space(&cluster.app, 0)?, cluster.app.streams.token());
     let mut reader = Reader {
         cluster: Arc::clone(&cluster),
         chunks,
@@ -46,7 +46,7 @@ pub(super) async fn produce(cluster: Cluster, body: Body) -> HandlerResult {
         }
     });
     let responses = responses.buffered(MAX_GROUPS).map(move |lines| {
-        let _running = &running;
+        let _running = &task_token;
         Ok::<_, Infallible>(lines)
     });
     Ok(respond(200, Body::from_stream(responses)))

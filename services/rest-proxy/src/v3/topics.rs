@@ -6,7 +6,7 @@ use client::{TopicDescription, TopicQuery};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
-use super::resource::{Cluster, constant_of};
+use super::resource::{Cluster, variant_name};
 use crate::error::RestError;
 use crate::http::{HandlerResult, JsonBody, Lenient, no_content, ok, segment};
 use crate::produce;
@@ -42,7 +42,7 @@ pub(super) async fn list(cluster: Cluster) -> HandlerResult {
     )
 }
 
-pub(super) async fn one(cluster: Cluster) -> HandlerResult {
+pub(super) async fn get_one(cluster: Cluster) -> HandlerResult {
     let topic = [from_path(&cluster).await?];
     let found = with_operations(&cluster, "include_authorized_operations", &topic).await?;
     cluster.one_or_list("topic", "KafkaTopic", found)
@@ -59,13 +59,13 @@ async fn with_operations(
         let query = TopicQuery::by_names(topics.iter().map(|topic| &topic.name));
         granted = cluster.admin().authorized_topic_operations(query).await?;
     }
-    let one = |topic: &TopicDescription| {
-        let mut json = described(cluster, topic);
+    let render = |topic: &TopicDescription| {
+        let mut json = description_to_json(cluster, topic);
         let allowed = granted.get(&topic.name).into_iter().flatten();
-        json["authorized_operations"] = allowed.map(constant_of).collect();
+        json["authorized_operations"] = allowed.map(variant_name).collect();
         json
     };
-    Ok(topics.iter().map(one).collect())
+    Ok(topics.iter().map(render).collect())
 }
 
 pub(super) async fn add_partitions(
@@ -77,7 +77,7 @@ pub(super) async fn add_partitions(
         outcome?;
     }
     cluster.session.client.refresh_topics(&[(&topic.name).into()]).await;
-    let mut json = described(&cluster, &topic);
+    let mut json = description_to_json(&cluster, &topic);
     json["partitions_count"] = count.into();
     ok(json)
 }
@@ -91,7 +91,7 @@ pub(super) async fn delete(cluster: Cluster) -> HandlerResult {
     no_content()
 }
 
-fn described(cluster: &Cluster, topic: &TopicDescription) -> Value {
+fn description_to_json(cluster: &Cluster, topic: &TopicDescription) -> Value {
     let replicas = topic.partitions.first().map_or(0, |partition| partition.replicas.len());
     let mut json = to_json(cluster, &topic.name, topic.partitions.len() as i64, replicas as i64);
     json["is_internal"] = topic.is_internal.into();

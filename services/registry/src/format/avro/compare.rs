@@ -28,7 +28,7 @@ struct Pair<'a> {
 impl Pair<'_> {
     fn types(&self, walk: &mut Walk, reader_id: Id, writer_id: Id, path: &str) {
         let (reader, writer) = (&self.reader[reader_id], &self.writer[writer_id]);
-        walk.once((reader_id, writer_id), |walk| match (&reader.kind, &writer.kind) {
+        walk.visit_once((reader_id, writer_id), |walk| match (&reader.kind, &writer.kind) {
             (_, Kind::Union(branches)) => {
                 branches.iter().for_each(|branch| self.types(walk, reader_id, *branch, path));
             }
@@ -77,8 +77,9 @@ impl Pair<'_> {
                 self.fields(walk, fields, written, path);
             }
             (Kind::Enum(symbols), Kind::Enum(written)) => {
-                let known: HashSet<_> = symbols.iter().collect();
-                let missing: Vec<_> = written.iter().filter(|s| !known.contains(s)).collect();
+                let reader_symbols: HashSet<_> = symbols.iter().collect();
+                let missing: Vec<_> =
+                    written.iter().filter(|s| !reader_symbols.contains(s)).collect();
                 if reader.text("default").is_none() && !missing.is_empty() {
                     let message =
                         format!("'{name}' has no default and lacks the symbols {missing:?}");
@@ -102,7 +103,9 @@ impl Pair<'_> {
         for (index, field) in fields.iter().enumerate() {
             let path = format!("{path}/fields/{index}");
             match std::iter::once(&field.name).chain(&field.aliases).find_map(|n| written.get(n)) {
-                Some(from) => self.types(walk, field.type_, from.type_, &format!("{path}/type")),
+                Some(writer_field) => {
+                    self.types(walk, field.type_, writer_field.type_, &format!("{path}/type"))
+                }
                 None if field.attributes.contains_key("default") => {}
                 None => {
                     let message =

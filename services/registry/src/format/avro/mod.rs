@@ -50,8 +50,8 @@ impl Schema {
     }
 
     fn accepts(&self, type_: Id, value: &Value, steps: &mut usize) -> bool {
-        let Some(left) = steps.checked_sub(1) else { return false };
-        *steps = left;
+        let Some(remaining) = steps.checked_sub(1) else { return false };
+        *steps = remaining;
         match (&self.types[type_].kind, value) {
             (Kind::Null, Value::Null)
             | (Kind::Boolean, Value::Bool(_))

@@ -21,7 +21,7 @@ struct Writer<'a> {
 impl Writer<'_> {
     fn type_(&mut self, id: Id, namespace: &str) -> Value {
         let node = &self.schema.types[id];
-        let mut object = begin("type", node.label());
+        let mut object = object_with("type", node.label());
         match &node.kind {
             Kind::Union(branches) => {
                 return branches.iter().map(|branch| self.type_(*branch, namespace)).collect();
@@ -52,7 +52,7 @@ impl Writer<'_> {
             Kind::Enum(symbols) => ("enum", "symbols", json!(symbols)),
             _ => ("fixed", "size", json!(node.attributes.get("size"))),
         };
-        let mut object = begin("type", keyword);
+        let mut object = object_with("type", keyword);
         add(&mut object, "name", Some(simple));
         add(&mut object, "namespace", (namespace != enclosing).then_some(namespace));
         add(&mut object, "doc", node.text("doc"));
@@ -71,10 +71,14 @@ impl Writer<'_> {
     fn field(&mut self, field: &Field, namespace: &str) -> Value {
         let attributes = &field.attributes;
         let order = attributes.get("order").and_then(Value::as_str).map(str::to_ascii_lowercase);
-        let mut object = begin("name", &field.name);
+        let mut object = object_with("name", &field.name);
         add(&mut object, "type", Some(self.type_(field.type_, namespace)));
         add(&mut object, "doc", attributes.get("doc").and_then(Value::as_str));
-        add(&mut object, "default", attributes.get("default").map(|it| self.ordered(it.clone())));
+        add(
+            &mut object,
+            "default",
+            attributes.get("default").map(|it| self.sort_if_normalizing(it.clone())),
+        );
         add(&mut object, "order", order.filter(|order| order != "ascending"));
         self.add_aliases(&mut object, field.aliases.clone());
         self.add_properties(
@@ -85,7 +89,7 @@ impl Writer<'_> {
         object.into()
     }
 
-    fn ordered(&self, value: Value) -> Value {
+    fn sort_if_normalizing(&self, value: Value) -> Value {
         if self.normalize { json_text::sorted(value) } else { value }
     }
 
@@ -98,7 +102,7 @@ impl Writer<'_> {
     ) {
         let mut properties = attributes.clone();
         properties.retain(|key, _| !reserved.contains(&key.as_str()));
-        if let Value::Object(properties) = self.ordered(properties.into()) {
+        if let Value::Object(properties) = self.sort_if_normalizing(properties.into()) {
             object.extend(properties);
         }
     }
@@ -116,7 +120,7 @@ fn relative((namespace, simple): (&str, &str), enclosing: &str) -> String {
     if namespace == enclosing { simple.to_owned() } else { format!("{namespace}.{simple}") }
 }
 
-fn begin(key: &str, value: &str) -> Map<String, Value> {
+fn object_with(key: &str, value: &str) -> Map<String, Value> {
     Map::from_iter([(key.to_owned(), value.into())])
 }
 

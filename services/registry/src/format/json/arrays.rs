@@ -17,8 +17,8 @@ pub(super) fn compare(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path:
     let positions =
         reader.list(keywords(reader).0).len().max(writer.list(keywords(writer).0).len());
     for position in 0..=positions {
-        let (item, place) = item_at(reader, position);
-        accepts(walk, item, item_at(writer, position).0, &format!("{path}/{place}"));
+        let (item, segment) = item_at(reader, position);
+        accepts(walk, item, item_at(writer, position).0, &format!("{path}/{segment}"));
     }
 }
 
@@ -31,9 +31,9 @@ fn keywords(node: Node<'_>) -> (&'static str, &'static str) {
 }
 
 fn item_at(node: Node<'_>, position: usize) -> (Node<'_>, String) {
-    let (first, others) = keywords(node);
-    match node.list(first).get(position) {
-        Some(item) => (node.child(Some(item)), format!("{first}/{position}")),
-        None => (node.child(node.get(others)), others.to_owned()),
+    let (prefix_keyword, rest_keyword) = keywords(node);
+    match node.list(prefix_keyword).get(position) {
+        Some(item) => (node.child(Some(item)), format!("{prefix_keyword}/{position}")),
+        None => (node.child(node.get(rest_keyword)), rest_keyword.to_owned()),
     }
 }

@@ -18,7 +18,7 @@ pub(in crate::format) fn compare(reader: &Schema, writer: &Schema) -> Vec<Incomp
 
 /// Reports why `reader` may reject a value that `writer` allows.
 pub(super) fn accepts(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
-    walk.once((reader.identity(), "all", writer.identity()), |walk| {
+    walk.visit_once((reader.identity(), "all", writer.identity()), |walk| {
         for (conjunct, path) in reader.conjuncts(path) {
             accepts(walk, conjunct, writer, &path);
         }
@@ -40,21 +40,21 @@ struct Condition<'a> {
 /// A condition holds if it follows from any one part of the writer's schema. If not, the findings
 /// of the last part are reported.
 fn check_implied(walk: &mut Walk, condition: Condition<'_>, writer: Node<'_>) {
-    walk.once((condition.reader.identity(), condition.keyword, writer.identity()), |walk| {
+    walk.visit_once((condition.reader.identity(), condition.keyword, writer.identity()), |walk| {
         let conjuncts = writer.conjuncts("").into_iter().map(|(conjunct, _)| vec![conjunct]);
         let alternatives =
             writer.alternatives().map(|(_, all)| all.iter().map(|v| writer.sibling(v)).collect());
         let parts: Vec<Vec<Node<'_>>> = conjuncts.chain(alternatives).collect();
-        let from_each = |walk: &mut Walk, branches: &[Node<'_>]| {
+        let check_branches = |walk: &mut Walk, branches: &[Node<'_>]| {
             branches.iter().for_each(|branch| check_implied(walk, condition, *branch));
         };
         let Some((last, others)) = parts.split_last() else {
             return check_directly(walk, condition, writer);
         };
-        if !walk.fits(|walk| check_directly(walk, condition, writer))
-            && !others.iter().any(|part| walk.fits(|walk| from_each(walk, part)))
+        if !walk.try_alternative(|walk| check_directly(walk, condition, writer))
+            && !others.iter().any(|part| walk.try_alternative(|walk| check_branches(walk, part)))
         {
-            from_each(walk, last);
+            check_branches(walk, last);
         }
     });
 }
@@ -72,7 +72,8 @@ fn check_directly(
         all.map(|(index, value)| (reader.sibling(value), format!("{path}/{keyword}/{index}")))
     };
     let any_accepts = |walk: &mut Walk, writer| {
-        branches().any(|(branch, path)| walk.fits(|walk| accepts(walk, branch, writer, &path)))
+        branches()
+            .any(|(branch, path)| walk.try_alternative(|walk| accepts(walk, branch, writer, &path)))
     };
     if any_accepts(walk, writer) {
         return;
@@ -80,7 +81,7 @@ fn check_directly(
     // Each writer type may match a different branch.
     for type_ in writer.types() {
         let mut writer = writer;
-        writer.only = Some(type_);
+        writer.type_filter = Some(type_);
         if any_accepts(walk, writer) {
             continue;
         }
@@ -102,9 +103,9 @@ fn keywords(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
     if !scalars::values(walk, reader, writer, path) {
         return;
     }
-    let lost: Vec<_> = writer.types().filter(|type_| !reader.allows(type_)).collect();
-    if !lost.is_empty() {
-        let message = format!("values of the types {lost:?} are written and not accepted");
+    let rejected: Vec<_> = writer.types().filter(|type_| !reader.allows(type_)).collect();
+    if !rejected.is_empty() {
+        let message = format!("values of the types {rejected:?} are written and not accepted");
         return walk.report("TYPE_NARROWED", path, message);
     }
     if writer.allows("integer") || writer.allows("number") {

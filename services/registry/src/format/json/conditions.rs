@@ -7,7 +7,7 @@ use serde_json::Value;
 use super::compare::Walk;
 use super::node::Node;
 
-const UNCHANGED: [&str; 13] = [
+const OPAQUE_KEYWORDS: [&str; 13] = [
     "not",
     "if",
     "then",
@@ -28,10 +28,10 @@ const IN_PLACE: [&str; 8] =
     ["$ref", "allOf", "anyOf", "oneOf", "if", "then", "else", "dependentSchemas"];
 
 pub(super) fn compare(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
-    for keyword in UNCHANGED {
-        unchanged(walk, keyword, reader.keyword(keyword), writer.keyword(keyword), path);
+    for keyword in OPAQUE_KEYWORDS {
+        check_unchanged(walk, keyword, reader.keyword(keyword), writer.keyword(keyword), path);
     }
-    for (keyword, own) in [
+    for (keyword, related) in [
         (
             "unevaluatedProperties",
             ["properties", "patternProperties", "additionalProperties"].as_slice(),
@@ -43,7 +43,7 @@ pub(super) fn compare(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path:
         if in_both.is_none_or(|schema| schema == &Value::Bool(true)) {
             continue;
         }
-        let mut all = own.iter().chain(&IN_PLACE);
+        let mut all = related.iter().chain(&IN_PLACE);
         if let Some(other) = all.find(|other| !evaluates_superset(walk, other, reader, writer)) {
             let message =
                 format!("it may hold for more than before, since \"{other}\" has changed");
@@ -72,7 +72,7 @@ fn evaluates_superset(walk: &mut Walk, keyword: &str, reader: Node<'_>, writer: 
 }
 
 /// Reports a condition that only the reader has, or has in another form.
-pub(super) fn unchanged(
+pub(super) fn check_unchanged(
     walk: &mut Walk,
     keyword: &str,
     reader: Option<Node<'_>>,

@@ -52,10 +52,10 @@ impl Document {
 }
 
 pub(super) fn parse(text: &str, imports: &[Import<'_>]) -> Result<Parsed, InvalidSchema> {
-    let own = Document::new("", text)?;
+    let document = Document::new("", text)?;
     let (canonical, normalized) =
-        (own.root.to_string(), json_text::sorted(own.root.clone()).to_string());
-    let mut documents = vec![own];
+        (document.root.to_string(), json_text::sorted(document.root.clone()).to_string());
+    let mut documents = vec![document];
     for Import { name, text } in imports {
         documents.push(Document::new(name, text).map_err(|error| error.in_import(name))?);
     }
@@ -85,20 +85,21 @@ impl Schema {
     /// Resolves an address to a document and a path within it.
     fn find(&self, from: usize, address: &str) -> Option<(usize, &str)> {
         let all = || self.documents.iter().enumerate();
-        let is_end = |long: &str, short: &str| {
+        let is_path_suffix = |long: &str, short: &str| {
             long.strip_suffix(short.trim_start_matches("./"))
                 .is_some_and(|rest| rest.ends_with('/'))
         };
-        let named = |(index, _)| (index, "");
+        let at_root = |(index, _)| (index, "");
         let by_id =
             |index: usize| Some((index, self.documents[index].anchors.get(address)?.as_str()));
-        (all().find(|(_, document)| document.name == address).map(named))
+        (all().find(|(_, document)| document.name == address).map(at_root))
             .or_else(|| by_id(from))
             .or_else(|| (0..self.documents.len()).find_map(by_id))
             // One of the two may be relative to an `$id`.
             .or_else(|| {
-                let is_meant = |name: &str| is_end(name, address) || is_end(address, name);
-                all().skip(1).find(|(_, document)| is_meant(&document.name)).map(named)
+                let is_match =
+                    |name: &str| is_path_suffix(name, address) || is_path_suffix(address, name);
+                all().skip(1).find(|(_, document)| is_match(&document.name)).map(at_root)
             })
     }
 }

@@ -12,7 +12,7 @@ pub(super) struct Node<'a> {
     document: usize,
     pub(super) value: &'a Value,
     /// Restricts the node to values of this type.
-    pub(super) only: Option<&'static str>,
+    pub(super) type_filter: Option<&'static str>,
 }
 
 /// Uniquely identifies a node within a schema.
@@ -21,11 +21,11 @@ pub(super) type Identity = (*const Value, Option<&'static str>);
 impl<'a> Node<'a> {
     pub(super) fn root(schema: &'a Schema) -> Node<'a> {
         let value = schema.documents.first().map_or(&ANYTHING, |document| &document.root);
-        Node { schema, document: 0, value, only: None }
+        Node { schema, document: 0, value, type_filter: None }
     }
 
     pub(super) fn identity(self) -> Identity {
-        (self.value, self.only)
+        (self.value, self.type_filter)
     }
 
     pub(super) fn get(self, keyword: &str) -> Option<&'a Value> {
@@ -60,7 +60,7 @@ impl<'a> Node<'a> {
 
     /// The schema of a property or an item. One that is missing accepts anything.
     pub(super) fn child(self, value: Option<&'a Value>) -> Node<'a> {
-        Node { value: value.unwrap_or(&ANYTHING), only: None, ..self }
+        Node { value: value.unwrap_or(&ANYTHING), type_filter: None, ..self }
     }
 
     /// Another schema for the same value.
@@ -98,7 +98,7 @@ impl<'a> Node<'a> {
     pub(super) fn allows(self, type_: &str) -> bool {
         let covers = |name: &Value| name == type_ || (name == "number" && type_ == "integer");
         self.value != &Value::Bool(false)
-            && self.only.is_none_or(|only| only == type_)
+            && self.type_filter.is_none_or(|type_filter| type_filter == type_)
             && self.values().is_none_or(|values| values.iter().any(|value| type_of(value) == type_))
             && self
                 .get("type")

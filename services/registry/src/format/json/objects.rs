@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use serde_json::Value;
 
 use super::compare::{Walk, accepts};
-use super::conditions::unchanged;
+use super::conditions::check_unchanged;
 use super::node::Node;
 use super::properties::Properties;
 use super::scalars::sizes;
@@ -14,15 +14,15 @@ use super::validate::child_path;
 pub(super) fn compare(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
     sizes(walk, "Properties", reader, writer, path);
     required(walk, reader, writer, path);
-    named(walk, reader, writer, path);
-    unnamed(walk, reader, writer, path);
+    named_properties(walk, reader, writer, path);
+    unnamed_properties(walk, reader, writer, path);
     for keyword in ["dependencies", "dependentRequired"] {
         for (name, needs) in reader.members(keyword) {
             let written = writer.keyword(keyword).and_then(|all| all.keyword(name));
             match (needs, written.map(|written| written.value)) {
-                (Value::Array(needs), Some(Value::Array(has)))
-                    if needs.iter().all(|n| has.contains(n)) => {}
-                _ => unchanged(
+                (Value::Array(needs), Some(Value::Array(writer_needs)))
+                    if needs.iter().all(|n| writer_needs.contains(n)) => {}
+                _ => check_unchanged(
                     walk,
                     name,
                     Some(reader.sibling(needs)),
@@ -60,29 +60,37 @@ fn additional(node: Node<'_>) -> Node<'_> {
 }
 
 /// The properties that either schema names.
-fn named(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
+fn named_properties(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
     let only_written = writer.members("properties").filter(|(n, _)| property(reader, n).is_none());
-    let Some(of_reader) = Properties::new(walk, reader) else { return };
-    let Some(of_writer) = Properties::new(walk, writer) else { return };
-    // A pattern that both have is compared with itself, in `unnamed`.
-    let may_hold = of_reader.unknown.iter().filter(|(pattern, _)| !has_pattern(writer, pattern));
+    let Some(reader_properties) = Properties::new(walk, reader) else { return };
+    let Some(writer_properties) = Properties::new(walk, writer) else { return };
+    // A pattern that both have is compared with itself, in `unnamed_properties`.
+    let unknown_patterns =
+        reader_properties.unknown.iter().filter(|(pattern, _)| !has_pattern(writer, pattern));
     for (name, _) in reader.members("properties").chain(only_written) {
         let path = child_path(&format!("{path}/properties"), name);
-        let (mut all_read, mut written) = (of_reader.schemas(name), of_writer.schemas(name));
+        let (mut all_read, mut written) =
+            (reader_properties.schemas(name), writer_properties.schemas(name));
         if all_read.is_empty() {
             all_read.push(additional(reader));
         }
-        all_read.extend(may_hold.clone().map(|(_, schema)| *schema));
+        all_read.extend(unknown_patterns.clone().map(|(_, schema)| *schema));
         let is_additional = written.is_empty();
         if is_additional {
             written.push(additional(writer));
         }
         for read in all_read {
             if is_additional {
-                of_writer.unknown.iter().for_each(|(_, any)| accepts(walk, read, *any, &path));
+                writer_properties
+                    .unknown
+                    .iter()
+                    .for_each(|(_, any)| accepts(walk, read, *any, &path));
             }
             let Some((first, others)) = written.split_first() else { continue };
-            if others.iter().any(|other| walk.fits(|walk| accepts(walk, read, *other, &path))) {
+            if others
+                .iter()
+                .any(|other| walk.try_alternative(|walk| accepts(walk, read, *other, &path)))
+            {
                 continue;
             }
             // The two most common mistakes get dedicated messages.
@@ -100,7 +108,7 @@ fn named(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
                     continue;
                 }
             };
-            if !walk.fits(|walk| accepts(walk, read, *first, &path)) {
+            if !walk.try_alternative(|walk| accepts(walk, read, *first, &path)) {
                 walk.report(kind, &path, message);
             }
         }
@@ -108,14 +116,14 @@ fn named(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
 }
 
 /// All other properties. Two patterns that differ may match the same name.
-fn unnamed(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
+fn unnamed_properties(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
     let only_written =
         || writer.members("patternProperties").filter(|(p, _)| !has_pattern(reader, p));
     for (pattern, schema) in reader.members("patternProperties") {
         let (read, path) =
             (reader.child(Some(schema)), child_path(&format!("{path}/patternProperties"), pattern));
         match writer.get("patternProperties").and_then(|all| all.get(pattern)) {
-            Some(same) => accepts(walk, read, writer.child(Some(same)), &path),
+            Some(writer_schema) => accepts(walk, read, writer.child(Some(writer_schema)), &path),
             None => {
                 let all = writer.members("patternProperties").map(|(_, v)| writer.child(Some(v)));
                 all.chain([additional(writer)]).for_each(|any| accepts(walk, read, any, &path));

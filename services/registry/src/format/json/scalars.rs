@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use super::compare::Walk;
-use super::conditions::unchanged;
+use super::conditions::check_unchanged;
 use super::node::{Node, type_of};
 
 /// Whether the reader's `enum` or `const`, if it has one, has every value that is written.
@@ -13,9 +13,9 @@ pub(super) fn values(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: 
     let message = match writer.values() {
         None => "the reader accepts listed values only, and the writer has no list".to_owned(),
         Some(written) => {
-            let is_lost = |v: &&Value| !accepted.contains(v) && writer.allows(type_of(v));
-            let Some(lost) = written.iter().find(is_lost) else { return true };
-            format!("the value {lost} is written and not accepted")
+            let is_rejected = |v: &&Value| !accepted.contains(v) && writer.allows(type_of(v));
+            let Some(rejected) = written.iter().find(is_rejected) else { return true };
+            format!("the value {rejected} is written and not accepted")
         }
     };
     walk.report("ENUM_ARRAY_NARROWED", path, message);
@@ -54,14 +54,14 @@ pub(super) fn numbers(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path:
 
 pub(super) fn strings(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
     sizes(walk, "Length", reader, writer, path);
-    unchanged(walk, "pattern", reader.keyword("pattern"), writer.keyword("pattern"), path);
+    check_unchanged(walk, "pattern", reader.keyword("pattern"), writer.keyword("pattern"), path);
 }
 
 /// Compares `min…` and `max…` of `Length`, `Items` or `Properties`.
-pub(super) fn sizes(walk: &mut Walk, of: &str, reader: Node<'_>, writer: Node<'_>, path: &str) {
-    for (end, sign, absent) in [("min", -1.0, 0.0), ("max", 1.0, f64::INFINITY)] {
-        let keyword = format!("{end}{of}");
-        let limit = |node: Node<'_>| node.number(&keyword).unwrap_or(absent);
+pub(super) fn sizes(walk: &mut Walk, suffix: &str, reader: Node<'_>, writer: Node<'_>, path: &str) {
+    for (prefix, sign, default) in [("min", -1.0, 0.0), ("max", 1.0, f64::INFINITY)] {
+        let keyword = format!("{prefix}{suffix}");
+        let limit = |node: Node<'_>| node.number(&keyword).unwrap_or(default);
         if limit(reader) * sign < limit(writer) * sign {
             let message =
                 format!("the reader's limit is {}, the writer's {}", limit(reader), limit(writer));

@@ -20,12 +20,17 @@ impl Document {
             _ => return Err(InvalidSchema::at(path, "a schema must be an object, true or false")),
         };
         for (keyword, value) in keywords {
-            let place = child_path(path, keyword);
+            let keyword_path = child_path(path, keyword);
             if let Some(expected) = expected_type(keyword, value) {
-                return Err(InvalidSchema::at(&place, format!("\"{keyword}\" must be {expected}")));
+                return Err(InvalidSchema::at(
+                    &keyword_path,
+                    format!("\"{keyword}\" must be {expected}"),
+                ));
             }
             match (keyword.as_str(), value) {
-                ("$ref", Value::String(target)) => self.references.push((place, target.clone())),
+                ("$ref", Value::String(target)) => {
+                    self.references.push((keyword_path, target.clone()))
+                }
                 ("$id" | "id", Value::String(id)) => {
                     self.anchors.insert(id.trim_end_matches('#').to_owned(), path.to_owned());
                 }
@@ -34,7 +39,7 @@ impl Document {
                 }
                 ("allOf" | "anyOf" | "oneOf" | "prefixItems" | "items", Value::Array(all)) => {
                     for (index, schema) in all.iter().enumerate() {
-                        self.validate(schema, &format!("{place}/{index}"))?;
+                        self.validate(schema, &format!("{keyword_path}/{index}"))?;
                     }
                 }
                 (
@@ -43,7 +48,7 @@ impl Document {
                     Value::Object(all),
                 ) => {
                     for (name, schema) in all {
-                        self.validate(schema, &child_path(&place, name))?;
+                        self.validate(schema, &child_path(&keyword_path, name))?;
                     }
                 }
                 (
@@ -59,7 +64,7 @@ impl Document {
                     | "unevaluatedItems"
                     | "unevaluatedProperties",
                     _,
-                ) => self.validate(value, &place)?,
+                ) => self.validate(value, &keyword_path)?,
                 _ => {}
             }
         }
@@ -74,9 +79,10 @@ pub(super) fn child_path(path: &str, name: &str) -> String {
 
 /// Returns the expected type if the keyword's value is invalid.
 fn expected_type(keyword: &str, value: &Value) -> Option<&'static str> {
-    let all = |fits: fn(&Value) -> bool| value.as_array().is_some_and(|all| all.iter().all(fits));
+    let all =
+        |is_valid: fn(&Value) -> bool| value.as_array().is_some_and(|all| all.iter().all(is_valid));
     let is_type = |value: &Value| value.as_str().is_some_and(|name| TYPES.contains(&name));
-    let (fits, expected) = match keyword {
+    let (is_valid, expected) = match keyword {
         "type" => (
             is_type(value) || all(is_type),
             "null, boolean, integer, number, string, array or object, or an array of those",
@@ -97,5 +103,5 @@ fn expected_type(keyword: &str, value: &Value) -> Option<&'static str> {
         "uniqueItems" => (value.is_boolean(), "true or false"),
         _ => return None,
     };
-    (!fits).then_some(expected)
+    (!is_valid).then_some(expected)
 }

@@ -23,12 +23,12 @@ pub(in crate::format) fn compare(reader: &Schema, writer: &Schema) -> Vec<Incomp
         return vec![Incompatibility::new("PACKAGE_CHANGED", "", message)];
     }
     let mut walk = Walk::new();
-    let mut left: Vec<_> = writer.file.messages().collect();
-    while let Some(written) = left.pop() {
+    let mut pending: Vec<_> = writer.file.messages().collect();
+    while let Some(written) = pending.pop() {
         match reader.file.parent_pool().get_message_by_name(written.full_name()) {
             Some(read) => {
                 messages(&mut walk, &read, &written);
-                left.extend(written.child_messages().filter(|inner| !inner.is_map_entry()));
+                pending.extend(written.child_messages().filter(|inner| !inner.is_map_entry()));
             }
             None => walk.report("MESSAGE_REMOVED", written.full_name(), "the reader lacks it"),
         }
@@ -43,7 +43,7 @@ pub(super) fn oneof_of(field: &FieldDescriptor) -> Option<OneofDescriptor> {
 
 fn messages(walk: &mut Walk, reader: &MessageDescriptor, writer: &MessageDescriptor) {
     let is_required = |field: &FieldDescriptor| field.cardinality() == Cardinality::Required;
-    walk.once((reader.full_name().to_owned(), writer.full_name().to_owned()), |walk| {
+    walk.visit_once((reader.full_name().to_owned(), writer.full_name().to_owned()), |walk| {
         for field in reader.fields() {
             let written = writer.get_field(field.number());
             if is_required(&field) && !written.as_ref().is_some_and(is_required) {
@@ -53,13 +53,14 @@ fn messages(walk: &mut Walk, reader: &MessageDescriptor, writer: &MessageDescrip
                 fields(walk, &field, &written);
             }
         }
-        for lost in writer.fields().filter(|field| reader.get_field(field.number()).is_none()) {
-            let stays = |oneof: OneofDescriptor| reader.oneofs().any(|o| o.name() == oneof.name());
-            if is_required(&lost) {
-                walk.report("REQUIRED_FIELD_REMOVED", lost.full_name(), "the reader lacks it");
-            } else if oneof_of(&lost).is_some_and(stays) {
+        for removed in writer.fields().filter(|field| reader.get_field(field.number()).is_none()) {
+            let is_retained =
+                |oneof: OneofDescriptor| reader.oneofs().any(|o| o.name() == oneof.name());
+            if is_required(&removed) {
+                walk.report("REQUIRED_FIELD_REMOVED", removed.full_name(), "the reader lacks it");
+            } else if oneof_of(&removed).is_some_and(is_retained) {
                 let message = "the reader would treat the oneof as empty";
-                walk.report("ONEOF_FIELD_REMOVED", lost.full_name(), message);
+                walk.report("ONEOF_FIELD_REMOVED", removed.full_name(), message);
             }
         }
         reader.oneofs().for_each(|oneof| check_exclusive(walk, &oneof, writer));

@@ -31,12 +31,14 @@ impl Schema {
 
 pub(super) fn parse(text: &str, imports: &[Import<'_>]) -> Result<Parsed, InvalidSchema> {
     let source = source(text);
-    let given = compile(source.clone(), imports)?;
-    let printed = print::text(&given.file, false);
+    let original = compile(source.clone(), imports)?;
+    let printed = print::text(&original.file, false);
     // Reparse the printed form to verify that it is equivalent to the input.
     let (canonical, schema) = match (compile(Source::Text(printed.clone()), imports), source) {
-        (Ok(again), Source::Descriptor(_)) => (printed, again),
-        (Ok(again), Source::Text(_)) if again.descriptor == given.descriptor => (printed, again),
+        (Ok(reparsed), Source::Descriptor(_)) => (printed, reparsed),
+        (Ok(reparsed), Source::Text(_)) if reparsed.descriptor == original.descriptor => {
+            (printed, reparsed)
+        }
         (Err(error), Source::Descriptor(_)) => {
             return Err(InvalidSchema(format!(
                 "the descriptor cannot be stored; send the text: {error}"
@@ -47,7 +49,7 @@ pub(super) fn parse(text: &str, imports: &[Import<'_>]) -> Result<Parsed, Invali
             return Ok(Parsed {
                 normalized: text.clone(),
                 canonical: text,
-                model: Model::Protobuf(given),
+                model: Model::Protobuf(original),
             });
         }
     };

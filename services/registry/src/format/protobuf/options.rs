@@ -4,11 +4,12 @@ use protox::prost_reflect::{DynamicMessage, FieldDescriptor, Kind, MapKey, Value
 
 /// Formats each option as `name = value`, built-in options first.
 pub(super) fn list(options: &DynamicMessage) -> Vec<String> {
-    let own = options.fields().map(|(field, value)| (field.name().to_owned(), field.kind(), value));
+    let builtin =
+        options.fields().map(|(field, value)| (field.name().to_owned(), field.kind(), value));
     let custom =
         options.extensions().map(|(e, value)| (format!("(.{})", e.full_name()), e.kind(), value));
     let mut all = Vec::new();
-    for (name, kind, value) in own.chain(custom) {
+    for (name, kind, value) in builtin.chain(custom) {
         let values = value.as_list().unwrap_or(std::slice::from_ref(value));
         all.extend(values.iter().map(|value| format!("{name} = {}", literal(value, &kind))));
     }
@@ -42,11 +43,11 @@ pub(super) fn literal(value: &Value, kind: &Kind) -> String {
             )
         }
         Value::Map(entries) => {
-            let of_values =
+            let value_kind =
                 kind.as_message().map_or(Kind::Bytes, |m| m.map_entry_value_field().kind());
             let entry = |(key, value): (&MapKey, _)| {
                 let key = literal(&key.clone().into(), kind);
-                format!("{{ key: {key} value: {} }}", literal(value, &of_values))
+                format!("{{ key: {key} value: {} }}", literal(value, &value_kind))
             };
             // Sort map entries so that the output is deterministic.
             let mut entries: Vec<_> = entries.iter().map(entry).collect();

@@ -229,11 +229,7 @@ impl Printer {
 fn sort_keeping_maps(fields: &mut [FieldDescriptor]) {
     let maps: Vec<_> = fields.iter().filter(|field| field.is_map()).cloned().collect();
     fields.sort_by_key(FieldDescriptor::number);
-    fields
-        .iter_mut()
-        .filter(|field| field.is_map())
-        .zip(maps)
-        .for_each(|(place, map)| *place = map);
+    fields.iter_mut().filter(|field| field.is_map()).zip(maps).for_each(|(slot, map)| *slot = map);
 }
 
 /// Returns a field's default JSON name.

@@ -51,7 +51,7 @@ pub(super) async fn list(cluster: Cluster) -> HandlerResult {
     cluster.list(resource.kind(), resource.configs(&cluster).await?)
 }
 
-pub(super) async fn one(cluster: Cluster) -> HandlerResult {
+pub(super) async fn get_one(cluster: Cluster) -> HandlerResult {
     let resource = ConfigResource::from_path(&cluster).await?;
     let found = resource
         .configs(&cluster)
