@@ -51,13 +51,13 @@ impl Files {
     /// Rescans the files. Returns whether [`Self::contents`] changed.
     pub(crate) fn refresh(&mut self) -> bool {
         let (fingerprints, mut contents) = self.scan();
-        // An unreadable file can become readable without its stamp changing.
+        // An unreadable file can become readable without its fingerprint changing.
         let is_fully_read = contents.is_empty() && self.contents.values().all(Result::is_ok);
         if fingerprints == self.fingerprints && is_fully_read && !self.contents.is_empty() {
             return false;
         }
         for path in fingerprints.keys() {
-            // A new stamp triggers a read, but only different content counts as a change.
+            // A new fingerprint triggers a read, but only different content counts as a change.
             let is_unchanged = self.fingerprints.get(path) == fingerprints.get(path);
             let content = match self.contents.get(path) {
                 Some(cached @ Ok(_)) if is_unchanged => cached.clone(),
@@ -81,7 +81,7 @@ impl Files {
         &self.contents
     }
 
-    /// Returns each file's stamp, and errors for roots that cannot be listed.
+    /// Returns each file's fingerprint, and errors for roots that cannot be listed.
     fn scan(&self) -> (BTreeMap<PathBuf, Fingerprint>, BTreeMap<PathBuf, Content>) {
         let (mut fingerprints, mut failures) = (BTreeMap::new(), BTreeMap::new());
         for root in &self.roots {

@@ -97,7 +97,8 @@ impl<K: Clone + Eq + Hash, C: Default> Walk<K, C> {
         }
     }
 
-    /// Tries one alternative. On failure, rolls back its state because its assumptions do not hold.
+    /// Returns whether an alternative is compatible. If it is not, rolls back the visited pairs and
+    /// the findings, because its assumptions do not hold.
     pub(super) fn try_alternative(&mut self, compare: impl FnOnce(&mut Self)) -> bool {
         let (visited_len, findings_len, failures) =
             (self.order.len(), self.findings.len(), self.failures);

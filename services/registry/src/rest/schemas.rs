@@ -50,7 +50,7 @@ pub(super) fn render_version(
     Ok(rendered)
 }
 
-/// Returns only the schema text from the output of [`show`].
+/// Returns only the schema text from the output of [`render`].
 pub(super) fn schema_only(rendered: Value) -> Response {
     respond(StatusCode::OK, rendered["schema"].as_str().unwrap_or_default().to_owned())
 }

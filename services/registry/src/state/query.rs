@@ -1,6 +1,4 @@
-//! Queries for subjects, versions and ids.
-//!
-//! Version lookup by schema, and compatibility checks.
+//! Read-only requests: lookups by subject, version, id or schema, and compatibility checks.
 
 use std::str::FromStr;
 

@@ -1,11 +1,7 @@
-//! Requests that modify the registry.
+//! Requests that register and delete schemas, or change configs and modes.
 //!
-//! Registration of schema versions.
-//!
-//! Soft and permanent deletes. A soft delete comes first, and hides versions but keeps their ids
-//! readable.
-//!
-//! Global configs and modes (subject `None`), and per-subject overrides.
+//! A soft delete hides versions but keeps their ids readable. It must precede a permanent delete.
+//! Configs and modes are global (subject `None`), and each subject can override them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -107,7 +107,7 @@ impl Reader {
         std::mem::replace(&mut self.consumer, new).close().await;
     }
 
-    /// Subscribes to the topics that match a pattern now. False while none does.
+    /// Subscribes to the topics that currently match the pattern. Returns `false` if none does.
     pub(super) async fn refresh_pattern(&mut self) -> Result<bool, RestError> {
         let (pattern, topics, matched_at) = match &mut self.subscription_type {
             SubscriptionType::Pattern { pattern, topics, matched_at } => {

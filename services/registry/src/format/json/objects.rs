@@ -59,7 +59,7 @@ fn additional(node: Node<'_>) -> Node<'_> {
     node.child(node.get("additionalProperties"))
 }
 
-/// The properties that either schema names.
+/// Compares the properties that either schema lists by name.
 fn named_properties(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
     let only_written = writer.members("properties").filter(|(n, _)| property(reader, n).is_none());
     let Some(reader_properties) = Properties::new(walk, reader) else { return };
@@ -115,7 +115,7 @@ fn named_properties(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &
     }
 }
 
-/// All other properties. Two patterns that differ may match the same name.
+/// Compares all other properties. Two patterns that differ may match the same name.
 fn unnamed_properties(walk: &mut Walk, reader: Node<'_>, writer: Node<'_>, path: &str) {
     let only_written =
         || writer.members("patternProperties").filter(|(p, _)| !has_pattern(reader, p));
