@@ -60,7 +60,7 @@ impl Topology {
                 details.partitioner.is_none() && details.custom_partitioner.is_none();
             match &node.kind {
                 NodeKind::Source(_) if details.timestamp.is_none() => {
-                    pending.extend(&node.children)
+                    pending.extend(&node.children);
                 }
                 // The sink writes the text that was read.
                 NodeKind::Sink(sink)

@@ -30,7 +30,7 @@ pub(crate) fn intern(name: &[u8]) -> Option<Str> {
 
 /// Returns the interned name, or else a copy.
 pub(crate) fn intern_or_copy(name: &str) -> Str {
-    shared(name.as_bytes()).unwrap_or_else(|| Str::copy(name))
+    intern(name.as_bytes()).unwrap_or_else(|| Str::copy(name))
 }
 
 #[cfg(test)]
@@ -40,10 +40,10 @@ mod tests {
     #[test]
     fn colliding_names_stay_distinct() {
         let names = (0..2 * NAMES.len()).map(|number| format!("field{number}"));
-        let known = names.filter_map(|name| Some((shared(name.as_bytes())?, name)));
+        let known = names.filter_map(|name| Some((intern(name.as_bytes())?, name)));
         let known = known.inspect(|(shared, name)| assert_eq!(shared, name)).count();
         assert!(known <= NAMES.len());
-        assert_eq!(shared(b"\xff"), None);
-        assert_eq!(shared(&[b'x'; MAX_NAME_BYTES + 1]), None);
+        assert_eq!(intern(b"\xff"), None);
+        assert_eq!(intern(&[b'x'; MAX_NAME_BYTES + 1]), None);
     }
 }

@@ -41,10 +41,10 @@ impl Queue {
         }
         let added = state.targets.len() - before;
         drop(state);
-        match added {
-            0 => {}
-            1 => _ = self.changed.notify_one(),
-            _ => _ = self.changed.notify_all(),
+        if added == 1 {
+            self.changed.notify_one();
+        } else if added > 1 {
+            self.changed.notify_all();
         }
     }
 

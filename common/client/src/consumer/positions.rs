@@ -37,7 +37,7 @@ impl Shared {
             }
             match committed.offsets.get(&context.partition) {
                 Some(position) if start == Start::Committed => {
-                    resolved.push((context, Ok(*position)))
+                    resolved.push((context, Ok(*position)));
                 }
                 _ => reset.push((context, start)),
             }

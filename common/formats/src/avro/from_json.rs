@@ -63,7 +63,7 @@ impl Writer<'_> {
             }
             (Kind::String, Json::String(text)) => put_bytes(out, text.as_bytes()),
             (Kind::Bytes, Json::String(text)) => {
-                put_bytes(out, &latin1(text).ok_or_else(type_mismatch)?)
+                put_bytes(out, &latin1(text).ok_or_else(type_mismatch)?);
             }
             (Kind::Fixed(size), Json::String(text)) => {
                 out.extend(

@@ -99,7 +99,8 @@ fn sometimes_damaged(random: &mut Rng, text: String) -> Vec<u8> {
 fn compare(converter: &JsonConverter, record: Vec<u8>) -> bool {
     let record = Bytes::from(record);
     let is_direct = converter.read_directly(&record).is_some();
-    let (actual, expected) = (converter.read(Some(&record)), converter.read_generally(&record));
+    let (actual, expected) =
+        (converter.read(Some(&record)), converter.read_with_general_parser(&record));
     // The debug output distinguishes the sign of zero, and equates NaNs.
     assert_eq!(format!("{actual:?}"), format!("{expected:?}"), "{record:?}");
     let Some(reader) = converter.json_text_reader() else { return is_direct };
@@ -175,6 +176,9 @@ fn rejects_only_integers_that_would_lose_digits() {
     let envelope = r#"{"schema":null,"payload":18446744073709551615}"#;
     assert!(converter(true).read(Some(&envelope.into())).is_err());
     for text in [r#"["\"9223372036854775809"]"#, "100000000000000000000", "-9223372036854775808"] {
-        assert!(read(text).is_ok() && converter(false).read_generally(text.as_bytes()).is_ok());
+        assert!(
+            read(text).is_ok()
+                && converter(false).read_with_general_parser(text.as_bytes()).is_ok()
+        );
     }
 }

@@ -22,7 +22,7 @@ pub(super) fn render(
     let mut rendered = json!(definition);
     match (input.text("format"), definition.schema_type.as_str()) {
         ("serialized", PROTOBUF) => {
-            rendered["schema"] = json!(state.parse(definition)?.serialized())
+            rendered["schema"] = json!(state.parse(definition)?.serialized());
         }
         (format @ "resolved", AVRO) | (format @ "ignore_extensions", PROTOBUF) => {
             return Err(ApiError::Unsupported(format!("format={format}")));

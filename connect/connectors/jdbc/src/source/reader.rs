@@ -61,7 +61,7 @@ impl Reader {
             match found.inspect(|_| self.connection.queries.record_success()) {
                 Ok(NewRows::Nothing) => schedule.complete(&self.settings, Instant::now()),
                 Ok(NewRows::Rows(bound)) => {
-                    schedule.set_bound(&self.settings, bound, Instant::now())
+                    schedule.set_bound(&self.settings, bound, Instant::now());
                 }
                 Err(error) => self.fail(index, self.settings.mask(error))?,
             }

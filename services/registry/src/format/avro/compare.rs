@@ -104,7 +104,7 @@ impl Pair<'_> {
             let path = format!("{path}/fields/{index}");
             match std::iter::once(&field.name).chain(&field.aliases).find_map(|n| written.get(n)) {
                 Some(writer_field) => {
-                    self.types(walk, field.type_, writer_field.type_, &format!("{path}/type"))
+                    self.types(walk, field.type_, writer_field.type_, &format!("{path}/type"));
                 }
                 None if field.attributes.contains_key("default") => {}
                 None => {

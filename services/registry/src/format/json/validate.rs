@@ -29,7 +29,7 @@ impl Document {
             }
             match (keyword.as_str(), value) {
                 ("$ref", Value::String(target)) => {
-                    self.references.push((keyword_path, target.clone()))
+                    self.references.push((keyword_path, target.clone()));
                 }
                 ("$id" | "id", Value::String(id)) => {
                     self.anchors.insert(id.trim_end_matches('#').to_owned(), path.to_owned());

@@ -42,7 +42,7 @@ pub(super) async fn find(
         }
         match consumer.position(copy) {
             Some(current) if current > position => {
-                (position, last_progress) = (current, Instant::now())
+                (position, last_progress) = (current, Instant::now());
             }
             _ if last_progress.elapsed() > STALL_TIMEOUT => {
                 return Err(ClusterError::Timeout(action));
