@@ -166,7 +166,7 @@ fn sync_ancestors(disk: &dyn Disk, dir: &Path) {
 
 fn parse(path: &Path, text: &str) -> Result<Identity, IdentityError> {
     let malformed = |why: String| IdentityError::Malformed { path: path.to_owned(), why };
-    let text = text.trim_start_matches(storage::journal::MARK);
+    let text = text.trim_start_matches(storage::journal::VERSION_PREFIX);
     let get = |key: &str| {
         text.lines()
             .filter(|line| !line.starts_with('#'))

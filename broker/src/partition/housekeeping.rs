@@ -154,11 +154,13 @@ fn checkpoint_journal(log_dir: &LogDir) -> Result<(), DiskError> {
 /// Writes a directory's checkpoints, empties its journal and, if clean, writes its shutdown marker.
 fn write_shutdown_state(directory: &Directory, clean_epoch: Option<i64>) -> Result<(), DiskError> {
     let log_dir = &directory.log_dir;
+    // This comes first, because it frees space on a full disk.
+    let journal_closed = log_dir.close_journal();
     log_dir.checkpoint().and_then(|()| log_dir.checkpoint_high_watermarks())?;
     if directory.has_failed() {
         tracing::warn!("{} has failed: not recording a clean shutdown", directory.name);
         return Ok(());
     }
-    log_dir.close_journal()?;
+    journal_closed?;
     clean_epoch.map_or(Ok(()), |epoch| log_dir.mark_clean(epoch))
 }

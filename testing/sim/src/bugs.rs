@@ -136,7 +136,7 @@ catalog! {
         ReplayUnsynced: "Replay empties the journal without syncing the segments.",
         ReplayedJournalUnsynced: "A replayed journal can reappear after a power failure.",
         JournalClosedEarly: "A clean stop empties the journal without a checkpoint.",
-        JournalUnmarked: "An older release can open a directory whose journal has entries.",
+        VersionNotRaised: "An older release can open a directory whose journal has entries.",
     }
 
     /// Bugs in `storage` that only a cluster exposes.

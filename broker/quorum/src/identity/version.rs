@@ -11,7 +11,7 @@
 use std::path::{Path, PathBuf};
 
 use storage::disk::{Disk, DiskError};
-use storage::journal::MARK;
+use storage::journal::VERSION_PREFIX;
 
 use super::FILE_NAME;
 use crate::features;
@@ -85,10 +85,10 @@ fn is_enabled(feature: &str, level: i16) -> bool {
     level > 0 && features::supported(feature).is_some_and(|known| known.may_be_off)
 }
 
-/// Returns `text` with only the version replaced. The journal's mark stays.
+/// Returns `text` with only the version replaced. The journal's version stays.
 fn with_version(text: &str, version: u8) -> String {
-    if let Some(rest) = text.strip_prefix(MARK) {
-        return [MARK, &with_version(rest, version)].concat();
+    if let Some(rest) = text.strip_prefix(VERSION_PREFIX) {
+        return [VERSION_PREFIX, &with_version(rest, version)].concat();
     }
     let is_version =
         |line: &str| line.split_once('=').is_some_and(|(key, _)| key.trim() == "version");

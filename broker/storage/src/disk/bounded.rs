@@ -5,7 +5,7 @@ use std::fmt;
 use std::fs::File;
 use std::io::{self, IoSlice};
 use std::ops::Bound;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
 
@@ -35,8 +35,8 @@ struct Shared {
     disk: Arc<dyn Disk>,
     capacity: usize,
     files: Mutex<Files>,
-    /// Locked during [`Disk::update_file`].
-    updating: Mutex<()>,
+    /// A lock for each file of [`Disk::update_file`], so that a stalled disk blocks no other.
+    updating: Mutex<BTreeMap<PathBuf, Arc<Mutex<()>>>>,
 }
 
 #[derive(Default)]
@@ -340,7 +340,8 @@ impl Disk for BoundedDisk {
         path: &Path,
         edit: &dyn Fn(&str) -> Option<String>,
     ) -> Result<(), DiskError> {
-        let _updating = self.shared.updating.lock();
+        let lock = Arc::clone(self.shared.updating.lock().entry(path.to_owned()).or_default());
+        let _updating = lock.lock();
         self.shared.with(|| self.shared.disk.update_file(path, edit))
     }
 

@@ -117,7 +117,7 @@ pub trait Disk: Send + Sync + Debug {
     }
 
     /// Atomically replaces a small text file with the result of `edit`, unless the file is missing
-    /// or that is `None`. [`BoundedDisk`] runs one update at a time, so that none is lost.
+    /// or that is `None`. [`BoundedDisk`] runs one update of a file at a time, so that none is lost.
     fn update_file(
         &self,
         path: &Path,

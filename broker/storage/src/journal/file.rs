@@ -28,6 +28,10 @@ impl JournalFile {
         Self { file, salt: None, position: 0, allocated: 0, growth_bytes }
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.salt.is_none()
+    }
+
     /// Durably appends a commit. If that fails, the next commit takes its place.
     pub(super) fn append(
         &mut self,

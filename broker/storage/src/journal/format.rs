@@ -9,6 +9,10 @@
 //! entry:  path size: u16 | path | position: u64 | size: u32 | bytes
 //! ```
 
+use std::ffi::OsStr;
+use std::os::unix::ffi::OsStrExt;
+use std::path::{Component, Path};
+
 use bytes::Buf;
 
 /// The alignment that direct I/O needs on all common disks.
@@ -58,6 +62,20 @@ pub(super) struct StoredEntry<'a> {
     pub(super) path: &'a [u8],
     pub(super) position: u64,
     pub(super) bytes: &'a [u8],
+}
+
+impl StoredEntry<'_> {
+    pub(super) fn relative_path(&self) -> &Path {
+        Path::new(OsStr::from_bytes(self.path))
+    }
+
+    /// Returns whether the entry can belong to a segment, so that replay writes nowhere else.
+    pub(super) fn is_for_segment(&self) -> bool {
+        let components: Vec<_> = self.relative_path().components().collect();
+        matches!(components[..], [Component::Normal(_), Component::Normal(_)])
+            && self.path.ends_with(b".log")
+            && u32::try_from(self.position).is_ok()
+    }
 }
 
 /// Parses the entries of a commit. Returns `None` if they are malformed.

@@ -32,6 +32,11 @@ impl<S: Clone> Generations<S> {
         self.active - u64::from(self.segments.is_empty())
     }
 
+    pub(super) fn has_entries(&self, generation: u64) -> bool {
+        self.sealed() == Some(generation)
+            || (generation == self.active && !self.segments.is_empty())
+    }
+
     /// Returns whether the active generation must accept no further entry.
     pub(super) fn is_full(&self) -> bool {
         !self.segments.is_empty()

@@ -6,6 +6,7 @@ use parking_lot::Mutex;
 use planted_bugs::planted;
 
 use super::Journal;
+use super::generations::Generations;
 use crate::DiskError;
 use crate::segment_file::SegmentFile;
 
@@ -87,16 +88,19 @@ impl Entry {
         std::ptr::eq(&*self.handle.journal, journal)
     }
 
-    /// Assigns the entry to `generation`, so that a drain waits for its checkpoint. Returns whether
-    /// it is the segment's first there, or `None` if the entry is no longer valid.
-    pub(super) fn assign(&self, generation: u64) -> Option<bool> {
+    /// Assigns the entry to the active generation, so that a drain waits for its checkpoint. Returns
+    /// `false` if the entry is no longer valid.
+    pub(super) fn assign(&self, generations: &mut Generations<Arc<SegmentFile>>) -> bool {
         let state = &mut *self.handle.state.lock();
         let is_stale = state.is_closed || state.epoch != self.epoch;
         planted!(StaleEntryJournaled, is_stale => false);
         if is_stale {
-            return None;
+            return false;
         }
-        state.generation = generation;
-        Some(self.segment.join_generation(generation))
+        state.generation = generations.active();
+        if self.segment.join_generation(state.generation) {
+            generations.add_segment(Arc::clone(&self.segment));
+        }
+        true
     }
 }

@@ -18,7 +18,7 @@
 //! - While the journal has entries for a file, the file only grows or is deleted by retention.
 //!   Truncation, compaction and the removal or move of a log first drain them ([`Handle`]). Replay
 //!   therefore needs no rules for these operations.
-//! - While the journal has entries, older releases reject the directory ([`mark`]).
+//! - While the journal has entries, older releases reject the directory ([`version`]).
 //! - One commit is written at a time, so only the last one can be torn.
 //! - A failed write, sync or checkpoint fails the log directory.
 
@@ -27,9 +27,10 @@ mod format;
 mod generations;
 mod handle;
 mod limits;
-mod mark;
+mod reader;
 mod replay;
 mod sync;
+mod version;
 mod writer;
 
 use std::path::{Path, PathBuf};
@@ -47,8 +48,8 @@ use writer::{Progress, Writer};
 pub use handle::Entry;
 pub(crate) use handle::Handle;
 pub use limits::JournalLimits;
-pub use mark::MARK;
 pub(crate) use replay::replay;
+pub use version::VERSION_PREFIX;
 
 /// The names of the journal's files in the log directory.
 pub const FILE_NAMES: [&str; 2] = ["journal.0", "journal.1"];
@@ -131,13 +132,15 @@ impl Journal {
         self.checkpoint_through(sealed.unwrap_or(0))
     }
 
-    /// Checkpoints all current entries.
+    /// Checkpoints all current entries. Unless the journal is busy, also frees its files, so that
+    /// they do not keep copies of deleted records.
     ///
     /// # Errors
     /// As [`Journal::checkpoint_sealed`].
     pub fn checkpoint(&self) -> Result<(), DiskError> {
         let last = self.writer.lock().generations.last_used();
-        self.checkpoint_through(last)
+        self.checkpoint_through(last)?;
+        self.writer.lock().trim().inspect_err(|error| self.failure.record(error))
     }
 
     fn checkpoint_through(&self, generation: u64) -> Result<(), DiskError> {

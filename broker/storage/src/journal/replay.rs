@@ -1,59 +1,77 @@
 //! Recovery: writes the journal's entries back to their segments.
 
 use std::collections::BTreeMap;
-use std::ffi::OsStr;
 use std::io::{ErrorKind, IoSlice};
-use std::ops::RangeInclusive;
-use std::os::unix::ffi::OsStrExt;
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
+use std::time::{Duration, UNIX_EPOCH};
 
 use planted_bugs::planted;
 
-use super::format::{self, BLOCK_BYTES, Header, StoredEntry};
+use super::format::StoredEntry;
 use super::limits::JournalLimits;
+use super::reader::{REPLAY, Reader, corrupt, read_up_to};
 use super::sync::SegmentSyncer;
-use super::{FILE_NAMES, mark};
+use super::{FILE_NAMES, version};
+use crate::failure::LogDirFailure;
 use crate::segment_file::SegmentFile;
-use crate::{Disk, DiskError, DiskFailure, DiskFile, OpenMode};
+use crate::{Disk, DiskError, DiskFailure, FolderMark, OpenMode};
 
 /// Durably applies all entries and empties the journal. An interrupted replay can be repeated.
 ///
 /// # Errors
 /// If a disk operation fails, or the journal is corrupt before its last commit. The journal is then
 /// unchanged.
-pub(crate) fn replay(disk: &dyn Disk, dir: &Path) -> Result<(), DiskError> {
+pub(crate) fn replay(
+    disk: &dyn Disk,
+    dir: &Path,
+    failure: &LogDirFailure,
+) -> Result<(), DiskError> {
+    apply_and_clear(disk, dir, failure).inspect_err(|error| {
+        // A failed sync also concerns the bytes after the entries, which the next start must rewrite.
+        if error.op != REPLAY && error.leaves_in_doubt() {
+            failure.record(error);
+        }
+    })
+}
+
+fn apply_and_clear(disk: &dyn Disk, dir: &Path, failure: &LogDirFailure) -> Result<(), DiskError> {
+    let is_raised = version::is_raised(disk, dir)?;
+    let is_copy = || Ok::<_, DiskError>(FolderMark::read(disk, dir)? == FolderMark::Copy);
     let mut readers = Vec::new();
     for path in FILE_NAMES.map(|name| dir.join(name)) {
         match disk.open(&path, OpenMode::Write) {
-            Ok(file) => readers.push(Reader { len: file.len()?, file, path, buffer: Vec::new() }),
+            Ok(file) => readers.push(Reader::new(file, path)),
             Err(error) if error.failure != DiskFailure::NotFound => return Err(error),
-            Err(_) if mark::is_set(disk, dir)? => {
+            Err(_) if is_raised == Some(true) && !is_copy()? => {
                 return Err(corrupt(&path, "the file is missing"));
             }
             Err(_) => {}
         }
     }
-    let Some(first) = readers.first() else { return Ok(()) };
-    let syncer = SegmentSyncer::new(Arc::clone(&first.file), &JournalLimits::default());
-    let mut segments = Segments { disk, dir, syncer, open: BTreeMap::new(), written_bytes: 0 };
-    planted!(OneJournalFileReplayed, readers.truncate(1));
-    // Entries agree where they overlap, so the order of the files does not matter.
-    let mut runs = Vec::new();
+    let mut ordered = Vec::new();
     for reader in &mut readers {
-        let sequences = reader.read_commits(|entry| segments.write(entry))?;
-        runs.extend(sequences.map(|sequences| (sequences, &reader.path)));
+        ordered.push((reader.first_sequence()?, reader));
     }
-    runs.sort_by_key(|(sequences, _)| *sequences.start());
-    if let [(older, path), (newer, _)] = &runs[..]
-        && older.end().saturating_add(1) < *newer.start()
-    {
-        return Err(corrupt(path, "its last commit is damaged, but the other file continues it"));
-    }
-    segments.sync()?;
-    if segments.written_bytes > 0 {
-        let (bytes, dir) = (segments.written_bytes, dir.display());
-        tracing::info!(bytes, %dir, "replayed the journal");
+    ordered.sort_by_key(|(sequence, _)| *sequence);
+    planted!(OneJournalFileReplayed, ordered.truncate(1));
+    if is_raised == Some(false) {
+        // The version is durable before the first commit, so this file has been replaced since.
+        if ordered.iter().any(|(sequence, _)| sequence.is_some()) {
+            let dir = dir.display();
+            tracing::warn!(%dir, "discarding the journal: an older release may have changed the logs");
+        }
+    } else if let Some((_, first)) = ordered.first() {
+        let replay = Replay {
+            disk,
+            dir,
+            is_copy: is_copy()?,
+            is_cache_suspect: failure.is_marked()?,
+            syncer: SegmentSyncer::new(Arc::clone(&first.file), &JournalLimits::default()),
+            segments: BTreeMap::new(),
+            written_bytes: 0,
+        };
+        replay.run(ordered)?;
     }
     // Sync an empty file too, since a killed process may have truncated it.
     for reader in &readers {
@@ -61,130 +79,95 @@ pub(crate) fn replay(disk: &dyn Disk, dir: &Path) -> Result<(), DiskError> {
         planted!(ReplayedJournalUnsynced, continue);
         reader.file.sync()?;
     }
-    mark::clear(disk, dir)
+    version::restore(disk, dir)
 }
 
-fn corrupt(path: &Path, reason: &str) -> DiskError {
-    let message = format!(
-        "the journal is corrupt: {reason}. Acknowledged records may be missing from this directory; \
-         see \"Recover from a corrupt journal\" in the manual"
-    );
-    DiskError::new("replay", path, std::io::Error::new(ErrorKind::InvalidData, message))
-}
-
-/// Reads one of the journal's files.
-struct Reader {
-    file: Arc<dyn DiskFile>,
-    path: PathBuf,
-    len: u64,
-    buffer: Vec<u8>,
-}
-
-impl Reader {
-    /// Visits the entries of the file's generation, and returns the range of their commits.
-    fn read_commits(
-        &mut self,
-        mut visit: impl FnMut(&StoredEntry<'_>) -> Result<(), DiskError>,
-    ) -> Result<Option<RangeInclusive<u64>>, DiskError> {
-        let mut position = BLOCK_BYTES as u64;
-        if self.len <= position {
-            // The salt is synced before any entry is written.
-            return Ok(None);
-        }
-        let Some(Header { salt, .. }) = self.read_commit(0, None)? else {
-            return Err(corrupt(&self.path, "its first block is damaged or has an unknown format"));
-        };
-        let mut sequences: Option<RangeInclusive<u64>> = None;
-        let mut end = None;
-        while position < self.len {
-            let Some(header) = self.read_commit(position, Some(salt))? else {
-                // A torn commit is the last one, so search the rest of the file for another.
-                end.get_or_insert(position);
-                position += BLOCK_BYTES as u64;
-                continue;
-            };
-            let entries = format::entries(&self.buffer[..header.size]);
-            let entries = entries.filter(|entries| entries.iter().all(is_for_segment));
-            let Some(entries) = entries.filter(|_| end.is_none()) else {
-                let at = end.unwrap_or(position);
-                return Err(corrupt(&self.path, &format!("the commit at byte {at} is damaged")));
-            };
-            entries.iter().try_for_each(&mut visit)?;
-            let first = sequences.map_or(header.sequence, |sequences| *sequences.start());
-            sequences = Some(first..=header.sequence);
-            position += header.size.next_multiple_of(BLOCK_BYTES) as u64;
-        }
-        Ok(sequences)
-    }
-
-    /// Reads a commit into the buffer. Returns `None` unless it is intact and has the given salt.
-    fn read_commit(
-        &mut self,
-        position: u64,
-        salt: Option<u64>,
-    ) -> Result<Option<Header>, DiskError> {
-        planted!(SaltIgnored, salt => None::<u64>);
-        let header = Header::parse(self.read(position, format::HEADER_BYTES)?);
-        let Some(header) = header.filter(|header| salt.is_none_or(|salt| salt == header.salt))
-        else {
-            return Ok(None);
-        };
-        let bytes = self.read(position, header.size)?;
-        planted!(TornCommitReplayed, return Ok((bytes.len() == header.size).then_some(header)));
-        Ok(header.verify(bytes).then_some(header))
-    }
-
-    /// Reads `size` bytes, or fewer at the end of the file.
-    fn read(&mut self, position: u64, size: usize) -> Result<&[u8], DiskError> {
-        if self.buffer.len() < size {
-            self.buffer.resize(size, 0);
-        }
-        let mut filled = 0;
-        while filled < size {
-            match self.file.read_at(&mut self.buffer[filled..size], position + filled as u64)? {
-                0 => break,
-                read => filled += read,
-            }
-        }
-        Ok(&self.buffer[..filled])
-    }
-}
-
-fn relative_path<'a>(entry: &StoredEntry<'a>) -> &'a Path {
-    Path::new(OsStr::from_bytes(entry.path))
-}
-
-/// Returns whether an entry can belong to a segment, so that replay writes nowhere else.
-fn is_for_segment(entry: &StoredEntry<'_>) -> bool {
-    let components: Vec<_> = relative_path(entry).components().collect();
-    matches!(components[..], [Component::Normal(_), Component::Normal(_)])
-        && entry.path.ends_with(b".log")
-        && u32::try_from(entry.position).is_ok()
-}
-
-/// The segments that replay has written.
-struct Segments<'a> {
+struct Replay<'a> {
     disk: &'a dyn Disk,
     dir: &'a Path,
+    /// Whether the directory is a copy. Its files may be from different moments, and its replicas
+    /// do not claim to be complete.
+    is_copy: bool,
+    /// Whether the page cache may hold bytes whose writeback has failed.
+    is_cache_suspect: bool,
     syncer: SegmentSyncer,
-    /// By relative path. `None` for a segment that does not exist.
-    open: BTreeMap<Vec<u8>, Option<Arc<SegmentFile>>>,
+    /// The open segments by relative path. `None` for one that does not exist.
+    segments: BTreeMap<Vec<u8>, Option<Segment>>,
     written_bytes: u64,
 }
 
-impl Segments<'_> {
-    /// Writes an entry even if the segment appears to have it, because the page cache may hold
-    /// bytes whose writeback failed.
-    fn write(&mut self, entry: &StoredEntry<'_>) -> Result<(), DiskError> {
-        if !self.open.contains_key(entry.path) {
-            let segment = self.open_segment(self.dir.join(relative_path(entry)))?;
-            self.open.insert(entry.path.to_owned(), segment);
+struct Segment {
+    file: Arc<SegmentFile>,
+    /// When the journal file with its last entry was last written.
+    modified_ms: Option<i64>,
+}
+
+impl Replay<'_> {
+    /// Applies the files, each with its first sequence number and the older one first.
+    fn run(mut self, readers: Vec<(Option<u64>, &mut Reader)>) -> Result<(), DiskError> {
+        let mut previous: Option<(u64, PathBuf)> = None;
+        for (first, reader) in readers {
+            if let (Some((last, path)), Some(first)) = (&previous, first)
+                && last.saturating_add(1) < first
+                && !self.is_copy
+            {
+                let reason = "its last commit is damaged, but the other file continues it";
+                return Err(corrupt(path, reason));
+            }
+            let modified_ms = reader.file.modified_ms()?;
+            let mut last = None;
+            let read = reader.read_commits(|commit| {
+                last = Some(commit.sequence);
+                commit.entries.iter().try_for_each(|entry| self.apply(entry, modified_ms))
+            });
+            read.or_else(
+                |error| if self.is_copy && error.op == REPLAY { Ok(()) } else { Err(error) },
+            )?;
+            previous = last.map(|last| (last, reader.path.clone()));
         }
-        let Some(Some(segment)) = self.open.get(entry.path) else { return Ok(()) };
-        segment.file().write_at(&mut [IoSlice::new(entry.bytes)], entry.position)?;
+        self.sync()?;
+        if self.written_bytes > 0 {
+            let (bytes, dir) = (self.written_bytes, self.dir.display());
+            tracing::info!(bytes, %dir, "replayed the journal");
+        }
+        Ok(())
+    }
+
+    /// Writes an entry even if the segment appears to have it, because a killed process may not
+    /// have recorded a failed writeback.
+    fn apply(
+        &mut self,
+        entry: &StoredEntry<'_>,
+        modified_ms: Option<i64>,
+    ) -> Result<(), DiskError> {
+        if !self.segments.contains_key(entry.path) {
+            let file = self.open_segment(self.dir.join(entry.relative_path()))?;
+            let segment = file.map(|file| Segment { file, modified_ms });
+            self.segments.insert(entry.path.to_owned(), segment);
+        }
+        let Some(Some(segment)) = self.segments.get_mut(entry.path) else { return Ok(()) };
+        let file = &**segment.file.file();
+        let read_present = || {
+            read_up_to(file, entry.position, entry.bytes.len(), &mut Vec::new()).map(<[u8]>::to_vec)
+        };
+        if self.is_copy {
+            // The segment may have been replaced between the copies of the two files.
+            let agrees = |(present, new): (&u8, &u8)| present == new || *present == 0;
+            if entry.position > file.len()? || !read_present()?.iter().zip(entry.bytes).all(agrees)
+            {
+                return Ok(());
+            }
+        }
+        if let Err(error) = file.write_at(&mut [IoSlice::new(entry.bytes)], entry.position) {
+            // Overwriting needs free space on a copy-on-write file system.
+            if !error.is_transient() || self.is_cache_suspect || read_present()? != entry.bytes {
+                return Err(error);
+            }
+        }
         let end = entry.position + entry.bytes.len() as u64;
-        segment.grow_to(end.max(segment.len()));
-        segment.mark_durable(end);
+        segment.file.grow_to(end.max(segment.file.len()));
+        segment.file.mark_durable(end);
+        segment.modified_ms = modified_ms;
         self.written_bytes += entry.bytes.len() as u64;
         Ok(())
     }
@@ -209,8 +192,24 @@ impl Segments<'_> {
 
     /// Syncs and closes the open segments.
     fn sync(&mut self) -> Result<(), DiskError> {
-        let segments: Vec<_> = std::mem::take(&mut self.open).into_values().flatten().collect();
+        let segments = std::mem::take(&mut self.segments).into_values().flatten();
+        let files: Vec<_> =
+            segments.inspect(Segment::backdate).map(|segment| segment.file).collect();
         planted!(ReplayUnsynced, return Ok(()));
-        self.syncer.sync(&segments)
+        self.syncer.sync(&files)
+    }
+}
+
+impl Segment {
+    /// Undoes replay's change of the modification time. A follower of a compacted topic uses it to
+    /// decide whether it was offline for long enough to have missed tombstones.
+    fn backdate(&self) {
+        let modified_ms = self.modified_ms.and_then(|ms| u64::try_from(ms).ok());
+        if let (Some(file), Some(modified_ms)) = (self.file.file().raw(), modified_ms)
+            && let Err(error) = file.set_modified(UNIX_EPOCH + Duration::from_millis(modified_ms))
+        {
+            let path = self.file.path().display();
+            tracing::warn!("cannot restore the modification time of {path}: {error}");
+        }
     }
 }

@@ -11,7 +11,7 @@ use super::format::CommitBuffer;
 use super::generations::Generations;
 use super::handle::Entry;
 use super::limits::JournalLimits;
-use super::{Journal, mark};
+use super::{Journal, version};
 use crate::segment_file::SegmentFile;
 use crate::{Disk, DiskError, DiskFile};
 
@@ -24,7 +24,9 @@ pub(super) struct Writer {
     buffer: CommitBuffer,
     /// The number of commits so far.
     sequence: u64,
-    is_marked: bool,
+    /// The active generation at the last [`Writer::trim`].
+    last_trim: u64,
+    is_version_raised: bool,
     accepts_commits: bool,
     is_released: bool,
 }
@@ -51,7 +53,8 @@ impl Writer {
             files: files.map(|file| JournalFile::new(file, limits.growth_bytes())),
             buffer: CommitBuffer::default(),
             sequence: 0,
-            is_marked: false,
+            last_trim: 1,
+            is_version_raised: false,
             accepts_commits: true,
             is_released: false,
         }
@@ -79,7 +82,7 @@ impl Writer {
             }
         }
         if !self.buffer.is_empty() {
-            self.set_mark()?;
+            self.raise_version()?;
             let file = &mut self.files[file_index(self.generations.active())];
             file.append(&mut self.buffer, self.sequence + 1)?;
             self.sequence += 1;
@@ -92,11 +95,11 @@ impl Writer {
         Ok(Progress::Committed(staged))
     }
 
-    fn set_mark(&mut self) -> Result<(), DiskError> {
-        planted!(JournalUnmarked, return Ok(()));
-        if !self.is_marked {
-            mark::set(&*self.disk, &self.dir)?;
-            self.is_marked = true;
+    fn raise_version(&mut self) -> Result<(), DiskError> {
+        planted!(VersionNotRaised, return Ok(()));
+        if !self.is_version_raised {
+            version::raise(&*self.disk, &self.dir)?;
+            self.is_version_raised = true;
         }
         Ok(())
     }
@@ -104,13 +107,12 @@ impl Writer {
     /// Copies the bytes that `entry` lacks into the buffer. Returns `false` to decline the entry.
     fn stage(&mut self, entry: &Entry) -> bool {
         let segment = &entry.segment;
-        let Some(is_first) = entry.assign(self.generations.active()) else { return false };
-        if is_first {
-            self.generations.add_segment(Arc::clone(segment));
+        if !entry.assign(&mut self.generations) {
+            return false;
         }
         let start = segment.durable_len();
-        // Bytes that left the page cache have been written back, and only a sync of the segment
-        // reports whether that succeeded. A slow read would also delay all other logs.
+        // Read only from the page cache, where the file system supports that. Evicted bytes have been
+        // written back, and only a sync of the segment reports whether that succeeded.
         let read = |out: &mut [u8]| {
             segment.file().read_cached_at(out, start).is_ok_and(|read| read == Some(out.len()))
         };
@@ -126,11 +128,25 @@ impl Writer {
         Ok(())
     }
 
-    /// Empties both files and clears the mark.
+    /// Empties the files without entries, unless commits have overwritten both since the last call.
+    pub(super) fn trim(&mut self) -> Result<(), DiskError> {
+        let active = self.generations.active();
+        let is_busy = active - std::mem::replace(&mut self.last_trim, active) > 2;
+        for generation in [active - 1, active] {
+            let file = &mut self.files[file_index(generation)];
+            let is_in_use = self.generations.has_entries(generation);
+            if !(is_busy || is_in_use || self.is_released || file.is_empty()) {
+                file.truncate()?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Empties both files and restores the directory's version.
     pub(super) fn clear(&mut self) -> Result<(), DiskError> {
         self.check_not_released()?;
         self.files.iter_mut().try_for_each(JournalFile::truncate)?;
-        mark::clear(&*self.disk, &self.dir)
+        version::restore(&*self.disk, &self.dir)
     }
 
     pub(super) fn stop_commits(&mut self) {

@@ -102,12 +102,13 @@ impl LogDir {
                 tracing::error!("cannot remove the files of a deleted partition: {error}");
             }
         }
-        journal::replay(&*disk, path)?;
+        let failure = LogDirFailure::of(&disk, path);
+        journal::replay(&*disk, path, &failure)?;
         // From here on a crash is unclean.
         disk.remove(&clean_file)?;
         disk.sync_dir(path)?;
         Ok(Self {
-            failure: LogDirFailure::of(&disk, path),
+            failure,
             disk,
             path: path.to_owned(),
             budget: HotBudget::default(),

@@ -2,7 +2,7 @@
 
 use std::io;
 use std::path::Path;
-use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Arc, Barrier};
 
 use storage::testing::{Call, HookedDisk, is_log};
@@ -19,23 +19,16 @@ fn open(logs: &LogDir, partition: i32, config: LogConfig) -> Log {
 }
 
 #[test]
-fn overlapping_flushes_leave_no_file_open() {
+fn append_during_a_flush_leaves_no_file_open() {
     let dir = tempfile::tempdir().unwrap();
-    let [begun, other_synced] = [(); 2].map(|()| Arc::new(Barrier::new(2)));
-    // Counts for the current pair of flushes. Above two when there is none.
-    let [syncs, synced] = [(); 2].map(|()| Arc::new(AtomicUsize::new(2)));
+    let barrier = Arc::new(Barrier::new(2));
+    let pauses_next_sync = Arc::new(AtomicBool::new(false));
     let hook = {
-        let (begun, other_synced) = (Arc::clone(&begun), Arc::clone(&other_synced));
-        let (syncs, synced) = (Arc::clone(&syncs), Arc::clone(&synced));
+        let (barrier, pauses) = (Arc::clone(&barrier), Arc::clone(&pauses_next_sync));
         move |call, path: &Path| {
-            let is_first = |count: &AtomicUsize| count.fetch_add(1, Ordering::SeqCst) == 0;
-            match call {
-                Call::Sync if is_log(path) && is_first(&syncs) => {
-                    begun.wait();
-                    other_synced.wait();
-                }
-                Call::Synced if is_log(path) && is_first(&synced) => drop(other_synced.wait()),
-                _ => {}
+            if call == Call::Sync && is_log(path) && pauses.swap(false, Ordering::SeqCst) {
+                barrier.wait();
+                barrier.wait();
             }
             Ok(())
         }
@@ -48,13 +41,13 @@ fn overlapping_flushes_leave_no_file_open() {
         log.flush().unwrap();
         fill(&mut log, 1, 2);
         let first = log.plan_flush();
-        syncs.store(0, Ordering::SeqCst);
-        synced.store(0, Ordering::SeqCst);
+        pauses_next_sync.store(true, Ordering::SeqCst);
         std::thread::scope(|scope| {
             let run = scope.spawn(|| first.run());
-            begun.wait();
+            barrier.wait();
             fill(&mut log, 2, 3);
             let second = log.plan_flush();
+            barrier.wait();
             second.run().unwrap();
             run.join().unwrap().unwrap();
             assert!(log.flushed(&first) && log.flushed(&second));

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use storage::journal::{FILE_NAMES, JournalLimits};
 use storage::testing::{Call, HookedDisk, is_log};
-use storage::{BoundedDisk, Disk, Log, LogConfig, LogDir, OsDisk};
+use storage::{BoundedDisk, Disk, FolderMark, Log, LogConfig, LogDir, OsDisk};
 use tempfile::TempDir;
 
 use crate::support::batch;
@@ -214,4 +214,75 @@ fn keeps_entries_whose_segment_failed_to_sync() {
     fixture.dir.journal().unwrap().checkpoint().unwrap_err();
     fixture.dir.remove_log("t", 0, "id").unwrap_err();
     assert_eq!(fixture.lose_power(), Ok(vec![2]));
+}
+
+#[test]
+fn replay_keeps_the_time_of_the_last_write() {
+    let fixture = Fixture::with_commits(1, JournalLimits::default());
+    let written = std::time::UNIX_EPOCH + std::time::Duration::from_secs(1_000);
+    let journal = fs::File::options().write(true).open(fixture.root.path().join(FIRST_FILE));
+    journal.unwrap().set_modified(written).unwrap();
+    assert_eq!(fixture.lose_power(), Ok(vec![2]));
+    let replayed = fs::metadata(segment(fixture.root.path(), 0)).unwrap();
+    assert_eq!(replayed.modified().unwrap(), written);
+}
+
+#[test]
+fn failed_sync_during_replay_is_recorded_for_the_next_start() {
+    let fixture = Fixture::with_commits(1, JournalLimits::default());
+    fixture.dir.release();
+    let disk = HookedDisk::new(|call, path| match call {
+        Call::Sync if is_log(path) => Err(std::io::Error::from_raw_os_error(5)),
+        _ => Ok(()),
+    });
+    LogDir::open(disk, fixture.root.path()).unwrap_err();
+    assert!(fixture.root.path().join(".write-failed").exists());
+    assert_eq!(fixture.lose_power(), Ok(vec![2]));
+}
+
+#[test]
+fn replay_needs_no_space_for_bytes_that_a_segment_has() {
+    let fixture = Fixture::with_commits(1, JournalLimits::default());
+    fixture.dir.release();
+    let disk = HookedDisk::new(|call, _| match call {
+        Call::Write => Err(std::io::ErrorKind::StorageFull.into()),
+        _ => Ok(()),
+    });
+    LogDir::open(disk, fixture.root.path()).unwrap();
+}
+
+#[test]
+fn discards_the_journal_of_a_directory_that_an_older_release_could_open() {
+    let fixture = Fixture::with_commits(1, JournalLimits::default());
+    fs::write(fixture.root.path().join("meta.properties"), META).unwrap();
+    assert_eq!(fixture.lose_power(), Ok(vec![1]));
+}
+
+/// The files of a running broker are copied one after the other.
+#[test]
+fn copy_tolerates_a_damaged_journal_and_never_overwrites_other_records() {
+    let copy_of = |fixture: Fixture| {
+        FolderMark::write(&OsDisk, fixture.root.path()).unwrap();
+        fs::write(fixture.root.path().join("folder-mark"), "another file").unwrap();
+        fixture
+    };
+    let fixture = copy_of(Fixture::with_commits(3, JournalLimits::default()));
+    fixture.damage(FIRST_FILE, 2 * BLOCK + 50);
+    assert_eq!(fixture.lose_power(), Ok(vec![2]));
+
+    let fixture = copy_of(Fixture::with_commits(3, JournalLimits::default()));
+    let replaced = vec![7; fixture.synced_len as usize + 10];
+    fs::write(segment(fixture.root.path(), 0), &replaced).unwrap();
+    fixture.dir.release();
+    LogDir::open(Arc::new(OsDisk), fixture.root.path()).unwrap();
+    assert_eq!(fs::read(segment(fixture.root.path(), 0)).unwrap(), replaced);
+}
+
+#[test]
+fn idle_journal_keeps_no_copies_of_records() {
+    let fixture = Fixture::with_commits(7, limits(|limits| limits.generation_bytes = 2 * BLOCK));
+    (0..2).for_each(|_| fixture.dir.journal().unwrap().checkpoint().unwrap());
+    for name in FILE_NAMES {
+        assert_eq!(fs::metadata(fixture.root.path().join(name)).unwrap().len(), 0);
+    }
 }

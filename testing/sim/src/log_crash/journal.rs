@@ -288,7 +288,7 @@ impl Run {
                 self.disk.kill();
             } else {
                 self.disk.crash();
-                self.ignore_unmarked_journals()?;
+                self.act_as_older_release()?;
             }
             if self.random.u8(..4) == 0 {
                 self.stop_soon();
@@ -304,8 +304,8 @@ impl Run {
         })
     }
 
-    /// Sometimes acts as an older release, which opens an unmarked directory without its journal.
-    fn ignore_unmarked_journals(&mut self) -> Result {
+    /// Sometimes drops the journal of a directory that an older release would open.
+    fn act_as_older_release(&mut self) -> Result {
         for path in paths() {
             let meta = self.disk.read_file(&path.join("meta.properties"))?;
             if meta.is_some_and(|meta| meta.starts_with(b"version=1")) && self.random.bool() {
