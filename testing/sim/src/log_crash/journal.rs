@@ -128,7 +128,18 @@ impl Run {
         let partition = self.random.usize(..PARTITIONS);
         match self.random.u8(..100) {
             0..55 => self.append(partition),
-            55..80 => self.flush(),
+            55..76 => self.flush(),
+            76..79 => {
+                // Tears a commit, if the disk stops between its write and its sync.
+                let reads = self.plans.len() as u64;
+                self.disk.stop_after_calls(self.disk.calls() + self.random.u64(..=reads + 1));
+                self.flush()
+            }
+            79 => {
+                self.disk.fail_syncs(1);
+                self.journals().try_for_each(Journal::checkpoint)?;
+                self.crash()
+            }
             80..83 => {
                 self.disk.set_capacity_bytes(self.disk.used_bytes() + self.random.usize(..5_000));
                 let committed = self.commit();
@@ -136,7 +147,8 @@ impl Run {
                 self.complete(committed)
             }
             83..86 => self.journals().try_for_each(Journal::checkpoint_sealed).map_err(Into::into),
-            86..88 => self.dir(partition).checkpoint().map_err(Into::into),
+            86 => self.journals().try_for_each(Journal::checkpoint).map_err(Into::into),
+            87 => self.dir(partition).checkpoint().map_err(Into::into),
             88..91 => self.truncate(partition),
             91..95 if partition == COMPACTED => self.compact(),
             91..95 => self.trim(partition),
