@@ -69,7 +69,7 @@ impl Cluster {
     }
 
     /// Checks connectivity and credentials, unless paths are relative to the worker's directory.
-    pub(crate) fn check(&self) -> Result<(), ConfigProblem> {
+    pub(crate) fn check_connection(&self) -> Result<(), ConfigProblem> {
         let mut files = self.security.iter().filter(|(key, _)| self.is_file_key(key));
         if files.any(|(_, path)| Path::new(path.trim()).is_relative()) {
             return Ok(());
@@ -90,10 +90,10 @@ fn check_single_principal(
     prefixes: Prefixes,
     properties: &Config,
 ) -> Result<(), ConfigProblem> {
-    for prefix in prefixes.consumer.iter().chain(prefixes.others) {
+    for prefix in prefixes.consumer.iter().chain(prefixes.other_clients) {
         for (key, value) in with_prefix(config, prefix) {
-            let is_login = key == BOOTSTRAP || ClientSecurity::is_key(&key);
-            if is_login
+            let is_connection_key = key == BOOTSTRAP || ClientSecurity::is_key(&key);
+            if is_connection_key
                 && properties.get(&key).map(|expected| expected.trim()) != Some(value.trim())
             {
                 let reason = format!(

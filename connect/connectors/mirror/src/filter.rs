@@ -11,7 +11,7 @@ pub(crate) struct NameSet {
 }
 
 impl NameSet {
-    pub(crate) fn matching<S: AsRef<str>>(
+    pub(crate) fn from_patterns<S: AsRef<str>>(
         key: &str,
         patterns: &[S],
     ) -> Result<NameSet, ConfigProblem> {
@@ -19,18 +19,25 @@ impl NameSet {
             Regex::new(pattern)
                 .map_err(|error| ConfigProblem::invalid(key, format!("{pattern}: {error}")))
         };
-        let provided = patterns.iter().map(AsRef::as_ref).filter(|pattern| !pattern.is_empty());
+        let non_empty = patterns.iter().map(AsRef::as_ref).filter(|pattern| !pattern.is_empty());
         Ok(NameSet {
             exact: Vec::new(),
-            patterns: provided.map(compile).collect::<Result<_, _>>()?,
+            patterns: non_empty.map(compile).collect::<Result<_, _>>()?,
         })
     }
 
     /// The patterns of `<subject>.exclude`, or of its older name.
-    pub(crate) fn excluded(parsed: &Parsed, subject: &str) -> Result<NameSet, ConfigProblem> {
-        let old = format!("{subject}.blacklist");
-        let key = if parsed.list(&old).is_empty() { format!("{subject}.exclude") } else { old };
-        NameSet::matching(&key, parsed.list(&key))
+    pub(crate) fn from_exclude_key(
+        parsed: &Parsed,
+        subject: &str,
+    ) -> Result<NameSet, ConfigProblem> {
+        let legacy_key = format!("{subject}.blacklist");
+        let key = if parsed.list(&legacy_key).is_empty() {
+            format!("{subject}.exclude")
+        } else {
+            legacy_key
+        };
+        NameSet::from_patterns(&key, parsed.list(&key))
     }
 
     pub(crate) fn matches(&self, name: &str) -> bool {
@@ -51,8 +58,8 @@ pub(crate) struct Filter {
 impl Filter {
     /// `subject` is `topics` or `groups`.
     pub(crate) fn new(parsed: &Parsed, subject: &str) -> Result<Filter, ConfigProblem> {
-        let included = NameSet::matching(subject, parsed.list(subject))?;
-        Ok(Filter { included, excluded: NameSet::excluded(parsed, subject)? })
+        let included = NameSet::from_patterns(subject, parsed.list(subject))?;
+        Ok(Filter { included, excluded: NameSet::from_exclude_key(parsed, subject)? })
     }
 
     pub(crate) fn accepts(&self, name: &str) -> bool {

@@ -58,11 +58,11 @@ impl Flow {
     }
 
     /// The topic of the source whose copy would have this name.
-    pub(crate) fn source_name<'a>(&self, copy: &'a str) -> Option<&'a str> {
-        if self.keeps_name(copy) {
-            return Some(copy);
+    pub(crate) fn source_name<'a>(&self, target_topic: &'a str) -> Option<&'a str> {
+        if self.keeps_name(target_topic) {
+            return Some(target_topic);
         }
-        copy.strip_prefix(&self.source_alias)?.strip_prefix(&self.separator)
+        target_topic.strip_prefix(&self.source_alias)?.strip_prefix(&self.separator)
     }
 
     /// Returns whether the name shows that the topic originated on the target, over any hops.
@@ -88,8 +88,9 @@ impl Flow {
 
     /// It has the alias of the cluster that it is not on.
     pub(crate) fn syncs_topic(&self) -> String {
-        let other = if self.has_syncs_at_target { &self.source_alias } else { &self.target_alias };
-        ["mm2-offset-syncs", other, "internal"].join(&self.internal_separator)
+        let remote_alias =
+            if self.has_syncs_at_target { &self.source_alias } else { &self.target_alias };
+        ["mm2-offset-syncs", remote_alias, "internal"].join(&self.internal_separator)
     }
 
     /// The one of the two clusters that has the topic of offset syncs.

@@ -85,12 +85,12 @@ impl Checkpoint {
         value.put_i64(self.target_offset);
         // The metadata of the commit.
         put_string(&mut value, "");
-        let origin = offset_map([
+        let source_partition = offset_map([
             ("partition", self.partition.partition.into()),
             ("topic", self.partition.topic.as_str().into()),
             ("group", self.group.as_str().into()),
         ]);
-        internal_record(topic.clone(), (key, value), origin)
+        internal_record(topic.clone(), (key, value), source_partition)
     }
 }
 
@@ -100,22 +100,22 @@ pub(crate) fn heartbeat(source_alias: &str, target_alias: &str) -> SourceRecord 
     put_string(&mut key, target_alias);
     value.put_i16(VERSION);
     value.put_i64(crate::now_ms());
-    let origin = offset_map([
+    let source_partition = offset_map([
         ("sourceClusterAlias", source_alias.into()),
         ("targetClusterAlias", target_alias.into()),
     ]);
-    internal_record(crate::flow::HEARTBEATS.into(), (key, value), origin)
+    internal_record(crate::flow::HEARTBEATS.into(), (key, value), source_partition)
 }
 
 fn internal_record(
     topic: Str,
     (key, value): (Vec<u8>, Vec<u8>),
-    origin: OffsetMap,
+    source_partition: OffsetMap,
 ) -> SourceRecord {
     let (key, value) = (bytes_value(Some(key.into())), bytes_value(Some(value.into())));
     SourceRecord {
         record: ConnectRecord { topic, kafka_partition: Some(0), key, value, ..Default::default() },
-        source_partition: origin.into(),
+        source_partition: source_partition.into(),
         source_offset: offset_map([("offset", 0.into())]),
     }
 }

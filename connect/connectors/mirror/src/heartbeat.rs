@@ -22,7 +22,7 @@ struct Settings {
     target: Cluster,
     /// None when it is turned off.
     interval: Option<Duration>,
-    replicas: i16,
+    replication_factor: i16,
 }
 
 impl Settings {
@@ -35,7 +35,10 @@ impl Settings {
             target: Cluster::new(config, TARGET, requirement)?,
             interval: keys::interval(&parsed, "emit.heartbeats")
                 .filter(|_| parsed.is_true(mirror::ENABLED)),
-            replicas: keys::replicas(&parsed, "heartbeats.topic.replication.factor"),
+            replication_factor: keys::replication_factor(
+                &parsed,
+                "heartbeats.topic.replication.factor",
+            ),
         })
     }
 }
@@ -52,7 +55,9 @@ impl Connector for HeartbeatConnector {
     }
 
     fn validate_live(&self, config: &Config) -> Vec<(String, String)> {
-        ConfigProblem::list(Settings::new(config).and_then(|settings| settings.target.check()))
+        ConfigProblem::list(
+            Settings::new(config).and_then(|settings| settings.target.check_connection()),
+        )
     }
 
     fn file_keys(&self) -> &'static [&'static str] {
@@ -60,10 +65,11 @@ impl Connector for HeartbeatConnector {
     }
 
     fn start(&mut self, context: ConnectorContext, config: &Config) -> Result<(), ConnectError> {
-        let Settings { target, interval: Some(_), replicas, .. } = Settings::new(config)? else {
+        let Settings { target, interval: Some(_), replication_factor, .. } = Settings::new(config)?
+        else {
             return Ok(());
         };
-        Ok(create_internal_blocking(&target.client(&context)?, HEARTBEATS, replicas)?)
+        Ok(create_internal_blocking(&target.client(&context)?, HEARTBEATS, replication_factor)?)
     }
 
     fn task_configs(&self, config: &Config, _: u32) -> Result<Vec<Config>, ConnectError> {
@@ -77,13 +83,13 @@ impl Connector for HeartbeatConnector {
 
 impl SourceConnector for HeartbeatConnector {
     fn task(&self) -> Box<dyn SourceTask> {
-        Box::new(HeartbeatTask { schedule: None, next: Instant::now() })
+        Box::new(HeartbeatTask { schedule: None, next_heartbeat: Instant::now() })
     }
 }
 
 struct HeartbeatTask {
     schedule: Option<(Flow, Duration)>,
-    next: Instant,
+    next_heartbeat: Instant,
 }
 
 impl SourceTask for HeartbeatTask {
@@ -101,14 +107,15 @@ impl SourceTask for HeartbeatTask {
 
     fn poll(&mut self) -> BoxFuture<'_, Result<Vec<SourceRecord>, ConnectError>> {
         Box::pin(async {
-            let latest = Instant::now() + POLL_WAIT;
-            let Some((flow, interval)) = self.schedule.as_ref().filter(|_| self.next <= latest)
+            let deadline = Instant::now() + POLL_WAIT;
+            let Some((flow, interval)) =
+                self.schedule.as_ref().filter(|_| self.next_heartbeat <= deadline)
             else {
-                sleep_until(latest).await;
+                sleep_until(deadline).await;
                 return Ok(Vec::new());
             };
-            sleep_until(self.next).await;
-            self.next = Instant::now() + *interval;
+            sleep_until(self.next_heartbeat).await;
+            self.next_heartbeat = Instant::now() + *interval;
             Ok(vec![formats::heartbeat(&flow.source_alias, &flow.target_alias)])
         })
     }

@@ -11,7 +11,7 @@ use crate::error::{ClusterError, ErrorContext};
 pub(crate) async fn create_internal(
     client: &Client,
     name: &str,
-    replicas: i16,
+    replication_factor: i16,
 ) -> Result<(), ClusterError> {
     let creating = async {
         let admin = client.admin();
@@ -24,7 +24,7 @@ pub(crate) async fn create_internal(
             return Ok(());
         }
         let topic = NewTopic::new(name).with_partitions(1).with_config("cleanup.policy", "compact");
-        let topic = NewTopic { replication_factor: replicas, ..topic };
+        let topic = NewTopic { replication_factor, ..topic };
         match admin.create_topics(vec![topic]).await?.pop() {
             Some((_, Err(error))) if error.code != ErrorCode::TOPIC_ALREADY_EXISTS => {
                 Err(ClientError::from(error))
@@ -39,8 +39,8 @@ pub(crate) async fn create_internal(
 pub(crate) fn create_internal_blocking(
     client: &Client,
     name: &str,
-    replicas: i16,
+    replication_factor: i16,
 ) -> Result<(), ClusterError> {
     let action = format!("create the topic {name}");
-    block_on(&action, Duration::from_secs(60), create_internal(client, name, replicas))
+    block_on(&action, Duration::from_secs(60), create_internal(client, name, replication_factor))
 }

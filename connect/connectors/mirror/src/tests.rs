@@ -5,14 +5,14 @@ use connect_api::{Plugin, SourceConnector};
 
 /// Of MirrorMaker, from `a` to `b`. Later lines win.
 pub(crate) fn config(lines: &str) -> Config {
-    let usual = "source.cluster.alias=a\ntarget.cluster.alias=b\nsource.cluster.bootstrap.servers=a:1\n\
+    let defaults = "source.cluster.alias=a\ntarget.cluster.alias=b\nsource.cluster.bootstrap.servers=a:1\n\
         target.cluster.bootstrap.servers=b:1\nsrc.kafka.bootstrap.servers=a:1\ndest.kafka.bootstrap.servers=b:1\ntopic.regex=.*";
-    client::properties::parse(format!("{usual}\n{lines}").into()).unwrap()
+    client::properties::parse(format!("{defaults}\n{lines}").into()).unwrap()
 }
 
 fn connector(name: &str) -> Box<dyn SourceConnector> {
     match crate::plugins().into_iter().find(|plugin| plugin.class().contains(name)) {
-        Some(Plugin::Source(_, make)) => make(),
+        Some(Plugin::Source(_, factory)) => factory(),
         _ => panic!("{name}"),
     }
 }

@@ -5,12 +5,12 @@ use crds::connector::resource::Connector;
 use kube::ResourceExt as _;
 
 use super::permissions::RequiredAccess;
-use super::plan::Live;
+use super::plan::LiveConnector;
 use crate::controllers::user::worker::{self, Kind, WorkerAuth};
 use crate::kubernetes::Health;
 
 /// Suffix of Kafka's authorization error names.
-const REJECTED: &str = "_AUTHORIZATION_FAILED";
+const AUTHORIZATION_ERROR_SUFFIX: &str = "_AUTHORIZATION_FAILED";
 
 /// Returns a health status if the configuration cannot be sent yet.
 pub(super) fn check_acls(object: &Connector, auth: &WorkerAuth) -> Option<Health> {
@@ -26,9 +26,9 @@ pub(super) fn check_acls(object: &Connector, auth: &WorkerAuth) -> Option<Health
 
 /// Returns whether the connector or a task failed with an authorization error, which may be
 /// resolved by now.
-pub(super) fn was_rejected(live: &Live) -> bool {
+pub(super) fn has_authorization_error(live: &LiveConnector) -> bool {
     live.info.as_ref().is_some_and(|info| {
         let traces = info.tasks.iter().map(|task| &task.trace).chain([&info.connector.trace]);
-        traces.flatten().any(|trace| trace.contains(REJECTED))
+        traces.flatten().any(|trace| trace.contains(AUTHORIZATION_ERROR_SUFFIX))
     })
 }

@@ -4,29 +4,34 @@ use crds::connect::resource::Connect;
 use futures_util::future::join_all;
 use kube::ResourceExt as _;
 
-use super::plan::{Change, Live};
+use super::plan::{Change, LiveConnector};
 use super::validate::Desired;
 use crate::clients::connect_rest::{ConnectRest, RestError, TaskInfo};
 use crate::names::connect as names;
 
 pub(crate) async fn observe(
-    rest: &ConnectRest,
+    rest_client: &ConnectRest,
     desired: &Desired,
     connect: &Connect,
-) -> Result<Live, RestError> {
-    let config = rest.config(&desired.url, &desired.name).await?;
+) -> Result<LiveConnector, RestError> {
+    let config = rest_client.config(&desired.url, &desired.name).await?;
     let mut info = match config {
-        Some(_) => rest.status(&desired.url, &desired.name).await?,
+        Some(_) => rest_client.status(&desired.url, &desired.name).await?,
         None => None,
     };
     if let Some(info) = &mut info {
-        add_messages(rest, &desired.name, connect, &mut info.tasks).await;
+        add_messages(rest_client, &desired.name, connect, &mut info.tasks).await;
     }
-    Ok(Live { config, info })
+    Ok(LiveConnector { config, info })
 }
 
 /// Fetches each task's message from the worker that runs it, since workers do not share them.
-async fn add_messages(rest: &ConnectRest, name: &str, connect: &Connect, tasks: &mut [TaskInfo]) {
+async fn add_messages(
+    rest_client: &ConnectRest,
+    name: &str,
+    connect: &Connect,
+    tasks: &mut [TaskInfo],
+) {
     let workers = connect.status.as_ref().map_or(0, |status| status.replicas);
     if workers <= 1 {
         return;
@@ -38,7 +43,7 @@ async fn add_messages(rest: &ConnectRest, name: &str, connect: &Connect, tasks: 
     let mut pods: Vec<_> = (0..workers).map(|ordinal| names::pod(&group, ordinal)).collect();
     pods.retain(|pod| tasks.iter().any(|task| runs_on(task, pod)));
     let urls: Vec<_> = pods.iter().map(|pod| names::worker_url(&group, &namespace, pod)).collect();
-    let responses = join_all(urls.iter().map(|url| rest.status(url, name))).await;
+    let responses = join_all(urls.iter().map(|url| rest_client.status(url, name))).await;
     for (pod, response) in pods.iter().zip(responses) {
         // The group reassigns the tasks of a worker that does not respond.
         let Ok(Some(reported)) = response else { continue };
@@ -53,14 +58,14 @@ async fn add_messages(rest: &ConnectRest, name: &str, connect: &Connect, tasks: 
 }
 
 pub(crate) async fn apply(
-    rest: &ConnectRest,
+    rest_client: &ConnectRest,
     desired: &Desired,
     change: &Change,
 ) -> Result<(), RestError> {
     let Desired { name, url, config, state } = desired;
     match change {
-        Change::Create => rest.create(url, name, config, state.as_kafka()).await,
-        Change::Reconfigure => rest.reconfigure(url, name, config).await,
-        Change::SetState(verb) => rest.set_state(url, name, verb).await,
+        Change::Create => rest_client.create(url, name, config, state.as_kafka()).await,
+        Change::Reconfigure => rest_client.reconfigure(url, name, config).await,
+        Change::SetState(verb) => rest_client.set_state(url, name, verb).await,
     }
 }

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::marker;
-use super::plan::Live;
+use super::plan::LiveConnector;
 use super::validate::Desired;
 
 /// A worker's placeholder for secrets.
@@ -28,7 +28,7 @@ pub(super) fn differs(desired: &Config, live: &Config) -> bool {
 
 /// Returns the configuration to rewrite if the worker redacts values, since a secret may have
 /// changed. Keeps the mark as is, so that an unchanged configuration restarts nothing.
-pub(super) fn with_secrets(desired: &Desired, live: &Live) -> Option<Config> {
+pub(super) fn with_secrets(desired: &Desired, live: &LiveConnector) -> Option<Config> {
     let live = live.config.as_ref()?;
     if !live.values().any(|value| value == HIDDEN) {
         return None;
@@ -42,7 +42,7 @@ pub(super) fn with_secrets(desired: &Desired, live: &Live) -> Option<Config> {
 /// Returns whether the object needs a finalizer, since only marked connectors are cleaned up as
 /// orphans. Returns `None` if there is no connector, or if an unmarked one differs from the spec
 /// and so may be foreign.
-pub(super) fn needs_finalizer(desired: &Desired, live: &Live) -> Option<bool> {
+pub(super) fn needs_finalizer(desired: &Desired, live: &LiveConnector) -> Option<bool> {
     let config = live.config.as_ref()?;
     let has_mark = config.get(marker::KEY) == desired.config.get(marker::KEY);
     (has_mark || !differs(&desired.config, config)).then_some(!has_mark)

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 pub(super) const KEY: &str = "vltava.dev/object";
 
-pub(super) fn put(
+pub(super) fn insert(
     config: &mut BTreeMap<String, String>,
     namespace: &str,
     connect: &str,
@@ -39,7 +39,7 @@ mod tests {
     fn marker_is_valid_only_on_its_connector() {
         let mut config = BTreeMap::new();
         assert!(!is_marked(&config, "shop", "demo", "in"));
-        put(&mut config, "shop", "demo", "in");
+        insert(&mut config, "shop", "demo", "in");
         assert_eq!(config[KEY], "shop/demo/in");
         assert!(is_marked(&config, "shop", "demo", "in"));
         assert!(!is_marked(&config, "staging", "demo", "in"));

@@ -31,7 +31,7 @@ use crate::reconciler::{Context, Outcome, reconciled};
 
 pub(crate) use self::marker::is_marked;
 pub(crate) use self::permissions::{RequiredAccess, consumer_group};
-use self::plan::{Change, Live};
+use self::plan::{Change, LiveConnector};
 use self::validate::Desired;
 pub(crate) use self::workers::runs_on;
 
@@ -55,13 +55,14 @@ async fn reconcile(
     let found = workers::apply(object, found, ctx).await?;
     let (mut health, status) = match validate::validate(object, found.as_ref()) {
         Ok((desired, connect)) => match observe_and_apply(object, connect, ctx, &desired).await? {
-            Ok(found) => found,
+            Ok(result) => result,
             Err(failure) => (failure_health(failure), object.status.clone().unwrap_or_default()),
         },
         Err(health) => (health, object.status.clone().unwrap_or_default()),
     };
     if matches!(health, Health::Ready(..)) {
-        health = found.and_then(|connect| workers::unready(object, &connect)).unwrap_or(health);
+        health =
+            found.and_then(|connect| workers::unready_health(object, &connect)).unwrap_or(health);
     }
     let requeue = match &health {
         Health::Reconciling(
@@ -81,8 +82,8 @@ async fn observe_and_apply(
     ctx: &Context,
     desired: &Desired,
 ) -> Result<Result<(Health, ConnectorStatus), RestError>, KubeError> {
-    let (rest, login) = dereference::workers(connect, ctx).await?;
-    let live = match apply::observe(&rest, desired, connect).await {
+    let (rest_client, auth) = dereference::workers(connect, ctx).await?;
+    let live = match apply::observe(&rest_client, desired, connect).await {
         Ok(live) => live,
         Err(failure) => return Ok(Err(failure)),
     };
@@ -94,20 +95,21 @@ async fn observe_and_apply(
     }
     let conflict = dereference::group_conflict(object, connect, ctx).await?;
     if let Some(health) = conflict.or(dereference::remote_problem(object, connect, ctx).await?) {
-        return Ok(keep_config(&rest, desired, &live, health).await);
+        return Ok(keep_config(&rest_client, desired, &live, health).await);
     }
-    let request_health = operations::run_requests(object, ctx, &rest, desired, &live).await?;
+    let request_health =
+        operations::run_requests(object, ctx, &rest_client, desired, &live).await?;
     let sends_config =
         matches!(plan::plan(desired, &live), Some(Change::Create | Change::Reconfigure));
-    if let Some(health) = access::check_acls(object, &login).filter(|_| sends_config) {
-        return Ok(keep_config(&rest, desired, &live, health).await);
+    if let Some(health) = access::check_acls(object, &auth).filter(|_| sends_config) {
+        return Ok(keep_config(&rest_client, desired, &live, health).await);
     }
-    let result = match execute(&rest, desired, &live).await {
+    let result = match execute(&rest_client, desired, &live).await {
         Err(mut failure) if sends_config && live.config.is_some() => {
             if let RestError::Rejected(text) = &mut failure {
                 text.push_str("; the connector keeps its previous configuration");
             }
-            keep_config(&rest, desired, &live, failure_health(failure)).await
+            keep_config(&rest_client, desired, &live, failure_health(failure)).await
         }
         result => result,
     };
@@ -122,9 +124,9 @@ async fn observe_and_apply(
 
 /// Sends one change if needed, or else reports the state.
 async fn execute(
-    rest: &ConnectRest,
+    rest_client: &ConnectRest,
     desired: &Desired,
-    live: &Live,
+    live: &LiveConnector,
 ) -> Result<(Health, ConnectorStatus), RestError> {
     if let Some(change) = plan::plan(desired, live) {
         tracing::info!(
@@ -132,28 +134,32 @@ async fn execute(
             change = change.describe(),
             "changing a connector"
         );
-        apply::apply(rest, desired, &change).await?;
-        let status =
-            live.info.as_ref().map(|info| status::copy(info, &desired.config)).unwrap_or_default();
+        apply::apply(rest_client, desired, &change).await?;
+        let status = live
+            .info
+            .as_ref()
+            .map(|info| status::from_info(info, &desired.config))
+            .unwrap_or_default();
         return Ok((Health::reconciling(Reason::Applying, change.describe()), status));
     }
     if let Some(config) = compare::with_secrets(desired, live) {
-        rest.reconfigure(&desired.url, &desired.name, &config).await?;
+        rest_client.reconfigure(&desired.url, &desired.name, &config).await?;
     }
     Ok(status::status(desired, live))
 }
 
 /// Applies `spec.state` while `health` prevents a change of configuration.
 async fn keep_config(
-    rest: &ConnectRest,
+    rest_client: &ConnectRest,
     desired: &Desired,
-    live: &Live,
+    live: &LiveConnector,
     health: Health,
 ) -> Result<(Health, ConnectorStatus), RestError> {
     // A connector does not resume with a configuration that is about to be replaced.
-    let is_due = desired.state != ConnectorState::Running || matches!(health, Health::Stalled(..));
-    if let Some(change) = plan::state_change(desired, live).filter(|_| is_due) {
-        apply::apply(rest, desired, &change).await?;
+    let should_change_state =
+        desired.state != ConnectorState::Running || matches!(health, Health::Stalled(..));
+    if let Some(change) = plan::state_change(desired, live).filter(|_| should_change_state) {
+        apply::apply(rest_client, desired, &change).await?;
     }
     Ok((health, status::status(desired, live).1))
 }
@@ -182,9 +188,9 @@ async fn delete(object: &Connector, ctx: &Context) -> Result<Outcome<ConnectorSt
         return Ok(Outcome::Reconciled { health, status, requeue: BLOCKED_INTERVAL });
     }
     if let Some(connect) = found.filter(|connect| !api::is_deleted(connect))
-        && let (rest, _) = dereference::workers(&connect, ctx).await?
+        && let (rest_client, _) = dereference::workers(&connect, ctx).await?
         && let url = names::connect::url(&connect.name_any(), &namespace)
-        && let Err(failure) = rest.delete(&url, &object.name_any()).await
+        && let Err(failure) = rest_client.delete(&url, &object.name_any()).await
     {
         let text = format!("the connector could not be deleted from its workers: {failure}");
         let status = object.status.clone().unwrap_or_default();

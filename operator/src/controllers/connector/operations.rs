@@ -7,7 +7,7 @@ use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
 use serde_json::{Value, json};
 
-use super::plan::{self, Live};
+use super::plan::{self, LiveConnector};
 use super::request::{self, ObservedState};
 use super::send::send;
 use super::status_details::StoredDetails;
@@ -26,58 +26,67 @@ const MAX_OFFSETS_BYTES: usize = 64 << 10;
 pub(super) async fn run_requests(
     object: &Connector,
     ctx: &Context,
-    rest: &ConnectRest,
+    rest_client: &ConnectRest,
     desired: &Desired,
-    live: &Live,
+    live: &LiveConnector,
 ) -> Result<Option<Health>, KubeError> {
     let Some(mut stored) = StoredDetails::read(object, ctx).await? else { return Ok(None) };
     let matches_spec = live.info.is_some() && plan::plan(desired, live).is_none();
     let observed = ObservedState { is_new: stored.is_new, matches_spec, state: desired.state };
     let mut details = stored.details.clone();
-    let tasks = live.info.as_ref().and_then(|info| i32::try_from(info.tasks.len()).ok());
-    details.task_count = tasks.or(details.task_count).or(Some(0));
+    let task_count = live.info.as_ref().and_then(|info| i32::try_from(info.tasks.len()).ok());
+    details.task_count = task_count.or(details.task_count).or(Some(0));
     details.selector = object.connect_name().map(|name| names::connect::labels(&name).query());
-    let next = request::next(&stored.annotations, &mut details, observed);
-    let may_restart = wants_auto_restart(&stored) || access::was_rejected(live);
+    let next_request = request::next(&stored.annotations, &mut details, observed);
+    let may_restart = wants_auto_restart(&stored) || access::has_authorization_error(live);
     let has_failed = matches_spec && may_restart && has_failed(desired, live);
     let should_restart =
         auto_restart::is_due(&mut details.auto_restart, has_failed, Timestamp::now());
-    if next.is_some() || should_restart {
+    if next_request.is_some() || should_restart {
         if let Err(cause) = ctx.may_act(&object.namespace().unwrap_or_default()).await? {
             return Ok(Some(Health::reconciling(Reason::Applying, cause.to_string())));
         }
         if !stored.write(object, ctx, &details).await? {
-            return Ok(Some(not_recorded()));
+            return Ok(Some(outdated_crd_health()));
         }
     }
-    if should_restart && let Err(failure) = rest.restart(&desired.url, &desired.name, true).await {
+    if should_restart
+        && let Err(failure) = rest_client.restart(&desired.url, &desired.name, true).await
+    {
         tracing::warn!(connector = desired.name, %failure, "failed to restart a failed connector");
     }
-    if let Some((kind, call)) = &next
-        && let Some(record) = kind.record(&mut details)
+    if let Some((kind, call)) = &next_request
+        && let Some(last_request) = kind.last_request_mut(&mut details)
     {
         tracing::info!(
             connector = desired.name,
             annotation = kind.annotation(),
             "sending a request"
         );
-        (record.result, record.message) = send(rest, desired, call).await;
+        let (result, message) = send(rest_client, desired, call).await;
+        last_request.result = result;
+        last_request.message = message;
     }
     let is_suspended = matches_spec && desired.state != ConnectorState::Running;
-    let unchanged = details.offsets.take().filter(|_| next.is_none());
-    details.offsets = if is_suspended { offsets(rest, desired).await.or(unchanged) } else { None };
+    let previous_offsets = details.offsets.take().filter(|_| next_request.is_none());
+    details.offsets = if is_suspended {
+        fetch_offsets(rest_client, desired).await.or(previous_offsets)
+    } else {
+        None
+    };
     let is_stored = stored.write(object, ctx, &details).await?;
-    let skipped = request::skipped(&stored.annotations, &mut details);
+    let skipped = request::skipped_message(&stored.annotations, &mut details);
     if !is_stored && skipped.is_some() {
-        return Ok(Some(not_recorded()));
+        return Ok(Some(outdated_crd_health()));
     }
-    let sent = next.map(|(kind, _)| format!("acting on annotation {}", kind.annotation()));
-    let failure = request::failure(&stored.annotations, &mut details);
-    let sent = sent.map(|text| Health::reconciling(Reason::Applying, text));
-    Ok(failure.or(sent).or(skipped.map(Health::ready)))
+    let progress_message =
+        next_request.map(|(kind, _)| format!("acting on annotation {}", kind.annotation()));
+    let failure = request::failure_health(&stored.annotations, &mut details);
+    let in_progress = progress_message.map(|text| Health::reconciling(Reason::Applying, text));
+    Ok(failure.or(in_progress).or(skipped.map(Health::ready)))
 }
 
-fn not_recorded() -> Health {
+fn outdated_crd_health() -> Health {
     let text = "requests cannot be recorded in the status: upgrade the CustomResourceDefinition of Connector";
     Health::stalled(Reason::Unsupported, text)
 }
@@ -87,13 +96,13 @@ fn wants_auto_restart(stored: &StoredDetails) -> bool {
 }
 
 /// Whether the connector or a task has failed, and its worker will not start it again.
-fn has_failed(desired: &Desired, live: &Live) -> bool {
+fn has_failed(desired: &Desired, live: &LiveConnector) -> bool {
     matches!(status::status(desired, live).0, Health::Stalled(Reason::ConnectorFailed, _))
 }
 
 /// Returns the offsets for the status, or `None` if the workers do not respond.
-async fn offsets(rest: &ConnectRest, desired: &Desired) -> Option<String> {
-    let mut offsets = rest.offsets(&desired.url, &desired.name).await.ok()??;
+async fn fetch_offsets(rest_client: &ConnectRest, desired: &Desired) -> Option<String> {
+    let mut offsets = rest_client.offsets(&desired.url, &desired.name).await.ok()??;
     // Sort to keep the status stable.
     offsets.sort_by_cached_key(Value::to_string);
     let text = json!({"offsets": offsets}).to_string();

@@ -18,7 +18,7 @@ type Config = BTreeMap<String, String>;
 pub(crate) struct RequiredAccess {
     pub(crate) permissions: Permissions,
     /// The `access` field that must list topics that cannot be derived.
-    unknown: Option<&'static str>,
+    required_field: Option<&'static str>,
 }
 
 impl RequiredAccess {
@@ -35,10 +35,10 @@ impl RequiredAccess {
             // Resetting offsets deletes the group.
             permissions.allow(Group, &format!("connect-{name}"), &[Read, Delete]);
             let mut topics: Vec<_> = list(config, "topics").map(topic_names::literal).collect();
-            topics.extend(value("topics.regex").into_iter().flat_map(topic_names::of_regex));
+            topics.extend(value("topics.regex").into_iter().flat_map(topic_names::from_regex));
             (topics, "reads", [Read].as_slice())
         } else {
-            (topic_names::of_source(config), "writes", [Write, Create].as_slice())
+            (topic_names::from_source_config(config), "writes", [Write, Create].as_slice())
         };
         topics.iter().flatten().for_each(|topic| permissions.allow(Topic, topic, operations));
         for (key, operations) in [
@@ -50,12 +50,12 @@ impl RequiredAccess {
             }
         }
         let is_known = !topics.is_empty() && topics.iter().all(Option::is_some);
-        Self { permissions, unknown: (!is_known).then_some(field) }
+        Self { permissions, required_field: (!is_known).then_some(field) }
     }
 
     /// Explains what the user must add for the connector to work.
     pub(crate) fn problem(&self, object: &Connector) -> Option<String> {
-        let field = self.unknown?;
+        let field = self.required_field?;
         let lists_topics = |access: &Access| {
             !(if field == "reads" { &access.reads } else { &access.writes }).is_empty()
         };
@@ -91,19 +91,20 @@ mod tests {
     /// Returns the granted topics, with `?` for unknown ones.
     fn topics(config: &[(&str, &str)]) -> String {
         let config = config.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();
-        let needs = RequiredAccess::of_config("x", &config);
-        let entries = needs.permissions.entries().into_iter().filter(|e| e.resource.type_ == Topic);
+        let required = RequiredAccess::of_config("x", &config);
+        let entries =
+            required.permissions.entries().into_iter().filter(|e| e.resource.type_ == Topic);
         let names = entries.map(|entry| {
             let is_prefix = entry.resource.pattern_type == crds::user::PatternType::Prefix;
             entry.resource.name.unwrap() + if is_prefix { "*" } else { "" }
         });
-        names.chain(needs.unknown.map(|_| "?".to_owned())).collect::<Vec<_>>().join(" ")
+        names.chain(required.required_field.map(|_| "?".to_owned())).collect::<Vec<_>>().join(" ")
     }
 
     #[test]
     fn sink_reads_only_configured_topics() {
-        let letters = ("errors.deadletterqueue.topic.name", "bad");
-        assert_eq!(topics(&[("topics", "a, b"), letters]), "a b bad");
+        let dead_letter_topic = ("errors.deadletterqueue.topic.name", "bad");
+        assert_eq!(topics(&[("topics", "a, b"), dead_letter_topic]), "a b bad");
         assert_eq!(topics(&[("topics", "*")]), "?");
         assert_eq!(topics(&[("topics", "${dir:/mnt/x:topics}")]), "?");
         for (regex, expected) in [

@@ -9,7 +9,7 @@ use super::validate::Desired;
 use crate::clients::connect_rest::ConnectorInfo;
 
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Live {
+pub(crate) struct LiveConnector {
     /// `None` if there is no connector of that name.
     pub(crate) config: Option<BTreeMap<String, String>>,
     /// `None` if it has no state yet.
@@ -37,7 +37,7 @@ impl Change {
     }
 }
 
-pub(crate) fn plan(desired: &Desired, live: &Live) -> Option<Change> {
+pub(crate) fn plan(desired: &Desired, live: &LiveConnector) -> Option<Change> {
     let Some(config) = &live.config else { return Some(Change::Create) };
     if differs(&desired.config, config) {
         return Some(Change::Reconfigure);
@@ -46,7 +46,7 @@ pub(crate) fn plan(desired: &Desired, live: &Live) -> Option<Change> {
 }
 
 /// Plans the change of state, which does not depend on the configuration.
-pub(super) fn state_change(desired: &Desired, live: &Live) -> Option<Change> {
+pub(super) fn state_change(desired: &Desired, live: &LiveConnector) -> Option<Change> {
     let state = live.info.as_ref()?.connector.state.as_str();
     let is_suspended = matches!(state, "PAUSED" | "STOPPED");
     match desired.state {
@@ -78,17 +78,17 @@ mod tests {
         }
     }
 
-    fn live(state: &str) -> Live {
+    fn live(state: &str) -> LiveConnector {
         let info =
             serde_json::from_value(serde_json::json!({"connector": {"state": state}, "tasks": []}))
                 .unwrap();
-        Live { config: Some(desired(ConnectorState::Running).config), info: Some(info) }
+        LiveConnector { config: Some(desired(ConnectorState::Running).config), info: Some(info) }
     }
 
     #[test]
     fn connector_is_created_once_and_changed_only_when_it_differs() {
         let desired = desired(ConnectorState::Running);
-        assert_eq!(plan(&desired, &Live::default()), Some(Change::Create));
+        assert_eq!(plan(&desired, &LiveConnector::default()), Some(Change::Create));
         let mut live = live("RUNNING");
         assert_eq!(plan(&desired, &live), None);
         live.config.as_mut().unwrap().remove("name");

@@ -17,7 +17,7 @@ use crate::workload::hash;
 /// Maximum length of a value stored verbatim in the status.
 const MAX_ID_BYTES: usize = 64;
 /// Number of earlier values remembered, so that a Git revert repeats no request.
-const MAX_EARLIER: usize = 16;
+const MAX_EARLIER_IDS: usize = 16;
 
 #[derive(Debug, thiserror::Error)]
 enum InvalidRequest {
@@ -30,7 +30,7 @@ enum InvalidRequest {
 type Annotations = BTreeMap<String, String>;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Kind {
+pub(super) enum RequestKind {
     ResetOffsets,
     AlterOffsets,
     Restart,
@@ -54,7 +54,7 @@ pub(super) struct ObservedState {
     pub(super) state: ConnectorState,
 }
 
-impl Kind {
+impl RequestKind {
     /// All kinds, in execution order.
     const ALL: [Self; 3] = [Self::ResetOffsets, Self::AlterOffsets, Self::Restart];
 
@@ -66,7 +66,7 @@ impl Kind {
         }
     }
 
-    pub(super) fn record(self, details: &mut ConnectorDetails) -> &mut Option<Request> {
+    pub(super) fn last_request_mut(self, details: &mut ConnectorDetails) -> &mut Option<Request> {
         match self {
             Self::ResetOffsets => &mut details.reset_offsets,
             Self::AlterOffsets => &mut details.alter_offsets,
@@ -79,13 +79,13 @@ impl Kind {
     }
 
     /// Returns the record of the annotation's current value.
-    fn current<'a>(
+    fn current_request<'a>(
         self,
         annotations: &Annotations,
         details: &'a mut ConnectorDetails,
     ) -> Option<&'a Request> {
         let id = id(self.value(annotations)?);
-        self.record(details).as_ref().filter(|last| last.id == id)
+        self.last_request_mut(details).as_ref().filter(|last| last.id == id)
     }
 
     fn call(self, value: &str, state: ConnectorState) -> Result<Call, InvalidRequest> {
@@ -103,7 +103,7 @@ fn id(value: &str) -> String {
 }
 
 /// The ids of a request and of those before it, the latest first.
-fn ids(last: &Request) -> Vec<String> {
+fn id_history(last: &Request) -> Vec<String> {
     std::iter::once(&last.id).chain(&last.earlier).cloned().collect()
 }
 
@@ -112,24 +112,24 @@ pub(super) fn next(
     annotations: &Annotations,
     details: &mut ConnectorDetails,
     observed: ObservedState,
-) -> Option<(Kind, Call)> {
-    for kind in Kind::ALL {
+) -> Option<(RequestKind, Call)> {
+    for kind in RequestKind::ALL {
         let Some(value) = kind.value(annotations) else { continue };
-        let (record, id) = (kind.record(details), id(value));
-        if record.as_ref().is_some_and(|last| last.id == id) {
+        let (last_request, id) = (kind.last_request_mut(details), id(value));
+        if last_request.as_ref().is_some_and(|last| last.id == id) {
             continue;
         }
-        let mut earlier = record.as_ref().map(ids).unwrap_or_default();
+        let mut earlier = last_request.as_ref().map(id_history).unwrap_or_default();
         let is_repeated = earlier.contains(&id);
         earlier.retain(|other| *other != id);
-        earlier.truncate(MAX_EARLIER);
+        earlier.truncate(MAX_EARLIER_IDS);
         let (result, message, call) = match kind.call(value, observed.state) {
             _ if observed.is_new || is_repeated => (RequestResult::Skipped, None, None),
             Err(cause) => (RequestResult::Failed, Some(cause.to_string()), None),
             Ok(_) if !observed.matches_spec => continue,
             Ok(call) => (RequestResult::Sent, None, Some(call)),
         };
-        *record = Some(Request { id, result, message, earlier });
+        *last_request = Some(Request { id, result, message, earlier });
         if let Some(call) = call {
             return Some((kind, call));
         }
@@ -138,9 +138,12 @@ pub(super) fn next(
 }
 
 /// Returns the health status for a failed or unconfirmed request while its annotation remains.
-pub(super) fn failure(annotations: &Annotations, details: &mut ConnectorDetails) -> Option<Health> {
-    Kind::ALL.into_iter().find_map(|kind| {
-        let last = kind.current(annotations, details)?;
+pub(super) fn failure_health(
+    annotations: &Annotations,
+    details: &mut ConnectorDetails,
+) -> Option<Health> {
+    RequestKind::ALL.into_iter().find_map(|kind| {
+        let last = kind.current_request(annotations, details)?;
         let cause = match last.result {
             RequestResult::Done | RequestResult::Skipped => return None,
             RequestResult::Failed => last.message.as_deref().unwrap_or_default(),
@@ -155,11 +158,16 @@ pub(super) fn failure(annotations: &Annotations, details: &mut ConnectorDetails)
 }
 
 /// Names the annotations whose values were skipped.
-pub(super) fn skipped(annotations: &Annotations, details: &mut ConnectorDetails) -> Option<String> {
-    let is_skipped = |kind: &Kind| {
-        kind.current(annotations, details).is_some_and(|last| last.result == RequestResult::Skipped)
+pub(super) fn skipped_message(
+    annotations: &Annotations,
+    details: &mut ConnectorDetails,
+) -> Option<String> {
+    let is_skipped = |kind: &RequestKind| {
+        kind.current_request(annotations, details)
+            .is_some_and(|last| last.result == RequestResult::Skipped)
     };
-    let names: Vec<_> = Kind::ALL.into_iter().filter(is_skipped).map(Kind::annotation).collect();
+    let names: Vec<_> =
+        RequestKind::ALL.into_iter().filter(is_skipped).map(RequestKind::annotation).collect();
     (!names.is_empty()).then(|| format!("skipped until given a new value: {}", names.join(", ")))
 }
 

@@ -18,16 +18,16 @@ const RETRY_DELAY: Duration = Duration::from_secs(2);
 /// A request's result and message.
 type Outcome = (RequestResult, Option<String>);
 
-pub(super) async fn send(rest: &ConnectRest, desired: &Desired, call: &Call) -> Outcome {
+pub(super) async fn send(rest_client: &ConnectRest, desired: &Desired, call: &Call) -> Outcome {
     let Desired { url, name, .. } = desired;
     let mut attempts = Attempts::new(call);
     loop {
         let response = match call {
-            Call::ResetOffsets => rest.reset_offsets(url, name).await,
-            Call::AlterOffsets(offsets) => rest.alter_offsets(url, name, offsets).await,
-            Call::Restart => rest.restart(url, name, false).await,
+            Call::ResetOffsets => rest_client.reset_offsets(url, name).await,
+            Call::AlterOffsets(offsets) => rest_client.alter_offsets(url, name, offsets).await,
+            Call::Restart => rest_client.restart(url, name, false).await,
         };
-        if let Some(outcome) = attempts.after(response) {
+        if let Some(outcome) = attempts.record_response(response) {
             return outcome;
         }
         tokio::time::sleep(RETRY_DELAY).await;
@@ -35,35 +35,35 @@ pub(super) async fn send(rest: &ConnectRest, desired: &Desired, call: &Call) -> 
 }
 
 struct Attempts {
-    left: usize,
+    remaining: usize,
     /// Offset changes are idempotent, but restarts are not.
     is_idempotent: bool,
-    may_be_done: bool,
+    may_have_succeeded: bool,
 }
 
 impl Attempts {
     fn new(call: &Call) -> Self {
         let is_idempotent = *call != Call::Restart;
-        let left = if is_idempotent { OFFSETS_ATTEMPTS } else { RESTART_ATTEMPTS };
-        Self { left, is_idempotent, may_be_done: false }
+        let remaining = if is_idempotent { OFFSETS_ATTEMPTS } else { RESTART_ATTEMPTS };
+        Self { remaining, is_idempotent, may_have_succeeded: false }
     }
 
     /// Returns `None` to retry.
-    fn after(&mut self, response: Result<(), RestError>) -> Option<Outcome> {
+    fn record_response(&mut self, response: Result<(), RestError>) -> Option<Outcome> {
         let Err(failure) = response else { return Some((RequestResult::Done, None)) };
-        self.left = self.left.saturating_sub(1);
-        let may_repeat = match failure {
+        self.remaining = self.remaining.saturating_sub(1);
+        let can_retry = match failure {
             RestError::Rejected(_) => false,
             // An offset change can return 409 after a partial write.
             RestError::NotProcessed(_) if !self.is_idempotent => true,
             RestError::NotProcessed(_) | RestError::Indeterminate(_) => {
-                self.may_be_done = true;
+                self.may_have_succeeded = true;
                 self.is_idempotent
             }
         };
-        if may_repeat && self.left > 0 {
+        if can_retry && self.remaining > 0 {
             None
-        } else if self.may_be_done {
+        } else if self.may_have_succeeded {
             let message = format!("it may or may not have been carried out: {failure}");
             Some((RequestResult::Sent, Some(message)))
         } else {
@@ -87,8 +87,8 @@ mod tests {
             _ => Err(RestError::Indeterminate(String::new())),
         };
         let (mut attempts, (last, earlier)) = (Attempts::new(call), statuses.split_last().unwrap());
-        assert!(earlier.iter().all(|status| attempts.after(response(status)).is_none()));
-        attempts.after(response(last)).unwrap().0
+        assert!(earlier.iter().all(|status| attempts.record_response(response(status)).is_none()));
+        attempts.record_response(response(last)).unwrap().0
     }
 
     #[test]

@@ -6,7 +6,7 @@ use client::secret::{HIDDEN, secrets_of};
 use crds::connector::{TaskStatus, is_blocked, is_starting};
 use crds::{ConnectorState, ConnectorStatus, Reason};
 
-use super::plan::Live;
+use super::plan::LiveConnector;
 use super::validate::Desired;
 use crate::clients::connect_rest::ConnectorInfo;
 use crate::kubernetes::Health;
@@ -18,9 +18,9 @@ const MAX_TRACE_CHARS: usize = 400;
 const RETRY_PREFIX: &str = "trying again: ";
 const MAX_TASKS: usize = 100;
 
-pub(crate) fn status(desired: &Desired, live: &Live) -> (Health, ConnectorStatus) {
+pub(crate) fn status(desired: &Desired, live: &LiveConnector) -> (Health, ConnectorStatus) {
     match &live.info {
-        Some(info) => (health(desired, info), copy(info, &desired.config)),
+        Some(info) => (health(desired, info), from_info(info, &desired.config)),
         None => (starting("the workers have not started it yet"), ConnectorStatus::default()),
     }
 }
@@ -85,12 +85,15 @@ fn failure(info: &ConnectorInfo, config: &BTreeMap<String, String>) -> Option<St
 
 /// Collects messages from running tasks, such as that a file was reread.
 fn notes(info: &ConnectorInfo, config: &BTreeMap<String, String>) -> String {
-    let recorded = info.tasks.iter().filter_map(|task| Some((task.id, task.message.as_deref()?)));
-    recorded.map(|(id, note)| format!("; task {id}: {}", first_line(note, config))).collect()
+    let messages = info.tasks.iter().filter_map(|task| Some((task.id, task.message.as_deref()?)));
+    messages.map(|(id, note)| format!("; task {id}: {}", first_line(note, config))).collect()
 }
 
 /// Copies the workers' status with secrets redacted.
-pub(crate) fn copy(info: &ConnectorInfo, config: &BTreeMap<String, String>) -> ConnectorStatus {
+pub(crate) fn from_info(
+    info: &ConnectorInfo,
+    config: &BTreeMap<String, String>,
+) -> ConnectorStatus {
     let task = |task: &crate::clients::connect_rest::TaskInfo| TaskStatus {
         id: task.id,
         state: task.state.clone(),
@@ -130,7 +133,7 @@ mod tests {
 
     fn observe(spec: ConnectorState, info: serde_json::Value) -> (Health, ConnectorStatus) {
         let info = serde_json::from_value(info).unwrap();
-        status(&desired(spec), &Live { config: None, info: Some(info) })
+        status(&desired(spec), &LiveConnector { config: None, info: Some(info) })
     }
 
     #[test]

@@ -33,7 +33,7 @@ fn prefix_of(text: &str) -> Name {
 }
 
 /// Returns one name per alternative.
-pub(super) fn of_regex(regex: &str) -> Vec<Name> {
+pub(super) fn from_regex(regex: &str) -> Vec<Name> {
     // Flags and quoting change the meaning of the following characters.
     if regex.replace("(?:", "").contains("(?") || regex.contains("\\Q") {
         return vec![None];
@@ -46,17 +46,17 @@ pub(super) fn of_regex(regex: &str) -> Vec<Name> {
             '(' | '[' => depth += 1,
             ')' | ']' => depth -= 1,
             '|' if depth == 0 => {
-                names.push(of_alternative(&regex[start..at]));
+                names.push(from_alternative(&regex[start..at]));
                 start = at + 1;
             }
             _ => {}
         }
     }
-    names.push(of_alternative(&regex[start..]));
+    names.push(from_alternative(&regex[start..]));
     names
 }
 
-fn of_alternative(regex: &str) -> Name {
+fn from_alternative(regex: &str) -> Name {
     let (mut name, mut chars) = (String::new(), regex.trim_start_matches('^').chars());
     while let Some(c) = chars.next() {
         let literal = match c {
@@ -75,7 +75,7 @@ fn of_alternative(regex: &str) -> Name {
 }
 
 /// Returns a source's topics before and after each router, since a router may not match.
-pub(super) fn of_source(config: &Config) -> Vec<Name> {
+pub(super) fn from_source_config(config: &Config) -> Vec<Name> {
     let mut names: Vec<_> =
         list(config, "topic").chain(list(config, "kafka.topic")).map(literal).collect();
     match list(config, "topic.prefix").chain(list(config, "database.server.name")).next() {

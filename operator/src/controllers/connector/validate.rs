@@ -40,20 +40,23 @@ pub(crate) fn validate<'a>(
         let text = "spec.autoscaling needs a sink connector: a source has no lag";
         return Err(Health::invalid_spec(text));
     }
-    let found = serving(object, found)?;
+    let found = usable_connect(object, found)?;
     let connect = found.name_any();
     let (namespace, name) = (object.namespace().unwrap_or_default(), object.name_any());
     let mut config = spec.config.clone();
     config.insert("name".to_owned(), name.clone());
     config.insert("connector.class".to_owned(), spec.class.clone());
     config.insert("tasks.max".to_owned(), spec.tasks_max.to_string());
-    marker::put(&mut config, &namespace, &connect, &name);
+    marker::insert(&mut config, &namespace, &connect, &name);
     let url = names::connect::url(&connect, &namespace);
     Ok((Desired { name, url, config, state: spec.state }, found))
 }
 
 /// Returns the Connect if the Connector may use it and any worker is ready.
-fn serving<'a>(object: &Connector, found: Option<&'a Connect>) -> Result<&'a Connect, Health> {
+fn usable_connect<'a>(
+    object: &Connector,
+    found: Option<&'a Connect>,
+) -> Result<&'a Connect, Health> {
     let Some(name) = object.connect_name() else {
         let text = "the spec must have either connectRef or workers";
         return Err(Health::invalid_spec(text));
@@ -80,7 +83,7 @@ fn serving<'a>(object: &Connector, found: Option<&'a Connect>) -> Result<&'a Con
         let text = format!("Connect {name} is scaled to zero");
         return Err(Health::Ready(Reason::ConnectorSuspended, text));
     }
-    Err(workers::unready(object, connect).unwrap_or_else(|| {
+    Err(workers::unready_health(object, connect).unwrap_or_else(|| {
         let reason = status.map(|status| ready_reason(&status.conditions)).unwrap_or_default();
         let text = format!("waiting for Connect {name}, which is not ready: {reason}");
         Health::reconciling(Reason::ConnectNotReady, text)

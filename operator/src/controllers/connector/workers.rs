@@ -19,38 +19,41 @@ const CONFIG_TOPIC: &str = "config.storage.topic";
 /// Creates or updates the dedicated Connect, if any, and returns it.
 pub(super) async fn apply(
     object: &Connector,
-    found: Option<Connect>,
+    existing: Option<Connect>,
     ctx: &Context,
 ) -> Result<Option<Connect>, KubeError> {
-    let Some(next) = next(object, found.as_ref()) else { return Ok(found) };
-    let written = match found {
-        None => api::create(&ctx.client, Connector::MANAGER, &next).await?,
-        Some(_) => api::replace(&ctx.client, Connector::MANAGER, &next).await?,
+    let Some(desired) = connect_to_write(object, existing.as_ref()) else { return Ok(existing) };
+    let written = match existing {
+        None => api::create(&ctx.client, Connector::MANAGER, &desired).await?,
+        Some(_) => api::replace(&ctx.client, Connector::MANAGER, &desired).await?,
     };
     Ok(Some(written))
 }
 
 /// The Connect to write, if one has to be written.
-fn next(object: &Connector, found: Option<&Connect>) -> Option<Connect> {
+fn connect_to_write(object: &Connector, existing: Option<&Connect>) -> Option<Connect> {
     let workers = object.spec.workers.as_ref().filter(|_| object.spec.connect_ref.is_none())?;
-    let Some(found) = found else {
+    let Some(existing) = existing else {
         let (name, namespace) = (object.name_any(), object.namespace().unwrap_or_default());
         let metadata =
             labels(&name).meta(workers_name(&name), &namespace, object.controller_owner_ref(&()));
         return Some(Connect { metadata, spec: spec(object, workers, None), status: None });
     };
-    let spec = spec(object, workers, Some(&found.spec));
-    let mut next =
-        Connect { metadata: owner(object).adopt(&found.metadata), spec, ..found.clone() };
-    inherit::stamp(&mut next.metadata);
-    (next != *found && ownership_conflict(object, found).is_none() && !api::is_deleted(found))
-        .then_some(next)
+    let spec = spec(object, workers, Some(&existing.spec));
+    let mut desired =
+        Connect { metadata: owner(object).adopt(&existing.metadata), spec, ..existing.clone() };
+    inherit::stamp(&mut desired.metadata);
+    (desired != *existing
+        && ownership_conflict(object, existing).is_none()
+        && !api::is_deleted(existing))
+    .then_some(desired)
 }
 
 /// Preserves the Connect's image, pod settings and configuration, except for the config topic.
 /// `workers.pod` overrides the placement.
-fn spec(object: &Connector, workers: &Workers, found: Option<&ConnectSpec>) -> ConnectSpec {
-    let mut spec = found.cloned().unwrap_or_else(|| ConnectSpec::new(workers.cluster_ref.clone()));
+fn spec(object: &Connector, workers: &Workers, existing: Option<&ConnectSpec>) -> ConnectSpec {
+    let mut spec =
+        existing.cloned().unwrap_or_else(|| ConnectSpec::new(workers.cluster_ref.clone()));
     spec.cluster_ref = workers.cluster_ref.clone();
     spec.replicas = workers.replicas;
     spec.storage = workers.storage.clone();
@@ -105,7 +108,7 @@ fn owner(object: &Connector) -> Owner {
 }
 
 /// Surfaces an unready dedicated Connect in the Connector's status, where users look.
-pub(super) fn unready(object: &Connector, connect: &Connect) -> Option<Health> {
+pub(super) fn unready_health(object: &Connector, connect: &Connect) -> Option<Health> {
     object.spec.workers.as_ref()?;
     let generation = connect.metadata.generation;
     let status = connect.status.as_ref().filter(|status| status.observed_generation == generation);

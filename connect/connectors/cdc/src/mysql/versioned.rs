@@ -10,7 +10,7 @@ use crate::settings::Settings;
 
 /// The column that ends a row's period, unless the table declares one. The catalog does not list
 /// it.
-const HIDDEN_END: &str = "row_end";
+const IMPLICIT_ROW_END: &str = "row_end";
 
 fn unsupported_error(name: &TableName) -> CdcError {
     CdcError::Fatal(format!(
@@ -32,27 +32,29 @@ pub(super) async fn check_all(settings: &Settings, session: &mut Session) -> Res
 
 /// Checks a table from the binlog, which has no flag for this. Such a table has two period columns,
 /// one in its key.
-pub(super) async fn check_logged(
+pub(super) async fn check_binlog_table(
     session: &mut Session,
     table: &Description,
 ) -> Result<(), CdcError> {
-    let may_be_bound = |field: &&Field| {
+    let has_period_column_type = |field: &&Field| {
         matches!(field.kind, Kind::Timestamp(6) | Kind::Integer { bytes: 8, is_unsigned: true })
     };
-    let bounds: Vec<&String> =
-        table.fields.iter().filter(may_be_bound).map(|field| &field.name).collect();
-    let is_in_key = table.key.len() > 1 && table.key.iter().any(|name| bounds.contains(&name));
-    if bounds.len() < 2 || !(is_in_key || table.key.is_empty()) {
+    let period_candidates: Vec<&String> =
+        table.fields.iter().filter(has_period_column_type).map(|field| &field.name).collect();
+    let has_candidate_in_key =
+        table.key.len() > 1 && table.key.iter().any(|name| period_candidates.contains(&name));
+    if period_candidates.len() < 2 || !(has_candidate_in_key || table.key.is_empty()) {
         return Ok(());
     }
     // The table may have been dropped or altered since.
-    let has_hidden_end = bounds.iter().any(|name| *name == HIDDEN_END)
-        && table.declared.iter().all(|column| column.name != HIDDEN_END);
+    let has_implicit_row_end = period_candidates.iter().any(|name| *name == IMPLICIT_ROW_END)
+        && table.declared.iter().all(|column| column.name != IMPLICIT_ROW_END);
     let sql = format!(
         "SELECT TABLE_TYPE FROM information_schema.TABLES WHERE {}",
         catalog::table_condition(&table.name)
     );
-    if has_hidden_end || session.rows(&sql).await?.iter().any(|[type_]| type_ == "SYSTEM VERSIONED")
+    if has_implicit_row_end
+        || session.rows(&sql).await?.iter().any(|[type_]| type_ == "SYSTEM VERSIONED")
     {
         return Err(unsupported_error(&table.name));
     }

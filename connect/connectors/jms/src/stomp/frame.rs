@@ -16,7 +16,7 @@ pub(crate) struct Frame {
 }
 
 /// The frames that begin a connection are older than escapes.
-pub(super) fn has_escapes(command: &str) -> bool {
+pub(super) fn uses_header_escaping(command: &str) -> bool {
     !matches!(command, "CONNECT" | "CONNECTED")
 }
 
@@ -60,22 +60,22 @@ impl Frame {
         let mut out = Vec::with_capacity(256 + self.body.len());
         out.extend(self.command.as_bytes());
         out.push(b'\n');
-        let escapes = has_escapes(&self.command);
+        let should_escape = uses_header_escaping(&self.command);
         for (name, value) in &self.headers {
-            for (text, end) in [(name, b':'), (value, b'\n')] {
+            for (text, delimiter) in [(name, b':'), (value, b'\n')] {
                 for byte in text.bytes() {
                     match byte {
-                        b'\n' if escapes => out.extend(b"\\n"),
-                        b'\r' if escapes => out.extend(b"\\r"),
-                        b':' if escapes => out.extend(b"\\c"),
-                        b'\\' if escapes => out.extend(b"\\\\"),
+                        b'\n' if should_escape => out.extend(b"\\n"),
+                        b'\r' if should_escape => out.extend(b"\\r"),
+                        b':' if should_escape => out.extend(b"\\c"),
+                        b'\\' if should_escape => out.extend(b"\\\\"),
                         0 | b'\n' | b'\r' => {
                             return Err(InvalidHeader { name: name.to_string(), byte });
                         }
                         _ => out.push(byte),
                     }
                 }
-                out.push(end);
+                out.push(delimiter);
             }
         }
         out.push(b'\n');

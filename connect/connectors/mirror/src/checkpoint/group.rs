@@ -13,21 +13,22 @@ use crate::formats::Checkpoint;
 pub(super) struct Group {
     /// The last checkpoints.
     positions: BTreeMap<TopicPartition, GroupPosition>,
-    repeated: i64,
-    committed_as_of: Option<i64>,
+    max_rereads: i64,
+    synced_at_ms: Option<i64>,
 }
 
 impl Group {
     /// Returns the new checkpoints.
     pub(super) fn update(&mut self, name: &str, outcome: Outcome) -> Vec<Checkpoint> {
-        self.repeated = outcome.translation.untranslated;
-        self.committed_as_of = outcome.committed_as_of.or(self.committed_as_of);
+        self.max_rereads = outcome.translation.untranslated_offsets;
+        self.synced_at_ms = outcome.synced_at_ms.or(self.synced_at_ms);
         let mut checkpoints = Vec::new();
         for (partition, position) in outcome.translation.positions {
             let last = self.positions.get(&partition).filter(|last| !position.replaces(**last));
             // The syncs may have forgotten the run by which the same offset was translated before.
             let unchanged = last.filter(|last| last.source_offset == position.source_offset);
-            self.repeated = self.repeated.saturating_add(unchanged.unwrap_or(&position).repeated);
+            self.max_rereads =
+                self.max_rereads.saturating_add(unchanged.unwrap_or(&position).max_rereads);
             if last.is_none() {
                 self.positions.insert(partition.clone(), position);
                 let GroupPosition { source_offset, target_offset, .. } = position;
@@ -42,12 +43,12 @@ impl Group {
         let gauge =
             |name, help, value| Gauge { name, help, labels: vec![("group", id.to_owned())], value };
         let help = "Maximum number of records that a group would reread on the target";
-        let repeated = gauge("mirror_group_repeated_offsets", help, self.repeated as f64);
+        let max_rereads = gauge("mirror_group_repeated_offsets", help, self.max_rereads as f64);
         let help =
             "Time at which a group's current offsets on the target were read from the source";
-        let as_of = self.committed_as_of.map(|ms| ms as f64 / 1000.0);
+        let as_of = self.synced_at_ms.map(|ms| ms as f64 / 1000.0);
         let synced =
             as_of.map(|seconds| gauge("mirror_group_synced_timestamp_seconds", help, seconds));
-        [repeated].into_iter().chain(synced)
+        [max_rereads].into_iter().chain(synced)
     }
 }

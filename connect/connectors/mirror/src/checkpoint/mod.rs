@@ -31,7 +31,7 @@ struct Settings {
     target: Cluster,
     topics: Filter,
     groups: Filter,
-    replicas: i16,
+    replication_factor: i16,
     emits_checkpoints: bool,
     commits_offsets: bool,
     /// Between two rounds; none when there is nothing to do.
@@ -53,7 +53,10 @@ impl Settings {
             target: Cluster::new(config, TARGET, requirement)?,
             topics: Filter::new(parsed, "topics")?,
             groups: Filter::new(parsed, "groups")?,
-            replicas: keys::replicas(parsed, "checkpoints.topic.replication.factor"),
+            replication_factor: keys::replication_factor(
+                parsed,
+                "checkpoints.topic.replication.factor",
+            ),
             emits_checkpoints: emit.is_some(),
             commits_offsets: commit.is_some(),
             interval: emit
@@ -78,11 +81,9 @@ impl Connector for CheckpointConnector {
     }
 
     fn validate_live(&self, config: &Config) -> Vec<(String, String)> {
-        ConfigProblem::list(
-            Settings::new(config).and_then(|settings| {
-                settings.source.check().and_then(|()| settings.target.check())
-            }),
-        )
+        ConfigProblem::list(Settings::new(config).and_then(|settings| {
+            settings.source.check_connection().and_then(|()| settings.target.check_connection())
+        }))
     }
 
     fn file_keys(&self) -> &'static [&'static str] {
@@ -90,15 +91,21 @@ impl Connector for CheckpointConnector {
     }
 
     fn start(&mut self, context: ConnectorContext, config: &Config) -> Result<(), ConnectError> {
-        let Settings { flow, target, replicas, emits_checkpoints: true, interval: Some(_), .. } =
-            Settings::new(config)?
+        let Settings {
+            flow,
+            target,
+            replication_factor,
+            emits_checkpoints: true,
+            interval: Some(_),
+            ..
+        } = Settings::new(config)?
         else {
             return Ok(());
         };
         Ok(create_internal_blocking(
             &target.client(&context)?,
             &flow.checkpoints_topic(),
-            replicas,
+            replication_factor,
         )?)
     }
 

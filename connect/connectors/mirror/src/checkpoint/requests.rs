@@ -11,14 +11,14 @@ use crate::offsets::{SyncLog, is_other_topic};
 
 pub(super) type Offsets = BTreeMap<TopicPartition, i64>;
 
-pub(crate) async fn offsets(admin: &Admin, group: &str) -> Result<Offsets, ClientError> {
+pub(crate) async fn committed_offsets(admin: &Admin, group: &str) -> Result<Offsets, ClientError> {
     match admin.committed_offsets(group).await {
         Err(error) if error.code() == Some(ErrorCode::GROUP_ID_NOT_FOUND) => Ok(BTreeMap::new()),
         result => result,
     }
 }
 
-pub(super) async fn topics(admin: &Admin) -> Result<Topics, ClientError> {
+pub(super) async fn topic_ids(admin: &Admin) -> Result<Topics, ClientError> {
     Ok(admin.list_topics().await?.into_iter().map(|topic| (topic.name, topic.topic_id)).collect())
 }
 
@@ -30,16 +30,17 @@ pub(super) async fn foreign_record_ends(
     log: &SyncLog,
 ) -> Offsets {
     let mut ends = Offsets::new();
-    for (original, mark) in &log.marks {
-        let copy = flow.target_name(&original.topic);
-        if topics.get(&copy).is_some_and(|id| !is_other_topic(*id, mark.target_topic_id)) {
-            ends.insert(TopicPartition::new(copy, original.partition), mark.end);
+    for (source_partition, marker) in &log.markers {
+        let topic = flow.target_name(&source_partition.topic);
+        if topics.get(&topic).is_some_and(|id| !is_other_topic(*id, marker.target_topic_id)) {
+            ends.insert(TopicPartition::new(topic, source_partition.partition), marker.end);
         }
     }
-    let desired = Vec::from_iter(ends.keys().map(|copy| (copy.clone(), OffsetSpec::Earliest)));
-    for (copy, start) in target.list_offsets(&desired).await {
-        if start.is_ok_and(|start| ends.get(&copy) <= Some(&start.offset)) {
-            ends.remove(&copy);
+    let queries =
+        Vec::from_iter(ends.keys().map(|partition| (partition.clone(), OffsetSpec::Earliest)));
+    for (partition, start) in target.list_offsets(&queries).await {
+        if start.is_ok_and(|start| ends.get(&partition) <= Some(&start.offset)) {
+            ends.remove(&partition);
         }
     }
     ends

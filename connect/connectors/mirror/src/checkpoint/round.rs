@@ -8,7 +8,7 @@ use futures_util::{StreamExt, stream};
 use tokio::time::Instant;
 
 use super::Settings;
-use super::requests::{commit, foreign_record_ends, offsets, topics};
+use super::requests::{commit, committed_offsets, foreign_record_ends, topic_ids};
 use super::translation::{Translation, Translator};
 use crate::error::{ClusterError, ErrorContext};
 use crate::offsets::SyncLog;
@@ -19,7 +19,7 @@ const CONCURRENCY: usize = 16;
 pub(super) struct Outcome {
     pub(super) translation: Translation,
     /// When the offsets were read (epoch ms), if the target group would resume at or after them.
-    pub(super) committed_as_of: Option<i64>,
+    pub(super) synced_at_ms: Option<i64>,
 }
 
 pub(super) struct Checkpointer {
@@ -55,12 +55,12 @@ impl Checkpointer {
             .then(|| format!("waits for offset syncs in {} on the {side}", self.forward.topic()))
     }
 
-    pub(super) async fn next(
+    pub(super) async fn run_round(
         &mut self,
     ) -> Result<Vec<(String, Result<Outcome, ClusterError>)>, ClusterError> {
         let groups = self.groups().await?;
-        let source = topics(&self.source).await.context("list the source's topics")?;
-        let target = topics(&self.target).await.context("list the target's topics")?;
+        let source = topic_ids(&self.source).await.context("list the source's topics")?;
+        let target = topic_ids(&self.target).await.context("list the target's topics")?;
         self.forward.catch_up().await?;
         self.reverse.catch_up().await?;
         let foreign_records =
@@ -113,26 +113,26 @@ impl Checkpointer {
         translator: &Translator<'_>,
     ) -> Result<Outcome, ClusterError> {
         let read_ms = crate::now_ms();
-        let committed = offsets(&self.source, group).await;
+        let committed = committed_offsets(&self.source, group).await;
         let mut translation = translator
             .translate(&committed.context(format!("read the offsets of the group {group}"))?);
         let should_commit = |translation: &Translation| {
             self.settings.commits_offsets && !translation.positions.is_empty()
         };
         if !should_commit(&translation) && translation.foreign_records.is_empty() {
-            return Ok(Outcome { translation, committed_as_of: None });
+            return Ok(Outcome { translation, synced_at_ms: None });
         }
-        let current = offsets(&self.target, group).await;
+        let current = committed_offsets(&self.target, group).await;
         let current =
             current.context(format!("read the offsets of the group {group} on the target"))?;
         translation.remove_unsafe(&current);
-        let mut committed_as_of = None;
+        let mut synced_at_ms = None;
         if should_commit(&translation) {
             let is_committed = commit(&self.target, group, &translation, &current).await;
             let is_committed = is_committed
                 .context(format!("commit offsets of the group {group} on the target"))?;
-            committed_as_of = is_committed.then_some(read_ms);
+            synced_at_ms = is_committed.then_some(read_ms);
         }
-        Ok(Outcome { translation, committed_as_of })
+        Ok(Outcome { translation, synced_at_ms })
     }
 }

@@ -27,16 +27,19 @@ pub(super) struct CheckpointTask {
     topic: Option<Str>,
     rounds: Option<(mpsc::Receiver<Report>, AbortOnDropHandle<()>)>,
     groups: BTreeMap<String, Group>,
-    unsent: VecDeque<Checkpoint>,
+    pending: VecDeque<Checkpoint>,
     note: Option<String>,
     has_failed: bool,
 }
 
 /// Reserves a channel slot before each round, so it pauses when the task is not polled.
-async fn run(mut rounds: Checkpointer, reports: mpsc::Sender<Report>) {
+async fn run(mut checkpointer: Checkpointer, reports: mpsc::Sender<Report>) {
     while let Ok(permit) = reports.reserve().await {
-        let report = rounds.next().await.map(|groups| (groups, rounds.untranslatable_reason()));
-        let interval = rounds.settings.interval.unwrap_or(RETRY_WAIT);
+        let report = checkpointer
+            .run_round()
+            .await
+            .map(|groups| (groups, checkpointer.untranslatable_reason()));
+        let interval = checkpointer.settings.interval.unwrap_or(RETRY_WAIT);
         let wait = if report.is_ok() { interval } else { interval.min(RETRY_WAIT) };
         permit.send(report);
         tokio::time::sleep(wait).await;
@@ -44,7 +47,7 @@ async fn run(mut rounds: Checkpointer, reports: mpsc::Sender<Report>) {
 }
 
 impl CheckpointTask {
-    fn take(&mut self, report: Report) {
+    fn apply_report(&mut self, report: Report) {
         self.has_failed = report.is_err();
         let mut failures = Vec::new();
         match report {
@@ -56,9 +59,10 @@ impl CheckpointTask {
                         Ok(outcome) => {
                             let foreign_records = outcome.translation.foreign_records.iter();
                             failures.extend(
-                                foreign_records.map(|(copy, records)| records.note(&name, copy)),
+                                foreign_records
+                                    .map(|(partition, records)| records.note(&name, partition)),
                             );
-                            self.unsent.extend(group.update(&name, outcome));
+                            self.pending.extend(group.update(&name, outcome));
                         }
                         Err(error) => failures.push(error.to_string()),
                     }
@@ -88,25 +92,25 @@ impl SourceTask for CheckpointTask {
             let settings = Settings::new(config)?;
             self.topic =
                 settings.emits_checkpoints.then(|| settings.flow.checkpoints_topic().into());
-            let (rounds, (reports, receiver)) =
-                (Checkpointer::new(settings, &context.connector)?, mpsc::channel(1));
+            let checkpointer = Checkpointer::new(settings, &context.connector)?;
+            let (reports, receiver) = mpsc::channel(1);
             self.rounds =
-                Some((receiver, AbortOnDropHandle::new(tokio::spawn(run(rounds, reports)))));
+                Some((receiver, AbortOnDropHandle::new(tokio::spawn(run(checkpointer, reports)))));
             Ok(())
         })
     }
 
     fn poll(&mut self) -> BoxFuture<'_, Result<Vec<SourceRecord>, ConnectError>> {
         Box::pin(async {
-            if let Some((receiver, _)) = self.rounds.as_mut().filter(|_| self.unsent.is_empty())
+            if let Some((receiver, _)) = self.rounds.as_mut().filter(|_| self.pending.is_empty())
                 && let Ok(report) = tokio::time::timeout(POLL_WAIT, receiver.recv()).await
             {
-                self.take(report.ok_or_else(|| {
+                self.apply_report(report.ok_or_else(|| {
                     ConnectError::fatal("the translation of offsets has panicked")
                 })?);
             }
-            let next = self.unsent.drain(..self.unsent.len().min(MAX_POLL_RECORDS));
-            Ok(next
+            let checkpoints = self.pending.drain(..self.pending.len().min(MAX_POLL_RECORDS));
+            Ok(checkpoints
                 .filter_map(|checkpoint| Some(checkpoint.to_record(self.topic.as_ref()?)))
                 .collect())
         })

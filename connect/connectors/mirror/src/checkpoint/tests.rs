@@ -39,7 +39,9 @@ fn translation(
     offset: i64,
 ) -> Translation {
     let settings = Settings::new(&crate::tests::config(lines)).unwrap();
-    let topics = |id, copy: &str| Topics::from([("orders".to_owned(), id), (copy.to_owned(), id)]);
+    let topics = |id, target_topic: &str| {
+        Topics::from([("orders".to_owned(), id), (target_topic.to_owned(), id)])
+    };
     let (source, target) = (&topics(ON_A, "b.orders"), &topics(ON_B, "a.orders"));
     let translator = Translator {
         flow: &settings.flow,
@@ -83,7 +85,7 @@ fn group_passes_foreign_records_only_after_reading_them() {
     let (forward, reverse, none) =
         (syncs((ON_A, ON_B), 500), syncs((ON_B, ON_A), 30), Syncs::new());
     let identity = "replication.policy.class=IdentityReplicationPolicy";
-    for (reverse, present, is_moved) in [
+    for (reverse, current, is_moved) in [
         (&none, BTreeMap::new(), false),
         (&none, at(499), false),
         (&none, at(500), true),
@@ -91,21 +93,25 @@ fn group_passes_foreign_records_only_after_reading_them() {
         (&reverse, BTreeMap::new(), true),
     ] {
         let mut translation = translation(identity, (&forward, reverse), &at(500), "orders", 40);
-        translation.remove_unsafe(&present);
-        let Translation { positions, untranslated, foreign_records } = translation;
+        translation.remove_unsafe(&current);
+        let Translation { positions, untranslated_offsets, foreign_records } = translation;
         let expected = if is_moved { (1, 0, 0) } else { (0, 40, 1) };
-        assert_eq!((positions.len(), untranslated, foreign_records.len()), expected, "{present:?}");
+        assert_eq!(
+            (positions.len(), untranslated_offsets, foreign_records.len()),
+            expected,
+            "{current:?}"
+        );
     }
 }
 
 #[test]
 fn suggests_commit_only_if_no_unread_record_is_skipped() {
-    let (forward, copy) = (syncs((ON_A, ON_B), 500), TopicPartition::new("a.orders", 0));
-    let ends = BTreeMap::from([(copy.clone(), 530)]);
+    let (forward, partition) = (syncs((ON_A, ON_B), 500), TopicPartition::new("a.orders", 0));
+    let ends = BTreeMap::from([(partition.clone(), 530)]);
     for (offset, is_offered) in [(39, false), (40, true), (41, true)] {
         let mut translation = translation("", (&forward, &Syncs::new()), &ends, "orders", offset);
         translation.remove_unsafe(&BTreeMap::new());
-        let note = translation.foreign_records[&copy].note("billing", &copy);
+        let note = translation.foreign_records[&partition].note("billing", &partition);
         assert!(note.contains("producers before the offset 530:"), "{note}");
         assert_eq!(note.contains("or commit that offset"), is_offered, "{note}");
     }

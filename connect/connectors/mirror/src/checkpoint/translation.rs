@@ -33,7 +33,7 @@ pub(super) struct GroupPosition {
     pub(super) target_offset: i64,
     pub(super) ids: TopicIds,
     /// Maximum number of records that the group rereads.
-    pub(super) repeated: i64,
+    pub(super) max_rereads: i64,
 }
 
 impl GroupPosition {
@@ -51,7 +51,7 @@ pub(super) struct Translation {
     /// By the partitions of the target.
     pub(super) positions: BTreeMap<TopicPartition, GroupPosition>,
     /// The sum of the offsets that cannot be translated.
-    pub(super) untranslated: i64,
+    pub(super) untranslated_offsets: i64,
     /// Positions that may skip records of other producers.
     pub(super) foreign_records: BTreeMap<TopicPartition, ForeignRecords>,
 }
@@ -65,7 +65,8 @@ impl Translation {
         for position in
             self.foreign_records.keys().filter_map(|partition| self.positions.remove(partition))
         {
-            self.untranslated = self.untranslated.saturating_add(position.source_offset);
+            self.untranslated_offsets =
+                self.untranslated_offsets.saturating_add(position.source_offset);
         }
     }
 }
@@ -75,50 +76,62 @@ impl Translator<'_> {
         let (mut translation, reverse) = (Translation::default(), self.flow.reverse());
         for (partition, &offset) in committed.iter().filter(|(_, offset)| **offset >= 0) {
             let Some(&source) = self.source.get(partition.topic.as_str()) else { continue };
-            let original = reverse.source_name(&partition.topic);
+            let upstream_topic = reverse.source_name(&partition.topic);
             let is_selected = self.filter.accepts(&partition.topic);
-            if !is_selected && !original.is_some_and(|name| self.filter.accepts(name)) {
+            if !is_selected && !upstream_topic.is_some_and(|name| self.filter.accepts(name)) {
                 continue;
             }
             let on_target = |name: &str| TopicPartition::new(Str::copy(name), partition.partition);
-            let copy = (is_selected && !self.flow.is_from_target(&partition.topic))
+            let remote_partition = (is_selected && !self.flow.is_from_target(&partition.topic))
                 .then(|| on_target(&self.flow.target_name(&partition.topic)));
             let options = [
-                (copy, Direction::SourceToTarget),
-                (original.map(on_target), Direction::TargetToSource),
+                (remote_partition, Direction::SourceToTarget),
+                (upstream_topic.map(on_target), Direction::TargetToSource),
             ];
             let mut candidates = Vec::new();
             let mut is_on_target = false;
-            for (other, direction) in
-                options.into_iter().filter_map(|(other, direction)| Some((other?, direction)))
+            for (target_partition, direction) in options
+                .into_iter()
+                .filter_map(|(target_partition, direction)| Some((target_partition?, direction)))
             {
-                let Some(&target) = self.target.get(other.topic.as_str()) else { continue };
+                let Some(&target) = self.target.get(target_partition.topic.as_str()) else {
+                    continue;
+                };
                 is_on_target = true;
                 let ids = TopicIds { source, target };
-                let translated =
-                    self.translate_with_syncs((partition, &other), ids, offset, direction);
-                candidates.extend(translated.map(|translated| (translated, other, ids)));
+                let translated = self.translate_with_syncs(
+                    (partition, &target_partition),
+                    ids,
+                    offset,
+                    direction,
+                );
+                candidates.extend(translated.map(|translated| (translated, target_partition, ids)));
             }
             // A topic that is copied in both directions has records of both clusters, and the group
             // has to read on in each.
-            let is_copied_back = candidates.len() > 1;
+            let is_bidirectional = candidates.len() > 1;
             match candidates
                 .into_iter()
                 .min_by_key(|(result, ..)| result.map(|translated| translated.offset))
             {
-                Some((Some(translated), other, ids)) => {
-                    let Translated { offset: target_offset, repeated } = translated;
+                Some((Some(translated), target_partition, ids)) => {
+                    let Translated { offset: target_offset, max_rereads } = translated;
                     let position =
-                        GroupPosition { source_offset: offset, target_offset, ids, repeated };
-                    if let Some(&end) = self.foreign_records.get(&other).filter(|_| !is_copied_back)
+                        GroupPosition { source_offset: offset, target_offset, ids, max_rereads };
+                    if let Some(&end) =
+                        self.foreign_records.get(&target_partition).filter(|_| !is_bidirectional)
                     {
-                        let foreign_records = ForeignRecords { end, translated: target_offset };
-                        translation.foreign_records.insert(other.clone(), foreign_records);
+                        let foreign_records =
+                            ForeignRecords { end, translated_offset: target_offset };
+                        translation
+                            .foreign_records
+                            .insert(target_partition.clone(), foreign_records);
                     }
-                    translation.positions.insert(other, position);
+                    translation.positions.insert(target_partition, position);
                 }
                 _ if is_selected || is_on_target => {
-                    translation.untranslated = translation.untranslated.saturating_add(offset);
+                    translation.untranslated_offsets =
+                        translation.untranslated_offsets.saturating_add(offset);
                 }
                 _ => {}
             }

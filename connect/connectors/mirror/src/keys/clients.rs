@@ -15,22 +15,23 @@ pub(crate) struct Prefixes {
     /// Tune the consumer; later ones win.
     pub(crate) consumer: &'static [&'static str],
     /// Tune Java's other clients.
-    pub(crate) others: &'static [&'static str],
+    pub(crate) other_clients: &'static [&'static str],
 }
 
 pub(crate) const SOURCE: Prefixes = Prefixes {
     cluster: "source.cluster.",
     consumer: &["consumer.", "source.consumer."],
-    others: &["admin.", "producer.", "source.admin.", "source.producer."],
+    other_clients: &["admin.", "producer.", "source.admin.", "source.producer."],
 };
 pub(crate) const TARGET: Prefixes = Prefixes {
     cluster: "target.cluster.",
     consumer: &["target.consumer."],
-    others: &["admin.", "producer.", "target.admin.", "target.producer."],
+    other_clients: &["admin.", "producer.", "target.admin.", "target.producer."],
 };
 pub(crate) const SRC: Prefixes =
-    Prefixes { cluster: "src.kafka.", consumer: &["src.consumer."], others: &[] };
-pub(crate) const DEST: Prefixes = Prefixes { cluster: "dest.kafka.", consumer: &[], others: &[] };
+    Prefixes { cluster: "src.kafka.", consumer: &["src.consumer."], other_clients: &[] };
+pub(crate) const DEST: Prefixes =
+    Prefixes { cluster: "dest.kafka.", consumer: &[], other_clients: &[] };
 
 macro_rules! file_keys {
     ($($prefix:literal),+) => {

@@ -2,11 +2,11 @@
 
 mod connectors;
 
-use connect_api::config::ConfigType::{Boolean, Class, List, String as Text};
-use connect_api::config::{ConfigDef, ConfigKey, Importance, Validator};
+use connect_api::config::ConfigType::{Boolean, Class, List};
+use connect_api::config::{ConfigDef, ConfigKey, ConfigType, Importance, Validator};
 
 use super::clients::{self, SOURCE, TARGET};
-use super::{converters, define_all, key, one_of, optional};
+use super::{converter_keys, define_all, key, one_of, optional};
 pub(crate) use connectors::{checkpoint, heartbeat, source};
 
 pub(crate) const ENABLED: &str = "enabled";
@@ -21,7 +21,7 @@ pub(crate) const SYNCS_LOCATION: &str = "offset-syncs.topic.location";
 pub(crate) const LOCAL_CONFIGS: &str = ".*\\.replication\\.throttled\\.replicas, message\\.timestamp\\.(type|before.*|difference.*), \
     unclean\\.leader\\.election\\.enable, min\\.insync\\.replicas";
 
-fn policy(class: &str) -> Result<(), String> {
+fn validate_policy_class(class: &str) -> Result<(), String> {
     let names = ["Default", "Identity", "Legacy"].map(|name| format!("{name}ReplicationPolicy"));
     let is_known = names.iter().any(|name| class.rsplit('.').next() == Some(name));
     let reason = "this worker loads no Java classes; name DefaultReplicationPolicy or IdentityReplicationPolicy";
@@ -38,23 +38,30 @@ fn custom_class_key(name: &str) -> ConfigKey {
     optional(name, Class, "Only Kafka's default class is possible.").check(Validator::Custom(check))
 }
 
-/// The keys that [`crate::filter::NameSet::excluded`] reads.
-fn excluded(subject: &str, default: &str, doc: &str) -> ConfigDef {
+/// The keys that [`crate::filter::NameSet::from_exclude_key`] reads.
+fn exclude_keys(subject: &str, default: &str, doc: &str) -> ConfigDef {
     let name = format!("{subject}.exclude");
-    let old = optional(&format!("{subject}.blacklist"), List, &format!("An older name of {name}."));
-    define_all([key(&name, List, default, doc), old])
+    let legacy_key =
+        optional(&format!("{subject}.blacklist"), List, &format!("An older name of {name}."));
+    define_all([key(&name, List, default, doc), legacy_key])
 }
 
-fn common() -> ConfigDef {
+fn common_keys() -> ConfigDef {
     let default_policy = "org.apache.kafka.connect.mirror.DefaultReplicationPolicy";
-    let policies = "DefaultReplicationPolicy puts the source's alias before the name of each copy; IdentityReplicationPolicy keeps the name.";
+    let policy_doc = "DefaultReplicationPolicy puts the source's alias before the name of each copy; IdentityReplicationPolicy keeps the name.";
     define_all([
-        ConfigKey::required(SOURCE_ALIAS, Text)
+        ConfigKey::required(SOURCE_ALIAS, ConfigType::String)
             .doc(Importance::High, "A name for the source cluster."),
-        key(TARGET_ALIAS, Text, "target", "A name for the worker's cluster."),
+        key(TARGET_ALIAS, ConfigType::String, "target", "A name for the worker's cluster."),
         key(ENABLED, Boolean, "true", "With false the connector has no tasks."),
-        key(POLICY, Class, default_policy, policies).check(Validator::Custom(policy)),
-        key(SEPARATOR, Text, ".", "The separator between the alias and the topic name."),
+        key(POLICY, Class, default_policy, policy_doc)
+            .check(Validator::Custom(validate_policy_class)),
+        key(
+            SEPARATOR,
+            ConfigType::String,
+            ".",
+            "The separator between the alias and the topic name.",
+        ),
         key(
             INTERNAL_SEPARATOR,
             Boolean,
@@ -64,19 +71,19 @@ fn common() -> ConfigDef {
         custom_class_key("forwarding.admin.class"),
     ])
     .extend(clients::target(TARGET))
-    .extend(converters())
+    .extend(converter_keys())
 }
 
 fn topic_keys() -> ConfigDef {
-    let location = "Which cluster has the topic of offset syncs: source or target. All connectors between two clusters need the same.";
+    let location_doc = "Which cluster has the topic of offset syncs: source or target. All connectors between two clusters need the same.";
     let keys = define_all([
         key("topics", List, ".*", "Regular expressions for the topics to copy."),
         custom_class_key("topic.filter.class"),
-        key(SYNCS_LOCATION, Text, "source", location)
+        key(SYNCS_LOCATION, ConfigType::String, "source", location_doc)
             .check(Validator::Custom(|value| one_of(value, &["source", "target"]))),
     ]);
     let doc = "Regular expressions for topics that are not copied.";
-    clients::source(SOURCE).extend(common()).extend(keys).extend(excluded(
+    clients::source(SOURCE).extend(common_keys()).extend(keys).extend(exclude_keys(
         "topics",
         "mm2.*\\.internal, .*\\.replica, __.*",
         doc,

@@ -24,7 +24,7 @@ pub(crate) fn interval(parsed: &Parsed, subject: &str) -> Option<Duration> {
     parsed.is_true(&format!("{subject}.enabled")).then_some(interval)
 }
 
-pub(crate) fn replicas(parsed: &Parsed, key: &str) -> i16 {
+pub(crate) fn replication_factor(parsed: &Parsed, key: &str) -> i16 {
     parsed.int(key).and_then(|count| i16::try_from(count).ok()).unwrap_or(-1)
 }
 
@@ -41,7 +41,7 @@ fn define_all(keys: impl IntoIterator<Item = ConfigKey>) -> ConfigDef {
 }
 
 /// The two keys of [`interval`].
-fn periodic(subject: &str, is_enabled: bool, seconds: &str, doc: &str) -> ConfigDef {
+fn periodic_keys(subject: &str, is_enabled: bool, seconds: &str, doc: &str) -> ConfigDef {
     let enabled = format!("{subject}.enabled");
     let interval_doc = format!("Seconds between two rounds of {enabled}.");
     define_all([
@@ -50,7 +50,7 @@ fn periodic(subject: &str, is_enabled: bool, seconds: &str, doc: &str) -> Config
     ])
 }
 
-fn replication_factor(name: &str, subject: &str) -> ConfigKey {
+fn replication_factor_key(name: &str, subject: &str) -> ConfigKey {
     let doc = format!("Replicas of {subject}; -1 for the cluster's default.");
     key(name, ConfigType::Short, "-1", &doc).check(Validator::at_least(-1))
 }
@@ -67,7 +67,7 @@ fn require_byte_array_converter(class: &str) -> Result<(), String> {
 }
 
 /// The worker takes these defaults in place of its own converters.
-fn converters() -> ConfigDef {
+fn converter_keys() -> ConfigDef {
     let bytes = "org.apache.kafka.connect.converters.ByteArrayConverter";
     let doc = "Only ByteArrayConverter is supported, regardless of the worker's default.";
     define_all(["key.converter", "value.converter", "header.converter"].map(|name| {
@@ -76,7 +76,7 @@ fn converters() -> ConfigDef {
     }))
 }
 
-fn provenance() -> ConfigKey {
+fn provenance_key() -> ConfigKey {
     let doc = "Add the header __replicator_id to each copy, so that replication in the opposite direction \
      does not copy it back.";
     key(PROVENANCE, ConfigType::Boolean, "false", doc)

@@ -8,7 +8,7 @@ use security::quota::{Entity, Filter};
 
 use super::Migration;
 use crate::error::ClusterError;
-use crate::source::acls::{create_missing, matching};
+use crate::source::acls::{create_missing, list_acls};
 
 impl Migration {
     /// Creates all of the source's ACLs on the target, and deletes none. Returns the omission.
@@ -17,10 +17,10 @@ impl Migration {
             return Ok(Some("ACLs: skipped on request".to_owned()));
         }
         let (all, target) = (AclFilter::any(), self.target.admin());
-        let Some(desired) = matching(&self.source.admin(), &all, "source").await? else {
+        let Some(desired) = list_acls(&self.source.admin(), &all, "source").await? else {
             return Ok(None);
         };
-        let Some(existing) = matching(&target, &all, "target").await? else {
+        let Some(existing) = list_acls(&target, &all, "target").await? else {
             let omission = format!("{} ACLs: the target has no authorizer", desired.len());
             return Ok((!desired.is_empty()).then_some(omission));
         };

@@ -43,7 +43,8 @@ impl Migration {
         let advancing = activity.ends.observe(ends, Instant::now());
         self.trim(topics, &logs).await?;
         let groups = self.sync_groups(&logs, &mut status).await?;
-        (status.partitions, status.groups) = (logs.len(), groups.len());
+        status.partitions = logs.len();
+        status.groups = groups.len();
         let committing = activity.groups.observe(groups, Instant::now());
 
         for (partition, log) in logs {
@@ -52,7 +53,7 @@ impl Migration {
                 status.remaining_offsets.saturating_add(log.remaining_offsets());
             if advancing.binary_search(&partition).is_ok() {
                 status.blockers.push(Blocker::Advancing(partition));
-            } else if log.stable < log.source.end {
+            } else if log.last_stable_offset < log.source.end {
                 status.blockers.push(Blocker::OpenTransaction(partition));
             } else if log.is_behind() {
                 status.blockers.push(Blocker::Behind(partition));

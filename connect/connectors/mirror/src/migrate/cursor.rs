@@ -34,7 +34,7 @@ impl Cursor {
     ) -> Result<Bytes, MigrateError> {
         // The consumer rewinds automatically if a new leader has truncated the log.
         if position < self.position {
-            return Err(self.truncated(position));
+            return Err(self.truncation_error(position));
         }
         let mut out = BytesMut::new();
         for records in polled {
@@ -46,7 +46,7 @@ impl Cursor {
             let Some(batch) = batch else { continue };
             let header = batch.header();
             if header.base_offset < self.end {
-                return Err(self.truncated(header.base_offset));
+                return Err(self.truncation_error(header.base_offset));
             }
             self.timestamp_ms = header.max_timestamp;
             self.skip_to(header.base_offset, &mut out);
@@ -63,7 +63,7 @@ impl Cursor {
         self.end = self.end.max(offset);
     }
 
-    fn truncated(&self, offset: i64) -> MigrateError {
+    fn truncation_error(&self, offset: i64) -> MigrateError {
         MigrateError::Truncated { partition: self.partition.clone(), copied: self.end, offset }
     }
 }

@@ -65,7 +65,10 @@ impl Migration {
     /// Waits for the leaders, because producers do not retry a write that import mode rejects.
     async fn wait_until_writable(&self) -> Result<(), MigrateError> {
         let deadline = Instant::now() + VISIBILITY_TIMEOUT;
-        while !Importer::new(self.target.clone(), &self.topics().await?).is_released().await? {
+        while !Importer::new(self.target.clone(), &self.topics().await?)
+            .has_left_import_mode()
+            .await?
+        {
             if Instant::now() > deadline {
                 let action = "confirm that the topics are writable".to_owned();
                 return Err(ClusterError::Timeout(action).into());

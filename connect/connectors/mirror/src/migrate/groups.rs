@@ -76,7 +76,7 @@ fn changes(
     existing: &Positions,
     logs: &Logs,
 ) -> Vec<(TopicPartition, i64, Str)> {
-    let is_due = |(partition, position): &(&TopicPartition, &(i64, Str))| {
+    let needs_commit = |(partition, position): &(&TopicPartition, &(i64, Str))| {
         let (Some(log), existing) = (logs.get(*partition), existing.get(*partition)) else {
             return false;
         };
@@ -86,8 +86,9 @@ fn changes(
         let may_change = log.is_importing || existing.is_none_or(|current| current.0 < position.0);
         is_valid && may_change && existing != Some(*position)
     };
-    let due = desired.iter().filter(is_due);
-    due.map(|(partition, (offset, metadata))| (partition.clone(), *offset, metadata.clone()))
+    let to_commit = desired.iter().filter(needs_commit);
+    to_commit
+        .map(|(partition, (offset, metadata))| (partition.clone(), *offset, metadata.clone()))
         .collect()
 }
 
@@ -147,7 +148,7 @@ mod tests {
         ] {
             let log = Log {
                 source: 0..9,
-                stable: 9,
+                last_stable_offset: 9,
                 target: 0..copied,
                 is_importing,
                 is_compacted: false,

@@ -47,7 +47,7 @@ impl<'a> Importer<'a> {
     }
 
     /// Returns whether every leader has left import mode. The request for this has no batches.
-    pub(super) async fn is_released(&self) -> Result<bool, ClusterError> {
+    pub(super) async fn has_left_import_mode(&self) -> Result<bool, ClusterError> {
         let partitions = self.topics.values().flat_map(|topic| topic.partitions());
         let errors =
             self.send(partitions.map(|partition| (partition, Bytes::new())).collect()).await?;

@@ -15,7 +15,7 @@ use crate::source::connection::bounds;
 pub(super) struct Log {
     pub(super) source: Range<i64>,
     /// The source's last stable offset.
-    pub(super) stable: i64,
+    pub(super) last_stable_offset: i64,
     pub(super) target: Range<i64>,
     pub(super) is_importing: bool,
     pub(super) is_compacted: bool,
@@ -25,8 +25,8 @@ pub(super) type Logs = BTreeMap<TopicPartition, Log>;
 
 impl Log {
     /// Returns the offsets that can be read on both clusters.
-    pub(super) fn shared(&self) -> Range<i64> {
-        self.source.start.max(self.target.start)..self.stable.min(self.target.end)
+    pub(super) fn overlap(&self) -> Range<i64> {
+        self.source.start.max(self.target.start)..self.last_stable_offset.min(self.target.end)
     }
 
     pub(super) fn is_behind(&self) -> bool {
@@ -59,10 +59,12 @@ impl Migration {
         let ids: Vec<TopicPartition> =
             partitions.iter().map(|(partition, _)| partition.clone()).collect();
         let mut targets = offset_bounds(&self.target.admin(), &ids, "target").await?;
-        let stable = self.source.admin().last_stable_offsets(&ids).await;
+        let stable_offsets = self.source.admin().last_stable_offsets(&ids).await;
         let mut sources = offset_bounds(&self.source.admin(), &ids, "source").await?;
         let mut logs = Logs::new();
-        for ((partition, topic), (_, stable)) in partitions.into_iter().zip(stable) {
+        for ((partition, topic), (_, last_stable_offset)) in
+            partitions.into_iter().zip(stable_offsets)
+        {
             let action = format!("list the offsets of {partition}");
             let bounds = sources.remove(&partition).zip(targets.remove(&partition));
             let (source, target) =
@@ -72,8 +74,11 @@ impl Migration {
                 let (copied, offset) = (target.end, source.end);
                 return Err(MigrateError::Truncated { partition, copied, offset });
             }
-            let stable = stable.context(&action)?;
-            logs.insert(partition, Log { source, stable, target, is_importing, is_compacted });
+            let last_stable_offset = last_stable_offset.context(&action)?;
+            logs.insert(
+                partition,
+                Log { source, last_stable_offset, target, is_importing, is_compacted },
+            );
         }
         Ok(logs)
     }

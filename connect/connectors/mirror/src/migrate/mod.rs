@@ -110,12 +110,13 @@ impl Migration {
         options: MigrateOptions,
     ) -> Result<Self, MigrateError> {
         let topic_filter = Filter {
-            included: names("topics", &options.topics)?,
-            excluded: names("excluded topics", &options.excluded_topics)?,
+            included: compile_patterns("topics", &options.topics)?,
+            excluded: compile_patterns("excluded topics", &options.excluded_topics)?,
         };
-        let excluded_groups = names("excluded groups", &options.excluded_groups)?;
-        let excluded = names("configs", &LOCAL_CONFIGS)?;
-        let config_rules = ConfigRules { excluded, has_defaults: false, has_append_time: false };
+        let excluded_groups = compile_patterns("excluded groups", &options.excluded_groups)?;
+        let excluded = compile_patterns("configs", &LOCAL_CONFIGS)?;
+        let config_rules =
+            ConfigRules { excluded, copies_defaults: false, uses_log_append_time: false };
         let source_id = cluster_id(&source).await.context("reach the source")?;
         if cluster_id(&target).await.context("reach the target")? == source_id {
             return Err(MigrateError::SameCluster { cluster_id: source_id });
@@ -134,8 +135,8 @@ impl Migration {
     }
 }
 
-fn names(subject: &str, patterns: &[impl AsRef<str>]) -> Result<NameSet, MigrateError> {
-    NameSet::matching(subject, patterns)
+fn compile_patterns(subject: &str, patterns: &[impl AsRef<str>]) -> Result<NameSet, MigrateError> {
+    NameSet::from_patterns(subject, patterns)
         .map_err(|problem| MigrateError::Pattern { reason: problem.message })
 }
 

@@ -12,7 +12,7 @@ use super::topics::Topic;
 use super::{MigrateError, Migration};
 use crate::POLL_WAIT;
 use crate::error::{ClusterError, ErrorContext};
-use crate::source::target_topics::{CHUNK, VISIBILITY_TIMEOUT, number};
+use crate::source::target_topics::{MAX_ITEMS_PER_REQUEST, VISIBILITY_TIMEOUT, saturating_i32};
 
 impl Migration {
     /// Returns the selected topics once each is complete and in import mode on the target.
@@ -30,7 +30,7 @@ impl Migration {
             self.check_unused(topic, known_ids).await?;
         }
         let missing: Vec<&Topic> = topics.iter().filter(|topic| topic.target.is_none()).collect();
-        for missing in missing.chunks(CHUNK) {
+        for missing in missing.chunks(MAX_ITEMS_PER_REQUEST) {
             self.create(missing).await?;
         }
         for topic in topics.iter().filter(|topic| topic.target.is_some()) {
@@ -82,7 +82,7 @@ impl Migration {
         }
         if !topic.is_complete() {
             let action = format!("add partitions to topic {name} on the target");
-            let desired = [(name.clone(), number(topic.source.partition_count()))];
+            let desired = [(name.clone(), saturating_i32(topic.source.partition_count()))];
             for (_, result) in target.create_partitions(&desired).await.context(&action)? {
                 match result {
                     // Another process has added them.
@@ -108,7 +108,7 @@ impl Migration {
             configs.insert(IMPORT_CONFIG.to_owned(), topic.origin.clone());
             NewTopic {
                 name: topic.name.clone(),
-                partitions: number(topic.source.partition_count()),
+                partitions: saturating_i32(topic.source.partition_count()),
                 replication_factor: self.options.replication_factor.unwrap_or(replicas),
                 configs,
             }

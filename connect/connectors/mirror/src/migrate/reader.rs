@@ -41,7 +41,7 @@ impl Reader {
             self.consumer.seek(partition, offsets.start).context(&action)?;
         }
         let (consumer, polled) = (&self.consumer, VecDeque::new());
-        Ok(Records { consumer, partition, unread: offsets, polled, action })
+        Ok(Records { consumer, partition, remaining: offsets, polled, action })
     }
 }
 
@@ -49,7 +49,7 @@ impl Reader {
 pub(super) struct Records<'a> {
     consumer: &'a Consumer,
     partition: &'a TopicPartition,
-    unread: Range<i64>,
+    remaining: Range<i64>,
     polled: VecDeque<ConsumerRecord>,
     action: String,
 }
@@ -58,7 +58,7 @@ impl Records<'_> {
     /// Returns the offset of the next record, or `None` at the end of the range.
     pub(super) async fn next_offset(&mut self) -> Result<Option<i64>, ClusterError> {
         let mut stalled_since = None;
-        while self.polled.is_empty() && !self.unread.is_empty() {
+        while self.polled.is_empty() && !self.remaining.is_empty() {
             if stalled_since.get_or_insert_with(Instant::now).elapsed() > STALL_TIMEOUT {
                 return Err(ClusterError::Timeout(self.action.clone()));
             }
@@ -71,10 +71,11 @@ impl Records<'_> {
                 }
                 polled => polled.context(&self.action)?.into(),
             };
-            self.polled.retain(|record| self.unread.contains(&record.offset));
+            self.polled.retain(|record| self.remaining.contains(&record.offset));
             let position = self.consumer.position(self.partition);
-            if let Some(position) = position.filter(|position| *position > self.unread.start) {
-                (self.unread.start, stalled_since) = (position, None);
+            if let Some(position) = position.filter(|position| *position > self.remaining.start) {
+                self.remaining.start = position;
+                stalled_since = None;
             }
         }
         Ok(self.polled.front().map(|record| record.offset))

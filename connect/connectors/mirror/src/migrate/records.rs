@@ -49,30 +49,30 @@ impl Migration {
         let mut cursors = assign(&consumer, logs)?;
         let mut last_sweep = Instant::now();
         loop {
-            let mut due: BTreeMap<_, Vec<_>> = BTreeMap::new();
+            let mut pending: BTreeMap<_, Vec<_>> = BTreeMap::new();
             match consumer.poll_encoded(POLL_WAIT).await {
                 Err(ConsumeError::NoPosition { partition, .. }) => {
-                    due.insert(partition, Vec::new());
+                    pending.insert(partition, Vec::new());
                 }
                 polled => {
                     for fetched in polled.context("read from the source")? {
-                        due.entry(fetched.partition).or_default().extend(fetched.batches);
+                        pending.entry(fetched.partition).or_default().extend(fetched.batches);
                     }
                 }
             }
             if last_sweep.elapsed() >= SWEEP_INTERVAL {
                 last_sweep = Instant::now();
                 for partition in cursors.keys() {
-                    due.entry(partition.clone()).or_default();
+                    pending.entry(partition.clone()).or_default();
                 }
             }
             let mut writes = Vec::new();
-            for (partition, batches) in due {
+            for (partition, batches) in pending {
                 let expected = ids.get(partition.topic.as_str()).copied().unwrap_or_default();
                 let is_recreated =
                     is_other_topic(expected, consumer.topic_id(&partition).unwrap_or_default());
                 let Some(cursor) = cursors.get_mut(&partition).filter(|_| !is_recreated) else {
-                    return Err(lost_position(&partition));
+                    return Err(lost_position_error(&partition));
                 };
                 let Some(position) = consumer.position(&partition) else {
                     self.skip_deleted(&consumer, &partition, cursor.position()).await?;
@@ -97,12 +97,12 @@ impl Migration {
             offset_bounds(&self.source.admin(), slice::from_ref(partition), "source").await?;
         match bounds.get(partition) {
             Some(offsets) if offsets.start > from => seek(consumer, partition, from, offsets.start),
-            _ => Err(lost_position(partition)),
+            _ => Err(lost_position_error(partition)),
         }
     }
 }
 
-fn lost_position(partition: &TopicPartition) -> MigrateError {
+fn lost_position_error(partition: &TopicPartition) -> MigrateError {
     MigrateError::retriable(format!("lost the position in {partition} on the source"))
 }
 

@@ -6,9 +6,9 @@ use client::{Admin, ClientError, ConfigEntry, TopicDescription, TopicPartition};
 use protocol::records::IMPORT_CONFIG;
 use protocol::{ErrorCode, Str};
 
-use super::{MigrateError, Migration, names};
+use super::{MigrateError, Migration, compile_patterns};
 use crate::error::{ClusterError, ErrorContext};
-use crate::source::target_topics::{CHUNK, number};
+use crate::source::target_topics::{MAX_ITEMS_PER_REQUEST, saturating_i32};
 
 /// A topic on one cluster.
 #[derive(Debug)]
@@ -62,7 +62,7 @@ impl Topic {
     pub(super) fn partitions(&self) -> impl Iterator<Item = TopicPartition> {
         let on_target = self.target.as_ref().map_or(0, DescribedTopic::partition_count);
         let name = Str::copy(&self.name);
-        (0..number(on_target.min(self.source.partition_count())))
+        (0..saturating_i32(on_target.min(self.source.partition_count())))
             .map(move |index| TopicPartition::new(name.clone(), index))
     }
 
@@ -101,7 +101,7 @@ impl Migration {
     pub(super) async fn check_selection(&self) -> Result<(), MigrateError> {
         let selected = self.selected(&self.source.admin(), "source").await?;
         for pattern in &self.options.topics {
-            let matching = names("topics", &[pattern])?;
+            let matching = compile_patterns("topics", &[pattern])?;
             if !selected.iter().any(|name| matching.matches(name)) {
                 return Err(MigrateError::NoTopics { pattern: pattern.clone() });
             }
@@ -138,7 +138,7 @@ async fn describe(
     side: &str,
 ) -> Result<BTreeMap<String, DescribedTopic>, ClusterError> {
     let (mut found, action) = (BTreeMap::new(), format!("describe the topics of the {side}"));
-    for names in names.chunks(CHUNK) {
+    for names in names.chunks(MAX_ITEMS_PER_REQUEST) {
         let descriptions = admin.describe_topics(names).await.context(&action)?;
         let configs = admin.describe_topic_configs(names).await.context(&action)?;
         let mut configs = BTreeMap::from_iter(configs);

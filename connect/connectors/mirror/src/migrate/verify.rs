@@ -81,8 +81,8 @@ impl Migration {
         let next = || queue.lock().next();
         let workers = self.readers().map(async |mut readers| {
             while let Some((partition, log)) = next() {
-                let shared = log.shared();
-                let tail = shared.start.max(shared.end - TAIL_OFFSETS)..shared.end;
+                let overlap = log.overlap();
+                let tail = overlap.start.max(overlap.end - TAIL_OFFSETS)..overlap.end;
                 let mut comparison = Comparison::new(log.is_compacted);
                 if let Some(mismatch) = readers.compare(partition, tail, &mut comparison).await? {
                     return Err(MigrateError::Diverged(difference(partition, mismatch)));
@@ -102,26 +102,38 @@ impl Migration {
         let mut result = Verification::default();
         let current = || self.partition_logs(vec![(partition.clone(), topic)]);
         for log in current().await?.into_values() {
-            let (shared, mut comparison) = (log.shared(), Comparison::new(log.is_compacted));
+            let (overlap, mut comparison) = (log.overlap(), Comparison::new(log.is_compacted));
             // Retention is suspended during an import, so it cannot explain a later start.
             let mut mismatch = if log.is_importing && log.target.start > log.source.start {
                 Some((log.source.start, DifferenceKind::MissingOnTarget))
             } else {
-                readers.compare(partition, shared.clone(), &mut comparison).await?
+                readers.compare(partition, overlap.clone(), &mut comparison).await?
             };
             if mismatch.is_none() && comparison.unexplained_keys() > 0 {
                 // Compaction may have used records that were written during the comparison.
                 for latest in current().await?.into_values() {
-                    let source = shared.end.max(latest.source.start)..latest.stable;
-                    let target = shared.end.max(latest.target.start)..latest.target.end;
-                    explain(&mut readers.source, partition, source, &mut comparison).await?;
-                    explain(&mut readers.target, partition, target, &mut comparison).await?;
+                    let source = overlap.end.max(latest.source.start)..latest.last_stable_offset;
+                    let target = overlap.end.max(latest.target.start)..latest.target.end;
+                    find_superseding_records(
+                        &mut readers.source,
+                        partition,
+                        source,
+                        &mut comparison,
+                    )
+                    .await?;
+                    find_superseding_records(
+                        &mut readers.target,
+                        partition,
+                        target,
+                        &mut comparison,
+                    )
+                    .await?;
                 }
                 mismatch = comparison.first_unexplained();
             }
             result.partitions = 1;
-            (result.records, result.remaining_offsets) =
-                (comparison.matched, log.remaining_offsets());
+            result.records = comparison.matched;
+            result.remaining_offsets = log.remaining_offsets();
             result.differences.extend(mismatch.map(|mismatch| difference(partition, mismatch)));
         }
         Ok(result)
@@ -168,7 +180,7 @@ impl Readers {
 }
 
 /// Looks in `offsets` for records that supersede the one-sided ones.
-async fn explain(
+async fn find_superseding_records(
     reader: &mut Reader,
     partition: &TopicPartition,
     offsets: Range<i64>,

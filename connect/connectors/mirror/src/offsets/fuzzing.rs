@@ -33,17 +33,16 @@ pub fn offset_syncs(mut data: &[u8]) -> usize {
         };
         let Some((partition, sync)) = read_sync(&record) else { continue };
         assert!(sync.run.length > 0 && sync.run.source >= 0 && sync.run.target >= 0);
-        assert!(
-            ForeignWriteMarker::from_sync(&partition, sync)
-                .is_none_or(|(original, mark)| original.partition >= 0 && mark.end > 0)
-        );
+        assert!(ForeignWriteMarker::from_sync(&partition, sync).is_none_or(
+            |(source_partition, marker)| source_partition.partition >= 0 && marker.end > 0
+        ));
         runs.add(sync);
         count += 1;
         for direction in [Direction::SourceToTarget, Direction::TargetToSource] {
             let offsets = [0, sync.run.source, sync.run.target_end(), i64::MAX];
             let mut translated =
                 offsets.iter().filter_map(|offset| runs.translate(*offset, direction));
-            assert!(translated.all(|result| result.offset >= 0 && result.repeated >= 0));
+            assert!(translated.all(|result| result.offset >= 0 && result.max_rereads >= 0));
         }
     }
     count

@@ -63,8 +63,8 @@ impl History {
                 Direction::TargetToSource => (run.target, run.source, run.length),
             })
             .rfind(|(from, ..)| *from <= offset)?;
-        let read = (offset - from).min(length);
-        Some(Translated { offset: to + read, repeated: offset - from - read })
+        let consumed = (offset - from).min(length);
+        Some(Translated { offset: to + consumed, max_rereads: offset - from - consumed })
     }
 }
 

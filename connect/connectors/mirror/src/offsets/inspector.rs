@@ -11,16 +11,16 @@ use protocol::Uuid;
 use super::gaps::GapReport;
 use super::{ForeignWriteMarker, OffsetSync, Runs, SyncLog, is_other_topic};
 use crate::error::ClusterError;
-use reading::find;
+use reading::find_record;
 
 /// A partition of a task.
 #[derive(Clone, Debug)]
 pub(crate) struct ReplicatedPartition {
-    pub(crate) original: TopicPartition,
-    pub(crate) copy: TopicPartition,
+    pub(crate) source: TopicPartition,
+    pub(crate) target: TopicPartition,
     pub(crate) target_topic_id: Uuid,
     /// The offset of the original at which the stored source offset lets the task begin.
-    pub(crate) resumed_at: Option<i64>,
+    pub(crate) resume_offset: Option<i64>,
 }
 
 pub(super) struct Inspector {
@@ -28,10 +28,10 @@ pub(super) struct Inspector {
     pub(super) partitions: Vec<ReplicatedPartition>,
     /// The offset syncs of earlier tasks, until they are needed and read; then the last one of each
     /// partition.
-    unread: Option<SyncLog>,
+    sync_log: Option<SyncLog>,
     previous_syncs: Vec<Option<OffsetSync>>,
     /// Partitions that it has marked. Their gaps are not read again.
-    is_marked: Vec<bool>,
+    has_foreign_writes: Vec<bool>,
     writes_transactions: Option<bool>,
 }
 
@@ -41,46 +41,47 @@ impl Inspector {
         log: SyncLog,
         partitions: Vec<ReplicatedPartition>,
     ) -> Inspector {
-        let (previous_syncs, is_marked) =
+        let (previous_syncs, has_foreign_writes) =
             (vec![None; partitions.len()], vec![false; partitions.len()]);
         Inspector {
             target,
             partitions,
-            unread: Some(log),
+            sync_log: Some(log),
             previous_syncs,
-            is_marked,
+            has_foreign_writes,
             writes_transactions: None,
         }
     }
 
     /// For the partition with this index. After a failure it is called again with the same.
-    pub(super) async fn mark(
+    pub(super) async fn inspect(
         &mut self,
         index: usize,
         report: &GapReport,
     ) -> Result<Option<ForeignWriteMarker>, ClusterError> {
         let mut end = None;
-        if report.lacks_marker {
+        if report.lacks_transaction_marker {
             self.writes_transactions = Some(false);
         }
-        if let Some(offset) = report.single {
+        if let Some(offset) = report.last_single_gap {
             if self.writes_transactions.is_none() {
                 self.writes_transactions = Some(!self.has_record(index, offset..offset + 1).await?);
             }
             end = (self.writes_transactions == Some(false)).then_some(offset + 1);
         }
         // A coordinator that takes over may write a marker again, so a lone gap proves nothing.
-        if let Some(gap) = &report.gap
-            && (self.is_marked[index]
-                || report.count > 1
+        if let Some(gap) = &report.last_gap
+            && (self.has_foreign_writes[index]
+                || report.gap_count > 1
                 || self.has_record(index, gap.clone()).await?)
         {
             end = end.max(Some(gap.end));
         }
-        if let (None, Some(first @ 1..)) = (end, report.first_copy) {
-            end = self.has_foreign_records_before(index, first).await?.then_some(first);
+        if let (None, Some(first_offset @ 1..)) = (end, report.first_offset) {
+            end =
+                self.has_foreign_records_before(index, first_offset).await?.then_some(first_offset);
         }
-        self.is_marked[index] |= end.is_some();
+        self.has_foreign_writes[index] |= end.is_some();
         Ok(end.map(|end| ForeignWriteMarker {
             end,
             target_topic_id: self.partitions[index].target_topic_id,
@@ -88,60 +89,71 @@ impl Inspector {
     }
 
     async fn has_record(&self, index: usize, offsets: Range<i64>) -> Result<bool, ClusterError> {
-        Ok(find(&self.target, &self.partitions[index].copy, offsets, |_| true).await?.is_some())
+        Ok(find_record(&self.target, &self.partitions[index].target, offsets, |_| true)
+            .await?
+            .is_some())
     }
 
     /// Between the last offset sync of earlier tasks and the `first` copy of this one.
     async fn has_foreign_records_before(
         &mut self,
         index: usize,
-        first: i64,
+        first_offset: i64,
     ) -> Result<bool, ClusterError> {
-        if let Some(log) = &mut self.unread {
+        if let Some(log) = &mut self.sync_log {
             log.catch_up().await?;
             let last = |partition: &ReplicatedPartition| {
-                log.syncs.get(&partition.original).and_then(Runs::last)
+                log.syncs.get(&partition.source).and_then(Runs::last)
             };
             self.previous_syncs = self.partitions.iter().map(last).collect();
-            self.unread = None;
+            self.sync_log = None;
         }
         let partition = &self.partitions[index];
-        let Some((start, copies)) = unsynced(partition, self.previous_syncs[index]) else {
+        let Some((start, max_unsynced)) = unsynced_tail(partition, self.previous_syncs[index])
+        else {
             return Ok(false);
         };
-        if first - start <= copies {
+        if first_offset - start <= max_unsynced {
             return Ok(false);
         }
-        let (target, copy, mut records) = (&self.target, &partition.copy, 0);
-        let is_too_many = |_: &ConsumerRecord| {
-            records += 1;
-            records > copies
+        let (client, target) = (&self.target, &partition.target);
+        let mut record_count = 0;
+        let exceeds_max_unsynced = |_: &ConsumerRecord| {
+            record_count += 1;
+            record_count > max_unsynced
         };
-        let Some(extra) = find(target, copy, start..first, is_too_many).await? else {
+        let Some(first_excess) =
+            find_record(client, target, start..first_offset, exceeds_max_unsynced).await?
+        else {
             return Ok(false);
         };
         // A task that was killed without exactly-once has copied more than its source offset says,
         // and this one copies that again.
-        let Some(first_copy) = find(target, copy, first..first + 1, |_| true).await? else {
+        let Some(first_record) =
+            find_record(client, target, first_offset..first_offset + 1, |_| true).await?
+        else {
             return Ok(true);
         };
-        let is_same = |record: &ConsumerRecord| {
+        let matches_first_record = |record: &ConsumerRecord| {
             (record.timestamp_ms, &record.key, &record.value)
-                == (first_copy.timestamp_ms, &first_copy.key, &first_copy.value)
+                == (first_record.timestamp_ms, &first_record.key, &first_record.value)
         };
-        Ok(find(target, copy, start..extra.offset + 1, is_same).await?.is_none())
+        Ok(find_record(client, target, start..first_excess.offset + 1, matches_first_record)
+            .await?
+            .is_none())
     }
 }
 
 /// Returns the last sync's target end and the number of unsynced copies that can follow it, or
 /// `None` if the task starts before that end.
-fn unsynced(partition: &ReplicatedPartition, last: Option<OffsetSync>) -> Option<(i64, i64)> {
+fn unsynced_tail(partition: &ReplicatedPartition, last: Option<OffsetSync>) -> Option<(i64, i64)> {
     let Some(OffsetSync { run, ids }) = last else {
-        return Some((0, partition.resumed_at.unwrap_or(0)));
+        return Some((0, partition.resume_offset.unwrap_or(0)));
     };
-    let copies = partition.resumed_at.map(|at| at - run.source_end()).filter(|count| *count >= 0);
+    let max_unsynced =
+        partition.resume_offset.map(|at| at - run.source_end()).filter(|count| *count >= 0);
     if is_other_topic(ids.target, partition.target_topic_id) {
-        return Some((0, copies.unwrap_or(0)));
+        return Some((0, max_unsynced.unwrap_or(0)));
     }
-    Some((run.target_end(), copies?))
+    Some((run.target_end(), max_unsynced?))
 }

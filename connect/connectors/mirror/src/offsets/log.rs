@@ -30,7 +30,7 @@ pub(crate) struct SyncLog {
     is_optional: bool,
     pub(crate) syncs: Syncs,
     /// The last one of each partition of an original.
-    pub(crate) marks: BTreeMap<TopicPartition, ForeignWriteMarker>,
+    pub(crate) markers: BTreeMap<TopicPartition, ForeignWriteMarker>,
 }
 
 impl SyncLog {
@@ -41,7 +41,7 @@ impl SyncLog {
             reader: None,
             is_optional: false,
             syncs: Syncs::new(),
-            marks: BTreeMap::new(),
+            markers: BTreeMap::new(),
         }
     }
 
@@ -56,8 +56,8 @@ impl SyncLog {
 
     /// Whether the flow has copied or claimed this topic.
     pub(crate) fn has_topic(&self, topic: &str) -> bool {
-        let mut later = self.syncs.range(TopicPartition::new(Str::copy(topic), i32::MIN)..);
-        later.next().is_some_and(|(partition, _)| partition.topic == topic)
+        let mut entries = self.syncs.range(TopicPartition::new(Str::copy(topic), i32::MIN)..);
+        entries.next().is_some_and(|(partition, _)| partition.topic == topic)
     }
 
     /// Reads to the topic's end. A topic that does not exist is empty.
@@ -83,7 +83,7 @@ impl SyncLog {
 
     fn add(&mut self, partition: TopicPartition, sync: OffsetSync) {
         match ForeignWriteMarker::from_sync(&partition, sync) {
-            Some(mark) => self.marks.extend([mark]),
+            Some(marker) => self.markers.extend([marker]),
             None => self.syncs.entry(partition).or_default().add(sync),
         }
     }
@@ -99,7 +99,7 @@ impl SyncLog {
         {
             self.reader = None;
             self.syncs.clear();
-            self.marks.clear();
+            self.markers.clear();
         }
         if let Some(error) = topic.error {
             let is_hidden = self.is_optional && error.code == ErrorCode::TOPIC_AUTHORIZATION_FAILED;

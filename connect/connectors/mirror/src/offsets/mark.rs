@@ -6,7 +6,7 @@ use protocol::Uuid;
 use super::{OffsetSync, Run, TopicIds};
 
 /// Partition `n` is marked by a sync of the unused partition `FIRST - n`, which compaction keeps.
-const FIRST: i32 = -2;
+const FIRST_MARKER_PARTITION: i32 = -2;
 
 /// The copy has records of other producers before the offset `end`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -16,10 +16,10 @@ pub(crate) struct ForeignWriteMarker {
 }
 
 impl ForeignWriteMarker {
-    pub(super) fn to_sync(self, original: &TopicPartition) -> (TopicPartition, OffsetSync) {
+    pub(super) fn to_sync(self, source_partition: &TopicPartition) -> (TopicPartition, OffsetSync) {
         let run = Run { source: 0, target: self.end - 1, length: 1 };
         let ids = TopicIds { target: self.target_topic_id, ..TopicIds::default() };
-        (renumbered(original), OffsetSync { run, ids })
+        (toggle_marker_partition(source_partition), OffsetSync { run, ids })
     }
 
     /// With the partition of the original. `None` for other offset syncs.
@@ -27,12 +27,15 @@ impl ForeignWriteMarker {
         key: &TopicPartition,
         sync: OffsetSync,
     ) -> Option<(TopicPartition, ForeignWriteMarker)> {
-        let mark =
+        let marker =
             ForeignWriteMarker { end: sync.run.target_end(), target_topic_id: sync.ids.target };
-        (key.partition <= FIRST).then(|| (renumbered(key), mark))
+        (key.partition <= FIRST_MARKER_PARTITION).then(|| (toggle_marker_partition(key), marker))
     }
 }
 
-fn renumbered(partition: &TopicPartition) -> TopicPartition {
-    TopicPartition::new(partition.topic.clone(), FIRST.saturating_sub(partition.partition))
+fn toggle_marker_partition(partition: &TopicPartition) -> TopicPartition {
+    TopicPartition::new(
+        partition.topic.clone(),
+        FIRST_MARKER_PARTITION.saturating_sub(partition.partition),
+    )
 }

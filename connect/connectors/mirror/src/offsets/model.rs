@@ -22,7 +22,7 @@ pub(super) enum Step {
     /// The task is killed, and the next one begins so many records earlier.
     Restart(usize),
     /// A task that was frozen writes a few records again, which begin so many records earlier.
-    Wake(usize),
+    ZombieWrite(usize),
 }
 
 pub(super) fn steps(restarts: u32) -> impl Strategy<Value = Vec<Step>> {
@@ -32,7 +32,7 @@ pub(super) fn steps(restarts: u32) -> impl Strategy<Value = Vec<Step>> {
         10 => (1..4i64).prop_map(Step::TargetGap),
         8 => Just(Step::Write),
         restarts => (0..20usize).prop_map(Step::Restart),
-        restarts => (1..40usize).prop_map(Step::Wake),
+        restarts => (1..40usize).prop_map(Step::ZombieWrite),
     ];
     vec(step, 1..1500)
 }
@@ -45,10 +45,10 @@ fn as_read(record: ProducerRecord) -> ConsumerRecord {
 #[derive(Default)]
 pub(super) struct Model {
     /// The offsets of the source's records, and the index of the next one to copy.
-    pub(super) originals: Vec<i64>,
+    pub(super) source_offsets: Vec<i64>,
     next: usize,
     /// The offset of an original and that of its copy, in the order of the target.
-    pub(super) copies: Vec<(i64, i64)>,
+    pub(super) offset_pairs: Vec<(i64, i64)>,
     pub(super) ends: (i64, i64),
     tracker: Tracker,
     pub(super) runs: Runs,
@@ -64,8 +64,8 @@ impl Model {
                 Step::SourceGap(gap) => model.ends.0 += gap,
                 Step::TargetGap(gap) => model.ends.1 += gap,
                 Step::Write => model.write(),
-                Step::Wake(_) if is_read_by_kafka => {}
-                Step::Wake(back) => model.wake(back, max_lag),
+                Step::ZombieWrite(_) if is_read_by_kafka => {}
+                Step::ZombieWrite(back) => model.zombie_write(back, max_lag),
                 Step::Restart(back) => {
                     (model.tracker, model.next) =
                         (Tracker::default(), model.next.saturating_sub(back));
@@ -73,23 +73,23 @@ impl Model {
             }
         }
         // It catches up, with one more record.
-        (model.next..=model.originals.len()).for_each(|_| model.copy(max_lag));
+        (model.next..=model.source_offsets.len()).for_each(|_| model.copy(max_lag));
         model.write();
         model
     }
 
     fn copy(&mut self, max_lag: i64) {
-        if self.next == self.originals.len() {
-            self.originals.push(self.ends.0);
+        if self.next == self.source_offsets.len() {
+            self.source_offsets.push(self.ends.0);
             self.ends.0 += 1;
         }
-        let copy = (self.originals[self.next], self.ends.1);
+        let pair = (self.source_offsets[self.next], self.ends.1);
         (self.next, self.ends.1) = (self.next + 1, self.ends.1 + 1);
-        self.copies.push(copy);
-        self.tracker.add(copy, IDS, max_lag);
+        self.offset_pairs.push(pair);
+        self.tracker.add(pair, IDS, max_lag);
     }
 
-    fn wake(&mut self, back: usize, max_lag: i64) {
+    fn zombie_write(&mut self, back: usize, max_lag: i64) {
         self.write();
         let (tracker, next) = (std::mem::take(&mut self.tracker), self.next);
         self.next = next.saturating_sub(back);

@@ -13,7 +13,7 @@ pub(crate) enum Direction {
 pub(crate) struct Translated {
     pub(crate) offset: i64,
     /// Maximum number of records that a group rereads.
-    pub(crate) repeated: i64,
+    pub(crate) max_rereads: i64,
 }
 
 /// The two histories differ only where offsets of the source were copied more than once.
@@ -48,12 +48,12 @@ impl Runs {
 
     /// Translates a committed offset. Returns `None` if it precedes all runs.
     pub(crate) fn translate(&self, offset: i64, direction: Direction) -> Option<Translated> {
-        let by_last_copy = self.to_source.translate(offset, direction);
+        let by_latest_run = self.to_source.translate(offset, direction);
         if direction == Direction::TargetToSource {
-            return by_last_copy;
+            return by_latest_run;
         }
-        let Translated { offset, repeated } = self.to_target.translate(offset, direction)?;
-        let between = by_last_copy.map_or(0, |last| (last.offset - offset).max(0));
-        Some(Translated { offset, repeated: repeated.saturating_add(between) })
+        let Translated { offset, max_rereads } = self.to_target.translate(offset, direction)?;
+        let duplicates = by_latest_run.map_or(0, |last| (last.offset - offset).max(0));
+        Some(Translated { offset, max_rereads: max_rereads.saturating_add(duplicates) })
     }
 }

@@ -15,18 +15,18 @@ proptest! {
     #[test]
     fn translation_never_skips_unread_record(steps in steps(1), max_lag in 0..30i64, kafka: bool) {
         let model = Model::run(&steps, max_lag, kafka);
-        let last_copies: BTreeMap<i64, i64> = model.copies.iter().fold(BTreeMap::new(), |mut last, item| {
+        let last_target_offsets: BTreeMap<i64, i64> = model.offset_pairs.iter().fold(BTreeMap::new(), |mut last, item| {
             last.insert(item.0, item.1);
             last
         });
         for offset in (0..=model.ends.0).step_by(3) {
             let Some(translated) = model.runs.translate(offset, Direction::SourceToTarget) else { continue };
-            prop_assert!(last_copies.range(offset..).all(|(_, copy)| translated.offset <= *copy));
+            prop_assert!(last_target_offsets.range(offset..).all(|(_, target_offset)| translated.offset <= *target_offset));
         }
         for offset in (0..=model.ends.1).step_by(3) {
             let Some(translated) = model.runs.translate(offset, Direction::TargetToSource) else { continue };
-            let read = model.copies.iter().filter(|item| item.1 < offset).map(|item| item.0).max();
-            if let Some(unread) = model.originals.iter().find(|original| Some(**original) > read) {
+            let read = model.offset_pairs.iter().filter(|item| item.1 < offset).map(|item| item.0).max();
+            if let Some(unread) = model.source_offsets.iter().find(|source_offset| Some(**source_offset) > read) {
                 prop_assert!(translated.offset <= *unread);
             }
         }
@@ -42,10 +42,10 @@ proptest! {
     #[test]
     fn reread_count_is_within_reported_bound(steps in steps(0), max_lag in 0..30i64) {
         let model = Model::run(&steps, max_lag, false);
-        for offset in model.originals.iter().copied().step_by(3) {
+        for offset in model.source_offsets.iter().copied().step_by(3) {
             let translated = model.runs.translate(offset, Direction::SourceToTarget).unwrap();
-            let again = model.copies.iter().filter(|item| item.0 < offset && item.1 >= translated.offset);
-            prop_assert!(again.count() as i64 <= translated.repeated);
+            let reread = model.offset_pairs.iter().filter(|item| item.0 < offset && item.1 >= translated.offset);
+            prop_assert!(reread.count() as i64 <= translated.max_rereads);
         }
     }
 
@@ -78,7 +78,7 @@ fn translates_exactly_within_run_and_drops_runs_of_recreated_topic() {
     runs.add(OffsetSync { run: Run { source: 10, target: 0, length: 100 }, ids: ids(1) });
     assert_eq!(
         runs.translate(37, Direction::SourceToTarget),
-        Some(Translated { offset: 27, repeated: 0 })
+        Some(Translated { offset: 27, max_rereads: 0 })
     );
     assert_eq!(runs.translate(9, Direction::SourceToTarget), None);
     runs.add(OffsetSync { run: Run { source: 500, target: 100, length: 1 }, ids: ids(2) });
@@ -95,12 +95,18 @@ fn duplicate_copy_applies_only_after_catching_up() {
     // Of a frozen task, of one that has restarted, or of a source that was truncated.
     runs.add(sync(100, 200, 10));
     assert_eq!(to(&runs, 150, Direction::SourceToTarget).offset, 150);
-    assert_eq!(to(&runs, 200, Direction::SourceToTarget), Translated { offset: 200, repeated: 10 });
+    assert_eq!(
+        to(&runs, 200, Direction::SourceToTarget),
+        Translated { offset: 200, max_rereads: 10 }
+    );
     assert_eq!(to(&runs, 210, Direction::TargetToSource).offset, 110);
 
     let mut with_successor = runs.clone();
     with_successor.add(sync(200, 210, 10));
     assert_eq!(to(&with_successor, 150, Direction::SourceToTarget).offset, 150);
     runs.add(sync(100, 200, 100));
-    assert_eq!(to(&runs, 150, Direction::SourceToTarget), Translated { offset: 250, repeated: 0 });
+    assert_eq!(
+        to(&runs, 150, Direction::SourceToTarget),
+        Translated { offset: 250, max_rereads: 0 }
+    );
 }

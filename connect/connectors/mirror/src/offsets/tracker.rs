@@ -4,7 +4,7 @@
 use super::{OffsetSync, Run, TopicIds};
 
 /// Runs that have ended and wait for the writer, at most.
-const MAX_WAITING: usize = 64;
+const MAX_PENDING: usize = 64;
 
 #[derive(Debug, Default)]
 pub(super) struct Tracker {
@@ -14,7 +14,7 @@ pub(super) struct Tracker {
     /// The end of the last run that was chosen, on the source. None before the first, and after the
     /// task has gone back.
     selected_end: Option<i64>,
-    waiting: Vec<OffsetSync>,
+    pending: Vec<OffsetSync>,
 }
 
 impl Tracker {
@@ -28,17 +28,17 @@ impl Tracker {
                 return;
             }
             Some(ended) if ended.ids != ids || source < ended.run.source_end() => {
-                self.waiting.clear();
+                self.pending.clear();
                 self.selected_end = None;
             }
             Some(ended) if !was_taken => {
                 let end = ended.run.source_end();
                 if self.selected_end.is_none_or(|selected| end - selected >= max_lag) {
                     // The oldest stays: it may say that the task has gone back.
-                    if self.waiting.len() >= MAX_WAITING {
-                        self.waiting.remove(1);
+                    if self.pending.len() >= MAX_PENDING {
+                        self.pending.remove(1);
                     }
-                    self.waiting.push(*ended);
+                    self.pending.push(*ended);
                     self.selected_end = Some(end);
                 }
             }
@@ -49,9 +49,10 @@ impl Tracker {
 
     /// The syncs to write now. The last one ends with the last acknowledged record.
     pub(super) fn take(&mut self) -> Vec<OffsetSync> {
-        let mut syncs = std::mem::take(&mut self.waiting);
+        let mut syncs = std::mem::take(&mut self.pending);
         if let Some(newest) = self.newest.filter(|_| !self.is_taken) {
-            (self.is_taken, self.selected_end) = (true, Some(newest.run.source_end()));
+            self.is_taken = true;
+            self.selected_end = Some(newest.run.source_end());
             syncs.push(newest);
         }
         syncs

@@ -20,7 +20,7 @@ use crate::formats::write_sync;
 
 const INTERVAL: Duration = Duration::from_millis(200);
 /// How long a task that stops waits for its last syncs.
-const STOP_WAIT: Duration = Duration::from_secs(2);
+const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
 struct Shared {
@@ -33,9 +33,9 @@ pub(crate) struct SyncWriter {
     shared: Arc<Mutex<Shared>>,
     max_lag: i64,
     /// Calls of acknowledgements so far.
-    calls: u64,
+    ack_batch: u64,
     stop: CancellationToken,
-    running: AbortOnDropHandle<()>,
+    task: AbortOnDropHandle<()>,
 }
 
 impl SyncWriter {
@@ -50,15 +50,15 @@ impl SyncWriter {
         let inspector =
             Inspector::new(target.clone(), SyncLog::for_flow(flow, source, target), partitions);
         let (client, stop) = (flow.syncs_cluster(source, target).clone(), CancellationToken::new());
-        let running =
+        let task =
             run(client, flow.syncs_topic().into(), inspector, Arc::clone(&shared), stop.clone());
-        let running = AbortOnDropHandle::new(tokio::spawn(running));
-        SyncWriter { shared, max_lag, calls: 0, stop, running }
+        let task = AbortOnDropHandle::new(tokio::spawn(task));
+        SyncWriter { shared, max_lag, ack_batch: 0, stop, task }
     }
 
     /// The next records are those of another call of acknowledgements.
-    pub(crate) fn begin_call(&mut self) {
-        self.calls += 1;
+    pub(crate) fn begin_ack_batch(&mut self) {
+        self.ack_batch += 1;
     }
 
     /// Adds copied records of the partition with this index. `offsets` are those of each record and
@@ -72,7 +72,7 @@ impl SyncWriter {
         let mut shared = self.shared.lock();
         let Some((tracker, gaps)) = shared.trackers.get_mut(index) else { return };
         for (source, target) in offsets {
-            gaps.add(target, self.calls);
+            gaps.add(target, self.ack_batch);
             if target >= 0 {
                 tracker.add((source, target), ids, self.max_lag);
             }
@@ -85,7 +85,7 @@ impl SyncWriter {
 
     pub(crate) async fn stop(self) {
         self.stop.cancel();
-        if tokio::time::timeout(STOP_WAIT, self.running).await.is_err() {
+        if tokio::time::timeout(STOP_TIMEOUT, self.task).await.is_err() {
             tracing::warn!("the last offset syncs were not written");
         }
     }
@@ -99,7 +99,7 @@ async fn run(
     stop: CancellationToken,
 ) {
     let mut producer = sync_producer(&client);
-    let wait_after = |failure: String| {
+    let report_and_back_off = |failure: String| {
         tracing::warn!(failure, "trying again");
         shared.lock().failure = Some(failure);
         tokio::time::sleep(RETRY_WAIT)
@@ -114,19 +114,22 @@ async fn run(
             .collect();
         let mut records = Vec::new();
         for (index, (syncs, report)) in taken.into_iter().enumerate() {
-            let mark = loop {
-                match inspector.mark(index, &report).await {
-                    Ok(mark) => break mark,
-                    Err(failure) => wait_after(format!("offset syncs wait: {failure}")).await,
+            let marker = loop {
+                match inspector.inspect(index, &report).await {
+                    Ok(marker) => break marker,
+                    Err(failure) => {
+                        report_and_back_off(format!("offset syncs wait: {failure}")).await;
+                    }
                 }
             };
-            let original = &inspector.partitions[index].original;
-            let mark = mark.map(|mark| mark.to_sync(original));
-            records.extend(mark.map(|(key, sync)| write_sync(&topic, &key, sync)));
-            records.extend(syncs.into_iter().map(|sync| write_sync(&topic, original, sync)));
+            let source_partition = &inspector.partitions[index].source;
+            let marker = marker.map(|marker| marker.to_sync(source_partition));
+            records.extend(marker.map(|(key, sync)| write_sync(&topic, &key, sync)));
+            records
+                .extend(syncs.into_iter().map(|sync| write_sync(&topic, source_partition, sync)));
         }
         while let Err(error) = send(&producer, &records).await {
-            wait_after(format!("cannot write offset syncs to {topic}: {error}")).await;
+            report_and_back_off(format!("cannot write offset syncs to {topic}: {error}")).await;
             producer = sync_producer(&client);
         }
         shared.lock().failure = None;

@@ -7,7 +7,7 @@ use protocol::ErrorCode;
 use security::acl::{Acl, AclFilter, Operation, PatternType, Permission, ResourceType, WILDCARD};
 
 use super::selector::Naming;
-use super::target_topics::{CHUNK, TargetTopics};
+use super::target_topics::{MAX_ITEMS_PER_REQUEST, TargetTopics};
 use crate::error::{ClusterError, ErrorContext};
 
 /// Translates an ACL. Write denials are dropped, since they could lock out the worker.
@@ -36,9 +36,14 @@ fn matching_topics<'a>(acl: &Acl, topics: &'a [String]) -> &'a [String] {
 }
 
 /// `topics` are sorted.
-pub(super) async fn copy(copies: &TargetTopics<'_>, topics: &[String]) -> Result<(), ClusterError> {
-    let Some(originals) = acls_for_topics(&copies.source, "source").await? else { return Ok(()) };
-    let copied = originals.iter().flat_map(|acl| {
+pub(super) async fn sync(
+    target_topics: &TargetTopics<'_>,
+    topics: &[String],
+) -> Result<(), ClusterError> {
+    let Some(source_acls) = acls_for_topics(&target_topics.source, "source").await? else {
+        return Ok(());
+    };
+    let copied = source_acls.iter().flat_map(|acl| {
         let literal = |topic: &String| Acl {
             resource_name: topic.clone(),
             pattern_type: PatternType::Literal,
@@ -47,15 +52,15 @@ pub(super) async fn copy(copies: &TargetTopics<'_>, topics: &[String]) -> Result
         matching_topics(acl, topics).iter().map(literal)
     });
     let desired: BTreeSet<Acl> =
-        copied.filter_map(|acl| translate_acl(acl, &copies.settings.naming)).collect();
+        copied.filter_map(|acl| translate_acl(acl, &target_topics.settings.naming)).collect();
     if desired.is_empty() {
         return Ok(());
     }
-    let Some(existing) = acls_for_topics(&copies.target, "target").await? else {
+    let Some(existing) = acls_for_topics(&target_topics.target, "target").await? else {
         tracing::warn!("the target has no authorizer, so ACLs are not copied");
         return Ok(());
     };
-    create_missing(&copies.target, &desired, &existing).await
+    create_missing(&target_topics.target, &desired, &existing).await
 }
 
 /// Creates denials first, so that no principal has more access in between than at the end.
@@ -66,7 +71,7 @@ pub(crate) async fn create_missing(
 ) -> Result<(), ClusterError> {
     let (denials, grants): (Vec<Acl>, Vec<Acl>) =
         desired.difference(existing).cloned().partition(|acl| acl.permission == Permission::Deny);
-    for acls in denials.chunks(CHUNK).chain(grants.chunks(CHUNK)) {
+    for acls in denials.chunks(MAX_ITEMS_PER_REQUEST).chain(grants.chunks(MAX_ITEMS_PER_REQUEST)) {
         target.create_acls(acls).await.context("create ACLs on the target")?;
     }
     Ok(())
@@ -75,11 +80,11 @@ pub(crate) async fn create_missing(
 async fn acls_for_topics(admin: &Admin, side: &str) -> Result<Option<BTreeSet<Acl>>, ClusterError> {
     let mut filter = AclFilter::any();
     filter.resource_type = Some(ResourceType::Topic);
-    matching(admin, &filter, side).await
+    list_acls(admin, &filter, side).await
 }
 
 /// Returns `None` for a cluster without an authorizer.
-pub(crate) async fn matching(
+pub(crate) async fn list_acls(
     admin: &Admin,
     filter: &AclFilter,
     side: &str,
@@ -99,14 +104,11 @@ mod tests {
     #[test]
     fn source_write_denial_is_not_replicated() {
         let naming = Naming::Format("${topic}".to_owned());
-        let denying = |operation| Acl {
+        let deny = |operation| Acl {
             permission: Permission::Deny,
             ..Acl::allow(&"User:*".parse().unwrap(), operation, ResourceType::Topic, "orders")
         };
-        assert_eq!(translate_acl(denying(Operation::Write), &naming), None);
-        assert_eq!(
-            translate_acl(denying(Operation::Read), &naming),
-            Some(denying(Operation::Read))
-        );
+        assert_eq!(translate_acl(deny(Operation::Write), &naming), None);
+        assert_eq!(translate_acl(deny(Operation::Read), &naming), Some(deny(Operation::Read)));
     }
 }

@@ -6,19 +6,19 @@ use client::{TopicPartition, partition_for_key};
 use connect_api::config::{Config, ConfigProblem};
 use protocol::{Str, Uuid};
 
-use super::target_topics::number;
+use super::target_topics::saturating_i32;
 use crate::error::summary;
 
 /// Kafka's key: `orders-0,orders-1`.
 const PARTITIONS: &str = "task.assigned.partitions";
 /// The ids of the copies, by the names of their originals: `orders:ID`.
-const COPY_IDS: &str = "task.target.topic.ids";
+const TARGET_TOPIC_IDS: &str = "task.target.topic.ids";
 const TARGET_ID: &str = "task.target.cluster.id";
 const NOTE: &str = "task.note";
 
 /// A topic whose copy exists.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) struct Planned {
+pub(super) struct PlannedTopic {
     pub(super) partitions: i32,
     pub(super) target_topic_id: Uuid,
 }
@@ -26,7 +26,7 @@ pub(super) struct Planned {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct Plan {
     pub(super) target_id: String,
-    pub(super) topics: BTreeMap<String, Planned>,
+    pub(super) topics: BTreeMap<String, PlannedTopic>,
     /// Status messages, such as the reasons for skipped topics.
     pub(super) notes: Vec<String>,
 }
@@ -37,28 +37,32 @@ impl Plan {
     /// Assignments are sticky: tasks overlap during a restart, and two writers to one partition
     /// would treat each other as foreign producers.
     pub(super) fn task_configs(&self, config: &Config, max_tasks: u32) -> Vec<Config> {
-        let partitions: Vec<(&String, &Planned, i32)> = (self.topics.iter())
+        let partitions: Vec<(&String, &PlannedTopic, i32)> = (self.topics.iter())
             .flat_map(|(name, topic)| {
                 (0..topic.partitions).map(move |partition| (name, topic, partition))
             })
             .collect();
         let tasks = partitions.len().min(max_tasks as usize).max(1);
-        let mut shares = vec![Vec::new(); tasks];
+        let mut assignments = vec![Vec::new(); tasks];
         for (name, topic, partition) in partitions {
-            let first = partition_for_key(name.as_bytes(), number(tasks));
-            shares[(first as usize + partition as usize) % tasks].push((name, topic, partition));
+            let first = partition_for_key(name.as_bytes(), saturating_i32(tasks));
+            assignments[(first as usize + partition as usize) % tasks]
+                .push((name, topic, partition));
         }
         let task_config = |task: usize| {
-            let share = shares[task].iter();
-            let names: Vec<String> =
-                share.clone().map(|(name, _, partition)| format!("{name}-{partition}")).collect();
-            let mut ids: Vec<String> =
-                share.map(|(name, topic, _)| format!("{name}:{}", topic.target_topic_id)).collect();
+            let assigned = assignments[task].iter();
+            let names: Vec<String> = assigned
+                .clone()
+                .map(|(name, _, partition)| format!("{name}-{partition}"))
+                .collect();
+            let mut ids: Vec<String> = assigned
+                .map(|(name, topic, _)| format!("{name}:{}", topic.target_topic_id))
+                .collect();
             ids.dedup();
             let note = summary(&self.notes).filter(|_| task == 0).unwrap_or_default();
             let task_keys = [
                 (PARTITIONS, names.join(",")),
-                (COPY_IDS, ids.join(",")),
+                (TARGET_TOPIC_IDS, ids.join(",")),
                 (TARGET_ID, self.target_id.clone()),
                 (NOTE, note),
             ];
@@ -84,7 +88,7 @@ impl Assignment {
     pub(super) fn new(config: &Config) -> Result<Assignment, ConfigProblem> {
         let text = |key| config.get(key).map_or("", |value| value.trim());
         let items = |key| text(key).split(',').map(str::trim).filter(|item| !item.is_empty());
-        let ids = items(COPY_IDS).filter_map(|item| item.split_once(':'));
+        let ids = items(TARGET_TOPIC_IDS).filter_map(|item| item.split_once(':'));
         let ids: BTreeMap<&str, Uuid> =
             ids.filter_map(|(topic, id)| Some((topic, id.parse().ok()?))).collect();
         let partition = |item: &str| {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use client::{Admin, ClientError, ConfigEntry, ConfigOp};
 
 use super::assignment::Plan;
-use super::target_topics::{CHUNK, TargetTopics};
+use super::target_topics::{MAX_ITEMS_PER_REQUEST, TargetTopics};
 use crate::error::{ClusterError, ErrorContext};
 
 impl TargetTopics<'_> {
@@ -18,24 +18,30 @@ impl TargetTopics<'_> {
         created: &mut BTreeSet<String>,
     ) -> Result<(), ClusterError> {
         let topics: Vec<String> = plan.topics.keys().cloned().collect();
-        for topics in topics.chunks(CHUNK) {
-            let originals = self.source.describe_topic_configs(topics).await;
-            let originals = originals.context("read the configs of the source's topics")?;
-            let copies = self.target.describe_topic_configs(&self.names(topics)).await;
-            let copies =
-                BTreeMap::from_iter(copies.context("read the configs of the target's topics")?);
-            for (topic, original) in originals {
+        for topics in topics.chunks(MAX_ITEMS_PER_REQUEST) {
+            let source_results = self.source.describe_topic_configs(topics).await;
+            let source_results =
+                source_results.context("read the configs of the source's topics")?;
+            let target_results =
+                self.target.describe_topic_configs(&self.target_names(topics)).await;
+            let target_results = BTreeMap::from_iter(
+                target_results.context("read the configs of the target's topics")?,
+            );
+            for (topic, source_configs) in source_results {
                 let name = self.settings.naming.target_name(&topic);
-                let Some(copy) = copies.get(&name) else { continue };
-                let is_synced =
+                let Some(target_configs) = target_results.get(&name) else { continue };
+                let should_sync =
                     self.settings.configs_interval.is_some() || created.contains(&topic);
-                let blocker = match (&original, copy) {
-                    (Ok(original), Ok(copy)) if is_synced => {
-                        self.sync(&name, original, copy).await?
+                let skip_reason = match (&source_configs, target_configs) {
+                    (Ok(source_configs), Ok(target_configs)) if should_sync => {
+                        self.sync(&name, source_configs, target_configs).await?
                     }
-                    (Ok(original), Ok(copy)) => {
-                        let mismatch =
-                            self.settings.configs.retention_mismatches(original, copy).pop();
+                    (Ok(source_configs), Ok(target_configs)) => {
+                        let mismatch = self
+                            .settings
+                            .configs
+                            .retention_mismatches(source_configs, target_configs)
+                            .pop();
                         plan.notes.extend(mismatch.map(|mismatch| {
                             format!(
                                 "{name} may delete records that its original keeps: it has {mismatch}"
@@ -43,7 +49,7 @@ impl TargetTopics<'_> {
                         }));
                         None
                     }
-                    _ if !is_synced => None,
+                    _ if !should_sync => None,
                     (Err(error), _) => {
                         Some(format!("the source does not show its configs: {error}"))
                     }
@@ -51,7 +57,7 @@ impl TargetTopics<'_> {
                         Some(format!("the target does not show the configs of {name}: {error}"))
                     }
                 };
-                if let Some(reason) = blocker {
+                if let Some(reason) = skip_reason {
                     plan.topics.remove(&topic);
                     plan.notes.push(format!("{topic} is not copied, because {reason}"));
                 } else {
@@ -66,24 +72,26 @@ impl TargetTopics<'_> {
     async fn sync(
         &self,
         name: &str,
-        original: &[ConfigEntry],
-        copy: &[ConfigEntry],
+        source_configs: &[ConfigEntry],
+        target_configs: &[ConfigEntry],
     ) -> Result<Option<String>, ClusterError> {
         let rules = &self.settings.configs;
-        let (retention_mismatches, mut blocker) =
-            (rules.retention_mismatches(original, copy), None);
-        for (config, error) in apply(&self.target, name, rules.changes(original, copy)).await? {
+        let (retention_mismatches, mut skip_reason) =
+            (rules.retention_mismatches(source_configs, target_configs), None);
+        for (config, error) in
+            apply(&self.target, name, rules.changes(source_configs, target_configs)).await?
+        {
             tracing::warn!(topic = name, config, %error, "the target rejected a config");
             if let Some(mismatch) =
                 retention_mismatches.iter().find(|mismatch| mismatch.name == config)
             {
-                blocker = Some(format!(
+                skip_reason = Some(format!(
                     "{name} would delete its records by {mismatch}, and the target rejected \
                      the change ({error}): set it on the copy"
                 ));
             }
         }
-        Ok(blocker)
+        Ok(skip_reason)
     }
 }
 

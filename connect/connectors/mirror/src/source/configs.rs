@@ -12,8 +12,8 @@ use crate::filter::NameSet;
 pub(crate) struct ConfigRules {
     pub(crate) excluded: NameSet,
     /// Whether a copy also gets what its original has from its brokers.
-    pub(crate) has_defaults: bool,
-    pub(crate) has_append_time: bool,
+    pub(crate) copies_defaults: bool,
+    pub(crate) uses_log_append_time: bool,
 }
 
 impl ConfigRules {
@@ -23,24 +23,28 @@ impl ConfigRules {
     }
 
     /// The configs of the copy of a topic that has these.
-    pub(crate) fn desired_configs(&self, original: &[ConfigEntry]) -> BTreeMap<String, String> {
+    pub(crate) fn desired_configs(
+        &self,
+        source_configs: &[ConfigEntry],
+    ) -> BTreeMap<String, String> {
         let is_copied = |entry: &&ConfigEntry| {
-            (entry.is_of_topic() || self.has_defaults)
+            (entry.is_of_topic() || self.copies_defaults)
                 && !entry.read_only
                 && !self.is_local(&entry.name)
         };
-        let copied = original.iter().filter(is_copied);
-        let time = ("message.timestamp.type".to_owned(), "LogAppendTime".to_owned());
+        let copied = source_configs.iter().filter(is_copied);
+        let timestamp_type = ("message.timestamp.type".to_owned(), "LogAppendTime".to_owned());
         let copied = copied.filter_map(|entry| Some((entry.name.clone(), entry.value.clone()?)));
-        copied.chain(self.has_append_time.then_some(time)).collect()
+        copied.chain(self.uses_log_append_time.then_some(timestamp_type)).collect()
     }
 
     pub(super) fn retention_mismatches(
         &self,
-        original: &[ConfigEntry],
-        copy: &[ConfigEntry],
+        source_configs: &[ConfigEntry],
+        target_configs: &[ConfigEntry],
     ) -> Vec<RetentionMismatch> {
-        let mut retention_mismatches = retention::retention_mismatches(original, copy);
+        let mut retention_mismatches =
+            retention::retention_mismatches(source_configs, target_configs);
         retention_mismatches.retain(|mismatch| !self.excluded.matches(&mismatch.name));
         retention_mismatches
     }
@@ -49,17 +53,17 @@ impl ConfigRules {
     /// source inherits from its brokers is changed only if the target would delete more.
     pub(crate) fn changes(
         &self,
-        original: &[ConfigEntry],
-        copy: &[ConfigEntry],
+        source_configs: &[ConfigEntry],
+        target_configs: &[ConfigEntry],
     ) -> Vec<(String, ConfigOp)> {
-        let mut desired = self.desired_configs(original);
+        let mut desired = self.desired_configs(source_configs);
         desired.extend(
-            self.retention_mismatches(original, copy)
+            self.retention_mismatches(source_configs, target_configs)
                 .into_iter()
                 .map(|mismatch| (mismatch.name, mismatch.source_value)),
         );
         let mut changes = Vec::new();
-        for entry in copy.iter().filter(|entry| entry.is_of_topic()) {
+        for entry in target_configs.iter().filter(|entry| entry.is_of_topic()) {
             match desired.get(&entry.name) {
                 None if self.is_local(&entry.name)
                     || retention::is_retention_config(&entry.name) => {}
@@ -92,9 +96,9 @@ mod tests {
 
     #[test]
     fn target_defaults_never_shorten_retention() {
-        let excluded = NameSet::matching("", &["retention.bytes"]).unwrap();
-        let rules = ConfigRules { excluded, has_defaults: false, has_append_time: false };
-        for (original, copy, expected) in [
+        let excluded = NameSet::from_patterns("", &["retention.bytes"]).unwrap();
+        let rules = ConfigRules { excluded, copies_defaults: false, uses_log_append_time: false };
+        for (source_configs, target_configs, expected) in [
             ("retention.ms=-1", "retention.ms=7", "retention.ms=-1"),
             ("retention.ms=30", "!retention.ms=7", "retention.ms=30"),
             ("retention.ms=-1", "!retention.ms=-1", ""),
@@ -111,12 +115,12 @@ mod tests {
             ("import.source=", "!import.source=a", ""),
             ("segment.ms=9", "!segment.ms=1", "segment.ms"),
         ] {
-            let changes = rules.changes(&entries(original), &entries(copy));
+            let changes = rules.changes(&entries(source_configs), &entries(target_configs));
             let displayed = changes.iter().map(|(name, change)| match change {
                 ConfigOp::Set(value) => format!("{name}={value}"),
                 ConfigOp::Delete => name.clone(),
             });
-            assert_eq!(String::from_iter(displayed), expected, "{original} {copy}");
+            assert_eq!(String::from_iter(displayed), expected, "{source_configs} {target_configs}");
         }
     }
 }

@@ -27,7 +27,7 @@ pub(super) enum Unavailable {
     Metadata(client::ApiError),
 }
 
-pub(super) struct Opened {
+pub(super) struct SourceConnection {
     /// A new client, without cached metadata.
     pub(super) client: Client,
     pub(super) cluster_id: String,
@@ -42,7 +42,7 @@ pub(super) async fn open(
     partitions: Vec<(TopicPartition, Position)>,
     rejected: Option<TopicPartition>,
     needs_bounds: bool,
-) -> Result<Opened, ClusterError> {
+) -> Result<SourceConnection, ClusterError> {
     let client = Client::with_security(template.config().clone(), template.security().clone());
     let (admin, cluster_id) =
         (client.admin(), cluster_id(&client).await.context("reach the source")?);
@@ -85,7 +85,7 @@ pub(super) async fn open(
         logs.push(Ok(log));
     }
     let watch = Watch::start(admin, names, layouts(&described));
-    Ok(Opened { client, cluster_id, logs, watch })
+    Ok(SourceConnection { client, cluster_id, logs, watch })
 }
 
 /// Returns the log start offset and the high watermark of each partition.
@@ -129,14 +129,15 @@ pub(super) struct Watch {
 }
 
 impl Watch {
-    fn start(admin: Admin, names: Vec<String>, first: TopicLayouts) -> Watch {
+    fn start(admin: Admin, names: Vec<String>, initial_layouts: TopicLayouts) -> Watch {
         let state = Arc::new(Mutex::new(WatchState::default()));
         let shared = Arc::clone(&state);
         let running = tokio::spawn(async move {
             loop {
                 tokio::time::sleep(WATCH_INTERVAL).await;
                 let topics = admin.describe_topics(&names).await.context("reach the source");
-                let has_changed = topics.as_ref().is_ok_and(|topics| layouts(topics) != first);
+                let has_changed =
+                    topics.as_ref().is_ok_and(|topics| layouts(topics) != initial_layouts);
                 *shared.lock() =
                     WatchState { has_changed, outage: topics.err().map(|error| error.to_string()) };
             }

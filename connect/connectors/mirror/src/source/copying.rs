@@ -9,7 +9,7 @@ use connect_api::{ConnectError, SourceBatch};
 use protocol::Uuid;
 use protocol::records::EncodedRecord;
 
-use super::connection::Opened;
+use super::connection::SourceConnection;
 use super::group::Committer;
 use super::partition::Partition;
 use super::settings::Settings;
@@ -19,7 +19,7 @@ use crate::offsets::{SyncWriter, TopicIds, is_other_topic};
 pub(crate) const BUFFER_BYTES: usize = 16 << 20;
 
 /// Polled records of one partition. The worker limits how many are unacknowledged.
-struct Polled {
+struct PolledRecords {
     partition: usize,
     topic_id: Uuid,
     offsets: Arc<[i64]>,
@@ -35,7 +35,7 @@ pub(super) struct Replicator {
     pub(super) syncs: Option<SyncWriter>,
     pub(super) committer: Option<Committer>,
     indexes: HashMap<TopicPartition, usize>,
-    polled: VecDeque<Polled>,
+    polled: VecDeque<PolledRecords>,
     source_id: String,
 }
 
@@ -62,17 +62,21 @@ impl Replicator {
     }
 
     /// Creates a consumer at each partition's resume position.
-    pub(super) fn resume(&mut self, opened: &Opened) -> Result<Consumer, ConnectError> {
-        self.source_id.clone_from(&opened.cluster_id);
-        for (partition, log) in self.partitions.iter_mut().zip(&opened.logs) {
+    pub(super) fn resume(
+        &mut self,
+        connection: &SourceConnection,
+    ) -> Result<Consumer, ConnectError> {
+        self.source_id.clone_from(&connection.cluster_id);
+        for (partition, log) in self.partitions.iter_mut().zip(&connection.logs) {
             partition.unavailable = log.clone().err();
             let Ok(log) = log else { continue };
             let (position, loss) =
-                partition.position.resume(*log, self.settings.reading.starts_at_end);
-            loss.map(|loss| partition.report(loss, &self.settings)).transpose()?;
+                partition.position.resume(*log, self.settings.consumer.starts_at_end);
+            loss.map(|loss| partition.report_loss(loss, &self.settings)).transpose()?;
             partition.position = position;
         }
-        let consumer = Consumer::new(&opened.client, self.settings.reading.consumer.clone());
+        let consumer =
+            Consumer::new(&connection.client, self.settings.consumer.client_config.clone());
         consumer.limit_buffer(BUFFER_BYTES);
         let available = self.partitions.iter().filter(|partition| partition.unavailable.is_none());
         consumer.assign(available.clone().map(|partition| partition.id.clone()).collect());
@@ -85,7 +89,7 @@ impl Replicator {
     }
 
     /// Returns `None` if a topic was recreated; a new consumer then rereads all the records.
-    pub(super) fn take(
+    pub(super) fn build_batches(
         &mut self,
         consumer: &Consumer,
         polled: Vec<EncodedPartition>,
@@ -99,7 +103,7 @@ impl Replicator {
             }
             indexes.push(index);
         }
-        let mut copies = Vec::with_capacity(polled.len());
+        let mut source_batches = Vec::with_capacity(polled.len());
         for (index, EncodedPartition { mut batches, .. }) in indexes.into_iter().zip(polled) {
             let partition = &mut self.partitions[index];
             partition.position.epoch = consumer.leader_epoch(&partition.id);
@@ -113,40 +117,47 @@ impl Replicator {
             };
             let offsets = Arc::<[i64]>::from(offsets);
             partition.unacknowledged += offsets.len() as i64;
-            self.polled.push_back(Polled {
+            self.polled.push_back(PolledRecords {
                 partition: index,
                 topic_id: partition.position.topic_id,
                 offsets: Arc::clone(&offsets),
                 acknowledged: 0,
                 timestamp_ms: last.timestamp(),
             });
-            copies.push(partition.copy(batches, offsets, &self.source_id, &self.settings));
+            source_batches.push(partition.build_batch(
+                batches,
+                offsets,
+                &self.source_id,
+                &self.settings,
+            ));
         }
-        Ok(Some(copies))
+        Ok(Some(source_batches))
     }
 
-    pub(super) fn acknowledged(&mut self, mut copies: &[Option<i64>]) {
+    pub(super) fn acknowledge(&mut self, mut target_offsets: &[Option<i64>]) {
         let now_ms = crate::now_ms();
-        self.syncs.iter_mut().for_each(SyncWriter::begin_call);
-        while !copies.is_empty()
+        self.syncs.iter_mut().for_each(SyncWriter::begin_ack_batch);
+        while !target_offsets.is_empty()
             && let Some(polled) = self.polled.front_mut()
         {
-            let originals = &polled.offsets[polled.acknowledged..];
-            let count = originals.len().min(copies.len());
+            let source_offsets = &polled.offsets[polled.acknowledged..];
+            let count = source_offsets.len().min(target_offsets.len());
             let partition = &mut self.partitions[polled.partition];
             partition.unacknowledged -= count as i64;
             if let Some(committer) = &self.committer
                 && polled.topic_id == partition.position.topic_id
             {
-                committer.advance(&partition.id, originals[count - 1] + 1);
+                committer.advance(&partition.id, source_offsets[count - 1] + 1);
             }
             if let Some(syncs) = &self.syncs {
                 let ids = TopicIds { source: polled.topic_id, target: partition.target_topic_id };
-                let pairs =
-                    originals.iter().zip(copies).filter_map(|(from, to)| Some((*from, (*to)?)));
+                let pairs = source_offsets
+                    .iter()
+                    .zip(target_offsets)
+                    .filter_map(|(from, to)| Some((*from, (*to)?)));
                 syncs.add(polled.partition, pairs, ids);
             }
-            copies = &copies[count..];
+            target_offsets = &target_offsets[count..];
             polled.acknowledged += count;
             if polled.acknowledged == polled.offsets.len() {
                 partition.latency_ms = Some(now_ms.saturating_sub(polled.timestamp_ms).max(0));

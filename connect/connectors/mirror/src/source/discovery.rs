@@ -11,7 +11,7 @@ use connect_api::config::ConfigProblem;
 use tokio::time::Instant;
 
 use super::acls;
-use super::assignment::{Plan, Planned};
+use super::assignment::{Plan, PlannedTopic};
 use super::settings::Settings;
 use super::target_topics::TargetTopics;
 use crate::error::{ClusterError, ErrorContext};
@@ -23,7 +23,7 @@ const MAX_INTERVAL: Duration = Duration::from_secs(3600);
 
 /// When a periodic job has last ended without a note, and for which topics.
 #[derive(Default)]
-struct LastRun(Option<(Instant, BTreeMap<String, Planned>)>);
+struct LastRun(Option<(Instant, BTreeMap<String, PlannedTopic>)>);
 
 impl LastRun {
     fn is_due(&self, interval: Duration, plan: &Plan) -> bool {
@@ -87,11 +87,12 @@ impl TopicDiscovery {
     pub(super) async fn plan(&mut self) -> Result<Plan, ClusterError> {
         let source_id = cluster_id(&self.source).await.context("reach the source")?;
         let target_id = cluster_id(&self.target).await.context("reach the target")?;
-        let is_one_cluster = !source_id.is_empty() && source_id == target_id;
+        let is_same_cluster = !source_id.is_empty() && source_id == target_id;
         let all = self.source_topics().await?;
-        let mut topics = self.settings.selector.choose(&self.settings.naming, &all, is_one_cluster);
+        let mut topics =
+            self.settings.selector.select(&self.settings.naming, &all, is_same_cluster);
         let mut notes = self.settings.selector.notes(&all, &topics);
-        notes.extend(self.settings.selector.renamed(&self.settings.naming, &topics));
+        notes.extend(self.settings.selector.rename_notes(&self.settings.naming, &topics));
         let is_reserved =
             |topic: &mut String| self.reserved.contains(&self.settings.naming.target_name(topic));
         for topic in topics.extract_if(.., is_reserved) {
@@ -103,7 +104,7 @@ impl TopicDiscovery {
         }
         if let Some((flow, syncs)) = self.settings.naming.flow().zip(self.settings.syncs) {
             let client = flow.syncs_cluster(&self.source, &self.target);
-            create_internal(client, &flow.syncs_topic(), syncs.replicas).await?;
+            create_internal(client, &flow.syncs_topic(), syncs.replication_factor).await?;
         }
         self.prevent_loops(&mut topics, &mut plan.notes).await?;
         self.prepare_target_topics(&topics, &mut plan).await?;
@@ -126,17 +127,17 @@ impl TopicDiscovery {
         plan: &mut Plan,
     ) -> Result<(), ClusterError> {
         let (settings, source, target) = (&self.settings, self.source.admin(), self.target.admin());
-        let copies = TargetTopics { settings, source, target };
-        copies.prepare(topics, plan, &mut self.created).await?;
+        let target_topics = TargetTopics { settings, source, target };
+        target_topics.prepare(topics, plan, &mut self.created).await?;
         if self.configs.is_due(settings.configs_interval.unwrap_or(MAX_INTERVAL), plan) {
-            let notes = plan.notes.len();
-            copies.sync_configs(plan, &mut self.created).await?;
+            let note_count = plan.notes.len();
+            target_topics.sync_configs(plan, &mut self.created).await?;
             self.configs =
-                if plan.notes.len() == notes { LastRun::now(plan) } else { LastRun(None) };
+                if plan.notes.len() == note_count { LastRun::now(plan) } else { LastRun(None) };
         }
         if settings.acls_interval.is_some_and(|interval| self.acls.is_due(interval, plan)) {
             // Records are copied also when this fails.
-            match acls::copy(&copies, &Vec::from_iter(plan.topics.keys().cloned())).await {
+            match acls::sync(&target_topics, &Vec::from_iter(plan.topics.keys().cloned())).await {
                 Ok(()) => self.acls = LastRun::now(plan),
                 Err(error) => plan.notes.push(error.to_string()),
             }

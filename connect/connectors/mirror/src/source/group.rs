@@ -20,18 +20,22 @@ const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 pub(super) struct GroupSettings {
     pub(super) id: Option<String>,
     /// Whether the group's offsets take precedence over the connector's.
-    pub(super) sets_start: bool,
-    pub(super) commits: bool,
+    pub(super) overrides_start_offsets: bool,
+    pub(super) commits_offsets: bool,
 }
 
 impl GroupSettings {
     pub(super) fn new(parsed: &Parsed, is_commit_set: bool) -> GroupSettings {
-        let sets_start =
+        let overrides_start_offsets =
             parsed.text(START).is_some_and(|start| start.eq_ignore_ascii_case("consumer"));
         GroupSettings {
             id: parsed.text(GROUP).filter(|id| !id.is_empty()).map(str::to_owned),
-            sets_start,
-            commits: if is_commit_set { parsed.is_true(COMMIT) } else { sets_start },
+            overrides_start_offsets,
+            commits_offsets: if is_commit_set {
+                parsed.is_true(COMMIT)
+            } else {
+                overrides_start_offsets
+            },
         }
     }
 }

@@ -71,8 +71,9 @@ impl Connector for ReplicationConnector {
     }
 
     fn validate_live(&self, config: &Config) -> Vec<(String, String)> {
-        let check =
-            |settings: Settings| settings.source.check().and_then(|()| settings.target.check());
+        let check = |settings: Settings| {
+            settings.source.check_connection().and_then(|()| settings.target.check_connection())
+        };
         ConfigProblem::list(Settings::new(self.dialect, config).and_then(check))
     }
 
@@ -112,17 +113,17 @@ impl SourceConnector for ReplicationConnector {
     fn exactly_once_support(&self, config: &Config) -> ExactlyOnceSupport {
         let unsupported = |reason: &str| ExactlyOnceSupport::Unsupported(reason.to_owned());
         match Settings::new(self.dialect, config) {
-            Ok(settings) if settings.group.sets_start => unsupported(
+            Ok(settings) if settings.group.overrides_start_offsets => unsupported(
                 "with offset.start=consumer the offsets are not part of the transaction",
             ),
-            Ok(Settings { reading, .. })
-                if reading.consumer.isolation == Isolation::ReadUncommitted =>
+            Ok(Settings { consumer, .. })
+                if consumer.client_config.isolation == Isolation::ReadUncommitted =>
             {
                 unsupported(
                     "with isolation.level=read_uncommitted the records of aborted transactions are copied",
                 )
             }
-            Ok(Settings { reading, .. }) if reading.starts_at_end => unsupported(
+            Ok(Settings { consumer, .. }) if consumer.starts_at_end => unsupported(
                 "with auto.offset.reset=latest a task that restarts before its first commit skips records",
             ),
             Ok(_) => ExactlyOnceSupport::Supported,
@@ -138,6 +139,8 @@ impl SourceConnector for ReplicationConnector {
         let naming = Settings::new(self.dialect, config)?.naming;
         let mut provided =
             offsets.iter().filter_map(|(partition, offset)| Some((partition, offset.as_ref()?)));
-        provided.try_for_each(|(partition, offset)| position::check(&naming, partition, offset))
+        provided.try_for_each(|(partition, offset)| {
+            position::validate_offset(&naming, partition, offset)
+        })
     }
 }

@@ -35,11 +35,13 @@ impl Monitor {
         context: ConnectorContext,
     ) -> Result<Monitor, ConnectError> {
         let discovery = TopicDiscovery::new(settings, &context)?;
-        let (stop, (first, first_result)) = (CancellationToken::new(), mpsc::sync_channel(1));
+        let (stop, (first_result_sender, first_result)) =
+            (CancellationToken::new(), mpsc::sync_channel(1));
         let monitor = Monitor { plan: Arc::default(), _running: stop.clone().drop_guard() };
-        let following = follow(discovery, context, Arc::clone(&monitor.plan), first);
+        let discovery_loop =
+            run_discovery(discovery, context, Arc::clone(&monitor.plan), first_result_sender);
         let run = move || match runtime() {
-            Ok(runtime) => drop(runtime.block_on(stop.run_until_cancelled(following))),
+            Ok(runtime) => drop(runtime.block_on(stop.run_until_cancelled(discovery_loop))),
             Err(error) => tracing::error!(%error, "cannot follow the source's topics"),
         };
         std::thread::Builder::new()
@@ -56,11 +58,11 @@ impl Monitor {
     }
 }
 
-async fn follow(
+async fn run_discovery(
     mut discovery: TopicDiscovery,
     context: ConnectorContext,
     current_plan: Arc<Mutex<Option<Plan>>>,
-    first: mpsc::SyncSender<Result<(), ClusterError>>,
+    first_result_sender: mpsc::SyncSender<Result<(), ClusterError>>,
 ) {
     loop {
         let mut wait = discovery.interval();
@@ -81,7 +83,7 @@ async fn follow(
             wait = wait.min(RETRY_WAIT);
         }
         // Only the first result is waited for.
-        first.try_send(result).ok();
+        first_result_sender.try_send(result).ok();
         tokio::time::sleep(wait).await;
     }
 }

@@ -29,11 +29,11 @@ pub(super) struct Partition {
     pub(super) unacknowledged: i64,
     /// From the timestamp of the last record to its acknowledgement.
     pub(super) latency_ms: Option<i64>,
-    copy: Str,
-    origin: Arc<OffsetMap>,
+    target_topic: Str,
+    offset_key: Arc<OffsetMap>,
     /// Prefix of the provenance header of records that originate from the target topic.
     provenance_prefix: String,
-    losses: u32,
+    loss_count: u32,
     last_loss: Option<Loss>,
 }
 
@@ -44,15 +44,16 @@ impl Partition {
         settings: &Settings,
         offsets: &dyn OffsetReader,
     ) -> Result<Partition, ConnectError> {
-        let (origin, copy) =
+        let (offset_key, target_topic) =
             (source_partition(&settings.naming, &id), settings.naming.target_name(&id.topic));
-        let unreadable = || {
+        let invalid_offset = || {
             ConnectError::fatal(format!(
                 "the stored offset of {id} is not valid for this connector; set it again"
             ))
         };
-        let position =
-            offsets.offset(&origin).map(|offset| Position::read(&offset).ok_or_else(unreadable));
+        let position = offsets
+            .offset(&offset_key)
+            .map(|offset| Position::read(&offset).ok_or_else(invalid_offset));
         Ok(Partition {
             position: position.transpose()?.unwrap_or_default(),
             id,
@@ -60,23 +61,28 @@ impl Partition {
             unavailable: None,
             unacknowledged: 0,
             latency_ms: None,
-            provenance_prefix: format!("{target_id},{copy},"),
-            copy: copy.into(),
-            origin: origin.into(),
-            losses: 0,
+            provenance_prefix: format!("{target_id},{target_topic},"),
+            target_topic: target_topic.into(),
+            offset_key: offset_key.into(),
+            loss_count: 0,
             last_loss: None,
         })
     }
 
-    pub(super) fn report(&mut self, loss: Loss, settings: &Settings) -> Result<(), ConnectError> {
-        if settings.reading.fails_on_loss {
+    pub(super) fn report_loss(
+        &mut self,
+        loss: Loss,
+        settings: &Settings,
+    ) -> Result<(), ConnectError> {
+        if settings.consumer.fails_on_loss {
             let id = &self.id;
             return Err(ConnectError::fatal(format!(
                 "{id}: {loss}. To continue, set the connector's offset of this partition"
             )));
         }
         tracing::warn!(partition = %self.id, "{loss}");
-        (self.losses, self.last_loss) = (self.losses.saturating_add(1), Some(loss));
+        self.loss_count = self.loss_count.saturating_add(1);
+        self.last_loss = Some(loss);
         Ok(())
     }
 
@@ -89,16 +95,16 @@ impl Partition {
         // The consumer rewinds automatically if a new leader truncated the log.
         let first = records.iter().next().map(EncodedRecord::offset);
         if let Some((from, to)) = self.position.next.zip(first).filter(|(from, to)| from > to) {
-            self.report(Loss::Truncated { from, to }, settings)?;
+            self.report_loss(Loss::Truncated { from, to }, settings)?;
         }
         records.retain(|record| {
             self.position.next = Some(record.offset() + 1);
-            !self.is_from_copy(record)
+            !self.is_from_target(record)
         });
         Ok(())
     }
 
-    fn is_from_copy(&self, record: EncodedRecord<'_>) -> bool {
+    fn is_from_target(&self, record: EncodedRecord<'_>) -> bool {
         record.headers().any(|(name, value)| {
             name == PROVENANCE_HEADER.as_bytes()
                 && value.is_some_and(|value| value.starts_with(self.provenance_prefix.as_bytes()))
@@ -106,7 +112,7 @@ impl Partition {
     }
 
     /// `offsets` are those of the records, and `source_id` is the id of the source cluster.
-    pub(super) fn copy(
+    pub(super) fn build_batch(
         &self,
         records: Vec<EncodedRecords>,
         offsets: Arc<[i64]>,
@@ -114,10 +120,10 @@ impl Partition {
         settings: &Settings,
     ) -> SourceBatch {
         let position = self.position;
-        let offsets = SourceOffsets::new(Arc::clone(&self.origin), move |index| {
+        let offsets = SourceOffsets::new(Arc::clone(&self.offset_key), move |index| {
             position.source_offset(offsets[index])
         });
-        let target = TopicPartition::new(self.copy.clone(), self.id.partition);
+        let target = TopicPartition::new(self.target_topic.clone(), self.id.partition);
         let batch = SourceBatch::encoded(target, records, offsets);
         if settings.keeps_partitions && !settings.adds_provenance {
             return batch;
@@ -136,12 +142,12 @@ impl Partition {
 
     /// Must be called before the first record is copied.
     pub(super) fn to_replicated(&self) -> ReplicatedPartition {
-        let copy = TopicPartition::new(self.copy.clone(), self.id.partition);
+        let target = TopicPartition::new(self.target_topic.clone(), self.id.partition);
         ReplicatedPartition {
-            original: self.id.clone(),
-            copy,
+            source: self.id.clone(),
+            target,
             target_topic_id: self.target_topic_id,
-            resumed_at: self.position.next,
+            resume_offset: self.position.next,
         }
     }
 }

@@ -52,16 +52,16 @@ pub(super) enum Loss {
     Recreated { from: i64 },
 }
 
-fn number(json: &Json) -> Option<i64> {
+fn parse_i64(json: &Json) -> Option<i64> {
     json.as_i64().or_else(|| json.as_str()?.trim().parse().ok())
 }
 
 impl Position {
     /// `None` for an offset that is none of this connector's.
     pub(super) fn read(offset: &OffsetMap) -> Option<Position> {
-        let next = number(offset.get(OFFSET)?)?.checked_add(1).filter(|next| *next >= 0)?;
+        let next = parse_i64(offset.get(OFFSET)?)?.checked_add(1).filter(|next| *next >= 0)?;
         let topic_id = offset.get(TOPIC_ID).and_then(|id| id.as_str()?.parse().ok());
-        let epoch = offset.get(EPOCH).and_then(|epoch| i32::try_from(number(epoch)?).ok());
+        let epoch = offset.get(EPOCH).and_then(|epoch| i32::try_from(parse_i64(epoch)?).ok());
         Some(Position { next: Some(next), topic_id: topic_id.unwrap_or_default(), epoch })
     }
 
@@ -113,13 +113,13 @@ pub(super) fn source_partition(naming: &Naming, partition: &TopicPartition) -> O
 }
 
 /// Validates a user-supplied offset.
-pub(super) fn check(
+pub(super) fn validate_offset(
     naming: &Naming,
     partition: &OffsetMap,
     offset: &OffsetMap,
 ) -> Result<(), ConnectError> {
     let topic = partition.get("topic").and_then(Json::as_str).unwrap_or("orders");
-    let number = partition.get("partition").and_then(|json| i32::try_from(number(json)?).ok());
+    let number = partition.get("partition").and_then(|json| i32::try_from(parse_i64(json)?).ok());
     let expected = source_partition(
         naming,
         &TopicPartition::new(Str::copy(topic), number.unwrap_or(0).max(0)),

@@ -8,7 +8,7 @@ use crate::keys::clients::{self, Prefixes};
 
 #[derive(Clone, Debug)]
 pub(super) struct ConsumerSettings {
-    pub(super) consumer: ConsumerConfig,
+    pub(super) client_config: ConsumerConfig,
     pub(super) starts_at_end: bool,
     pub(super) fails_on_loss: bool,
 }
@@ -28,7 +28,7 @@ impl ConsumerSettings {
             |key, word| parsed.text(key).is_some_and(|value| value.eq_ignore_ascii_case(word));
         let number = |key| parsed.int(key).and_then(|value| u32::try_from(value).ok()).unwrap_or(1);
         let is_committed = has_value("isolation.level", "read_committed");
-        let consumer = ConsumerConfig {
+        let client_config = ConsumerConfig {
             // The task chooses and reports the reset position.
             auto_offset_reset: AutoOffsetReset::None,
             isolation: if is_committed {
@@ -42,6 +42,6 @@ impl ConsumerSettings {
         };
         let (starts_at_end, fails_on_loss) =
             (has_value("auto.offset.reset", "latest"), has_value("auto.offset.reset", "none"));
-        Ok(ConsumerSettings { consumer, starts_at_end, fails_on_loss })
+        Ok(ConsumerSettings { client_config, starts_at_end, fails_on_loss })
     }
 }

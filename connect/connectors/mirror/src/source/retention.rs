@@ -22,19 +22,23 @@ pub(super) fn is_retention_config(name: &str) -> bool {
 
 /// Compares effective values, whether set on the topic or inherited.
 pub(super) fn retention_mismatches(
-    original: &[ConfigEntry],
-    copy: &[ConfigEntry],
+    source_configs: &[ConfigEntry],
+    target_configs: &[ConfigEntry],
 ) -> Vec<RetentionMismatch> {
     let compare = |entry: &ConfigEntry| {
         let (name, source_value) = (entry.name.clone(), entry.value.clone()?);
-        let target_value = copy.iter().find(|other| other.name == name)?.value.clone()?;
+        let target_value = target_configs.iter().find(|other| other.name == name)?.value.clone()?;
         retains_less(&name, &target_value, &source_value).then_some(RetentionMismatch {
             name,
             source_value,
             target_value,
         })
     };
-    original.iter().filter(|entry| is_retention_config(&entry.name)).filter_map(compare).collect()
+    source_configs
+        .iter()
+        .filter(|entry| is_retention_config(&entry.name))
+        .filter_map(compare)
+        .collect()
 }
 
 fn retains_less(name: &str, target_value: &str, source_value: &str) -> bool {

@@ -10,7 +10,7 @@ use tokio_util::task::AbortOnDropHandle;
 
 use super::Dialect;
 use super::assignment::Assignment;
-use super::connection::{Opened, Watch, open};
+use super::connection::{SourceConnection, Watch, open};
 use super::copying::Replicator;
 use super::group::Committer;
 use super::partition::Partition;
@@ -28,11 +28,11 @@ const REOPEN_WAIT: Duration = Duration::from_millis(500);
 
 enum State {
     /// Survives a cancelled poll.
-    Opening(AbortOnDropHandle<Result<Opened, ClusterError>>),
+    Opening(AbortOnDropHandle<Result<SourceConnection, ClusterError>>),
     Reading(Consumer, Watch),
 }
 
-pub(super) struct Running {
+pub(super) struct RunningTask {
     pub(super) replicator: Replicator,
     source: Client,
     state: State,
@@ -54,19 +54,19 @@ fn start_opening(
         .map(|partition| (partition.id.clone(), partition.position))
         .collect();
     let opening =
-        open(source.clone(), positions, rejected, replicator.settings.reading.starts_at_end);
+        open(source.clone(), positions, rejected, replicator.settings.consumer.starts_at_end);
     State::Opening(AbortOnDropHandle::new(tokio::spawn(async move {
         tokio::time::sleep(wait).await;
         opening.await
     })))
 }
 
-impl Running {
+impl RunningTask {
     pub(super) async fn start(
         dialect: Dialect,
         context: &SourceTaskContext,
         config: &Config,
-    ) -> Result<Running, ConnectError> {
+    ) -> Result<RunningTask, ConnectError> {
         let (settings, assignment) = (Settings::new(dialect, config)?, Assignment::new(config)?);
         let partition =
             |id| Partition::new(id, &assignment.target_id, &settings, &*context.offsets);
@@ -74,26 +74,30 @@ impl Running {
             assignment.partitions.into_iter().map(partition).collect::<Result<Vec<_>, _>>()?;
         let source = settings.source.client(&context.connector)?;
         let group = settings.group.id.as_deref().unwrap_or(&context.connector.name).to_owned();
-        if settings.group.sets_start {
-            let offsets = requests::offsets(&source.admin(), &group).await;
+        if settings.group.overrides_start_offsets {
+            let offsets = requests::committed_offsets(&source.admin(), &group).await;
             let offsets = offsets.context(format_args!("read the source's group {group}"))?;
             for Partition { id, position, .. } in &mut partitions {
                 if let Some(&next) = offsets.get(id).filter(|next| Some(**next) != position.next) {
-                    (position.next, position.epoch) = (Some(next), None);
+                    position.next = Some(next);
+                    position.epoch = None;
                 }
             }
         }
         let mut writer = None;
         if let Some((flow, syncs)) = settings.naming.flow().zip(settings.syncs) {
             let target = settings.target.client(&context.connector)?;
-            let copied = partitions.iter().map(Partition::to_replicated).collect();
-            writer = Some(SyncWriter::start(flow, (&source, &target), copied, syncs.max_lag));
+            let replicated = partitions.iter().map(Partition::to_replicated).collect();
+            writer = Some(SyncWriter::start(flow, (&source, &target), replicated, syncs.max_lag));
         }
         let mut replicator = Replicator::new(settings, partitions, writer);
-        replicator.committer =
-            replicator.settings.group.commits.then(|| Committer::start(source.admin(), group));
+        replicator.committer = replicator
+            .settings
+            .group
+            .commits_offsets
+            .then(|| Committer::start(source.admin(), group));
         let state = start_opening(&source, &replicator, None, Duration::ZERO);
-        Ok(Running {
+        Ok(RunningTask {
             replicator,
             source,
             state,
@@ -106,15 +110,16 @@ impl Running {
     fn reopen(&mut self, rejected: Option<TopicPartition>, failure: Option<String>) {
         let wait = if failure.is_some() { RETRY_WAIT } else { REOPEN_WAIT };
         failure.iter().for_each(|error| tracing::warn!(error, "trying again"));
-        (self.state, self.failure) =
-            (start_opening(&self.source, &self.replicator, rejected, wait), failure);
+        self.state = start_opening(&self.source, &self.replicator, rejected, wait);
+        self.failure = failure;
     }
 
     pub(super) async fn poll(&mut self) -> Result<Vec<SourceBatch>, ConnectError> {
         match &mut self.state {
             State::Opening(opening) => match tokio::time::timeout(POLL_WAIT, opening).await {
-                Ok(Ok(Ok(opened))) => {
-                    self.state = State::Reading(self.replicator.resume(&opened)?, opened.watch);
+                Ok(Ok(Ok(connection))) => {
+                    self.state =
+                        State::Reading(self.replicator.resume(&connection)?, connection.watch);
                     self.failure = None;
                 }
                 Ok(Ok(Err(failure))) => self.reopen(None, Some(failure.to_string())),
@@ -123,8 +128,8 @@ impl Running {
             },
             State::Reading(_, watch) if watch.state().has_changed => self.reopen(None, None),
             State::Reading(consumer, _) => match consumer.poll_encoded(POLL_WAIT).await {
-                Ok(records) => match self.replicator.take(consumer, records)? {
-                    Some(copies) => return Ok(copies),
+                Ok(records) => match self.replicator.build_batches(consumer, records)? {
+                    Some(batches) => return Ok(batches),
                     None => self.reopen(None, None),
                 },
                 // The consumer may have looked for a position before it was given one.

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use crate::filter::Filter;
 use crate::flow::Flow;
 use crate::keys::mirror::{SEPARATOR, SOURCE_ALIAS};
-use crate::keys::replicator::{PLACEHOLDER, TRANSLATE, TRANSLATOR_TASKS};
+use crate::keys::replicator::{NO_OFFSET_TRANSLATION, PLACEHOLDER, TRANSLATOR_TASKS};
 
 /// Consumers write to it so that Confluent's Replicator translates their offsets.
 const TIMESTAMPS_TOPIC: &str = "__consumer_timestamps";
@@ -37,7 +37,7 @@ impl Naming {
 pub(super) struct TopicSelector {
     pub(super) filter: Filter,
     /// Topics of heartbeats are copied whatever the filter says, if their copies get a prefix.
-    pub(super) has_heartbeats: bool,
+    pub(super) replicates_heartbeats: bool,
     /// Confluent's Replicator would translate offsets with this configuration, as it does by
     /// default.
     pub(super) implies_translation: bool,
@@ -45,18 +45,18 @@ pub(super) struct TopicSelector {
 
 impl TopicSelector {
     /// Of all topics of the source. Where source and target are one cluster, no copy is copied.
-    pub(super) fn choose(
+    pub(super) fn select(
         &self,
         naming: &Naming,
         topics: &[String],
-        is_one_cluster: bool,
+        is_same_cluster: bool,
     ) -> Vec<String> {
         let mut selected: Vec<String> =
             topics.iter().filter(|topic| self.is_selected(naming, topic)).cloned().collect();
-        if is_one_cluster {
-            let copies: BTreeSet<String> =
+        if is_same_cluster {
+            let target_names: BTreeSet<String> =
                 topics.iter().map(|topic| naming.target_name(topic)).collect();
-            selected.retain(|topic| !copies.contains(topic));
+            selected.retain(|topic| !target_names.contains(topic));
         }
         selected
     }
@@ -68,17 +68,17 @@ impl TopicSelector {
         let note = |topic| {
             format!("{topic} is not copied: the source does not show it, or it is internal")
         };
-        let is_expected =
+        let expects_translation =
             self.implies_translation && all.iter().any(|topic| topic == TIMESTAMPS_TOPIC);
-        let translation = is_expected.then(|| {
-            format!("the source has {TIMESTAMPS_TOPIC}, but {TRANSLATE}. Set {TRANSLATOR_TASKS}=0 if none is needed")
+        let translation = expects_translation.then(|| {
+            format!("the source has {TIMESTAMPS_TOPIC}, but {NO_OFFSET_TRANSLATION}. Set {TRANSLATOR_TASKS}=0 if none is needed")
         });
         listed.filter(|topic| !selected.contains(topic)).map(note).chain(translation).collect()
     }
 
     /// One for each topic that the filter names and whose copy does not keep its name as the others
     /// do: it may be an application's.
-    pub(super) fn renamed(&self, naming: &Naming, selected: &[String]) -> Vec<String> {
+    pub(super) fn rename_notes(&self, naming: &Naming, selected: &[String]) -> Vec<String> {
         let Some(flow) = naming.flow() else { return Vec::new() };
         let is_renamed =
             |topic: &&String| flow.renames_as_heartbeats(topic) && self.filter.accepts(topic);
@@ -99,7 +99,8 @@ impl TopicSelector {
         let Some(flow) = naming.flow() else { return self.filter.accepts(topic) };
         // Without a prefix, an unlisted topic's copy could be one that another connector writes to.
         let is_heartbeats = flow.is_heartbeats(topic) && !flow.keeps_name(topic);
-        let is_included = (self.has_heartbeats && is_heartbeats) || self.filter.accepts(topic);
+        let is_included =
+            (self.replicates_heartbeats && is_heartbeats) || self.filter.accepts(topic);
         is_included && !flow.is_internal(topic) && !flow.is_from_target(topic)
     }
 }

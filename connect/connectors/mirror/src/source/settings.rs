@@ -23,7 +23,7 @@ const TARGET_REQUIREMENT: &str =
 #[derive(Clone, Copy, Debug)]
 pub(super) struct SyncSettings {
     pub(super) max_lag: i64,
-    pub(super) replicas: i16,
+    pub(super) replication_factor: i16,
 }
 
 /// An interval is none for what is turned off.
@@ -33,12 +33,12 @@ pub(super) struct Settings {
     pub(super) target: Cluster,
     pub(super) naming: Naming,
     pub(super) selector: TopicSelector,
-    pub(super) reading: ConsumerSettings,
+    pub(super) consumer: ConsumerSettings,
     pub(super) group: GroupSettings,
     pub(super) creates_topics: bool,
     pub(super) keeps_partitions: bool,
     pub(super) adds_provenance: bool,
-    pub(super) replicas: i16,
+    pub(super) replication_factor: i16,
     pub(super) configs: ConfigRules,
     pub(super) syncs: Option<SyncSettings>,
     pub(super) topics_interval: Option<Duration>,
@@ -56,7 +56,7 @@ impl Settings {
 
     fn from_mirror_maker(config: &Config) -> Result<Settings, ConfigProblem> {
         let parsed = &keys::parse(&mirror::source(), config)?;
-        let has_heartbeats = parsed.is_true("heartbeats.replication.enabled");
+        let replicates_heartbeats = parsed.is_true("heartbeats.replication.enabled");
         let defaults = parsed.text("use.defaults.from").unwrap_or_default();
         Ok(Settings {
             is_enabled: parsed.is_true(mirror::ENABLED),
@@ -65,23 +65,26 @@ impl Settings {
             naming: Naming::Flow(Flow::new(parsed)),
             selector: TopicSelector {
                 filter: Filter::new(parsed, "topics")?,
-                has_heartbeats,
+                replicates_heartbeats,
                 implies_translation: false,
             },
-            reading: ConsumerSettings::new(config, SOURCE)?,
+            consumer: ConsumerSettings::new(config, SOURCE)?,
             group: GroupSettings::default(),
             creates_topics: true,
             keeps_partitions: true,
             adds_provenance: parsed.is_true(PROVENANCE),
-            replicas: keys::replicas(parsed, "replication.factor"),
+            replication_factor: keys::replication_factor(parsed, "replication.factor"),
             configs: ConfigRules {
-                excluded: NameSet::excluded(parsed, "config.properties")?,
-                has_defaults: defaults.eq_ignore_ascii_case("source"),
-                has_append_time: false,
+                excluded: NameSet::from_exclude_key(parsed, "config.properties")?,
+                copies_defaults: defaults.eq_ignore_ascii_case("source"),
+                uses_log_append_time: false,
             },
             syncs: parsed.is_true("emit.offset-syncs.enabled").then(|| SyncSettings {
                 max_lag: parsed.int("offset.lag.max").unwrap_or_default(),
-                replicas: keys::replicas(parsed, "offset-syncs.topic.replication.factor"),
+                replication_factor: keys::replication_factor(
+                    parsed,
+                    "offset-syncs.topic.replication.factor",
+                ),
             }),
             topics_interval: keys::interval(parsed, "refresh.topics"),
             configs_interval: keys::interval(parsed, "sync.topic.configs"),
@@ -97,7 +100,7 @@ impl Settings {
             Some(Duration::from_millis(ms).max(POLL_WAIT))
         };
         let (mut included, mut excluded) =
-            (NameSet::matching("topic.regex", &[text("topic.regex")])?, NameSet::default());
+            (NameSet::from_patterns("topic.regex", &[text("topic.regex")])?, NameSet::default());
         included.exact = parsed.list("topic.whitelist").to_vec();
         excluded.exact = parsed.list("topic.blacklist").to_vec();
         if included.exact.is_empty() && text("topic.regex").is_empty() {
@@ -120,19 +123,20 @@ impl Settings {
             naming: Naming::Format(format.to_owned()),
             selector: TopicSelector {
                 filter: Filter { included, excluded },
-                has_heartbeats: false,
+                replicates_heartbeats: false,
                 implies_translation: parsed.int(replicator::TRANSLATOR_TASKS).is_none(),
             },
-            reading: ConsumerSettings::new(config, SRC)?,
+            consumer: ConsumerSettings::new(config, SRC)?,
             group: GroupSettings::new(parsed, config.contains_key(replicator::COMMIT)),
             creates_topics: parsed.is_true("topic.auto.create"),
             keeps_partitions: parsed.is_true("topic.preserve.partitions"),
             adds_provenance: parsed.is_true(PROVENANCE),
-            replicas: keys::replicas(parsed, "dest.topic.replication.factor"),
+            replication_factor: keys::replication_factor(parsed, "dest.topic.replication.factor"),
             configs: ConfigRules {
-                excluded: NameSet::matching("topic.config.sync", &local)?,
-                has_defaults: false,
-                has_append_time: text("topic.timestamp.type").eq_ignore_ascii_case("LogAppendTime"),
+                excluded: NameSet::from_patterns("topic.config.sync", &local)?,
+                copies_defaults: false,
+                uses_log_append_time: text("topic.timestamp.type")
+                    .eq_ignore_ascii_case("LogAppendTime"),
             },
             syncs: None,
             topics_interval: interval("topic.poll.interval.ms"),

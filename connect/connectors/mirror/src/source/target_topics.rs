@@ -6,13 +6,13 @@ use std::time::Duration;
 use client::{Admin, ApiError, NewTopic, TopicDescription};
 use protocol::ErrorCode;
 
-use super::assignment::{Plan, Planned};
+use super::assignment::{Plan, PlannedTopic};
 use super::settings::Settings;
 use crate::POLL_WAIT;
 use crate::error::{ClusterError, ErrorContext};
 
 /// Topics of one request.
-pub(crate) const CHUNK: usize = 100;
+pub(crate) const MAX_ITEMS_PER_REQUEST: usize = 100;
 /// How long a broker may take to learn of a topic or partition that was just created.
 pub(crate) const VISIBILITY_TIMEOUT: Duration = Duration::from_secs(5);
 
@@ -26,7 +26,7 @@ pub(super) struct TargetTopics<'a> {
 }
 
 impl TargetTopics<'_> {
-    pub(super) fn names(&self, topics: &[String]) -> Vec<String> {
+    pub(super) fn target_names(&self, topics: &[String]) -> Vec<String> {
         topics.iter().map(|topic| self.settings.naming.target_name(topic)).collect()
     }
 
@@ -38,61 +38,71 @@ impl TargetTopics<'_> {
         plan: &mut Plan,
         created: &mut BTreeSet<String>,
     ) -> Result<(), ClusterError> {
-        for topics in topics.chunks(CHUNK) {
-            let originals = self
+        for topics in topics.chunks(MAX_ITEMS_PER_REQUEST) {
+            let source_topics = self
                 .source
                 .describe_topics(topics)
                 .await
                 .context("describe the source's topics")?;
-            let names = self.names(topics);
+            let names = self.target_names(topics);
             let describe = async || {
                 self.target.describe_topics(&names).await.context("describe the target's topics")
             };
-            let mut copies = describe().await?;
+            let mut target_topics = describe().await?;
             let (changed, rejections) =
-                self.create_and_expand(&originals, &copies, created).await?;
+                self.create_and_expand(&source_topics, &target_topics, created).await?;
             let deadline = tokio::time::Instant::now() + VISIBILITY_TIMEOUT;
-            let is_awaited = |(original, copy): (&TopicDescription, &TopicDescription)| {
-                changed.contains(&copy.name) && copy.partitions.len() < original.partitions.len()
-            };
-            while originals.iter().zip(&copies).any(is_awaited)
+            let is_propagating =
+                |(source_topic, target_topic): (&TopicDescription, &TopicDescription)| {
+                    changed.contains(&target_topic.name)
+                        && target_topic.partitions.len() < source_topic.partitions.len()
+                };
+            while source_topics.iter().zip(&target_topics).any(is_propagating)
                 && tokio::time::Instant::now() < deadline
             {
                 tokio::time::sleep(POLL_WAIT).await;
-                copies = describe().await?;
+                target_topics = describe().await?;
             }
-            for (original, copy) in originals.iter().zip(&copies) {
-                self.add(original, copy, rejections.get(&copy.name), plan);
+            for (source_topic, target_topic) in source_topics.iter().zip(&target_topics) {
+                self.add_to_plan(
+                    source_topic,
+                    target_topic,
+                    rejections.get(&target_topic.name),
+                    plan,
+                );
             }
         }
         Ok(())
     }
 
-    fn add(
+    fn add_to_plan(
         &self,
-        original: &TopicDescription,
-        copy: &TopicDescription,
+        source_topic: &TopicDescription,
+        target_topic: &TopicDescription,
         rejection: Option<&ApiError>,
         plan: &mut Plan,
     ) {
-        let (name, total) = (&original.name, original.partitions.len());
-        if let Some(error) = &original.error {
+        let (name, total) = (&source_topic.name, source_topic.partitions.len());
+        if let Some(error) = &source_topic.error {
             return plan.notes.push(format!("{name} is not copied: the source returned {error}"));
         }
-        let is_limited = self.settings.keeps_partitions || copy.error.is_some();
-        let count = if is_limited { total.min(copy.partitions.len()) } else { total };
+        let is_limited = self.settings.keeps_partitions || target_topic.error.is_some();
+        let count = if is_limited { total.min(target_topic.partitions.len()) } else { total };
         if count < total {
-            let error = rejection.or(copy.error.as_ref());
+            let error = rejection.or(target_topic.error.as_ref());
             let reason = error.map_or_else(|| "it has too few".to_owned(), ApiError::to_string);
             plan.notes.push(format!(
                 "{count} of {total} partitions of {name} are copied to {}: {reason}",
-                copy.name
+                target_topic.name
             ));
         }
         if count > 0 {
             plan.topics.insert(
                 name.clone(),
-                Planned { partitions: number(count), target_topic_id: copy.topic_id },
+                PlannedTopic {
+                    partitions: saturating_i32(count),
+                    target_topic_id: target_topic.topic_id,
+                },
             );
         }
     }
@@ -100,21 +110,23 @@ impl TargetTopics<'_> {
     /// Returns the names of the copies that it has changed.
     async fn create_and_expand(
         &self,
-        originals: &[TopicDescription],
-        copies: &[TopicDescription],
+        source_topics: &[TopicDescription],
+        target_topics: &[TopicDescription],
         created: &mut BTreeSet<String>,
     ) -> Result<(Vec<String>, CreationErrors), ClusterError> {
         let (mut missing, mut to_expand) = (Vec::new(), Vec::new());
-        for (original, copy) in
-            originals.iter().zip(copies).filter(|(original, _)| original.error.is_none())
+        for (source_topic, target_topic) in source_topics
+            .iter()
+            .zip(target_topics)
+            .filter(|(source_topic, _)| source_topic.error.is_none())
         {
-            let count = original.partitions.len();
-            match copy.error.as_ref().map(|error| error.code) {
+            let count = source_topic.partitions.len();
+            match target_topic.error.as_ref().map(|error| error.code) {
                 Some(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) if self.settings.creates_topics => {
-                    missing.push(original);
+                    missing.push(source_topic);
                 }
-                None if self.settings.keeps_partitions && copy.partitions.len() < count => {
-                    to_expand.push((copy.name.clone(), number(count)));
+                None if self.settings.keeps_partitions && target_topic.partitions.len() < count => {
+                    to_expand.push((target_topic.name.clone(), saturating_i32(count)));
                 }
                 _ => {}
             }
@@ -127,11 +139,11 @@ impl TargetTopics<'_> {
                 .await
                 .context("add partitions on the target")?;
         }
-        for original in missing {
-            created.insert(original.name.clone());
+        for source_topic in missing {
+            created.insert(source_topic.name.clone());
             results.push((
-                self.settings.naming.target_name(&original.name),
-                self.create(original).await?,
+                self.settings.naming.target_name(&source_topic.name),
+                self.create(source_topic).await?,
             ));
         }
         let changed = results
@@ -149,9 +161,9 @@ impl TargetTopics<'_> {
     /// the source keeps.
     pub(super) async fn create(
         &self,
-        original: &TopicDescription,
+        source_topic: &TopicDescription,
     ) -> Result<Result<(), ApiError>, ClusterError> {
-        let name = std::slice::from_ref(&original.name);
+        let name = std::slice::from_ref(&source_topic.name);
         let described = self
             .source
             .describe_topic_configs(name)
@@ -165,9 +177,9 @@ impl TargetTopics<'_> {
             }
         };
         let topic = NewTopic {
-            name: self.settings.naming.target_name(&original.name),
-            partitions: number(original.partitions.len()),
-            replication_factor: self.settings.replicas,
+            name: self.settings.naming.target_name(&source_topic.name),
+            partitions: saturating_i32(source_topic.partitions.len()),
+            replication_factor: self.settings.replication_factor,
             configs: desired,
         };
         let result = self.create_one(topic.clone()).await?;
@@ -187,6 +199,6 @@ impl TargetTopics<'_> {
     }
 }
 
-pub(crate) fn number(partitions: usize) -> i32 {
+pub(crate) fn saturating_i32(partitions: usize) -> i32 {
     i32::try_from(partitions).unwrap_or(i32::MAX)
 }

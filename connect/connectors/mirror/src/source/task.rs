@@ -5,11 +5,11 @@ use connect_api::{ConnectError, Gauge, SourceBatch, SourceRecord, SourceTask, So
 use futures_util::future::BoxFuture;
 
 use super::Dialect;
-use super::running::Running;
+use super::running::RunningTask;
 
 pub(super) struct ReplicationTask {
     dialect: Dialect,
-    running: Option<Running>,
+    running: Option<RunningTask>,
 }
 
 impl ReplicationTask {
@@ -25,7 +25,7 @@ impl SourceTask for ReplicationTask {
         config: &'a Config,
     ) -> BoxFuture<'a, Result<(), ConnectError>> {
         Box::pin(async move {
-            self.running = Some(Running::start(self.dialect, &context, config).await?);
+            self.running = Some(RunningTask::start(self.dialect, &context, config).await?);
             Ok(())
         })
     }
@@ -46,15 +46,15 @@ impl SourceTask for ReplicationTask {
     }
 
     fn acknowledged(&mut self, offsets: &[Option<i64>]) {
-        self.running.iter_mut().for_each(|running| running.replicator.acknowledged(offsets));
+        self.running.iter_mut().for_each(|running| running.replicator.acknowledge(offsets));
     }
 
     fn gauges(&self) -> Vec<Gauge> {
-        self.running.as_ref().map(Running::gauges).unwrap_or_default()
+        self.running.as_ref().map(RunningTask::gauges).unwrap_or_default()
     }
 
     fn is_waiting_for_source(&self) -> bool {
-        self.running.as_ref().is_some_and(Running::is_waiting)
+        self.running.as_ref().is_some_and(RunningTask::is_waiting)
     }
 
     fn note(&self) -> Option<String> {
@@ -63,7 +63,7 @@ impl SourceTask for ReplicationTask {
 
     fn stop(&mut self) -> BoxFuture<'_, ()> {
         Box::pin(async {
-            let Some(Running { replicator, .. }) = self.running.take() else { return };
+            let Some(RunningTask { replicator, .. }) = self.running.take() else { return };
             if let Some(committer) = replicator.committer {
                 committer.stop().await;
             }

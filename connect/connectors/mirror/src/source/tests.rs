@@ -5,7 +5,7 @@ use proptest::prelude::*;
 use protocol::Uuid;
 
 use super::Dialect;
-use super::assignment::{Assignment, Plan, Planned};
+use super::assignment::{Assignment, Plan, PlannedTopic};
 use super::position::{Log, Loss, Position};
 use super::settings::Settings;
 use crate::tests::config;
@@ -14,8 +14,12 @@ fn settings(lines: &str) -> Settings {
     Settings::new(Dialect::MirrorMaker, &config(lines)).unwrap()
 }
 
-fn chosen(settings: &Settings, topics: &BTreeSet<String>, is_one_cluster: bool) -> Vec<String> {
-    settings.selector.choose(&settings.naming, &Vec::from_iter(topics.clone()), is_one_cluster)
+fn selected_topics(
+    settings: &Settings,
+    topics: &BTreeSet<String>,
+    is_same_cluster: bool,
+) -> Vec<String> {
+    settings.selector.select(&settings.naming, &Vec::from_iter(topics.clone()), is_same_cluster)
 }
 
 #[test]
@@ -24,12 +28,12 @@ fn never_replicates_internal_or_target_origin_topics() {
         mm2-offset-syncs.b.internal orders orders.b orders.replica";
     let all = all.split(' ').map(str::to_owned).collect();
     assert_eq!(
-        chosen(&settings(""), &all, false),
+        selected_topics(&settings(""), &all, false),
         ["c.orders", "heartbeats", "orders", "orders.b"]
     );
-    assert_eq!(chosen(&settings("topics=order"), &all, false), ["heartbeats"]);
+    assert_eq!(selected_topics(&settings("topics=order"), &all, false), ["heartbeats"]);
     let identity = settings("replication.policy.class=IdentityReplicationPolicy\ntopics=b.*");
-    assert_eq!(chosen(&identity, &all, false), ["b.orders", "heartbeats"]);
+    assert_eq!(selected_topics(&identity, &all, false), ["b.orders", "heartbeats"]);
     assert_eq!(identity.naming.target_name("heartbeats"), "a.heartbeats");
     assert_eq!(identity.naming.target_name("b.orders"), "b.orders");
 }
@@ -78,10 +82,10 @@ fn reports_heartbeat_like_topic_and_can_keep_its_name() {
         let Settings { selector, naming, .. } = Settings::new(Dialect::MirrorMaker, &keys).unwrap();
         let unlisted = ["pump_heartbeats", "heartbeats"].map(str::to_owned);
         assert_eq!(
-            selector.choose(&naming, &unlisted, false).len(),
+            selector.select(&naming, &unlisted, false).len(),
             usize::from(!alias.is_empty())
         );
-        (naming.target_name(&topics[0]), selector.renamed(&naming, &topics))
+        (naming.target_name(&topics[0]), selector.rename_notes(&naming, &topics))
     };
     let (_, notes) = renamed("a", ".");
     assert_eq!(notes.len(), 1, "{notes:?}");
@@ -110,7 +114,7 @@ proptest! {
         for _ in 0..10 {
             let before = clusters.clone();
             for (from, to, settings) in &flows {
-                let topics = chosen(settings, &clusters[*from], from == to);
+                let topics = selected_topics(settings, &clusters[*from], from == to);
                 clusters[*to].extend(topics.iter().map(|topic| settings.naming.target_name(topic)));
             }
             has_ended = before == clusters;
@@ -124,7 +128,7 @@ proptest! {
     #[test]
     fn each_partition_has_one_task(topics in btree_map("[a-c0-9._-]{1,6}", 1..5i32, 0..6), tasks in 1..9u32) {
         let target_topic_id = Uuid([7; 16]);
-        let planned = topics.iter().map(|(name, &partitions)| (name.clone(), Planned { partitions, target_topic_id }));
+        let planned = topics.iter().map(|(name, &partitions)| (name.clone(), PlannedTopic { partitions, target_topic_id }));
         let configs = Plan { topics: planned.collect(), ..Plan::default() }.task_configs(&config(""), tasks);
         prop_assert!((1..=tasks as usize).contains(&configs.len()));
         let mut found: BTreeMap<String, Vec<i32>> = BTreeMap::new();
@@ -139,7 +143,7 @@ proptest! {
     #[test]
     fn assignment_is_sticky_when_partitions_are_added(topics in btree_map("[a-z]{1,6}", 4..9i32, 2..6), tasks in 2..5u32) {
         let shares = |skipped, more| {
-            let planned = |partitions| Planned { partitions, target_topic_id: Uuid([7; 16]) };
+            let planned = |partitions| PlannedTopic { partitions, target_topic_id: Uuid([7; 16]) };
             let topics = topics.iter().skip(skipped).map(|(name, count)| (name.clone(), planned(count + more))).collect();
             let configs = Plan { topics, ..Plan::default() }.task_configs(&config(""), tasks);
             Vec::from_iter(configs.iter().map(|config| Assignment::new(config).unwrap().partitions))

@@ -14,62 +14,62 @@ fn with_workers(uid: &str, replicas: i32) -> Connector {
     connector("out", uid, json!({"workers": workers}))
 }
 
-fn made() -> Connect {
-    next(&with_workers("u", 1), None).unwrap()
+fn new_connect() -> Connect {
+    connect_to_write(&with_workers("u", 1), None).unwrap()
 }
 
 #[test]
 fn connector_annotations_mount_no_secrets() {
     let mut object = with_workers("u", 1);
     object.annotations_mut().insert(crds::connect::SECRETS.to_owned(), "shop".to_owned());
-    assert_eq!(next(&object, None), Some(made()));
-    assert!(made().annotations().is_empty());
+    assert_eq!(connect_to_write(&object, None), Some(new_connect()));
+    assert!(new_connect().annotations().is_empty());
 }
 
 #[test]
 fn update_preserves_externally_set_fields() {
-    let mut found = made();
-    found.annotations_mut().insert(crds::connect::SECRETS.to_owned(), "shop".to_owned());
-    found.spec.image = Some("mine:1".to_owned());
-    found.spec.config.insert("offset.flush.interval.ms".to_owned(), "5".to_owned());
-    assert_eq!(next(&with_workers("u", 1), Some(&found)), None);
-    let changed = next(&with_workers("u", 2), Some(&found));
-    found.spec.replicas = 2;
-    assert_eq!(changed, Some(found));
+    let mut existing = new_connect();
+    existing.annotations_mut().insert(crds::connect::SECRETS.to_owned(), "shop".to_owned());
+    existing.spec.image = Some("mine:1".to_owned());
+    existing.spec.config.insert("offset.flush.interval.ms".to_owned(), "5".to_owned());
+    assert_eq!(connect_to_write(&with_workers("u", 1), Some(&existing)), None);
+    let changed = connect_to_write(&with_workers("u", 2), Some(&existing));
+    existing.spec.replicas = 2;
+    assert_eq!(changed, Some(existing));
 }
 
 #[test]
 fn keeps_connect_placement_unless_overridden() {
-    let mut found = made();
-    found.spec.pod = serde_json::from_value(json!({"nodeSelector": {"pool": "a"}})).unwrap();
-    assert_eq!(next(&with_workers("u", 1), Some(&found)), None);
+    let mut existing = new_connect();
+    existing.spec.pod = serde_json::from_value(json!({"nodeSelector": {"pool": "a"}})).unwrap();
+    assert_eq!(connect_to_write(&with_workers("u", 1), Some(&existing)), None);
     let workers = json!({"clusterRef": {"name": "demo"}, "replicas": 1, "pod": {}});
     let anywhere = connector("out", "u", json!({"workers": workers}));
-    assert_eq!(next(&anywhere, Some(&found)), Some(made()));
+    assert_eq!(connect_to_write(&anywhere, Some(&existing)), Some(new_connect()));
 }
 
 #[test]
 fn recreated_connector_gets_new_config_topic() {
-    let requeue = next(&with_workers("later", 1), None).unwrap();
-    assert_eq!(made().spec.config[CONFIG_TOPIC], "connect-out-workers-configs-u");
-    assert_eq!(requeue.spec.config[CONFIG_TOPIC], "connect-out-workers-configs-later");
+    let recreated = connect_to_write(&with_workers("later", 1), None).unwrap();
+    assert_eq!(new_connect().spec.config[CONFIG_TOPIC], "connect-out-workers-configs-u");
+    assert_eq!(recreated.spec.config[CONFIG_TOPIC], "connect-out-workers-configs-later");
 }
 
 #[test]
 fn only_its_owner_uses_or_changes_a_connect() {
-    let mut unowned = made();
+    let mut unowned = new_connect();
     unowned.metadata.owner_references = None;
     unowned.metadata.labels = None;
     let guest = connector("in", "v", json!({"connectRef": {"name": "out-workers"}}));
     for (object, connect, reason) in [
-        (with_workers("u", 1), made(), None),
+        (with_workers("u", 1), new_connect(), None),
         (with_workers("u", 2), unowned.clone(), Some(Reason::Conflict)),
-        (with_workers("later", 2), made(), Some(Reason::ConnectNotReady)),
-        (guest.clone(), made(), Some(Reason::Conflict)),
+        (with_workers("later", 2), new_connect(), Some(Reason::ConnectNotReady)),
+        (guest.clone(), new_connect(), Some(Reason::Conflict)),
         (guest, unowned, None),
     ] {
         assert_eq!(ownership_conflict(&object, &connect).map(|health| health.reason()), reason);
-        assert_eq!(next(&object, Some(&connect)), None);
+        assert_eq!(connect_to_write(&object, Some(&connect)), None);
     }
 }
 
@@ -77,12 +77,12 @@ fn only_its_owner_uses_or_changes_a_connect() {
 fn connector_reflects_current_status_of_its_connect() {
     let message = |health: Health, generation| {
         let now = k8s_openapi::apimachinery::pkg::apis::meta::v1::Time(Default::default());
-        let mut connect = made();
+        let mut connect = new_connect();
         connect.metadata.generation = Some(2);
         let status = connect.status.insert(crds::ConnectStatus::default());
         status.observed_generation = Some(generation);
         status.conditions = health.conditions(&[], Some(generation), now);
-        unready(&with_workers("u", 1), &connect)
+        unready_health(&with_workers("u", 1), &connect)
     };
     let stalled = || Health::stalled(Reason::ClusterNotFound, "no Cluster");
     let repeated = Health::stalled(Reason::ConnectNotReady, "Connect out-workers: no Cluster");

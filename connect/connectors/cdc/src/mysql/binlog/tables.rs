@@ -90,7 +90,7 @@ impl<'a> Tables<'a> {
         let mut description = table_map::describe(name, event, &self.dialect)?;
         description.declared = declared::columns(self.session().await?, &description.name).await?;
         if self.dialect.is_mariadb {
-            versioned::check_logged(self.session().await?, &description).await?;
+            versioned::check_binlog_table(self.session().await?, &description).await?;
         }
         CapturedTable::new(self.settings, self.options, description)
     }

@@ -6,7 +6,7 @@ mod tests;
 use bytes::{Buf, Bytes, BytesMut};
 use tokio_util::codec::Decoder;
 
-use super::frame::{CONTENT_LENGTH, Frame, has_escapes};
+use super::frame::{CONTENT_LENGTH, Frame, uses_header_escaping};
 use crate::error::JmsError;
 use crate::window::{MAX_MESSAGE_BYTES, too_large};
 
@@ -61,7 +61,8 @@ impl Codec {
         } else {
             let (name, value) =
                 line.split_once(':').ok_or_else(|| malformed("a header has no colon"))?;
-            let read = if has_escapes(&self.frame.command) { unescape } else { str::to_owned };
+            let read =
+                if uses_header_escaping(&self.frame.command) { unescape } else { str::to_owned };
             self.frame.headers.push((read(name), read(value)));
         }
         Ok(true)

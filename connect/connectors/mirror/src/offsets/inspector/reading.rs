@@ -16,33 +16,34 @@ const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 const FETCH_BYTES: u32 = 64 << 10;
 
 /// The first committed record at these offsets that is wanted.
-pub(super) async fn find(
-    target: &Client,
-    copy: &TopicPartition,
+pub(super) async fn find_record(
+    client: &Client,
+    partition: &TopicPartition,
     offsets: Range<i64>,
-    mut is_selected: impl FnMut(&ConsumerRecord) -> bool,
+    mut predicate: impl FnMut(&ConsumerRecord) -> bool,
 ) -> Result<Option<ConsumerRecord>, ClusterError> {
-    let action = format!("read {copy} on the target, to look for records of other producers");
+    let action = format!("read {partition} on the target, to look for records of other producers");
     let config = ConsumerConfig {
         auto_offset_reset: AutoOffsetReset::Earliest,
         isolation: Isolation::ReadCommitted,
         max_partition_fetch_bytes: FETCH_BYTES,
         ..ConsumerConfig::default()
     };
-    let consumer = Consumer::new(target, config);
-    consumer.assign(vec![copy.clone()]);
-    consumer.seek(copy, offsets.start).context(&action)?;
+    let consumer = Consumer::new(client, config);
+    consumer.assign(vec![partition.clone()]);
+    consumer.seek(partition, offsets.start).context(&action)?;
     let (mut position, mut last_progress) = (offsets.start, Instant::now());
     while position < offsets.end {
         let mut records = consumer.poll(POLL_WAIT).await.context(&action)?.into_iter();
         if let Some(record) =
-            records.find(|record| offsets.contains(&record.offset) && is_selected(record))
+            records.find(|record| offsets.contains(&record.offset) && predicate(record))
         {
             return Ok(Some(record));
         }
-        match consumer.position(copy) {
+        match consumer.position(partition) {
             Some(current) if current > position => {
-                (position, last_progress) = (current, Instant::now());
+                position = current;
+                last_progress = Instant::now();
             }
             _ if last_progress.elapsed() > STALL_TIMEOUT => {
                 return Err(ClusterError::Timeout(action));

@@ -12,12 +12,15 @@ impl Partition {
     }
 
     /// `unread` is how far the consumer is before the partition's end, if that is known.
-    pub(in crate::source) fn gauges(&self, unread: Option<i64>) -> impl Iterator<Item = Gauge> {
+    pub(in crate::source) fn gauges(
+        &self,
+        consumer_lag: Option<i64>,
+    ) -> impl Iterator<Item = Gauge> {
         let values = [
             (
                 "mirror_lag_offsets",
                 "Offsets of a source partition that the target does not have yet",
-                unread.map(|unread| (unread + self.unacknowledged) as f64),
+                consumer_lag.map(|consumer_lag| (consumer_lag + self.unacknowledged) as f64),
             ),
             (
                 "mirror_latency_seconds",
@@ -28,7 +31,7 @@ impl Partition {
                 "mirror_source_losses",
                 "Times that the task found a source partition deleted before it was copied, \
                  truncated or recreated",
-                Some(self.losses.into()),
+                Some(self.loss_count.into()),
             ),
         ];
         let labels = vec![
