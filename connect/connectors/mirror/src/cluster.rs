@@ -16,7 +16,8 @@ const TOKEN_URL: &str = "sasl.oauthbearer.token.endpoint.url";
 const RETRY_TIMEOUT_MS: u32 = 10_000;
 const CHECK_TIMEOUT: Duration = Duration::from_secs(8);
 
-/// It has no `Debug`, because it has passwords.
+/// Connection settings of a cluster. The type does not implement `Debug`, because it holds
+/// passwords.
 #[derive(Clone)]
 pub(crate) struct Cluster {
     prefix: &'static str,
@@ -25,7 +26,8 @@ pub(crate) struct Cluster {
 }
 
 impl Cluster {
-    /// `requirement` explains why the cluster is required.
+    /// Parses the keys under `prefixes`. If the bootstrap servers are missing, the error includes
+    /// `requirement` to explain why they are needed.
     pub(crate) fn new(
         config: &Config,
         prefixes: Prefixes,
@@ -52,7 +54,7 @@ impl Cluster {
         Ok(Cluster { prefix, config: client, security: properties })
     }
 
-    /// Reads the files of the `ssl.*` keys.
+    /// Creates a client, which reads the files that the `ssl.*` keys name.
     pub(crate) fn client(&self, context: &ConnectorContext) -> Result<Client, ConfigProblem> {
         let mut keys = self.security.clone();
         for (_, path) in keys.iter_mut().filter(|(key, _)| self.is_file_key(key)) {
@@ -84,7 +86,8 @@ impl Cluster {
     }
 }
 
-/// One client does everything in a cluster, so a login of one kind of client would be ignored.
+/// Rejects consumer, producer or admin connection settings that differ from the cluster's. A single
+/// client sends all requests to a cluster, so they would be ignored.
 fn check_single_principal(
     config: &Config,
     prefixes: Prefixes,
@@ -107,7 +110,7 @@ fn check_single_principal(
     Ok(())
 }
 
-/// The worker's rule for files does not see paths inside values.
+/// Rejects file paths embedded in values, because the worker's file access check cannot see them.
 fn check_files(prefix: &str, keys: &Config) -> Result<(), ConfigProblem> {
     let reject = |key, reason| Err(ConfigProblem::invalid(&format!("{prefix}{key}"), reason));
     if keys.get(TOKEN_URL).is_some_and(|url| !url.trim().starts_with("http")) {

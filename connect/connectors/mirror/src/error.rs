@@ -25,7 +25,7 @@ impl From<ClusterError> for ConnectError {
 }
 
 pub(crate) trait ErrorContext<T> {
-    /// `action` follows the word "cannot".
+    /// Adds the failed action to the error, whose message then starts with "cannot `action`".
     fn context(self, action: impl Display) -> Result<T, ClusterError>;
 }
 
@@ -44,7 +44,7 @@ impl<T> ErrorContext<T> for Result<T, ClientError> {
     }
 }
 
-/// A note for a task's status, of the first few of many sentences.
+/// Joins the first few messages into a note for a task's status, and counts the rest.
 pub(crate) fn summary<S: AsRef<str>>(messages: impl IntoIterator<Item = S>) -> Option<String> {
     const MAX_LISTED: usize = 3;
     let mut messages = messages.into_iter();

@@ -3,7 +3,7 @@
 use connect_api::config::{ConfigProblem, Parsed};
 use connect_transforms::java::Regex;
 
-/// Names, and Java's regular expressions that have to match a whole name.
+/// A set of exact names and Java regular expressions. An expression must match the whole name.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct NameSet {
     pub(crate) exact: Vec<String>,
@@ -26,7 +26,8 @@ impl NameSet {
         })
     }
 
-    /// The patterns of `<subject>.exclude`, or of its older name.
+    /// Compiles the patterns of `<subject>.exclude`, or those of the legacy `<subject>.blacklist`
+    /// if it is set.
     pub(crate) fn from_exclude_key(
         parsed: &Parsed,
         subject: &str,
@@ -56,7 +57,7 @@ pub(crate) struct Filter {
 }
 
 impl Filter {
-    /// `subject` is `topics` or `groups`.
+    /// Builds the filter from the keys of `subject`, which is `topics` or `groups`.
     pub(crate) fn new(parsed: &Parsed, subject: &str) -> Result<Filter, ConfigProblem> {
         let included = NameSet::from_patterns(subject, parsed.list(subject))?;
         Ok(Filter { included, excluded: NameSet::from_exclude_key(parsed, subject)? })

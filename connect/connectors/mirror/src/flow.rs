@@ -15,7 +15,7 @@ pub(crate) struct Flow {
     pub(crate) has_syncs_at_target: bool,
     separator: String,
     internal_separator: String,
-    /// Copies have the names of their originals, but for heartbeats.
+    /// Whether target topics keep their source names. Heartbeat topics are prefixed regardless.
     is_identity: bool,
 }
 
@@ -33,7 +33,7 @@ impl Flow {
         }
     }
 
-    /// The flow from the target to the source, with the same settings.
+    /// Returns the flow from the target to the source, with the same settings.
     pub(crate) fn reverse(&self) -> Flow {
         let (source_alias, target_alias) = (self.target_alias.clone(), self.source_alias.clone());
         Flow { source_alias, target_alias, ..self.clone() }
@@ -44,7 +44,7 @@ impl Flow {
         has_no_prefix || (self.is_identity && !self.is_heartbeats(topic))
     }
 
-    /// Whether the copy gets a prefix although the policy keeps names.
+    /// Returns whether the topic is prefixed as a heartbeat topic although the policy keeps names.
     pub(crate) fn renames_as_heartbeats(&self, topic: &str) -> bool {
         self.is_identity && !self.keeps_name(topic)
     }
@@ -57,7 +57,7 @@ impl Flow {
         format!("{}{}{topic}", self.source_alias, self.separator)
     }
 
-    /// The topic of the source whose copy would have this name.
+    /// Returns the source topic that would be replicated to `target_topic`.
     pub(crate) fn source_name<'a>(&self, target_topic: &'a str) -> Option<&'a str> {
         if self.keeps_name(target_topic) {
             return Some(target_topic);
@@ -78,7 +78,7 @@ impl Flow {
         prefix.is_some_and(|prefix| prefix.is_empty() || prefix.ends_with(&self.separator))
     }
 
-    /// MirrorMaker's own topics are never copied.
+    /// Returns whether this is one of MirrorMaker's internal topics, which are never replicated.
     pub(crate) fn is_internal(&self, topic: &str) -> bool {
         let separator = &self.internal_separator;
         let stem = topic.strip_suffix(&format!("{separator}internal"));
@@ -86,19 +86,20 @@ impl Flow {
         stem.is_some_and(|stem| stem.starts_with("mm2") || stem.ends_with(&checkpoints))
     }
 
-    /// It has the alias of the cluster that it is not on.
+    /// Returns the name of the offset syncs topic. The name contains the alias of the cluster that
+    /// does not host the topic.
     pub(crate) fn syncs_topic(&self) -> String {
         let remote_alias =
             if self.has_syncs_at_target { &self.source_alias } else { &self.target_alias };
         ["mm2-offset-syncs", remote_alias, "internal"].join(&self.internal_separator)
     }
 
-    /// The one of the two clusters that has the topic of offset syncs.
+    /// Returns `source` or `target`, whichever hosts the offset syncs topic.
     pub(crate) fn syncs_cluster<T>(&self, source: T, target: T) -> T {
         if self.has_syncs_at_target { target } else { source }
     }
 
-    /// It is on the target.
+    /// Returns the name of the checkpoints topic, which is on the target.
     pub(crate) fn checkpoints_topic(&self) -> String {
         [&self.source_alias, "checkpoints", "internal"].join(&self.internal_separator)
     }

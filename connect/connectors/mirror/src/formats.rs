@@ -1,5 +1,5 @@
-//! The keys and values of MirrorMaker's records: offset syncs, checkpoints and heartbeats. Numbers
-//! are big-endian, and a string has a length of 16 bits before it.
+//! Encodes the keys and values of MirrorMaker's offset syncs, checkpoints and heartbeats. Numbers
+//! are big-endian, and strings have a 16-bit length prefix.
 
 use bytes::{Buf, BufMut, Bytes};
 use client::{ConsumerRecord, ProducerRecord, TopicPartition};
@@ -9,12 +9,13 @@ use serde_json::Value as Json;
 
 use crate::offsets::{OffsetSync, Run, TopicIds};
 
-/// The header of an offset sync with the length of its run and the ids of both topics. Kafka reads
-/// no headers there.
+/// The offset sync header that holds the run's length and both topic ids. Kafka's MirrorMaker
+/// ignores headers on these records.
 pub(crate) const RUN_HEADER: &str = "vltava.run";
 const VERSION: i16 = 0;
 
-/// Kafka's protocol has no longer names of topics or groups.
+/// Writes a length-prefixed string, truncated to `i16::MAX` bytes. Kafka's protocol allows no
+/// longer topic or group names.
 fn put_string(out: &mut Vec<u8>, text: &str) {
     let length = i16::try_from(text.len()).unwrap_or(i16::MAX);
     out.put_i16(length);
@@ -42,7 +43,7 @@ pub(crate) fn write_sync(
     ProducerRecord { partition: Some(0), headers, ..record }
 }
 
-/// `None` for a record that is no offset sync.
+/// Decodes an offset sync. Returns `None` if the record is not one.
 pub(crate) fn read_sync(record: &ConsumerRecord) -> Option<(TopicPartition, OffsetSync)> {
     let (mut key, mut value) = (record.key.as_deref()?, record.value.as_deref()?);
     let name_length = usize::try_from(key.try_get_i16().ok()?).ok()?;
@@ -66,7 +67,7 @@ fn read_run_header(mut header: &[u8]) -> Option<(i64, TopicIds)> {
     Some((length, TopicIds { source: Uuid(*source), target: Uuid(*rest.first_chunk()?) }))
 }
 
-/// A group's offset on the source, and the one that stands for it in a partition of the target.
+/// A group's offset on the source, and the equivalent offset in a target partition.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Checkpoint {
     pub(crate) group: String,
@@ -83,7 +84,7 @@ impl Checkpoint {
         value.put_i16(VERSION);
         value.put_i64(self.source_offset);
         value.put_i64(self.target_offset);
-        // The metadata of the commit.
+        // The commit metadata is left empty.
         put_string(&mut value, "");
         let source_partition = offset_map([
             ("partition", self.partition.partition.into()),

@@ -20,7 +20,7 @@ use crate::{POLL_WAIT, formats};
 struct Settings {
     flow: Flow,
     target: Cluster,
-    /// None when it is turned off.
+    /// The delay between heartbeats, or `None` if they are disabled.
     interval: Option<Duration>,
     replication_factor: i16,
 }

@@ -35,7 +35,7 @@ pub(crate) async fn create_internal(
     creating.await.context(format_args!("create the topic {name}"))
 }
 
-/// As [`create_internal`], for a connector that starts.
+/// Runs [`create_internal`] from a connector's synchronous `start` method.
 pub(crate) fn create_internal_blocking(
     client: &Client,
     name: &str,

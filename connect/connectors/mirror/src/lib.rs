@@ -3,22 +3,21 @@
 //! They use the class names, keys, offsets and record formats of MirrorMaker 2, and the keys of
 //! Confluent's Replicator. This crate must not depend on the worker or REST.
 //!
-//! * `source`: topics with their records, configs and ACLs.
-//! * `offsets`: where the copy of each record is. `checkpoint`: the offsets of groups, translated
-//!   by that.
-//! * `heartbeat`: records that show that a flow works.
-//! * [`migrate`]: copies a whole cluster with identical offsets, without a worker.
-//! * `flow`, `filter`: names of copies and of internal topics, and which topics or groups are
-//!   meant.
-//! * `cluster`, `blocking`, `internal_topics`, `keys`, `formats`, `error`: what these share.
+//! * `source` replicates topics with their records, configs and ACLs.
+//! * `offsets` maps source offsets to target offsets.
+//! * `checkpoint` translates the offsets of consumer groups with that mapping.
+//! * `heartbeat` writes periodic records that show that a flow works.
+//! * [`migrate`] copies a whole cluster with identical offsets, without a worker.
+//! * `flow` names the target and internal topics, and `filter` selects topics and groups.
+//! * `cluster`, `blocking`, `internal_topics`, `keys`, `formats` and `error` are shared utilities.
 //!
 //! Invariants:
-//! * A task leaves no offset of a source partition out without a report.
-//! * A translated offset never passes a record that the group has not read, nor one that another
-//!   producer has written to the copy.
-//! * No default of the target lets a copy delete what its original keeps.
-//! * An offset sync is written only for records that the target has, and under exactly-once only
-//!   after their commit.
+//! * A task never skips an offset of a source partition without reporting it.
+//! * A translated offset never passes a record that the group has not read, including a record that
+//!   another producer wrote to the target topic.
+//! * The target's defaults never cause a target topic to delete records that its source retains.
+//! * An offset sync is written only for records that the target has acknowledged. With
+//!   exactly-once, it is written only after their transaction commits.
 
 mod blocking;
 mod checkpoint;
@@ -48,10 +47,10 @@ use source::{Dialect, ReplicationConnector};
 
 const POLL_WAIT: Duration = Duration::from_millis(100);
 
-/// Longest wait after a failure before the next try.
+/// Maximum delay before a retry.
 const RETRY_WAIT: Duration = Duration::from_secs(2);
 
-/// The connectors, by their class names.
+/// Returns the connectors with their class names.
 pub fn plugins() -> Vec<Plugin> {
     vec![
         Plugin::Source("org.apache.kafka.connect.mirror.MirrorSourceConnector", || {
@@ -74,7 +73,7 @@ fn now_ms() -> i64 {
     i64::try_from(since.as_millis()).unwrap_or(i64::MAX)
 }
 
-/// Property tests that are quick, and the same in each run.
+/// Returns a property test configuration with a fixed seed, so that runs are reproducible.
 #[cfg(test)]
 fn seeded() -> proptest::test_runner::Config {
     let rng_seed = proptest::test_runner::RngSeed::Fixed(1);

@@ -1,9 +1,9 @@
-//! The keys, and what the unit tests share.
+//! Tests of the configuration keys, and helpers shared by the unit tests.
 
 use connect_api::config::Config;
 use connect_api::{Plugin, SourceConnector};
 
-/// Of MirrorMaker, from `a` to `b`. Later lines win.
+/// Returns a configuration that replicates from `a` to `b`. `lines` override its defaults.
 pub(crate) fn config(lines: &str) -> Config {
     let defaults = "source.cluster.alias=a\ntarget.cluster.alias=b\nsource.cluster.bootstrap.servers=a:1\n\
         target.cluster.bootstrap.servers=b:1\nsrc.kafka.bootstrap.servers=a:1\ndest.kafka.bootstrap.servers=b:1\ntopic.regex=.*";

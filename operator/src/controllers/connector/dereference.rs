@@ -21,7 +21,7 @@ pub(crate) async fn dereference(
     api::get(&ctx.client, &object.namespace().unwrap_or_default(), &name).await
 }
 
-/// The client for a Connect's workers, and the User that they log in as.
+/// Returns a client for a Connect's workers, and the User that the workers authenticate as.
 pub(super) async fn workers(
     connect: &Connect,
     ctx: &Context,

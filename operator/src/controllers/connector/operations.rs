@@ -95,7 +95,7 @@ fn wants_auto_restart(stored: &StoredDetails) -> bool {
     stored.annotations.get(AUTO_RESTART).is_some_and(|v| v.trim().eq_ignore_ascii_case("true"))
 }
 
-/// Whether the connector or a task has failed, and its worker will not start it again.
+/// Returns whether the connector or a task has failed and its worker will not restart it.
 fn has_failed(desired: &Desired, live: &LiveConnector) -> bool {
     matches!(status::status(desired, live).0, Health::Stalled(Reason::ConnectorFailed, _))
 }

@@ -10,9 +10,9 @@ use crate::clients::connect_rest::ConnectorInfo;
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct LiveConnector {
-    /// `None` if there is no connector of that name.
+    /// The connector's configuration, or `None` if the connector does not exist.
     pub(crate) config: Option<BTreeMap<String, String>>,
-    /// `None` if it has no state yet.
+    /// The status of the connector and its tasks, or `None` if the workers report none yet.
     pub(crate) info: Option<ConnectorInfo>,
 }
 
@@ -20,7 +20,7 @@ pub(crate) struct LiveConnector {
 pub(crate) enum Change {
     Create,
     Reconfigure,
-    /// `pause`, `resume` or `stop`.
+    /// Changes the state through the named endpoint: `pause`, `resume` or `stop`.
     SetState(&'static str),
 }
 

@@ -78,7 +78,7 @@ impl RequestKind {
         annotations.get(self.annotation()).map(|value| value.trim()).filter(|v| !v.is_empty())
     }
 
-    /// Returns the record of the annotation's current value.
+    /// Returns the recorded request for the annotation's current value.
     fn current_request<'a>(
         self,
         annotations: &Annotations,
@@ -102,7 +102,7 @@ fn id(value: &str) -> String {
     if value.len() <= MAX_ID_BYTES { value.to_owned() } else { hash::of([value]) }
 }
 
-/// The ids of a request and of those before it, the latest first.
+/// Returns the ids of a request and its predecessors, newest first.
 fn id_history(last: &Request) -> Vec<String> {
     std::iter::once(&last.id).chain(&last.earlier).cloned().collect()
 }
@@ -157,7 +157,7 @@ pub(super) fn failure_health(
     })
 }
 
-/// Names the annotations whose values were skipped.
+/// Returns a message that lists the annotations whose values were skipped.
 pub(super) fn skipped_message(
     annotations: &Annotations,
     details: &mut ConnectorDetails,

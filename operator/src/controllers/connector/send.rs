@@ -48,7 +48,7 @@ impl Attempts {
         Self { remaining, is_idempotent, may_have_succeeded: false }
     }
 
-    /// Returns `None` to retry.
+    /// Returns the final outcome, or `None` if the request should be retried.
     fn record_response(&mut self, response: Result<(), RestError>) -> Option<Outcome> {
         let Err(failure) = response else { return Some((RequestResult::Done, None)) };
         self.remaining = self.remaining.saturating_sub(1);

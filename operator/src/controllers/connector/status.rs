@@ -73,7 +73,7 @@ fn starting(text: &str) -> Health {
     Health::reconciling(Reason::ConnectorStarting, text)
 }
 
-/// The first failure, of the connector or of a task.
+/// Describes the first failure of the connector or of a task.
 fn failure(info: &ConnectorInfo, config: &BTreeMap<String, String>) -> Option<String> {
     let line = |trace: &Option<String>| first_line(trace.as_deref().unwrap_or("no trace"), config);
     if info.connector.state == "FAILED" {

@@ -24,7 +24,7 @@ pub(crate) struct Desired {
     pub(crate) state: ConnectorState,
 }
 
-/// Also returns the Connect that runs it.
+/// Returns the desired state, and the Connect that runs the connector.
 pub(crate) fn validate<'a>(
     object: &Connector,
     found: Option<&'a Connect>,

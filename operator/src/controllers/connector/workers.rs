@@ -30,7 +30,7 @@ pub(super) async fn apply(
     Ok(Some(written))
 }
 
-/// The Connect to write, if one has to be written.
+/// Returns the Connect to create or update, or `None` if no write is needed.
 fn connect_to_write(object: &Connector, existing: Option<&Connect>) -> Option<Connect> {
     let workers = object.spec.workers.as_ref().filter(|_| object.spec.connect_ref.is_none())?;
     let Some(existing) = existing else {
@@ -94,7 +94,7 @@ pub(super) fn ownership_conflict(object: &Connector, connect: &Connect) -> Optio
     Some(Health::stalled(Reason::Conflict, text))
 }
 
-/// Whether this Connect is to run the Connector.
+/// Returns whether the Connector should run on this Connect.
 pub(crate) fn runs_on(object: &Connector, connect: &Connect) -> bool {
     object.connect_name() == connect.metadata.name && ownership_conflict(object, connect).is_none()
 }

@@ -8,8 +8,8 @@ use crate::error::CdcError;
 use crate::selection::TableName;
 use crate::settings::Settings;
 
-/// The column that ends a row's period, unless the table declares one. The catalog does not list
-/// it.
+/// The name of the period end column if the table does not declare one. The catalog does not list
+/// this column.
 const IMPLICIT_ROW_END: &str = "row_end";
 
 fn unsupported_error(name: &TableName) -> CdcError {
@@ -30,8 +30,9 @@ pub(super) async fn check_all(settings: &Settings, session: &mut Session) -> Res
     Ok(())
 }
 
-/// Checks a table from the binlog, which has no flag for this. Such a table has two period columns,
-/// one in its key.
+/// Checks a table that appears in the binlog. The binlog does not flag system versioning, so the
+/// catalog is queried only for likely tables: those with two columns of a period type, of which one
+/// is in the key if there is a key.
 pub(super) async fn check_binlog_table(
     session: &mut Session,
     table: &Description,
@@ -46,7 +47,8 @@ pub(super) async fn check_binlog_table(
     if period_candidates.len() < 2 || !(has_candidate_in_key || table.key.is_empty()) {
         return Ok(());
     }
-    // The table may have been dropped or altered since.
+    // The table may have been dropped or altered since the event, so the implicit column is
+    // sufficient evidence without the catalog.
     let has_implicit_row_end = period_candidates.iter().any(|name| *name == IMPLICIT_ROW_END)
         && table.declared.iter().all(|column| column.name != IMPLICIT_ROW_END);
     let sql = format!(

@@ -1,4 +1,4 @@
-//! A frame of STOMP 1.2, and how it is written.
+//! STOMP 1.2 frames and their encoding.
 
 use bytes::Bytes;
 
@@ -9,13 +9,14 @@ pub(super) const CONTENT_LENGTH: &str = "content-length";
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Frame {
     pub(super) command: String,
-    /// In their order. Of several with one name, the first counts.
+    /// The headers in wire order. If a name is repeated, the first value applies.
     pub(super) headers: Vec<(String, String)>,
-    /// It may have a NUL in it only if there is a `content-length`.
+    /// The body. It may contain NUL bytes only if the frame has a `content-length` header.
     pub(super) body: Bytes,
 }
 
-/// The frames that begin a connection are older than escapes.
+/// Returns whether a command's headers are escaped. `CONNECT` and `CONNECTED` are not, for
+/// compatibility with STOMP 1.0.
 pub(super) fn uses_header_escaping(command: &str) -> bool {
     !matches!(command, "CONNECT" | "CONNECTED")
 }
@@ -48,14 +49,14 @@ impl Frame {
         self.headers.iter().find(|(key, _)| key == name).map(|(_, value)| value.as_str())
     }
 
-    /// About the bytes that it takes as a record.
+    /// Returns the approximate size of the frame as a record, in bytes.
     pub(super) fn size(&self) -> usize {
         let headers =
             self.headers.iter().map(|(name, value)| ENTRY_BYTES + name.len() + value.len());
         self.body.len() + headers.sum::<usize>()
     }
 
-    /// Fails if a header has a character that STOMP cannot carry there.
+    /// Encodes the frame. Fails if a header contains NUL, or a line break that cannot be escaped.
     pub(super) fn encode(&self) -> Result<Vec<u8>, InvalidHeader> {
         let mut out = Vec::with_capacity(256 + self.body.len());
         out.extend(self.command.as_bytes());

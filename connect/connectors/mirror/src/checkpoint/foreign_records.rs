@@ -1,17 +1,18 @@
-//! Reports records of other producers that block a group's translation. No I/O.
+//! Reports records from other producers that block the translation of a group's offset. No I/O.
 
 use client::TopicPartition;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct ForeignRecords {
-    /// The offset of the copy before which they are.
+    /// The target offset before which the foreign records lie.
     pub(super) end: i64,
     /// The group's translated offset.
     pub(super) translated_offset: i64,
 }
 
 impl ForeignRecords {
-    /// It offers a commit only where that skips no copy that the group has yet to read.
+    /// Returns the status message. It suggests a manual commit only if the commit would skip no
+    /// replicated record that the group has yet to read.
     pub(super) fn note(self, group: &str, partition: &TopicPartition) -> String {
         let ForeignRecords { end, translated_offset } = self;
         let alternative = if translated_offset >= end {

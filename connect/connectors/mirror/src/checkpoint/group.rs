@@ -11,7 +11,7 @@ use crate::formats::Checkpoint;
 
 #[derive(Default)]
 pub(super) struct Group {
-    /// The last checkpoints.
+    /// The last checkpointed position in each target partition.
     positions: BTreeMap<TopicPartition, GroupPosition>,
     max_rereads: i64,
     synced_at_ms: Option<i64>,
@@ -25,7 +25,8 @@ impl Group {
         let mut checkpoints = Vec::new();
         for (partition, position) in outcome.translation.positions {
             let last = self.positions.get(&partition).filter(|last| !position.replaces(**last));
-            // The syncs may have forgotten the run by which the same offset was translated before.
+            // The run that translated this offset earlier may have been evicted, so an unchanged
+            // offset keeps its earlier estimate.
             let unchanged = last.filter(|last| last.source_offset == position.source_offset);
             self.max_rereads =
                 self.max_rereads.saturating_add(unchanged.unwrap_or(&position).max_rereads);

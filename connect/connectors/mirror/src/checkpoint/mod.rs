@@ -1,8 +1,8 @@
-//! `MirrorCheckpointConnector`: the offsets of the source's groups are translated to those of the
-//! worker's cluster.
+//! `MirrorCheckpointConnector`: translates the offsets of the source's consumer groups to offsets
+//! in the worker's cluster.
 //!
-//! `round` reads them, `translation` decides, and `task` hands the checkpoints to the worker. One
-//! task does all groups.
+//! `round` reads the offsets, `translation` translates them, and `task` passes the checkpoints to
+//! the worker. A single task handles all groups.
 
 mod foreign_records;
 mod group;
@@ -34,7 +34,7 @@ struct Settings {
     replication_factor: i16,
     emits_checkpoints: bool,
     commits_offsets: bool,
-    /// Between two rounds; none when there is nothing to do.
+    /// The delay between two rounds, or `None` if the connector has nothing to do.
     interval: Option<Duration>,
     groups_interval: Option<Duration>,
 }

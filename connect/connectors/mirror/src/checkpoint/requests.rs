@@ -22,7 +22,8 @@ pub(super) async fn topic_ids(admin: &Admin) -> Result<Topics, ClientError> {
     Ok(admin.list_topics().await?.into_iter().map(|topic| (topic.name, topic.topic_id)).collect())
 }
 
-/// The copies that still have records of other producers, and the offsets before which those are.
+/// Returns the target partitions that still hold records from other producers, each with the offset
+/// before which those records lie.
 pub(super) async fn foreign_record_ends(
     target: &Admin,
     topics: &Topics,
@@ -46,8 +47,8 @@ pub(super) async fn foreign_record_ends(
     ends
 }
 
-/// Moves the group forward from its `current` offsets, never back. False when it has members on the
-/// target.
+/// Commits the translated offsets that are ahead of the group's `current` offsets. Returns `false`
+/// if the commit is rejected because the group has members on the target.
 pub(super) async fn commit(
     target: &Admin,
     group: &str,

@@ -13,12 +13,13 @@ use super::translation::{Translation, Translator};
 use crate::error::{ClusterError, ErrorContext};
 use crate::offsets::SyncLog;
 
-/// Groups that are worked on at a time.
+/// Maximum number of groups that are translated concurrently.
 const CONCURRENCY: usize = 16;
 
 pub(super) struct Outcome {
     pub(super) translation: Translation,
-    /// When the offsets were read (epoch ms), if the target group would resume at or after them.
+    /// The time at which the source offsets were read, in milliseconds since the epoch. It is set
+    /// only if the group would resume at or after those offsets on the target.
     pub(super) synced_at_ms: Option<i64>,
 }
 
@@ -47,7 +48,7 @@ impl Checkpointer {
         })
     }
 
-    /// Why no offset can be translated, after a round.
+    /// Returns the reason if the last round found no offset syncs to translate with.
     pub(super) fn untranslatable_reason(&self) -> Option<String> {
         let side = self.settings.flow.syncs_cluster("source", "target");
         let is_empty = self.forward.syncs.is_empty() && self.reverse.syncs.is_empty();

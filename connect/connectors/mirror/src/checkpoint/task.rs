@@ -23,7 +23,7 @@ type Report = Result<(Vec<(String, Result<Outcome, ClusterError>)>, Option<Strin
 
 #[derive(Default)]
 pub(super) struct CheckpointTask {
-    /// None when no checkpoints are written.
+    /// The checkpoints topic, or `None` if checkpoints are disabled.
     topic: Option<Str>,
     rounds: Option<(mpsc::Receiver<Report>, AbortOnDropHandle<()>)>,
     groups: BTreeMap<String, Group>,

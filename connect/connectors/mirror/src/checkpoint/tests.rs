@@ -10,7 +10,7 @@ use crate::offsets::{OffsetSync, Run, Runs, Syncs, TopicIds};
 const ON_A: Uuid = Uuid([1; 16]);
 const ON_B: Uuid = Uuid([2; 16]);
 
-/// The offsets from 10 on of `orders` are copied to those from `target` on.
+/// Returns syncs that map the offsets of `orders` from 10 onward to those from `target` onward.
 fn syncs(ids: (Uuid, Uuid), target: i64) -> Syncs {
     let mut runs = Runs::default();
     let run = Run { source: 10, target, length: 100 };
@@ -30,7 +30,7 @@ fn translate(
         .map(|(partition, position)| (partition.topic.to_string(), position.target_offset))
 }
 
-/// From `a` to `b`.
+/// Translates one offset from cluster `a` to cluster `b`.
 fn translation(
     lines: &str,
     (forward, reverse): (&Syncs, &Syncs),
@@ -89,7 +89,7 @@ fn group_passes_foreign_records_only_after_reading_them() {
         (&none, BTreeMap::new(), false),
         (&none, at(499), false),
         (&none, at(500), true),
-        // It has read their copies on the source.
+        // The group has already read these records on the source, to which they were replicated.
         (&reverse, BTreeMap::new(), true),
     ] {
         let mut translation = translation(identity, (&forward, reverse), &at(500), "orders", 40);

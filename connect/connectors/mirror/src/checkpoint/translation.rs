@@ -10,7 +10,7 @@ use crate::filter::Filter;
 use crate::flow::Flow;
 use crate::offsets::{Direction, Syncs, TopicIds, Translated};
 
-/// The ids of a cluster's topics.
+/// A cluster's topic ids, by topic name.
 pub(super) type Topics = HashMap<String, Uuid>;
 
 pub(super) struct Translator<'a> {
@@ -21,8 +21,8 @@ pub(super) struct Translator<'a> {
     /// Offset syncs of the topics that are copied to the target, and of those copied from it.
     pub(super) forward: &'a Syncs,
     pub(super) reverse: &'a Syncs,
-    /// The partitions of the target that have records of other producers, and the offsets before
-    /// which those are.
+    /// The target partitions that hold records from other producers, each with the offset before
+    /// which those records lie.
     pub(super) foreign_records: &'a BTreeMap<TopicPartition, i64>,
 }
 
@@ -37,8 +37,8 @@ pub(super) struct GroupPosition {
 }
 
 impl GroupPosition {
-    /// Returns whether to checkpoint after `last`. It rewinds only with the group or a new topic
-    /// id.
+    /// Returns whether this position needs a new checkpoint after `last`. A checkpoint moves back
+    /// only if the group has rewound or a topic id has changed.
     pub(super) fn replaces(self, last: GroupPosition) -> bool {
         self.ids != last.ids
             || self.source_offset < last.source_offset
@@ -48,7 +48,7 @@ impl GroupPosition {
 
 #[derive(Debug, Default, PartialEq, Eq)]
 pub(super) struct Translation {
-    /// By the partitions of the target.
+    /// The group's position in each target partition.
     pub(super) positions: BTreeMap<TopicPartition, GroupPosition>,
     /// The sum of the offsets that cannot be translated.
     pub(super) untranslated_offsets: i64,
@@ -107,8 +107,8 @@ impl Translator<'_> {
                 );
                 candidates.extend(translated.map(|translated| (translated, target_partition, ids)));
             }
-            // A topic that is copied in both directions has records of both clusters, and the group
-            // has to read on in each.
+            // A topic that is replicated in both directions holds records from both clusters. The
+            // lower offset skips neither cluster's unread records.
             let is_bidirectional = candidates.len() > 1;
             match candidates
                 .into_iter()
@@ -139,8 +139,8 @@ impl Translator<'_> {
         translation
     }
 
-    /// `None` when nothing is copied in this direction, and `Some(None)` when the syncs do not
-    /// reach back to the offset.
+    /// Translates `offset` with the syncs of one direction. Returns `None` if nothing is replicated
+    /// in that direction, and `Some(None)` if the offset precedes all syncs.
     fn translate_with_syncs(
         &self,
         (on_source, on_target): (&TopicPartition, &TopicPartition),

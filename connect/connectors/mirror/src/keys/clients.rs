@@ -1,4 +1,4 @@
-//! The keys of the clients of the two clusters.
+//! Configuration keys for the source and target clients.
 
 use connect_api::config::{ConfigDef, ConfigKey, ConfigType, Importance, Validator};
 
@@ -7,14 +7,14 @@ use super::{define_all, key, one_of, optional};
 pub(crate) const BOOTSTRAP: &str = "bootstrap.servers";
 pub(crate) const JAAS: &str = "sasl.jaas.config";
 
-/// How the keys of one cluster begin.
+/// The key prefixes that configure the clients of one cluster.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Prefixes {
-    /// Says where the cluster is, and how to log in.
+    /// Prefix of the cluster's address and credentials.
     pub(crate) cluster: &'static str,
-    /// Tune the consumer; later ones win.
+    /// Prefixes of consumer settings. Later prefixes take precedence.
     pub(crate) consumer: &'static [&'static str],
-    /// Tune Java's other clients.
+    /// Prefixes of the Java admin client's and producer's settings.
     pub(crate) other_clients: &'static [&'static str],
 }
 
@@ -45,11 +45,11 @@ macro_rules! file_keys {
     };
 }
 
-/// All keys by which a client reads a file.
+/// All keys that name a file for a client to read.
 pub(crate) const FILE_KEYS: &[&str] =
     file_keys!("source.cluster.", "target.cluster.", "src.kafka.", "dest.kafka.");
 
-/// The usual ones of the `ssl.*` and `sasl.*` keys. The others work, too.
+/// The common security keys. Other `ssl.*` and `sasl.*` keys are accepted too.
 const SECURITY: [(&str, ConfigType); 10] = [
     ("security.protocol", ConfigType::String),
     ("sasl.mechanism", ConfigType::String),
@@ -80,7 +80,7 @@ fn cluster(prefixes: Prefixes, doc: &str) -> ConfigDef {
     define_all([bootstrap].into_iter().chain(security))
 }
 
-/// The keys of the source's consumer, under this prefix.
+/// Defines the keys of the source consumer under `prefix`.
 pub(crate) fn consumer(prefix: &str) -> ConfigDef {
     let key =
         |name: &str, type_, default, doc| key(&format!("{prefix}{name}"), type_, default, doc);

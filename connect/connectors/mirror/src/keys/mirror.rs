@@ -38,7 +38,7 @@ fn custom_class_key(name: &str) -> ConfigKey {
     optional(name, Class, "Only Kafka's default class is possible.").check(Validator::Custom(check))
 }
 
-/// The keys that [`crate::filter::NameSet::from_exclude_key`] reads.
+/// Defines the keys that [`crate::filter::NameSet::from_exclude_key`] reads.
 fn exclude_keys(subject: &str, default: &str, doc: &str) -> ConfigDef {
     let name = format!("{subject}.exclude");
     let legacy_key =

@@ -1,4 +1,4 @@
-//! The keys of the connectors.
+//! Configuration keys of the connectors.
 
 pub(crate) mod clients;
 pub(crate) mod mirror;
@@ -17,7 +17,8 @@ pub(crate) fn parse(def: &ConfigDef, config: &Config) -> Result<Parsed, ConfigPr
     problems.into_iter().next().map_or(Ok(parsed), Err)
 }
 
-/// Reads `<subject>.enabled` and `<subject>.interval.seconds`. A negative interval disables.
+/// Reads `<subject>.enabled` and `<subject>.interval.seconds`. Returns `None` if the job is
+/// disabled or the interval is negative.
 pub(crate) fn interval(parsed: &Parsed, subject: &str) -> Option<Duration> {
     let seconds = u64::try_from(parsed.int(&format!("{subject}.interval.seconds"))?).ok()?;
     let interval = Duration::from_secs(seconds.min(u32::MAX.into())).max(crate::POLL_WAIT);
@@ -40,7 +41,7 @@ fn define_all(keys: impl IntoIterator<Item = ConfigKey>) -> ConfigDef {
     keys.into_iter().fold(ConfigDef::new(), ConfigDef::define)
 }
 
-/// The two keys of [`interval`].
+/// Defines the two keys that [`interval`] reads.
 fn periodic_keys(subject: &str, is_enabled: bool, seconds: &str, doc: &str) -> ConfigDef {
     let enabled = format!("{subject}.enabled");
     let interval_doc = format!("Seconds between two rounds of {enabled}.");
@@ -66,7 +67,7 @@ fn require_byte_array_converter(class: &str) -> Result<(), String> {
     if is_bytes { Ok(()) } else { Err(reason.to_owned()) }
 }
 
-/// The worker takes these defaults in place of its own converters.
+/// Defines the converter keys, whose defaults override the worker's converters.
 fn converter_keys() -> ConfigDef {
     let bytes = "org.apache.kafka.connect.converters.ByteArrayConverter";
     let doc = "Only ByteArrayConverter is supported, regardless of the worker's default.";

@@ -1,4 +1,4 @@
-//! Replicator's keys.
+//! Configuration keys of Confluent's Replicator.
 
 use connect_api::config::ConfigType::{Boolean, Class, Int, List, Long};
 use connect_api::config::{ConfigDef, ConfigKey, ConfigType, Validator};

@@ -11,7 +11,8 @@ use crate::error::ClusterError;
 use crate::source::acls::{create_missing, list_acls};
 
 impl Migration {
-    /// Creates all of the source's ACLs on the target, and deletes none. Returns the omission.
+    /// Creates all of the source's ACLs on the target, and deletes none. Returns a description of
+    /// anything that was not copied.
     pub(super) async fn sync_acls(&self) -> Result<Option<String>, ClusterError> {
         if !self.options.copies_acls {
             return Ok(Some("ACLs: skipped on request".to_owned()));

@@ -17,7 +17,7 @@ use crate::error::{ClusterError, ErrorContext};
 /// Time that a leader waits for its followers. It is below the default request timeout.
 const REPLICATION_TIMEOUT_MS: i32 = 20_000;
 
-/// A writer with the leaders at the time of its creation.
+/// Writes batches to the partition leaders that were known when it was created.
 pub(super) struct Importer<'a> {
     client: Client,
     topics: HashMap<&'a str, &'a Topic>,
@@ -46,7 +46,8 @@ impl<'a> Importer<'a> {
         })
     }
 
-    /// Returns whether every leader has left import mode. The request for this has no batches.
+    /// Returns whether every leader has left import mode. It probes them with empty import
+    /// requests.
     pub(super) async fn has_left_import_mode(&self) -> Result<bool, ClusterError> {
         let partitions = self.topics.values().flat_map(|topic| topic.partitions());
         let errors =

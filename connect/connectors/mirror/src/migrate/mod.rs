@@ -47,7 +47,7 @@ pub use error::MigrateError;
 pub use status::{Blocker, Status};
 pub use verify::Verification;
 
-/// Throttles name the source's brokers.
+/// Configs that are not copied. Throttles refer to the source's broker ids.
 const LOCAL_CONFIGS: [&str; 1] = [r".*\.replication\.throttled\.replicas"];
 
 /// Options of a migration. Use the same topics and groups in every step.

@@ -9,7 +9,7 @@ use client::{Client, ConsumeError, Consumer, ConsumerConfig, ConsumerRecord, Top
 use super::records::consumer_config;
 use crate::error::{ClusterError, ErrorContext};
 
-/// Short, because a wait at the end of one range delays the next.
+/// The fetch wait is short, because waiting at the end of one range delays the next range.
 const FETCH_WAIT_MS: u32 = 10;
 const POLL_TIMEOUT: Duration = Duration::from_millis(20);
 /// Time without progress after which a read fails. A consumer does not report outages.

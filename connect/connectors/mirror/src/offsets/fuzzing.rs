@@ -6,8 +6,8 @@ use client::ConsumerRecord;
 use super::{Direction, ForeignWriteMarker, Runs};
 use crate::formats::{RUN_HEADER, read_sync};
 
-/// Reads the bytes as keys, values and headers of records, each with a byte of length before it,
-/// and translates offsets by the syncs among them. Returns how many there were.
+/// Parses `data` as the keys, values and headers of records, each with a one-byte length prefix,
+/// and translates offsets with the valid syncs among them. Returns the number of valid syncs.
 ///
 /// # Panics
 /// When a sync or a translation has a negative offset.

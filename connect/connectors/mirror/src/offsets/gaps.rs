@@ -1,33 +1,37 @@
-//! The offsets between the copies of a task, where other producers may have written. No I/O.
+//! Tracks gaps between the target offsets that a task wrote. Other producers may have written
+//! there. No I/O.
 
 use std::ops::Range;
 
 /// Target offsets to inspect before the next offset syncs are written.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(super) struct GapReport {
-    /// The task's first copy. Before it are the copies of earlier tasks, or other records.
+    /// The first offset that the task wrote. Records before it come from earlier tasks or from
+    /// other producers.
     pub(super) first_offset: Option<i64>,
-    /// The last offset that lies alone between two calls of acknowledgements. Under exactly-once a
-    /// call is a transaction, and this is its marker.
+    /// The offset of the last one-offset gap between two acknowledgement batches. With
+    /// exactly-once, each batch is a transaction, and this gap is its marker.
     pub(super) last_single_gap: Option<i64>,
-    /// Two calls had nothing between them, so the task writes no transactions.
+    /// Whether two acknowledgement batches were contiguous, which shows that the task does not use
+    /// transactions.
     pub(super) lacks_transaction_marker: bool,
-    /// The last of the other gaps, and how many there were.
+    /// The last gap that is not a one-offset gap between batches.
     pub(super) last_gap: Option<Range<i64>>,
+    /// The number of such gaps.
     pub(super) gap_count: usize,
 }
 
 #[derive(Debug, Default)]
 pub(super) struct Gaps {
-    /// The call of the last copy, and the offset behind it.
+    /// The acknowledgement batch of the last record, and the offset after that record.
     last: Option<(u64, i64)>,
     has_started: bool,
     report: GapReport,
 }
 
 impl Gaps {
-    /// `call` numbers the calls of acknowledgements. The offset is negative when the broker has not
-    /// named it.
+    /// Records a target offset from the acknowledgement batch with the number `ack_batch`. The
+    /// offset is negative if the broker did not report it.
     pub(super) fn add(&mut self, offset: i64, ack_batch: u64) {
         let is_first = !std::mem::replace(&mut self.has_started, true);
         if offset < 0 {

@@ -1,13 +1,13 @@
-//! A limited number of runs, none of which overlaps another. No I/O.
+//! A bounded history of non-overlapping runs. No I/O.
 
 use super::{Direction, Run, Translated};
 
-/// Runs that are kept of a partition.
+/// Maximum number of runs kept per partition.
 const MAX_RUNS: usize = 256;
-/// The newest of them, of which none is forgotten.
+/// Number of most recent runs that are never evicted.
 const RECENT_RUNS: usize = 128;
 
-/// In the order of their offsets, on both sides.
+/// Runs in ascending order of both source and target offsets.
 #[derive(Clone, Debug, Default)]
 pub(super) struct History {
     runs: Vec<Run>,
@@ -23,7 +23,8 @@ impl History {
     }
 
     pub(super) fn add(&mut self, run: Run) {
-        // Overlapping runs were synced before this one grew, or have been copied again.
+        // Trim the runs that overlap the new one. Each is an earlier sync of the same run, or
+        // covers records that were replicated again.
         while let Some(last) = self.runs.last_mut() {
             last.length = last.length.min(run.source - last.source).min(run.target - last.target);
             if last.length > 0 {
@@ -40,8 +41,8 @@ impl History {
         }
     }
 
-    /// Forgets the run that leaves the smallest gap for its age: a group that lags more may be set
-    /// back more.
+    /// Evicts the run whose removal leaves the smallest gap relative to its age. The further a
+    /// group lags, the more records it may therefore reread.
     fn evict_one(&mut self) {
         let newest = self.source_end();
         let cost = |window: &[Run]| {

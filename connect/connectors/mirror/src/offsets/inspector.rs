@@ -1,5 +1,5 @@
-//! Finds out whether other producers have written to a copy, by reading the gaps between a task's
-//! copies.
+//! Detects whether other producers have written to a target partition, by reading the gaps between
+//! the records that a task wrote.
 
 mod reading;
 
@@ -13,24 +13,25 @@ use super::{ForeignWriteMarker, OffsetSync, Runs, SyncLog, is_other_topic};
 use crate::error::ClusterError;
 use reading::find_record;
 
-/// A partition of a task.
+/// A source partition and the target partition to which a task replicates it.
 #[derive(Clone, Debug)]
 pub(crate) struct ReplicatedPartition {
     pub(crate) source: TopicPartition,
     pub(crate) target: TopicPartition,
     pub(crate) target_topic_id: Uuid,
-    /// The offset of the original at which the stored source offset lets the task begin.
+    /// The source offset at which the task resumed, or `None` if it had no stored position.
     pub(crate) resume_offset: Option<i64>,
 }
 
 pub(super) struct Inspector {
     target: Client,
     pub(super) partitions: Vec<ReplicatedPartition>,
-    /// The offset syncs of earlier tasks, until they are needed and read; then the last one of each
-    /// partition.
+    /// The offset syncs of earlier tasks. The log is read on first use, and then dropped.
     sync_log: Option<SyncLog>,
+    /// The last sync of each partition in `sync_log`, once that has been read.
     previous_syncs: Vec<Option<OffsetSync>>,
-    /// Partitions that it has marked. Their gaps are not read again.
+    /// Whether foreign writes were found in each partition. Later gaps in such a partition count as
+    /// foreign writes without being read.
     has_foreign_writes: Vec<bool>,
     writes_transactions: Option<bool>,
 }
@@ -53,7 +54,8 @@ impl Inspector {
         }
     }
 
-    /// For the partition with this index. After a failure it is called again with the same.
+    /// Returns a marker if `report` reveals foreign writes to the partition at `index`. After an
+    /// error, the caller retries with the same report.
     pub(super) async fn inspect(
         &mut self,
         index: usize,
@@ -69,7 +71,8 @@ impl Inspector {
             }
             end = (self.writes_transactions == Some(false)).then_some(offset + 1);
         }
-        // A coordinator that takes over may write a marker again, so a lone gap proves nothing.
+        // A new transaction coordinator may write a marker again, so one gap alone does not prove a
+        // foreign write.
         if let Some(gap) = &report.last_gap
             && (self.has_foreign_writes[index]
                 || report.gap_count > 1
@@ -94,7 +97,8 @@ impl Inspector {
             .is_some())
     }
 
-    /// Between the last offset sync of earlier tasks and the `first` copy of this one.
+    /// Returns whether other producers wrote between the last offset sync of earlier tasks and
+    /// `first_offset`, the first offset that this task wrote.
     async fn has_foreign_records_before(
         &mut self,
         index: usize,
@@ -127,8 +131,8 @@ impl Inspector {
         else {
             return Ok(false);
         };
-        // A task that was killed without exactly-once has copied more than its source offset says,
-        // and this one copies that again.
+        // Without exactly-once, a killed task may have written past its stored source offset. This
+        // task then starts with a duplicate of one of those records, which explains the excess.
         let Some(first_record) =
             find_record(client, target, first_offset..first_offset + 1, |_| true).await?
         else {
@@ -144,8 +148,9 @@ impl Inspector {
     }
 }
 
-/// Returns the last sync's target end and the number of unsynced copies that can follow it, or
-/// `None` if the task starts before that end.
+/// Returns the target offset at which the last sync ends, and the maximum number of records that
+/// earlier tasks can have written after it without a sync. Returns `None` if this task starts
+/// before the end of that sync.
 fn unsynced_tail(partition: &ReplicatedPartition, last: Option<OffsetSync>) -> Option<(i64, i64)> {
     let Some(OffsetSync { run, ids }) = last else {
         return Some((0, partition.resume_offset.unwrap_or(0)));

@@ -13,23 +13,23 @@ use crate::error::{ClusterError, ErrorContext};
 use crate::flow::Flow;
 use crate::formats::read_sync;
 
-/// A slower read fails, and the next one resumes it.
+/// Timeout of one catch-up. The next catch-up resumes where it stopped.
 const READ_TIMEOUT: Duration = Duration::from_secs(30);
 const BUFFER_BYTES: usize = 2 << 20;
 
-/// By the partitions of the originals.
+/// The runs of each source partition.
 pub(crate) type Syncs = BTreeMap<TopicPartition, Runs>;
 
 #[derive(Debug)]
 pub(crate) struct SyncLog {
     client: Client,
     partition: TopicPartition,
-    /// The topic's id, and its reader.
+    /// The topic's id, and the consumer that reads it.
     reader: Option<(Uuid, Consumer)>,
-    /// Whether a topic that the connector may not see counts as empty.
+    /// Whether to treat the topic as empty if the connector is not authorized to describe it.
     is_optional: bool,
     pub(crate) syncs: Syncs,
-    /// The last one of each partition of an original.
+    /// The latest foreign write marker of each source partition.
     pub(crate) markers: BTreeMap<TopicPartition, ForeignWriteMarker>,
 }
 
@@ -45,7 +45,7 @@ impl SyncLog {
         }
     }
 
-    /// That of the flow in the other direction, which need not exist.
+    /// Returns the log of the reverse flow, whose topic may not exist.
     pub(crate) fn for_reverse_flow(flow: &Flow, source: &Client, target: &Client) -> SyncLog {
         SyncLog { is_optional: true, ..SyncLog::for_flow(&flow.reverse(), target, source) }
     }
@@ -54,7 +54,7 @@ impl SyncLog {
         &self.partition.topic
     }
 
-    /// Whether the flow has copied or claimed this topic.
+    /// Returns whether the flow has replicated or claimed this topic.
     pub(crate) fn has_topic(&self, topic: &str) -> bool {
         let mut entries = self.syncs.range(TopicPartition::new(Str::copy(topic), i32::MIN)..);
         entries.next().is_some_and(|(partition, _)| partition.topic == topic)
@@ -88,7 +88,8 @@ impl SyncLog {
         }
     }
 
-    /// The reader, and where the topic ends now.
+    /// Returns the consumer and the topic's current end offset, or `None` if there is no topic to
+    /// read.
     async fn open(&mut self) -> Result<Option<(Consumer, i64)>, client::ClientError> {
         let admin = self.client.admin();
         let Some(topic) = admin.describe_topics(&[self.topic().to_string()]).await?.pop() else {

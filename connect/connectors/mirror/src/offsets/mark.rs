@@ -5,10 +5,11 @@ use protocol::Uuid;
 
 use super::{OffsetSync, Run, TopicIds};
 
-/// Partition `n` is marked by a sync of the unused partition `FIRST - n`, which compaction keeps.
+/// The marker of partition `n` is stored as a sync of the unused partition `FIRST_MARKER_PARTITION
+/// - n`. It thus has a separate key, which compaction keeps.
 const FIRST_MARKER_PARTITION: i32 = -2;
 
-/// The copy has records of other producers before the offset `end`.
+/// Indicates that a target partition holds records from other producers before the offset `end`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct ForeignWriteMarker {
     pub(crate) end: i64,
@@ -22,7 +23,7 @@ impl ForeignWriteMarker {
         (toggle_marker_partition(source_partition), OffsetSync { run, ids })
     }
 
-    /// With the partition of the original. `None` for other offset syncs.
+    /// Decodes a marker and its source partition. Returns `None` for any other offset sync.
     pub(super) fn from_sync(
         key: &TopicPartition,
         sync: OffsetSync,

@@ -1,14 +1,16 @@
-//! Where the copy of each record is.
+//! Maps source offsets to target offsets.
 //!
 //! ```text
 //! acknowledgements ─▶ tracker ──────────▶ writer ─▶ topic of offset syncs ─▶ log ─▶ runs ─▶ translated offsets
 //!                  └▶ gaps ▶ inspector ─▶ mark ─┘
 //! ```
 //!
-//! Kafka's offset sync names one record and its copy. Ours names the last record of a *run*, and
-//! has the run's length in a header. So an offset inside a run is translated exactly. A *mark* says
-//! that other producers have written to a copy. It is written before the syncs that lead past their
-//! records.
+//! An offset sync of Kafka's MirrorMaker maps one source offset to one target offset. This
+//! connector's syncs map the last record of a *run* of contiguous records, and store the run's
+//! length in a header. Any offset inside a run is therefore translated exactly.
+//!
+//! A *foreign write marker* records that other producers have written to a target partition. It is
+//! written before any sync that would move a group past their records.
 
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod fuzzing;
@@ -35,11 +37,12 @@ pub(crate) use producer::write_claims;
 pub(crate) use runs::{Direction, Runs, Translated};
 pub(crate) use writer::SyncWriter;
 
-/// Records whose offsets follow each other without a gap, both on the source and on the target.
+/// A sequence of records whose offsets are contiguous on both the source and the target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct Run {
-    /// The offset of the first record, and that of its copy.
+    /// The source offset of the first record.
     pub(crate) source: i64,
+    /// The target offset of the first record.
     pub(crate) target: i64,
     pub(crate) length: i64,
 }
@@ -58,7 +61,7 @@ impl Run {
     }
 }
 
-/// Detects recreated topics. An unknown id is zero.
+/// The ids of the source and target topics, which reveal a recreated topic. An unknown id is zero.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct TopicIds {
     pub(crate) source: Uuid,

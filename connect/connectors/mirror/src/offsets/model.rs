@@ -1,5 +1,5 @@
-//! A model of a partition and its copy, from the acknowledgements over the records of syncs to the
-//! runs.
+//! A model of one replicated partition. It passes acknowledgements through encoded offset syncs
+//! into runs.
 
 use client::{ConsumerRecord, ProducerRecord, TopicPartition};
 use proptest::collection::vec;
@@ -15,13 +15,13 @@ pub(super) const IDS: TopicIds = TopicIds { source: Uuid([1; 16]), target: Uuid(
 #[derive(Clone, Debug)]
 pub(super) enum Step {
     Copy(usize),
-    /// A marker of a transaction, or what compaction has removed.
+    /// Skips source offsets, as transaction markers and compaction do.
     SourceGap(i64),
     TargetGap(i64),
     Write,
-    /// The task is killed, and the next one begins so many records earlier.
+    /// Kills the task. Its successor starts this many records earlier.
     Restart(usize),
-    /// A task that was frozen writes a few records again, which begin so many records earlier.
+    /// A zombie task rewrites a few records, starting this many records earlier.
     ZombieWrite(usize),
 }
 
@@ -47,7 +47,7 @@ pub(super) struct Model {
     /// The offsets of the source's records, and the index of the next one to copy.
     pub(super) source_offsets: Vec<i64>,
     next: usize,
-    /// The offset of an original and that of its copy, in the order of the target.
+    /// The source and target offset of each replicated record, in target order.
     pub(super) offset_pairs: Vec<(i64, i64)>,
     pub(super) ends: (i64, i64),
     tracker: Tracker,
@@ -72,7 +72,7 @@ impl Model {
                 }
             }
         }
-        // It catches up, with one more record.
+        // The task catches up, and then replicates one more record.
         (model.next..=model.source_offsets.len()).for_each(|_| model.copy(max_lag));
         model.write();
         model

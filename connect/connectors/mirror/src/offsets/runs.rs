@@ -16,16 +16,17 @@ pub(crate) struct Translated {
     pub(crate) max_rereads: i64,
 }
 
-/// The two histories differ only where offsets of the source were copied more than once.
+/// The runs of one partition. The two histories differ only where source offsets were replicated
+/// more than once.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Runs {
     pub(crate) ids: TopicIds,
-    /// Without runs that end before an earlier one on the source. The target has later records
-    /// before such a run, and they may never be copied again: its task was frozen and has a
-    /// successor, or the source fails first.
+    /// The history for translating to the target. It omits a run that ends before an earlier run on
+    /// the source. Later records precede such a run on the target, and they may never be replicated
+    /// again: the run may come from a zombie task, or the source may fail first.
     to_target: History,
-    /// Each run replaces what it overlaps: a source that was truncated has other records at those
-    /// offsets.
+    /// The history for translating to the source. Each run replaces those that it overlaps, because
+    /// a truncated source has different records at those offsets.
     to_source: History,
 }
 

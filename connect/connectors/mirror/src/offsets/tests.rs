@@ -30,7 +30,7 @@ proptest! {
                 prop_assert!(translated.offset <= *unread);
             }
         }
-        // A group that has caught up reads nothing again, also when it has committed behind a
+        // A group that has caught up rereads nothing, even if it committed past a transaction
         // marker.
         for marker in [0, 1] {
             let (source, target) = model.ends;
@@ -92,7 +92,7 @@ fn duplicate_copy_applies_only_after_catching_up() {
     let to = |runs: &Runs, offset, direction| runs.translate(offset, direction).unwrap();
     let mut runs = Runs::default();
     runs.add(sync(0, 0, 200));
-    // Of a frozen task, of one that has restarted, or of a source that was truncated.
+    // This sync could come from a zombie task, a restarted task or a truncated source.
     runs.add(sync(100, 200, 10));
     assert_eq!(to(&runs, 150, Direction::SourceToTarget).offset, 150);
     assert_eq!(

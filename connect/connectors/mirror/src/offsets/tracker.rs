@@ -3,22 +3,23 @@
 
 use super::{OffsetSync, Run, TopicIds};
 
-/// Runs that have ended and wait for the writer, at most.
+/// Maximum number of completed runs that wait for the writer.
 const MAX_PENDING: usize = 64;
 
 #[derive(Debug, Default)]
 pub(super) struct Tracker {
     newest: Option<OffsetSync>,
-    /// Whether the writer has taken the newest run as it is now.
+    /// Whether the writer has taken the newest run since it last grew.
     is_taken: bool,
-    /// The end of the last run that was chosen, on the source. None before the first, and after the
-    /// task has gone back.
+    /// The source offset at which the last selected run ends. It is `None` before the first
+    /// selection and after the task rewinds.
     selected_end: Option<i64>,
     pending: Vec<OffsetSync>,
 }
 
 impl Tracker {
-    /// `max_lag` is `offset.lag.max`.
+    /// Adds the source and target offset of an acknowledged record. `max_lag` is the value of
+    /// `offset.lag.max`.
     pub(super) fn add(&mut self, (source, target): (i64, i64), ids: TopicIds, max_lag: i64) {
         let run = Run { source, target, length: 1 };
         let was_taken = std::mem::take(&mut self.is_taken);
@@ -34,7 +35,7 @@ impl Tracker {
             Some(ended) if !was_taken => {
                 let end = ended.run.source_end();
                 if self.selected_end.is_none_or(|selected| end - selected >= max_lag) {
-                    // The oldest stays: it may say that the task has gone back.
+                    // Keep the oldest sync, because it may record that the task rewound.
                     if self.pending.len() >= MAX_PENDING {
                         self.pending.remove(1);
                     }
@@ -47,7 +48,7 @@ impl Tracker {
         self.newest = Some(OffsetSync { run, ids });
     }
 
-    /// The syncs to write now. The last one ends with the last acknowledged record.
+    /// Takes the syncs to write now. The last one ends at the last acknowledged record.
     pub(super) fn take(&mut self) -> Vec<OffsetSync> {
         let mut syncs = std::mem::take(&mut self.pending);
         if let Some(newest) = self.newest.filter(|_| !self.is_taken) {

@@ -19,7 +19,7 @@ use crate::flow::Flow;
 use crate::formats::write_sync;
 
 const INTERVAL: Duration = Duration::from_millis(200);
-/// How long a task that stops waits for its last syncs.
+/// Maximum time that a stopping task waits for its last syncs to be written.
 const STOP_TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Debug)]
@@ -32,7 +32,7 @@ struct Shared {
 pub(crate) struct SyncWriter {
     shared: Arc<Mutex<Shared>>,
     max_lag: i64,
-    /// Calls of acknowledgements so far.
+    /// The number of the current acknowledgement batch.
     ack_batch: u64,
     stop: CancellationToken,
     task: AbortOnDropHandle<()>,
@@ -56,13 +56,13 @@ impl SyncWriter {
         SyncWriter { shared, max_lag, ack_batch: 0, stop, task }
     }
 
-    /// The next records are those of another call of acknowledgements.
+    /// Starts a new acknowledgement batch, which is one call of the task's `acknowledged` method.
     pub(crate) fn begin_ack_batch(&mut self) {
         self.ack_batch += 1;
     }
 
-    /// Adds copied records of the partition with this index. `offsets` are those of each record and
-    /// of its copy; the second is negative when the broker has not named it.
+    /// Adds the source and target offsets of acknowledged records in the partition at `index`. A
+    /// target offset is negative if the broker did not report it.
     pub(crate) fn add(
         &self,
         index: usize,

@@ -20,8 +20,8 @@ fn translate_acl(acl: Acl, naming: &Naming) -> Option<Acl> {
     Some(Acl { resource_name: naming.target_name(&acl.resource_name), operation, ..acl })
 }
 
-/// Those of the sorted `topics` whose copies get this ACL. One that denies by a pattern is copied
-/// for each topic that it matches, since it limits those that allow.
+/// Returns those of the sorted `topics` for which this ACL is replicated. A wildcard or prefixed
+/// denial is replicated for each topic that it matches, because it restricts the grants.
 fn matching_topics<'a>(acl: &Acl, topics: &'a [String]) -> &'a [String] {
     let name = acl.resource_name.as_str();
     let from_name = &topics[topics.partition_point(|topic| topic.as_str() < name)..];
@@ -35,7 +35,7 @@ fn matching_topics<'a>(acl: &Acl, topics: &'a [String]) -> &'a [String] {
     }
 }
 
-/// `topics` are sorted.
+/// Creates the target's missing ACLs for `topics`, which must be sorted.
 pub(super) async fn sync(
     target_topics: &TargetTopics<'_>,
     topics: &[String],
@@ -83,7 +83,7 @@ async fn acls_for_topics(admin: &Admin, side: &str) -> Result<Option<BTreeSet<Ac
     list_acls(admin, &filter, side).await
 }
 
-/// Returns `None` for a cluster without an authorizer.
+/// Lists the ACLs that match `filter`. Returns `None` if the cluster has no authorizer.
 pub(crate) async fn list_acls(
     admin: &Admin,
     filter: &AclFilter,

@@ -9,14 +9,14 @@ use protocol::{Str, Uuid};
 use super::target_topics::saturating_i32;
 use crate::error::summary;
 
-/// Kafka's key: `orders-0,orders-1`.
+/// The task's partitions, with Kafka's key and format: `orders-0,orders-1`.
 const PARTITIONS: &str = "task.assigned.partitions";
-/// The ids of the copies, by the names of their originals: `orders:ID`.
+/// The target topic ids by source topic name, in the format `orders:ID`.
 const TARGET_TOPIC_IDS: &str = "task.target.topic.ids";
 const TARGET_ID: &str = "task.target.cluster.id";
 const NOTE: &str = "task.note";
 
-/// A topic whose copy exists.
+/// A source topic whose target topic exists.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) struct PlannedTopic {
     pub(super) partitions: i32,
@@ -78,7 +78,7 @@ impl Plan {
 
 #[derive(Debug)]
 pub(super) struct Assignment {
-    /// Each with the id of its topic's copy.
+    /// The source partitions, each with the id of its target topic.
     pub(super) partitions: Vec<(TopicPartition, Uuid)>,
     pub(super) target_id: String,
     pub(super) note: Option<String>,

@@ -1,4 +1,4 @@
-//! Gives copies the configs of their originals, before records are copied to them.
+//! Copies topic configs to the target before any record is replicated.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,9 +9,11 @@ use super::target_topics::{MAX_ITEMS_PER_REQUEST, TargetTopics};
 use crate::error::{ClusterError, ErrorContext};
 
 impl TargetTopics<'_> {
-    /// Takes the topics out of the plan whose copies could delete what they keep. Where the sync of
-    /// configs is off, only the copies of the `created` topics are changed, and the others get a
-    /// note.
+    /// Syncs the configs of the planned topics. Removes a topic from the plan if its target could
+    /// delete records that the source retains.
+    ///
+    /// If config sync is disabled, only the `created` topics are changed. A retention mismatch in
+    /// any other topic just adds a note.
     pub(super) async fn sync_configs(
         &self,
         plan: &mut Plan,
@@ -68,7 +70,8 @@ impl TargetTopics<'_> {
         Ok(())
     }
 
-    /// Returns the reason if copying must wait. One rejected config does not block the others.
+    /// Syncs one topic's configs, and returns the reason if the topic must be skipped. A rejected
+    /// config does not block the other configs.
     async fn sync(
         &self,
         name: &str,

@@ -1,4 +1,4 @@
-//! Which configs a copy gets. No I/O.
+//! Determines the configs of a target topic. No I/O.
 
 use std::collections::BTreeMap;
 
@@ -11,18 +11,18 @@ use crate::filter::NameSet;
 #[derive(Clone, Debug)]
 pub(crate) struct ConfigRules {
     pub(crate) excluded: NameSet,
-    /// Whether a copy also gets what its original has from its brokers.
+    /// Whether to also copy the configs that the source topic inherits from its brokers.
     pub(crate) copies_defaults: bool,
     pub(crate) uses_log_append_time: bool,
 }
 
 impl ConfigRules {
-    /// Returns whether a config is neither copied nor removed from the copy.
+    /// Returns whether a config is neither copied to nor removed from the target topic.
     pub(crate) fn is_local(&self, name: &str) -> bool {
         name == IMPORT_CONFIG || self.excluded.matches(name)
     }
 
-    /// The configs of the copy of a topic that has these.
+    /// Returns the configs that the target topic should have.
     pub(crate) fn desired_configs(
         &self,
         source_configs: &[ConfigEntry],
@@ -49,7 +49,7 @@ impl ConfigRules {
         retention_mismatches
     }
 
-    /// Returns the changes that apply the wanted configs, except excluded ones. Retention that the
+    /// Returns the changes that apply the desired configs, except excluded ones. Retention that the
     /// source inherits from its brokers is changed only if the target would delete more.
     pub(crate) fn changes(
         &self,

@@ -1,4 +1,4 @@
-//! Finds out what the source has of a task's partitions, and notices when that changes.
+//! Reads the state of a task's source partitions, and watches their topics for changes.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -15,7 +15,7 @@ use crate::error::{ClusterError, ErrorContext};
 
 const WATCH_INTERVAL: Duration = Duration::from_secs(3);
 
-/// The id and the number of partitions of each topic that the source shows.
+/// The id and partition count of each visible source topic.
 type TopicLayouts = BTreeMap<String, (Uuid, usize)>;
 
 /// The reason that a source partition cannot be fetched.
@@ -31,12 +31,13 @@ pub(super) struct SourceConnection {
     /// A new client, without cached metadata.
     pub(super) client: Client,
     pub(super) cluster_id: String,
-    /// For each partition its log, or why the source does not show it.
+    /// The state of each partition, or the reason that it is unavailable.
     pub(super) logs: Vec<Result<Log, Unavailable>>,
     pub(super) watch: Watch,
 }
 
-/// `rejected` is a partition whose fetch position was rejected.
+/// Connects to the source and reads the state of `partitions`. `rejected` is the partition, if any,
+/// whose fetch position was out of range.
 pub(super) async fn open(
     template: Client,
     partitions: Vec<(TopicPartition, Position)>,
@@ -116,9 +117,10 @@ fn layouts(topics: &[TopicDescription]) -> TopicLayouts {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct WatchState {
-    /// A topic was created, deleted or recreated.
+    /// Whether a topic was created, deleted, recreated or expanded.
     pub(super) has_changed: bool,
-    /// Tracked here because a consumer does not report outages.
+    /// The error of the last metadata request. It is tracked here because a consumer does not
+    /// report outages.
     pub(super) outage: Option<String>,
 }
 

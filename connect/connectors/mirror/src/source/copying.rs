@@ -1,5 +1,4 @@
-//! The partitions of a task: from the consumer's records to polls, and from acknowledgements to
-//! offset syncs.
+//! Turns a task's fetched records into source batches, and its acknowledgements into offset syncs.
 
 use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
@@ -88,7 +87,8 @@ impl Replicator {
         Ok(consumer)
     }
 
-    /// Returns `None` if a topic was recreated; a new consumer then rereads all the records.
+    /// Converts polled records into source batches. Returns `None` if a topic was recreated, in
+    /// which case a new consumer rereads all of these records.
     pub(super) fn build_batches(
         &mut self,
         consumer: &Consumer,

@@ -21,7 +21,7 @@ use crate::offsets::SyncLog;
 /// The discovery interval when all periodic jobs are disabled.
 const MAX_INTERVAL: Duration = Duration::from_secs(3600);
 
-/// When a periodic job has last ended without a note, and for which topics.
+/// The time and the topics of a periodic job's last run that reported no problem.
 #[derive(Default)]
 struct LastRun(Option<(Instant, BTreeMap<String, PlannedTopic>)>);
 
@@ -48,7 +48,8 @@ pub(super) struct TopicDiscovery {
     claimed: BTreeSet<String>,
     /// The first topic listing, if topic refresh is disabled.
     initial_topics: Option<Vec<String>>,
-    /// The topics whose copies it has made and whose configs it has not compared yet.
+    /// The topics that this connector created on the target and whose configs it has not synced
+    /// yet.
     created: BTreeSet<String>,
     configs: LastRun,
     acls: LastRun,
@@ -136,7 +137,7 @@ impl TopicDiscovery {
                 if plan.notes.len() == note_count { LastRun::now(plan) } else { LastRun(None) };
         }
         if settings.acls_interval.is_some_and(|interval| self.acls.is_due(interval, plan)) {
-            // Records are copied also when this fails.
+            // A failed ACL sync does not stop the replication of records.
             match acls::sync(&target_topics, &Vec::from_iter(plan.topics.keys().cloned())).await {
                 Ok(()) => self.acls = LastRun::now(plan),
                 Err(error) => plan.notes.push(error.to_string()),

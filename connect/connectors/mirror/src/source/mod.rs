@@ -1,5 +1,5 @@
-//! `MirrorSourceConnector` and `ReplicatorSourceConnector`: topics of another cluster are copied to
-//! the worker's.
+//! `MirrorSourceConnector` and `ReplicatorSourceConnector`: replicate topics from another cluster
+//! to the worker's cluster.
 //!
 //! ```text
 //! connector: monitor ─▶ discovery: selector ▶ target_topics ▶ config_sync ▶ acls ──assignment──▶ task configurations
@@ -38,14 +38,14 @@ use crate::keys::{self, clients::FILE_KEYS};
 use monitor::Monitor;
 use settings::Settings;
 
-/// Whose keys a configuration has.
+/// The product whose configuration keys a connector accepts.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Dialect {
     MirrorMaker,
     Replicator,
 }
 
-/// Makes the copies of topics, and shares their partitions among its tasks.
+/// Creates the target topics, and distributes the source partitions among its tasks.
 #[derive(Debug)]
 pub(crate) struct ReplicationConnector {
     dialect: Dialect,

@@ -14,13 +14,14 @@ use crate::RETRY_WAIT;
 use crate::blocking::runtime;
 use crate::error::ClusterError;
 
-/// Longest wait for the first plan. Copies that were created until then are there at the next
-/// start.
+/// Maximum wait for the first plan. Target topics created before a timeout remain, so the next
+/// start has less to do.
 const START_TIMEOUT: Duration = Duration::from_secs(120);
-/// Longest wait before topics that were left out are tried again.
+/// Maximum delay before skipped topics are retried.
 const SKIPPED_TOPIC_RETRY: Duration = Duration::from_secs(10);
 
-/// A thread, because connectors are called outside a runtime. It ends when this is dropped.
+/// Runs topic discovery on a dedicated thread, because connectors are called outside a runtime.
+/// Dropping the monitor stops the thread.
 #[derive(Debug)]
 pub(super) struct Monitor {
     plan: Arc<Mutex<Option<Plan>>>,
@@ -28,8 +29,8 @@ pub(super) struct Monitor {
 }
 
 impl Monitor {
-    /// Fails without a first plan, so that running tasks are not replaced by one without
-    /// partitions. The worker then tries again.
+    /// Starts discovery and waits for the first plan. Fails if there is none, so that running tasks
+    /// are not replaced by a task without partitions. The worker then retries.
     pub(super) fn start(
         settings: Settings,
         context: ConnectorContext,

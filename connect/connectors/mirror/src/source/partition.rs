@@ -1,4 +1,4 @@
-//! One partition of a task: its records become those of the copy. No I/O.
+//! Converts the records of one source partition into records for the target. No I/O.
 
 mod status;
 
@@ -15,7 +15,8 @@ use super::settings::Settings;
 use crate::formats::bytes_value;
 use crate::offsets::ReplicatedPartition;
 
-/// Its value is `<cluster id>,<topic>,<milliseconds>`, of where the record was copied from.
+/// The header that identifies a record's source. Its value is `<cluster
+/// id>,<topic>,<milliseconds>`.
 const PROVENANCE_HEADER: &str = "__replicator_id";
 
 #[derive(Debug)]
@@ -23,11 +24,11 @@ pub(super) struct Partition {
     pub(super) id: TopicPartition,
     pub(super) target_topic_id: Uuid,
     pub(super) position: Position,
-    /// Why the source does not show it.
+    /// The reason that the partition cannot be fetched, if any.
     pub(super) unavailable: Option<Unavailable>,
-    /// Records that were polled and that the target does not have yet.
+    /// Number of polled records that the target has not acknowledged yet.
     pub(super) unacknowledged: i64,
-    /// From the timestamp of the last record to its acknowledgement.
+    /// The time from the last record's timestamp to its acknowledgement.
     pub(super) latency_ms: Option<i64>,
     target_topic: Str,
     offset_key: Arc<OffsetMap>,
@@ -86,7 +87,7 @@ impl Partition {
         Ok(())
     }
 
-    /// Advances the position past `records`, and removes those that came from the copy.
+    /// Advances the position past `records`, and removes those that originated in the target topic.
     pub(super) fn advance(
         &mut self,
         records: &mut EncodedRecords,
@@ -111,7 +112,8 @@ impl Partition {
         })
     }
 
-    /// `offsets` are those of the records, and `source_id` is the id of the source cluster.
+    /// Builds the batch for the target. `offsets` holds the source offset of each record, and
+    /// `source_id` is the source's cluster id.
     pub(super) fn build_batch(
         &self,
         records: Vec<EncodedRecords>,
@@ -140,7 +142,8 @@ impl Partition {
         SourceBatch::new(records, offsets)
     }
 
-    /// Must be called before the first record is copied.
+    /// Describes the partition for the offset sync writer. Must be called before the first record
+    /// is replicated.
     pub(super) fn to_replicated(&self) -> ReplicatedPartition {
         let target = TopicPartition::new(self.target_topic.clone(), self.id.partition);
         ReplicatedPartition {

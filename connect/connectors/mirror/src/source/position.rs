@@ -16,9 +16,9 @@ const EPOCH: &str = "leader_epoch";
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Position {
-    /// None before the partition's beginning is chosen.
+    /// The next offset to read, or `None` until the start offset is chosen.
     pub(super) next: Option<i64>,
-    /// Zero when it is not known.
+    /// The source topic's id, or zero if it is unknown.
     pub(super) topic_id: Uuid,
     /// The leader epoch of the record before `next`.
     pub(super) epoch: Option<i32>,
@@ -28,16 +28,16 @@ pub(super) struct Position {
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Log {
     pub(super) topic_id: Uuid,
-    /// Its first offset and its end; none while its leader does not answer.
+    /// The log start offset and the high watermark, or `None` if the leader did not respond.
     pub(super) bounds: Option<(i64, i64)>,
     /// Whether a fetch at the position was rejected.
     pub(super) is_out_of_range: bool,
-    /// Where a later leader's log has the last record of the position's epoch, or of an earlier
-    /// one.
+    /// The offset at which the position's leader epoch ends in a newer leader's log. If that log
+    /// lacks the epoch, this is the end of the preceding epoch.
     pub(super) epoch_end: Option<i64>,
 }
 
-/// The source's log is not the one that was being copied.
+/// A discontinuity in the source log, after which replication cannot resume at its position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 pub(super) enum Loss {
     #[error("the source has deleted the offsets from {from} to before {to}, which were not copied")]
@@ -57,7 +57,7 @@ fn parse_i64(json: &Json) -> Option<i64> {
 }
 
 impl Position {
-    /// `None` for an offset that is none of this connector's.
+    /// Parses a stored source offset. Returns `None` if it is not in this connector's format.
     pub(super) fn read(offset: &OffsetMap) -> Option<Position> {
         let next = parse_i64(offset.get(OFFSET)?)?.checked_add(1).filter(|next| *next >= 0)?;
         let topic_id = offset.get(TOPIC_ID).and_then(|id| id.as_str()?.parse().ok());
@@ -76,7 +76,8 @@ impl Position {
         offset
     }
 
-    /// Returns the resume offset. It skips records only on a first start at the end.
+    /// Returns the position at which to resume, and any loss that it detects. Existing records are
+    /// skipped only on a first start with `starts_at_end`.
     pub(super) fn resume(self, log: Log, starts_at_end: bool) -> (Position, Option<Loss>) {
         let at = |next| Position { next, topic_id: log.topic_id, epoch: None };
         let Some(from) = self.next else {
@@ -101,7 +102,7 @@ impl Position {
     }
 }
 
-/// The source partition, with its keys in the order in which Kafka writes them.
+/// Returns Connect's source partition, with its keys in the order in which Kafka writes them.
 pub(super) fn source_partition(naming: &Naming, partition: &TopicPartition) -> OffsetMap {
     let cluster =
         naming.flow().map(|flow| ("cluster".to_owned(), flow.source_alias.as_str().into()));

@@ -1,13 +1,13 @@
-//! Whether a copy deletes records that its original keeps. No I/O.
+//! Detects configs with which a target topic deletes records that its source retains. No I/O.
 
 use client::ConfigEntry;
 
 const POLICY: &str = "cleanup.policy";
-/// The lower one of these is, the sooner records are deleted. A negative one is no limit.
+/// Retention limits. A lower value deletes records sooner, and a negative value means no limit.
 const LIMITS: [&str; 4] =
     ["retention.ms", "retention.bytes", "delete.retention.ms", "min.compaction.lag.ms"];
 
-/// A config by which a copy deletes more than its original.
+/// A config with which the target topic retains less than the source topic.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{name}={target_value} in place of {source_value}")]
 pub(super) struct RetentionMismatch {

@@ -20,14 +20,15 @@ use crate::error::{ClusterError, ErrorContext, summary};
 use crate::offsets::SyncWriter;
 use crate::{POLL_WAIT, RETRY_WAIT};
 
-/// For how long an error of the consumer is shown. One that lasts comes again.
+/// Time for which a consumer error stays in the status. A persistent error recurs and so remains
+/// visible.
 const FAILURE_TTL: Duration = Duration::from_secs(5);
 
-/// Between the end of a consumer and the next one.
+/// Delay before a consumer is recreated.
 const REOPEN_WAIT: Duration = Duration::from_millis(500);
 
 enum State {
-    /// Survives a cancelled poll.
+    /// The task is connecting. The attempt is spawned, so that it survives a cancelled poll.
     Opening(AbortOnDropHandle<Result<SourceConnection, ClusterError>>),
     Reading(Consumer, Watch),
 }
@@ -141,8 +142,8 @@ impl RunningTask {
                 Err(error @ ConsumeError::Corrupt { .. }) => {
                     return Err(ConnectError::fatal(format!("cannot read the source: {error}")));
                 }
-                // It is about one partition. The consumer tries again, and reads the others
-                // meanwhile.
+                // The error affects one partition. The consumer retries it and continues to read
+                // the others.
                 Err(error) => {
                     let failure = Some(format!("cannot read the source: {error}"));
                     if self.failure != failure {

@@ -1,4 +1,4 @@
-//! Which topics are copied, and what the copies are called. No I/O.
+//! Selects the topics to replicate, and names their target topics. No I/O.
 
 use std::collections::BTreeSet;
 
@@ -36,15 +36,17 @@ impl Naming {
 #[derive(Clone, Debug)]
 pub(super) struct TopicSelector {
     pub(super) filter: Filter,
-    /// Topics of heartbeats are copied whatever the filter says, if their copies get a prefix.
+    /// Whether to replicate heartbeat topics regardless of the filter. This applies only if their
+    /// target names get a prefix.
     pub(super) replicates_heartbeats: bool,
-    /// Confluent's Replicator would translate offsets with this configuration, as it does by
-    /// default.
+    /// Whether Confluent's Replicator would translate offsets with this configuration, as it does
+    /// by default.
     pub(super) implies_translation: bool,
 }
 
 impl TopicSelector {
-    /// Of all topics of the source. Where source and target are one cluster, no copy is copied.
+    /// Returns the source topics to replicate. If the source and the target are the same cluster,
+    /// the target topics are excluded.
     pub(super) fn select(
         &self,
         naming: &Naming,
@@ -61,8 +63,8 @@ impl TopicSelector {
         selected
     }
 
-    /// One for each topic that the configuration lists by its name and that was not chosen, and one
-    /// for consumers that expect a translation.
+    /// Returns a note for each topic that is listed by name but was not selected. Adds another if
+    /// consumers appear to rely on Replicator's offset translation.
     pub(super) fn notes(&self, all: &[String], selected: &[String]) -> Vec<String> {
         let listed = self.filter.included.exact.iter().filter(|topic| self.filter.accepts(topic));
         let note = |topic| {
@@ -76,8 +78,8 @@ impl TopicSelector {
         listed.filter(|topic| !selected.contains(topic)).map(note).chain(translation).collect()
     }
 
-    /// One for each topic that the filter names and whose copy does not keep its name as the others
-    /// do: it may be an application's.
+    /// Returns a note for each topic that matches the filter and is prefixed only because it is
+    /// named like a heartbeat topic. Such a topic may belong to an application.
     pub(super) fn rename_notes(&self, naming: &Naming, selected: &[String]) -> Vec<String> {
         let Some(flow) = naming.flow() else { return Vec::new() };
         let is_renamed =
@@ -97,7 +99,8 @@ impl TopicSelector {
             return false;
         }
         let Some(flow) = naming.flow() else { return self.filter.accepts(topic) };
-        // Without a prefix, an unlisted topic's copy could be one that another connector writes to.
+        // Without a prefix, an unlisted heartbeat topic could be replicated into a topic that
+        // another connector writes to.
         let is_heartbeats = flow.is_heartbeats(topic) && !flow.keeps_name(topic);
         let is_included =
             (self.replicates_heartbeats && is_heartbeats) || self.filter.accepts(topic);

@@ -26,7 +26,7 @@ pub(super) struct SyncSettings {
     pub(super) replication_factor: i16,
 }
 
-/// An interval is none for what is turned off.
+/// Settings of a replication connector. The interval of a disabled job is `None`.
 pub(super) struct Settings {
     pub(super) is_enabled: bool,
     pub(super) source: Cluster,

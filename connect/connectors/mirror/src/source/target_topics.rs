@@ -11,7 +11,7 @@ use super::settings::Settings;
 use crate::POLL_WAIT;
 use crate::error::{ClusterError, ErrorContext};
 
-/// Topics of one request.
+/// Maximum number of topics or ACLs in one admin request.
 pub(crate) const MAX_ITEMS_PER_REQUEST: usize = 100;
 /// How long a broker may take to learn of a topic or partition that was just created.
 pub(crate) const VISIBILITY_TIMEOUT: Duration = Duration::from_secs(5);
@@ -30,8 +30,9 @@ impl TargetTopics<'_> {
         topics.iter().map(|topic| self.settings.naming.target_name(topic)).collect()
     }
 
-    /// Adds the topics that can be copied to the plan, and a note for each other one. `created`
-    /// gets those that had no copy.
+    /// Creates or expands the target topics. Adds each topic that can be replicated to the plan,
+    /// and a note for each that cannot. Topics that were missing on the target are added to
+    /// `created`.
     pub(super) async fn prepare(
         &self,
         topics: &[String],
@@ -107,7 +108,8 @@ impl TargetTopics<'_> {
         }
     }
 
-    /// Returns the names of the copies that it has changed.
+    /// Returns the names of the target topics that were created or expanded, and the errors of
+    /// those that failed.
     async fn create_and_expand(
         &self,
         source_topics: &[TopicDescription],
@@ -157,8 +159,8 @@ impl TargetTopics<'_> {
         ))
     }
 
-    /// A copy is never made without knowing its configs: the target's retention could delete what
-    /// the source keeps.
+    /// Creates a target topic. Fails if the source topic's configs cannot be read, because the
+    /// target's default retention could delete records that the source retains.
     pub(super) async fn create(
         &self,
         source_topic: &TopicDescription,
@@ -186,7 +188,8 @@ impl TargetTopics<'_> {
         if !result.as_ref().is_err_and(|error| error.code == ErrorCode::INVALID_CONFIG) {
             return Ok(result);
         }
-        // It then gets those of its configs that the target takes, one by one.
+        // Create the topic without configs. The config sync then applies those that the target
+        // accepts.
         self.create_one(NewTopic { configs: BTreeMap::new(), ..topic }).await
     }
 

@@ -1,4 +1,4 @@
-//! The task, as the worker sees it.
+//! The `SourceTask` implementation of the replication connectors.
 
 use connect_api::config::Config;
 use connect_api::{ConnectError, Gauge, SourceBatch, SourceRecord, SourceTask, SourceTaskContext};

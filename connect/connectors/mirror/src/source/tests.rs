@@ -96,7 +96,7 @@ fn reports_heartbeat_like_topic_and_can_keep_its_name() {
 proptest! {
     #![proptest_config(proptest::test_runner::Config { cases: 64, ..crate::seeded() })]
 
-    /// Flows between three clusters, also from one to itself.
+    /// Generates flows between three clusters, including flows from a cluster to itself.
     #[test]
     fn replication_terminates_in_every_topology(
         flows in btree_set((0..3usize, 0..3usize), 1..7),

@@ -1,4 +1,4 @@
-//! Reads a few offsets of a copy.
+//! Searches a short offset range of a target partition.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -11,11 +11,11 @@ use tokio::time::Instant;
 use crate::POLL_WAIT;
 use crate::error::{ClusterError, ErrorContext};
 
-/// Longest time without progress. An open transaction of another producer holds the reader up.
+/// Maximum time without progress. Another producer's open transaction can block the read.
 const STALL_TIMEOUT: Duration = Duration::from_secs(30);
 const FETCH_BYTES: u32 = 64 << 10;
 
-/// The first committed record at these offsets that is wanted.
+/// Returns the first committed record in `offsets` that satisfies `predicate`.
 pub(super) async fn find_record(
     client: &Client,
     partition: &TopicPartition,

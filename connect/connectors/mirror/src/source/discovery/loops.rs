@@ -6,9 +6,12 @@ use crate::keys::PROVENANCE;
 use crate::offsets::write_claims;
 
 impl TopicDiscovery {
-    /// A copy with the same name and no provenance header would be copied back. A flow therefore
-    /// claims such topics first, and skips those claimed by the reverse flow. Of two concurrent
-    /// claims, at least one sees the other.
+    /// Removes the topics that the reverse flow replicates.
+    ///
+    /// If a topic keeps its name and its records have no provenance header, the reverse flow would
+    /// replicate them back. A flow therefore claims such topics first, and skips those that the
+    /// reverse flow has claimed. If both flows claim a topic concurrently, at least one sees the
+    /// other's claim.
     pub(super) async fn prevent_loops(
         &mut self,
         topics: &mut Vec<String>,

@@ -11,7 +11,8 @@ impl Partition {
         unavailable.or_else(|| self.last_loss.map(|loss| format!("{}: {loss}", self.id)))
     }
 
-    /// `unread` is how far the consumer is before the partition's end, if that is known.
+    /// Returns the partition's gauges. `consumer_lag` is the distance from the consumer's position
+    /// to the partition's end, if known.
     pub(in crate::source) fn gauges(
         &self,
         consumer_lag: Option<i64>,
