@@ -122,7 +122,10 @@ mod tests {
         assert!(lease_check.holds().await.unwrap());
         hold("another");
         let ctx = crate::reconciler::Context { lease_check, ..ctx };
-        assert!(ctx.may_act("shop").await.unwrap().is_err(), "another operator leads");
+        assert!(
+            ctx.check_namespace_managed("shop").await.unwrap().is_err(),
+            "another operator leads"
+        );
     }
 
     #[tokio::test]

@@ -117,7 +117,7 @@ impl Context {
     ///
     /// # Errors
     /// If the check fails. The operator must not act then either.
-    pub(crate) async fn may_act(
+    pub(crate) async fn check_namespace_managed(
         &self,
         namespace: &str,
     ) -> Result<Result<(), NotManaging>, KubeError> {

@@ -20,7 +20,7 @@ pub(crate) async fn delete(
 ) -> Result<(), KubeError> {
     let stuck: Vec<&Pod> = sets.iter().filter_map(|set| next(set, pods)).collect();
     for pod in stuck {
-        if ctx.may_act(namespace).await?.is_ok() {
+        if ctx.check_namespace_managed(namespace).await?.is_ok() {
             tracing::info!(namespace, pod = pod.name_any(), "deleting a pod of an old template");
             api::delete(&ctx.client, pod).await?;
         }

@@ -28,7 +28,7 @@ pub(crate) async fn execute(
     action: &Action,
 ) -> Result<Result<CommandResult, SafetyError>, KubeError> {
     if !matches!(action, Action::RecordIntent(_))
-        && let Err(cause) = ctx.may_act(&desired.namespace).await?
+        && let Err(cause) = ctx.check_namespace_managed(&desired.namespace).await?
     {
         return Ok(Err(SafetyError::Rejected(cause.to_string())));
     }
@@ -103,7 +103,10 @@ async fn unregister(
     if let Err(failure) = brokers.execute(&Command::Unregister(id)).await {
         return Ok(Err(failure));
     }
-    Ok(ctx.may_act(&desired.namespace).await?.map_err(|e| SafetyError::Rejected(e.to_string())))
+    Ok(ctx
+        .check_namespace_managed(&desired.namespace)
+        .await?
+        .map_err(|e| SafetyError::Rejected(e.to_string())))
 }
 
 /// Deletes a node's claims, then the pod that holds them, all with UID preconditions.

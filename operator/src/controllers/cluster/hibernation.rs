@@ -30,7 +30,7 @@ pub(super) async fn reconcile(
     live: &Live,
 ) -> Result<Outcome<ClusterStatus>, KubeError> {
     let (name, namespace) = (object.name_any(), object.namespace().unwrap_or_default());
-    if let Err(cause) = ctx.may_act(&namespace).await? {
+    if let Err(cause) = ctx.check_namespace_managed(&namespace).await? {
         let health = Health::reconciling(Reason::Applying, cause.to_string());
         return Ok(Outcome::Reconciled {
             health,

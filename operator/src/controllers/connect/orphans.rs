@@ -47,7 +47,7 @@ pub(super) async fn delete(
     let live_names = objects(&connect, &namespace, ctx).await?;
     marked.retain(|(name, _)| !live_names.contains(name));
     for (name, _) in marked {
-        if let Err(cause) = ctx.may_act(&namespace).await? {
+        if let Err(cause) = ctx.check_namespace_managed(&namespace).await? {
             return Ok(Err(cause.into()));
         }
         let workers = workers(&connect, &namespace, &live.pods);

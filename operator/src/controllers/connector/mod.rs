@@ -182,7 +182,7 @@ async fn delete(object: &Connector, ctx: &Context) -> Result<Outcome<ConnectorSt
     let found = dereference::dereference(object, ctx).await?;
     let found = found.filter(|_| object.spec.workers.is_none());
     let namespace = object.namespace().unwrap_or_default();
-    if let (Some(_), Err(cause)) = (&found, ctx.may_act(&namespace).await?) {
+    if let (Some(_), Err(cause)) = (&found, ctx.check_namespace_managed(&namespace).await?) {
         let status = object.status.clone().unwrap_or_default();
         let health = Health::reconciling(Reason::Deleting, cause.to_string());
         return Ok(Outcome::Reconciled { health, status, requeue: BLOCKED_INTERVAL });

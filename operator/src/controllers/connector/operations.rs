@@ -43,7 +43,9 @@ pub(super) async fn run_requests(
     let should_restart =
         auto_restart::is_due(&mut details.auto_restart, has_failed, Timestamp::now());
     if next_request.is_some() || should_restart {
-        if let Err(cause) = ctx.may_act(&object.namespace().unwrap_or_default()).await? {
+        if let Err(cause) =
+            ctx.check_namespace_managed(&object.namespace().unwrap_or_default()).await?
+        {
             return Ok(Some(Health::reconciling(Reason::Applying, cause.to_string())));
         }
         if !stored.write(object, ctx, &details).await? {

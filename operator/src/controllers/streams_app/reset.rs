@@ -77,7 +77,7 @@ pub(super) async fn advance(
     live: &Live,
 ) -> Result<Result<(), Health>, KubeError> {
     let waiting = |text: &str| Health::reconciling(Reason::Applying, format!("resetting: {text}"));
-    if let Err(cause) = ctx.may_act(&desired.namespace).await? {
+    if let Err(cause) = ctx.check_namespace_managed(&desired.namespace).await? {
         return Ok(Err(waiting(&cause.to_string())));
     }
     if let Some(set) = live.set.as_ref().filter(|_| !recreate::is_stopped(live)) {

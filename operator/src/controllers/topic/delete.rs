@@ -71,7 +71,7 @@ async fn delete_topic(
     cluster: &ResolvedCluster,
 ) -> Result<Outcome<TopicStatus>, KubeError> {
     let (namespace, name) = (cached.namespace().unwrap_or_default(), cached.name_any());
-    if let Err(cause) = ctx.may_act(&namespace).await? {
+    if let Err(cause) = ctx.check_namespace_managed(&namespace).await? {
         return Ok(deleting(cached, cause.to_string(), POLL_INTERVAL));
     }
     if let Some(Err(cause)) = &cluster.remote {

@@ -160,9 +160,9 @@ async fn change_cluster(
     }
     if !changes.is_empty() {
         // A paused operator must not restore a User that another operator has deleted.
-        let may_act = ctx.may_act(&namespace).await;
-        let may_act = may_act.map_err(|failure| failure.health())?;
-        may_act.map_err(|cause| Health::reconciling(Reason::Applying, cause.to_string()))?;
+        let managed = ctx.check_namespace_managed(&namespace).await;
+        let managed = managed.map_err(|failure| failure.health())?;
+        managed.map_err(|cause| Health::reconciling(Reason::Applying, cause.to_string()))?;
     }
     let is_rotating = password.is_some_and(|password| password.next.is_some());
     let salt = digest(&SHA256, object.uid().unwrap_or_default().as_bytes());

@@ -55,7 +55,9 @@ pub(crate) async fn revoke_orphans(cluster: &Cluster, ctx: &Context) -> Result<(
         }
         for (name, principal) in principals {
             if !users.contains(name) {
-                ctx.may_act(&home).await?.map_err(|e| KafkaError::Retriable(e.to_string()))?;
+                ctx.check_namespace_managed(&home)
+                    .await?
+                    .map_err(|e| KafkaError::Retriable(e.to_string()))?;
                 revoke::remove_principal(&Brokers::of(ctx, cluster, principal).await?).await?;
                 tracing::info!(address, %principal, "revoked a principal whose User is gone");
             }

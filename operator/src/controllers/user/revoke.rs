@@ -61,7 +61,9 @@ pub(super) async fn revoke_access(
         external = None;
     }
     if cluster.is_some() || external.is_some() {
-        if let Err(cause) = ctx.may_act(&object.namespace().unwrap_or_default()).await? {
+        if let Err(cause) =
+            ctx.check_namespace_managed(&object.namespace().unwrap_or_default()).await?
+        {
             return Ok(Some(waiting(&cause.to_string())));
         }
         let principal = validate::principal(object);

@@ -36,7 +36,7 @@ async fn recreate(
     rejection: KubeError,
 ) -> Result<(), KubeError> {
     let (namespace, name) = (live.namespace().unwrap_or_default(), live.name_any());
-    if ctx.may_act(&namespace).await?.is_err() {
+    if ctx.check_namespace_managed(&namespace).await?.is_err() {
         return Err(rejection);
     }
     tracing::info!(namespace, claim = name, "recreating a changed claim that has no volume");

@@ -69,7 +69,7 @@ async fn delete_set(
     rejection: KubeError,
 ) -> Result<(), KubeError> {
     let namespace = set.namespace().unwrap_or_default();
-    if ctx.may_act(&namespace).await?.is_err() {
+    if ctx.check_namespace_managed(&namespace).await?.is_err() {
         return Err(rejection);
     }
     tracing::info!(

@@ -64,7 +64,7 @@ pub(crate) async fn advance(
     let Some((config_map, identity)) = written else {
         return Ok((Some(progress("waiting until the cluster's id is known")), false));
     };
-    if let Err(cause) = ctx.may_act(&desired.namespace).await? {
+    if let Err(cause) = ctx.check_namespace_managed(&desired.namespace).await? {
         return Ok((Some(progress(&cause.to_string())), false));
     }
     let recorded = Recorded { security: Some(next), ..identity.recorded.clone() };
