@@ -110,8 +110,27 @@ impl Disk {
     /// are lost. The disk must not be in use.
     pub(crate) fn repair(&self) -> Result<()> {
         fs::remove_file(self.backing().join("filler"))?;
+        self.remount()
+    }
+
+    /// Discards everything that has not reached the device. The disk must not be in use.
+    pub(crate) fn lose_power(&self) -> Result<()> {
+        // After an abort, ext4 writes nothing, so unmounting drops the page cache.
+        tool::run("mount", [Path::new("-o"), Path::new("remount,abort"), &self.root()])?;
+        self.remount()
+    }
+
+    fn remount(&self) -> Result<()> {
         tool::run("umount", [self.root()])?;
         self.mount_image()
+    }
+
+    /// Discards the records that only the broker's journal has.
+    pub(crate) fn empty_journal(&self) -> Result<()> {
+        for name in ["journal.0", "journal.1"] {
+            fs::write(self.data().join(name), "")?;
+        }
+        Ok(())
     }
 
     /// Limits the process to `operations` IOPS on this disk.

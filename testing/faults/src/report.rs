@@ -163,8 +163,8 @@ fn descriptions(rows: &[Row]) -> String {
     text
 }
 
-const LIMITS: &str = "\n\n## Limits of these tests\n\nOnly processes are killed, so unsynced \
-    data survives in the page cache. The simulator covers power loss. Disk faults affect writes \
+const LIMITS: &str = "\n\n## Limits of these tests\n\nA power failure drops the page cache, \
+    but tears no write. The simulator covers torn writes. Disk faults affect writes \
     and syncs, not reads. A slow disk is throttled by operation count. Without `netem` in the \
     kernel, a user-space relay injects packet loss and delay.";
 

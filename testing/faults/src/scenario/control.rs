@@ -8,6 +8,7 @@ use anyhow::Result;
 use super::Scenario;
 use crate::check::Rule;
 use crate::cluster::TOPIC;
+use crate::disk::Kind;
 use crate::load::Guarantees;
 use crate::run::Run;
 
@@ -20,6 +21,13 @@ pub(super) const ALL: &[Scenario] = &[
         truncated,
         "All brokers are killed, and the end of every log is cut off behind their back: acknowledged records are lost.",
     )
+    .expect_violation(Rule::Lost, Guarantees::Full),
+    Scenario::new(
+        "control-no-journal",
+        no_journal,
+        "All brokers lose power, and their journals are emptied: acknowledged records are lost.",
+    )
+    .on(Kind::Device)
     .expect_violation(Rule::Lost, Guarantees::Full),
     Scenario::new(
         "control-not-idempotent",
@@ -47,8 +55,16 @@ fn truncated(run: &mut Run) -> Result<()> {
         broker.kill()?;
     }
     for broker in &run.cluster.brokers {
+        broker.disk.empty_journal()?;
         cut_logs(&broker.disk.data())?;
     }
+    run.start_missing()?;
+    run.load_for(5)
+}
+
+fn no_journal(run: &mut Run) -> Result<()> {
+    super::disk::cut_power(run)?;
+    run.cluster.brokers.iter().try_for_each(|broker| broker.disk.empty_journal())?;
     run.start_missing()?;
     run.load_for(5)
 }

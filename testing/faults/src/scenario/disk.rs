@@ -1,8 +1,9 @@
-//! Full, slow, failing, lost and stale disks.
+//! Full, slow, failing, lost and stale disks, and power failures.
 
 use anyhow::Result;
 
 use super::Scenario;
+use crate::broker::Broker;
 use crate::disk::Kind;
 use crate::run::Run;
 
@@ -32,6 +33,14 @@ pub(super) const ALL: &[Scenario] = &[
          them, and is restarted when the disk recovers.",
     )
     .on(Kind::Device),
+    Scenario::new(
+        "power-failure",
+        power_failure,
+        "All brokers are killed twice, and lose all data that has not reached their disks. They \
+         restore the acknowledged records from their journals.",
+    )
+    .on(Kind::Device)
+    .in_short_set(),
     Scenario::new(
         "lost-disk",
         lost,
@@ -76,6 +85,20 @@ fn failing(run: &mut Run) -> Result<()> {
     run.cluster.brokers[leader].disk.repair()?;
     run.cluster.start(leader)?;
     run.load_for(5)
+}
+
+fn power_failure(run: &mut Run) -> Result<()> {
+    for _ in 0..2 {
+        cut_power(run)?;
+        run.start_missing()?;
+        run.load_for(5)?;
+    }
+    Ok(())
+}
+
+pub(super) fn cut_power(run: &mut Run) -> Result<()> {
+    run.cluster.brokers.iter_mut().try_for_each(Broker::kill)?;
+    run.cluster.brokers.iter().try_for_each(|broker| broker.disk.lose_power())
 }
 
 fn lost(run: &mut Run) -> Result<()> {
