@@ -164,9 +164,9 @@ fn descriptions(rows: &[Row]) -> String {
 }
 
 const LIMITS: &str = "\n\n## Limits of these tests\n\nA power failure drops the page cache, \
-    but tears no write. The simulator covers torn writes. Disk faults affect writes \
-    and syncs, not reads. A slow disk is throttled by operation count. Without `netem` in the \
-    kernel, a user-space relay injects packet loss and delay.";
+    but tears no write. The simulator covers torn writes. Disk faults affect writes and syncs, \
+    not reads. A slow disk is throttled by operation count. Without `netem` in the kernel, a \
+    user-space relay injects packet loss and delay.";
 
 #[cfg(test)]
 mod tests {
