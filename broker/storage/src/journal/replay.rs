@@ -7,6 +7,7 @@ use std::sync::Arc;
 use std::time::{Duration, UNIX_EPOCH};
 
 use planted_bugs::planted;
+use rustix::fs::{Advice, fadvise};
 
 use super::format::StoredEntry;
 use super::limits::JournalLimits;
@@ -27,7 +28,7 @@ pub(crate) fn replay(
     dir: &Path,
     failure: &LogDirFailure,
 ) -> Result<(), DiskError> {
-    apply_and_clear(disk, dir, failure).inspect_err(|error| {
+    apply_and_clear(disk, dir).inspect_err(|error| {
         // A failed sync also concerns the bytes after the entries, which the next start must rewrite.
         if error.op != REPLAY && error.leaves_in_doubt() {
             failure.record(error);
@@ -35,7 +36,7 @@ pub(crate) fn replay(
     })
 }
 
-fn apply_and_clear(disk: &dyn Disk, dir: &Path, failure: &LogDirFailure) -> Result<(), DiskError> {
+fn apply_and_clear(disk: &dyn Disk, dir: &Path) -> Result<(), DiskError> {
     let is_raised = version::is_raised(disk, dir)?;
     let is_copy = || Ok::<_, DiskError>(FolderMark::read(disk, dir)? == FolderMark::Copy);
     let mut readers = Vec::new();
@@ -56,22 +57,24 @@ fn apply_and_clear(disk: &dyn Disk, dir: &Path, failure: &LogDirFailure) -> Resu
     ordered.sort_by_key(|(sequence, _)| *sequence);
     planted!(OneJournalFileReplayed, ordered.truncate(1));
     if is_raised == Some(false) {
-        // The version is durable before the first commit, so this file has been replaced since.
-        if ordered.iter().any(|(sequence, _)| sequence.is_some()) {
-            let dir = dir.display();
-            tracing::warn!(%dir, "discarding the journal: an older release may have changed the logs");
+        // The version is durable before the first commit, so its file has been replaced since.
+        for (_, reader) in ordered {
+            let path = reader.path.clone();
+            let reason =
+                "meta.properties lacks `version=3`, so an older release may have changed the logs";
+            let read = reader.read_commits(|_| Err(corrupt(&path, reason)));
+            tolerate_in_copy(read, is_copy()?)?;
         }
     } else if let Some((_, first)) = ordered.first() {
-        let replay = Replay {
+        let mut replay = Replay {
             disk,
             dir,
             is_copy: is_copy()?,
-            is_cache_suspect: failure.is_marked()?,
             syncer: SegmentSyncer::new(Arc::clone(&first.file), &JournalLimits::default()),
             segments: BTreeMap::new(),
             written_bytes: 0,
         };
-        replay.run(ordered)?;
+        replay.run(ordered).inspect_err(|_| replay.backdate_segments())?;
     }
     // Sync an empty file too, since a killed process may have truncated it.
     for reader in &readers {
@@ -82,16 +85,18 @@ fn apply_and_clear(disk: &dyn Disk, dir: &Path, failure: &LogDirFailure) -> Resu
     version::restore(disk, dir)
 }
 
+/// Ignores a corrupt journal in a copy, whose files may be from different moments.
+fn tolerate_in_copy(read: Result<(), DiskError>, is_copy: bool) -> Result<(), DiskError> {
+    read.or_else(|error| if is_copy && error.op == REPLAY { Ok(()) } else { Err(error) })
+}
+
 struct Replay<'a> {
     disk: &'a dyn Disk,
     dir: &'a Path,
-    /// Whether the directory is a copy. Its files may be from different moments, and its replicas
-    /// do not claim to be complete.
+    /// Whether the directory is a copy, whose replicas do not claim to be complete.
     is_copy: bool,
-    /// Whether the page cache may hold bytes whose writeback has failed.
-    is_cache_suspect: bool,
     syncer: SegmentSyncer,
-    /// The open segments by relative path. `None` for one that does not exist.
+    /// The open segments by relative path. `None` for one that is skipped.
     segments: BTreeMap<Vec<u8>, Option<Segment>>,
     written_bytes: u64,
 }
@@ -100,11 +105,13 @@ struct Segment {
     file: Arc<SegmentFile>,
     /// When the journal file with its last entry was last written.
     modified_ms: Option<i64>,
+    /// Whether [`Segment::has_on_disk`] has dropped its pages.
+    is_evicted: bool,
 }
 
 impl Replay<'_> {
     /// Applies the files, each with its first sequence number and the older one first.
-    fn run(mut self, readers: Vec<(Option<u64>, &mut Reader)>) -> Result<(), DiskError> {
+    fn run(&mut self, readers: Vec<(Option<u64>, &mut Reader)>) -> Result<(), DiskError> {
         let mut previous: Option<(u64, PathBuf)> = None;
         for (first, reader) in readers {
             if let (Some((last, path)), Some(first)) = (&previous, first)
@@ -120,9 +127,7 @@ impl Replay<'_> {
                 last = Some(commit.sequence);
                 commit.entries.iter().try_for_each(|entry| self.apply(entry, modified_ms))
             });
-            read.or_else(
-                |error| if self.is_copy && error.op == REPLAY { Ok(()) } else { Err(error) },
-            )?;
+            tolerate_in_copy(read, self.is_copy)?;
             previous = last.map(|last| (last, reader.path.clone()));
         }
         self.sync()?;
@@ -142,27 +147,25 @@ impl Replay<'_> {
     ) -> Result<(), DiskError> {
         if !self.segments.contains_key(entry.path) {
             let file = self.open_segment(self.dir.join(entry.relative_path()))?;
-            let segment = file.map(|file| Segment { file, modified_ms });
+            let segment = file.map(|file| Segment { file, modified_ms, is_evicted: false });
             self.segments.insert(entry.path.to_owned(), segment);
         }
         let Some(Some(segment)) = self.segments.get_mut(entry.path) else { return Ok(()) };
-        let file = &**segment.file.file();
-        let read_present = || {
-            read_up_to(file, entry.position, entry.bytes.len(), &mut Vec::new()).map(<[u8]>::to_vec)
-        };
-        if self.is_copy {
-            // The segment may have been replaced between the copies of the two files.
-            let agrees = |(present, new): (&u8, &u8)| present == new || *present == 0;
-            if entry.position > file.len()? || !read_present()?.iter().zip(entry.bytes).all(agrees)
-            {
-                return Ok(());
-            }
+        if self.is_copy && !segment.agrees_with(entry)? {
+            // The segment was replaced between the copies of the two files. Later entries could
+            // happen to continue it.
+            segment.backdate();
+            segment.file.sync()?;
+            self.segments.insert(entry.path.to_owned(), None);
+            return Ok(());
         }
-        if let Err(error) = file.write_at(&mut [IoSlice::new(entry.bytes)], entry.position) {
-            // Overwriting needs free space on a copy-on-write file system.
-            if !error.is_transient() || self.is_cache_suspect || read_present()? != entry.bytes {
-                return Err(error);
-            }
+        let written =
+            segment.file.file().write_at(&mut [IoSlice::new(entry.bytes)], entry.position);
+        // Overwriting needs free space on a copy-on-write file system.
+        if let Err(error) = written
+            && !(error.is_transient() && segment.has_on_disk(entry)?)
+        {
+            return Err(error);
         }
         let end = entry.position + entry.bytes.len() as u64;
         segment.file.grow_to(end.max(segment.file.len()));
@@ -190,17 +193,50 @@ impl Replay<'_> {
         }
     }
 
+    fn backdate_segments(&self) {
+        self.segments.values().flatten().for_each(Segment::backdate);
+    }
+
     /// Syncs and closes the open segments.
     fn sync(&mut self) -> Result<(), DiskError> {
+        self.backdate_segments();
         let segments = std::mem::take(&mut self.segments).into_values().flatten();
-        let files: Vec<_> =
-            segments.inspect(Segment::backdate).map(|segment| segment.file).collect();
+        let files: Vec<_> = segments.map(|segment| segment.file).collect();
         planted!(ReplayUnsynced, return Ok(()));
         self.syncer.sync(&files)
     }
 }
 
 impl Segment {
+    /// Returns the segment's bytes at the entry's position.
+    fn read(&self, entry: &StoredEntry<'_>) -> Result<Vec<u8>, DiskError> {
+        let mut buffer = Vec::new();
+        let len =
+            read_up_to(&**self.file.file(), entry.position, entry.bytes.len(), &mut buffer)?.len();
+        buffer.truncate(len);
+        Ok(buffer)
+    }
+
+    /// Returns whether the entry leaves no gap, and changes only bytes that were never written.
+    fn agrees_with(&self, entry: &StoredEntry<'_>) -> Result<bool, DiskError> {
+        let agrees = |(present, new): (&u8, &u8)| present == new || *present == 0;
+        Ok(entry.position <= self.file.file().len()?
+            && self.read(entry)?.iter().zip(entry.bytes).all(agrees))
+    }
+
+    /// Returns whether the disk has the entry's bytes. The page cache would also have those whose
+    /// writeback has failed.
+    fn has_on_disk(&mut self, entry: &StoredEntry<'_>) -> Result<bool, DiskError> {
+        if !std::mem::replace(&mut self.is_evicted, true) {
+            self.file.sync()?;
+            if let Some(file) = self.file.file().raw() {
+                fadvise(&*file, 0, None, Advice::DontNeed)
+                    .map_err(|error| DiskError::new("evict", self.file.path(), error.into()))?;
+            }
+        }
+        Ok(self.read(entry)? == entry.bytes)
+    }
+
     /// Undoes replay's change of the modification time. A follower of a compacted topic uses it to
     /// decide whether it was offline for long enough to have missed tombstones.
     fn backdate(&self) {

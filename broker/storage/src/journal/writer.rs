@@ -24,8 +24,9 @@ pub(super) struct Writer {
     buffer: CommitBuffer,
     /// The number of commits so far.
     sequence: u64,
-    /// The active generation at the last [`Writer::trim`].
-    last_trim: u64,
+    /// Bytes committed since the last [`Writer::trim`].
+    recent_bytes: u64,
+    generation_bytes: u64,
     is_version_raised: bool,
     accepts_commits: bool,
     is_released: bool,
@@ -53,7 +54,8 @@ impl Writer {
             files: files.map(|file| JournalFile::new(file, limits.growth_bytes())),
             buffer: CommitBuffer::default(),
             sequence: 0,
-            last_trim: 1,
+            recent_bytes: 0,
+            generation_bytes: limits.generation_bytes,
             is_version_raised: false,
             accepts_commits: true,
             is_released: false,
@@ -86,7 +88,9 @@ impl Writer {
             let file = &mut self.files[file_index(self.generations.active())];
             file.append(&mut self.buffer, self.sequence + 1)?;
             self.sequence += 1;
-            self.generations.add_bytes(self.buffer.padded_size() as u64);
+            let bytes = self.buffer.padded_size() as u64;
+            self.generations.add_bytes(bytes);
+            self.recent_bytes += bytes;
         }
         for (entry, _) in entries.iter().zip(&staged).filter(|(_, is_staged)| **is_staged) {
             entry.segment.mark_durable(entry.end);
@@ -128,15 +132,17 @@ impl Writer {
         Ok(())
     }
 
-    /// Empties the files without entries, unless commits have overwritten both since the last call.
+    /// Empties the files without entries, unless recent commits were enough to fill both.
     pub(super) fn trim(&mut self) -> Result<(), DiskError> {
         let active = self.generations.active();
-        let is_busy = active - std::mem::replace(&mut self.last_trim, active) > 2;
+        let is_busy = std::mem::take(&mut self.recent_bytes) / 2 >= self.generation_bytes;
         for generation in [active - 1, active] {
             let file = &mut self.files[file_index(generation)];
             let is_in_use = self.generations.has_entries(generation);
             if !(is_busy || is_in_use || self.is_released || file.is_empty()) {
-                file.truncate()?;
+                // On a full copy-on-write disk, even this may need space.
+                file.truncate()
+                    .or_else(|error| if error.is_transient() { Ok(()) } else { Err(error) })?;
             }
         }
         Ok(())

@@ -252,10 +252,12 @@ fn replay_needs_no_space_for_bytes_that_a_segment_has() {
 }
 
 #[test]
-fn discards_the_journal_of_a_directory_that_an_older_release_could_open() {
+fn rejects_entries_if_an_older_release_could_open_the_directory() {
     let fixture = Fixture::with_commits(1, JournalLimits::default());
     fs::write(fixture.root.path().join("meta.properties"), META).unwrap();
-    assert_eq!(fixture.lose_power(), Ok(vec![1]));
+    for _ in 0..2 {
+        assert!(fixture.lose_power().unwrap_err().contains("lacks `version=3`"));
+    }
 }
 
 /// The files of a running broker are copied one after the other.
