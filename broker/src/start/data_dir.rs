@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use storage::{Disk, LogDir, LogDirError, Reserve};
+use storage::{Disk, DiskFailure, LogDir, LogDirError, Reserve};
 use tokio_util::sync::CancellationToken;
 
 use crate::partition::LogDirGate;
@@ -24,6 +24,7 @@ pub(super) fn lock_dir(
     dir: &Path,
     stop: &CancellationToken,
 ) -> Result<LogDir, LogDirError> {
+    let reserve = dir.join(RESERVE_FILE);
     let mut attempts = 0;
     loop {
         match LogDir::open(Arc::clone(disk), dir) {
@@ -37,6 +38,13 @@ pub(super) fn lock_dir(
                 }
                 attempts += 1;
                 thread::sleep(LOCK_RETRY_DELAY);
+            }
+            // Replaying the journal may need space, and nothing can free any until the broker runs.
+            Err(LogDirError::Disk(error))
+                if error.failure == DiskFailure::Full && disk.exists(&reserve)? =>
+            {
+                tracing::warn!("{error}; releasing the disk space reserved for the metadata");
+                disk.remove(&reserve)?;
             }
             opened => return opened,
         }
@@ -80,5 +88,19 @@ mod tests {
         let locked = lock_dir(&disk, dir.path(), &stop);
         assert!(matches!(locked, Err(LogDirError::Locked { .. })), "{locked:?}");
         assert_eq!(attempts.load(Ordering::Relaxed), 3);
+    }
+
+    #[test]
+    fn releases_the_reserve_if_the_directory_needs_space_to_open() {
+        let dir = tempfile::tempdir().unwrap();
+        let reserve = dir.path().join(RESERVE_FILE);
+        std::fs::write(&reserve, "reserved").unwrap();
+        let held = reserve.clone();
+        let disk: Arc<dyn Disk> = HookedDisk::new(move |_, _| match held.exists() {
+            true => Err(std::io::ErrorKind::StorageFull.into()),
+            false => Ok(()),
+        });
+        lock_dir(&disk, dir.path(), &CancellationToken::new()).unwrap();
+        assert!(!reserve.exists());
     }
 }
