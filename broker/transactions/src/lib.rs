@@ -15,7 +15,8 @@
 //! - Memory mirrors the log: a transition takes effect and is acknowledged only when its record is
 //!   committed. Until then, the transactional id accepts no other transition.
 //! - EndTxn is acknowledged when the prepare record is committed. The id's next transaction can
-//!   start once all partitions have the marker and the completion record is committed.
+//!   start once all partitions have the marker and the completion record is committed. Its
+//!   first record may share a batch with the completion record.
 //! - Every transition is checked before it is written, and an invalid one stops the coordinator.
 //! - Monotonic and wall-clock time are parameters ([`Now`]).
 

@@ -8,22 +8,30 @@ use super::Coordinator;
 use crate::transaction::{State, Transaction};
 
 impl<W> Coordinator<W> {
-    /// Returns whether `id` may move to `next`, and stops the coordinator if that is invalid.
+    /// Returns whether `id` may move to `next`, through `via` if given, and stops the coordinator
+    /// if that is invalid.
     ///
     /// # Panics
     /// After stopping, in tests and simulations, which could mistake the stop for an outage.
-    pub(super) fn check_transition(&mut self, id: &str, next: &Transaction) -> bool {
+    pub(super) fn check_transition(
+        &mut self,
+        id: &str,
+        via: Option<&Transaction>,
+        next: &Transaction,
+    ) -> bool {
         let entry = self.ids.get(id);
         let current = entry.and_then(|entry| entry.committed.as_ref());
         let is_pending = entry.is_some_and(|entry| entry.change.is_some());
+        let first = via.unwrap_or(next);
         let is_valid = current
-            .map_or(next.state == State::Empty, |current| is_valid_transition(current, next));
+            .map_or(first.state == State::Empty, |current| is_valid_transition(current, first))
+            && via.is_none_or(|via| is_valid_transition(via, next));
         if !self.is_stopped && (is_pending || !is_valid) {
             self.is_stopped = true;
             let message = format!(
                 "the coordinator of transactional id {id:?} stopped before an invalid transition \
-                 from {current:?} to {next:?} (write pending: {is_pending}); this is a bug, please \
-                 report it, and restart the broker or move the partition's leadership"
+                 from {current:?} via {via:?} to {next:?} (write pending: {is_pending}); this is a \
+                 bug, please report it, and restart the broker or move the partition's leadership"
             );
             tracing::error!("{message}");
             if cfg!(debug_assertions) || planted_bugs::ENABLED {

@@ -11,20 +11,23 @@
 //! waiting request.
 
 mod invariant;
+mod queue;
 mod requests;
 mod timer;
 mod writes;
 
-use std::collections::{HashMap, VecDeque};
+use std::collections::{BTreeMap, HashMap, VecDeque};
 
 use protocol::{ErrorCode, Str};
 
 use crate::transaction::{Producer, Transaction};
 use crate::{Now, Replay, TransactionVersion};
+use queue::QueuedAdd;
 use requests::PendingOperation;
 use timer::Timer;
-use writes::{MarkerDelivery, PendingTransition};
+use writes::{MarkerDelivery, PendingTransition, fail_all};
 
+pub use queue::AddPartitions;
 pub use requests::{End, unknown_states};
 pub use writes::{Markers, Write, WriteId};
 
@@ -48,6 +51,8 @@ pub struct Coordinator<W> {
     uncommitted: VecDeque<(i64, WriteId)>,
     /// Operations waiting for a producer id.
     pending: HashMap<u64, PendingOperation<W>>,
+    /// Requests waiting for a busy transactional id, oldest first.
+    queued: BTreeMap<Str, Vec<QueuedAdd<W>>>,
     timer: Timer,
     /// Whether an invariant was violated, after which nothing is written.
     is_stopped: bool,
@@ -148,6 +153,7 @@ impl<W> Coordinator<W> {
             writes: HashMap::new(),
             uncommitted: VecDeque::new(),
             pending: HashMap::new(),
+            queued: BTreeMap::new(),
             timer: Timer::new(&settings, now),
             is_stopped: false,
         };
@@ -168,10 +174,10 @@ impl<W> Coordinator<W> {
     /// Resigns after a leader or epoch change, redirecting pending requests to the new coordinator.
     pub fn resign(self) -> Vec<Output<W>> {
         let error = ErrorCode::NOT_COORDINATOR;
-        let waiting = self.ids.into_values().filter_map(|entry| entry.change?.waiting);
-        let waiting =
-            waiting.map(|(waiter, response)| Output::Answer(waiter, response.with_error(error)));
-        waiting
+        let changes = self.ids.into_values().filter_map(|entry| entry.change);
+        changes
+            .flat_map(|change| fail_all(change.waiting, error))
+            .chain(self.queued.into_values().flatten().map(|add| add.fail(error)))
             .chain(self.pending.into_values().filter_map(|pending| pending.fail(error)))
             .collect()
     }

@@ -137,17 +137,11 @@ impl<W> Coordinator<W> {
         waiter: W,
         now: Now,
     ) -> Vec<Output<W>> {
-        let (version, is_disabled) =
-            (version.min(self.cluster), self.cluster < TransactionVersion::V1);
         let added = if transactional_id.is_empty() {
             Err(ErrorCode::INVALID_REQUEST)
         } else {
             self.stable_transaction(transactional_id)
-                .and_then(|transaction| transaction.add(producer, partitions, version, now.wall_ms))
-                .and_then(|next| match next {
-                    Some(_) if is_disabled => Err(ErrorCode::COORDINATOR_NOT_AVAILABLE),
-                    next => Ok(next),
-                })
+                .and_then(|current| self.plan_add(current, producer, partitions, version, now))
         };
         let mut out = Vec::new();
         match added {
@@ -158,6 +152,22 @@ impl<W> Coordinator<W> {
             result => out.push(Output::Answer(waiter, Answer::Added(result.map(|_| ())))),
         }
         out
+    }
+
+    /// Returns the state after adding partitions to `current`, or `None` if none is new.
+    pub(super) fn plan_add(
+        &self,
+        current: &Transaction,
+        producer: Producer,
+        partitions: &[TopicPartition],
+        version: TransactionVersion,
+        now: Now,
+    ) -> Result<Option<Transaction>, ErrorCode> {
+        let is_disabled = self.cluster < TransactionVersion::V1;
+        match current.add(producer, partitions, version.min(self.cluster), now.wall_ms)? {
+            Some(_) if is_disabled => Err(ErrorCode::COORDINATOR_NOT_AVAILABLE),
+            next => Ok(next),
+        }
     }
 
     /// Checks that each partition is in the producer's open transaction. Leaders request this

@@ -30,6 +30,8 @@ pub(super) struct Timer {
     expire_at_ms: u64,
     /// Ending transactions that are in backoff.
     retries: BTreeSet<(u64, Str)>,
+    /// Lower bound on the deadlines of queued requests.
+    pub(super) queue_deadline_ms: u64,
     /// Earliest wakeup requested from the owner.
     scheduled_ms: Option<u64>,
 }
@@ -40,6 +42,7 @@ impl Timer {
             abort_at_ms: now.monotonic_ms + settings.abort_interval_ms,
             expire_at_ms: now.monotonic_ms + settings.expiration_interval_ms,
             retries: BTreeSet::new(),
+            queue_deadline_ms: u64::MAX,
             scheduled_ms: None,
         }
     }
@@ -55,7 +58,7 @@ impl Timer {
 
     fn next_ms(&self) -> u64 {
         let retry_ms = self.retries.first().map_or(u64::MAX, |(at_ms, _)| *at_ms);
-        self.abort_at_ms.min(self.expire_at_ms).min(retry_ms)
+        self.abort_at_ms.min(self.expire_at_ms).min(retry_ms).min(self.queue_deadline_ms)
     }
 }
 
@@ -83,6 +86,9 @@ impl<W> Coordinator<W> {
         if self.timer.expire_at_ms <= now_ms {
             self.timer.expire_at_ms = now_ms + self.settings.expiration_interval_ms.max(1);
             self.expire(now, &mut out);
+        }
+        if self.timer.queue_deadline_ms <= now_ms {
+            self.expire_queued(now_ms, &mut out);
         }
         while let Some(id) = self.timer.next_to_resume(now_ms) {
             self.resume_completion(&id, now, &mut out);
@@ -149,7 +155,7 @@ impl<W> Coordinator<W> {
             // Every held id has been encoded before, so this cannot fail.
             let tombstone = record::encode(&id, None);
             let (Ok(tombstone), Some(entry)) = (tombstone, self.ids.get_mut(&id)) else { continue };
-            entry.change = Some(PendingTransition { to: None, waiting: None });
+            entry.change = Some(PendingTransition { to: None, waiting: Vec::new() });
             let size = RECORD_BYTES + tombstone.0.len();
             if bytes + size > MAX_BATCH_BYTES && !records.is_empty() {
                 out.push(self.write(mem::take(&mut records), mem::take(&mut ids)));

@@ -27,8 +27,8 @@ pub struct Write {
 pub(super) struct PendingTransition<W> {
     /// The new state, or `None` to remove the id.
     pub(super) to: Option<Transaction>,
-    /// The waiting request and its response.
-    pub(super) waiting: Option<(W, Answer)>,
+    /// The waiting requests and their responses.
+    pub(super) waiting: Vec<(W, Answer)>,
 }
 
 /// Initial backoff before retrying a marker. Doubles on each failure up to the maximum.
@@ -87,20 +87,31 @@ impl<W> Coordinator<W> {
         now: Now,
         out: &mut Vec<Output<W>>,
     ) {
-        if !self.check_transition(id, &to) {
-            let error = ErrorCode::COORDINATOR_NOT_AVAILABLE;
-            return out.extend(
-                waiting
-                    .map(|(waiter, response)| Output::Answer(waiter, response.with_error(error))),
-            );
+        self.write_transition(id, None, to, waiting.into_iter().collect(), now, out);
+    }
+
+    /// Like [`Coordinator::change`], for several requests. An intermediate state `via` is written in
+    /// the same batch, so both records take effect or neither does.
+    pub(super) fn write_transition(
+        &mut self,
+        id: &Str,
+        via: Option<&Transaction>,
+        to: Transaction,
+        waiting: Vec<(W, Answer)>,
+        now: Now,
+        out: &mut Vec<Output<W>>,
+    ) {
+        if !self.check_transition(id, via, &to) {
+            return out.extend(fail_all(waiting, ErrorCode::COORDINATOR_NOT_AVAILABLE));
         }
-        let record = record::encode(id, Some(&to));
+        let records: Result<Vec<KeyValue>, _> =
+            via.into_iter().chain([&to]).map(|state| record::encode(id, Some(state))).collect();
         let existing_id = self.ids.get_key_value(id).map(|(id, _)| id.clone());
         let id = existing_id.unwrap_or_else(|| Str::copy(id));
         let entry = self.ids.entry(id.clone()).or_insert_with(|| IdState::new(None));
         entry.change = Some(PendingTransition { to: Some(to), waiting });
-        match record {
-            Ok(record) => out.push(self.write(vec![record], vec![id])),
+        match records {
+            Ok(records) => out.push(self.write(records, vec![id])),
             Err(_) => self.append_failed(&id, ErrorCode::INVALID_REQUEST, now, out),
         }
     }
@@ -136,10 +147,9 @@ impl<W> Coordinator<W> {
 
     fn append_failed(&mut self, id: &Str, error: ErrorCode, now: Now, out: &mut Vec<Output<W>>) {
         let Some(entry) = self.ids.get_mut(id) else { return };
-        let waiting = entry.change.take().and_then(|change| change.waiting);
-        out.extend(
-            waiting.map(|(waiter, response)| Output::Answer(waiter, response.with_error(error))),
-        );
+        if let Some(change) = entry.change.take() {
+            out.extend(fail_all(change.waiting, error));
+        }
         match &entry.committed {
             None => drop(self.ids.remove(id)),
             Some(transaction) if transaction.state.is_ending() => {
@@ -165,7 +175,9 @@ impl<W> Coordinator<W> {
     fn apply_transition(&mut self, id: &Str, now: Now, out: &mut Vec<Output<W>>) {
         let Some(entry) = self.ids.get_mut(id) else { return };
         let Some(change) = entry.change.take() else { return };
-        out.extend(change.waiting.map(|(waiter, response)| Output::Answer(waiter, response)));
+        out.extend(
+            change.waiting.into_iter().map(|(waiter, response)| Output::Answer(waiter, response)),
+        );
         let is_open = |state: &Option<Transaction>| {
             state.as_ref().is_some_and(|transaction| transaction.state == State::Ongoing)
         };
@@ -178,27 +190,23 @@ impl<W> Coordinator<W> {
             self.set_deadline(id, now);
         }
         self.resume_completion(id, now, out);
+        self.resume_queued(id, now, out);
     }
 
-    /// Times out the request waiting for `write`. The write may still commit, so its transitions
+    /// Times out the requests waiting for `write`. The write may still commit, so its transitions
     /// stay pending.
     pub fn timed_out(&mut self, write: WriteId, error: ErrorCode) -> Vec<Output<W>> {
         let mut out = Vec::new();
         for id in self.writes.get(&write).into_iter().flatten() {
-            let change = self.ids.get_mut(id).and_then(|entry| entry.change.as_mut());
-            let waiting = change.and_then(|change| change.waiting.take());
-            let response = |(waiter, response): (W, Answer)| {
-                (waiter, response.with_error(client_error(error)))
-            };
-            out.extend(
-                waiting.map(response).map(|(waiter, response)| Output::Answer(waiter, response)),
-            );
+            if let Some(change) = self.ids.get_mut(id).and_then(|entry| entry.change.as_mut()) {
+                out.extend(fail_all(mem::take(&mut change.waiting), client_error(error)));
+            }
         }
         out
     }
 
     /// Advances a transaction whose prepare record is committed: sends the markers, then writes the
-    /// completion record.
+    /// completion record. Queued requests start the next transaction in the same write.
     pub(super) fn resume_completion(&mut self, id: &Str, now: Now, out: &mut Vec<Output<W>>) {
         let number = self.next_number();
         let Some(entry) = self.ids.get_mut(id) else { return };
@@ -217,8 +225,12 @@ impl<W> Coordinator<W> {
         delivery.is_in_backoff = false;
         let partitions = mem::take(&mut delivery.to_send);
         if transaction.partitions.is_empty() {
-            let next = transaction.completed(now.wall_ms);
-            self.change(id, next, None, now, out);
+            let completed = transaction.completed(now.wall_ms);
+            let (next, waiting) = self.drain_queue(id, &completed, now);
+            match next {
+                Some(next) => self.write_transition(id, Some(&completed), next, waiting, now, out),
+                None => self.write_transition(id, None, completed, waiting, now, out),
+            }
         } else if !partitions.is_empty() {
             out.push(Output::Mark(Markers {
                 number: delivery.number,
@@ -278,6 +290,16 @@ impl<W> Coordinator<W> {
         self.schedule(&mut out);
         out
     }
+}
+
+/// Responds to waiting requests with an error.
+pub(super) fn fail_all<W>(
+    waiting: Vec<(W, Answer)>,
+    error: ErrorCode,
+) -> impl Iterator<Item = Output<W>> {
+    waiting
+        .into_iter()
+        .map(move |(waiter, response)| Output::Answer(waiter, response.with_error(error)))
 }
 
 /// Maps an append failure or timeout to the error returned to the producer.

@@ -3,6 +3,7 @@
 mod endings;
 mod invariants;
 mod loading;
+mod queue;
 mod random;
 mod requests;
 mod time;

@@ -3,7 +3,7 @@ use protocol::{ErrorCode, Str};
 use super::client::Operation;
 use super::data::Tag;
 use super::world::World;
-use crate::coordinator::End;
+use crate::coordinator::{AddPartitions, End};
 use crate::transaction::Initialize;
 use crate::{Answer, Markers, Producer, TransactionVersion};
 
@@ -138,23 +138,26 @@ impl World {
             Operation::Write(partition) if !request.version.raises_epoch() => {
                 let partitions = [("t".into(), partition)];
                 let verified = coordinator.verify_partitions(id, producer, &partitions)[0];
-                self.guard(number, partition);
                 let response = Answer::Added(verified.ok());
                 vec![crate::Output::Answer(number, response)]
             }
             Operation::Add(partition) | Operation::Write(partition) => {
                 let partitions = [("t".into(), partition)];
-                let version = request.version;
-                let out =
-                    coordinator.add_partitions(id, producer, &partitions, version, number, now);
-                self.guard(number, partition);
-                out
+                let add = AddPartitions {
+                    producer,
+                    partitions: &partitions,
+                    version: request.version,
+                    max_wait_ms: number % 3 * 100,
+                };
+                coordinator.add_partitions_or_wait(id, add, number, now)
             }
         };
         self.execute(out);
     }
 
-    fn guard(&mut self, number: u64, partition: i32) {
+    /// Records the partition's guard when the coordinator responds. A leader verifies again if a
+    /// marker arrives before that.
+    pub(super) fn guard(&mut self, number: u64, partition: i32) {
         if let Some(request) = self.requests.get_mut(&number) {
             request.guard = self.data[partition as usize].guard(request.producer);
         }

@@ -212,7 +212,8 @@ impl World {
         match (request.operation, response) {
             (Operation::Init(_), Answer::Initialized(Ok(_))) => self.initialized(&request),
             (Operation::End(commit), Answer::Ended(Ok(_))) => self.ended(request.tag, commit),
-            (Operation::Write(_), Answer::Added(response)) => {
+            (Operation::Write(partition), Answer::Added(response)) => {
+                self.guard(number, partition);
                 self.network.push(Message::Verified(number, response));
                 return;
             }
