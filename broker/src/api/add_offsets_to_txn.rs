@@ -9,7 +9,7 @@ use transactions::{Producer, TransactionVersion};
 use super::{as_fenced, coordinator_topic};
 use crate::cluster::Cluster;
 use crate::session::RequestContext;
-use crate::transactions::TransactionCoordinator;
+use crate::transactions::{TransactionCoordinator, WhenBusy};
 
 pub(crate) async fn handle(
     cluster: &Cluster,
@@ -39,5 +39,5 @@ async fn add(
     let partition = (Str::from(OFFSETS_TOPIC), partition_for(&request.group_id, count));
     let producer = Producer { id: request.producer_id, epoch: request.producer_epoch };
     let (id, client) = (&request.transactional_id, TransactionVersion::V0);
-    transactions.add_partitions(id, producer, &[partition], client).await
+    transactions.add_partitions(id, producer, &[partition], client, WhenBusy::Wait).await
 }

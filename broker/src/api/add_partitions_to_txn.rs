@@ -19,7 +19,7 @@ use super::as_fenced;
 use crate::image_cell::ImageCell;
 use crate::partition::is_internal;
 use crate::session::RequestContext;
-use crate::transactions::TransactionCoordinator;
+use crate::transactions::{BATCHED_ADD_VERSION, TransactionCoordinator, WhenBusy};
 
 /// First version that brokers use among themselves.
 const FROM_BROKERS: i16 = 4;
@@ -71,7 +71,10 @@ async fn add_to_transaction(
         transactions.verify_partitions(&id, producer, &partitions)
     } else {
         let client = TransactionVersion::of_add_partitions(version);
-        let added = transactions.add_partitions(&id, producer, &partitions, client);
+        // In a batch, one stalled transaction would delay those of other producers.
+        let when_busy =
+            if version >= BATCHED_ADD_VERSION { WhenBusy::Reject } else { WhenBusy::Wait };
+        let added = transactions.add_partitions(&id, producer, &partitions, client, when_busy);
         let added =
             if version >= FROM_BROKERS { with_timeout(MAX_WAIT, added).await } else { added.await };
         let code = added.err().unwrap_or(ErrorCode::NONE);

@@ -19,6 +19,8 @@ pub(crate) enum Channel {
     Markers,
     /// Transaction verification, which producers wait for.
     Verification,
+    /// One request that adds partitions to a transaction and may wait, by its index in a pool.
+    AddPartitions(u8),
     /// Metadata log fetches.
     Quorum,
     /// The fetches of one of this broker's fetchers, by its number.

@@ -16,13 +16,14 @@ use quorum::MetadataImage;
 use tokio::sync::{oneshot, watch};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
-use transactions::coordinator::{End, Write};
+use transactions::coordinator::{AddPartitions, End, Write};
 use transactions::transaction::Initialize;
 use transactions::{
     Answer, Now, Producer, Replay, ReplayError, Settings, TRANSACTIONS_TOPIC, TopicPartition,
     TransactionVersion,
 };
 
+use super::channels::ChannelPool;
 use super::client::CoordinatorClient;
 use super::features::version;
 use super::markers::QueuedMarkers;
@@ -50,6 +51,15 @@ pub(super) struct ActiveCoordinator {
     wake_at: watch::Sender<u64>,
 }
 
+/// Handling of a request whose transactional id is completing a transaction or has a pending write.
+#[derive(Debug, Clone, Copy)]
+pub(crate) enum WhenBusy {
+    /// Wait for up to `add.partitions.to.txn.retry.backoff.max.ms`.
+    Wait,
+    /// Respond with CONCURRENT_TRANSACTIONS immediately.
+    Reject,
+}
+
 /// The transaction coordinator; clones share it.
 #[derive(Debug, Clone)]
 pub(crate) struct TransactionCoordinator {
@@ -63,6 +73,8 @@ pub(super) struct Inner {
     pub(super) load_bytes: usize,
     /// `request.timeout.ms`: how long a request waits for its write.
     pub(super) write_timeout: Duration,
+    /// How long adding partitions waits for a busy transactional id.
+    pub(super) max_add_wait_ms: u64,
     pub(super) log: Arc<dyn CoordinatorLog>,
     pub(super) clock: Arc<dyn Clock>,
     image: Arc<ImageCell>,
@@ -73,6 +85,7 @@ pub(super) struct Inner {
     level: Mutex<TransactionVersion>,
     pub(super) markers: NodeQueues<QueuedMarkers>,
     pub(super) verifications: NodeQueues<Verification>,
+    pub(super) channels: Arc<ChannelPool>,
     tasks: TaskTracker,
     stop: CancellationToken,
 }
@@ -106,6 +119,8 @@ impl TransactionCoordinator {
             load_bytes: usize::try_from(long("transaction.state.log.load.buffer.size"))
                 .unwrap_or(usize::MAX),
             write_timeout: Duration::from_millis(non_negative("request.timeout.ms")),
+            max_add_wait_ms: non_negative("add.partitions.to.txn.retry.backoff.max.ms")
+                .min(non_negative("request.timeout.ms")),
             log,
             clock,
             image,
@@ -115,6 +130,7 @@ impl TransactionCoordinator {
             level: Mutex::default(),
             markers: NodeQueues::default(),
             verifications: NodeQueues::default(),
+            channels: Arc::default(),
             tasks,
             stop,
         };
@@ -186,9 +202,15 @@ impl TransactionCoordinator {
         producer: Producer,
         partitions: &[TopicPartition],
         version: TransactionVersion,
+        when_busy: WhenBusy,
     ) -> Result<(), ErrorCode> {
+        let max_wait_ms = match when_busy {
+            WhenBusy::Wait => self.inner.max_add_wait_ms,
+            WhenBusy::Reject => 0,
+        };
+        let request = AddPartitions { producer, partitions, version, max_wait_ms };
         let pending = self.submit(id, |coordinator, reply_to, now| {
-            coordinator.add_partitions(id, producer, partitions, version, reply_to, now)
+            coordinator.add_partitions_or_wait(id, request, reply_to, now)
         });
         match pending.await? {
             Answer::Added(added) => added,

@@ -8,15 +8,19 @@
 //! | [`verify`] | verifies that local partitions were added to a transaction |
 //! | [`retry`] | verification retries |
 //! | [`queues`] | per-broker request batching |
+//! | [`channels`] | dedicated connections for requests that may wait |
 //! | [`client`] | the interface to other nodes |
 //!
 //! # Invariants
 //! - A request that changes something is answered when its record is committed.
 //! - While a partition loads, its transactional ids answer COORDINATOR_LOAD_IN_PROGRESS; nothing
 //!   else waits for it.
+//! - A request that waits for a transaction to complete shares its connection with neither markers
+//!   nor the requests of other producers.
 //! - A marker is skipped only if its partition is missing from metadata at least as new as this
 //!   leadership. The partition existed when it was added, so it must have been deleted.
 
+mod channels;
 mod client;
 mod coordinator;
 mod features;
@@ -26,8 +30,8 @@ mod retry;
 mod verify;
 
 pub(crate) use client::ClusterClient;
-pub(crate) use coordinator::TransactionCoordinator;
+pub(crate) use coordinator::{TransactionCoordinator, WhenBusy};
 pub(crate) use features::{
     DISABLED_MESSAGE, TRANSACTIONS_MIN_ISR, is_disabled, transactions_min_isr,
 };
-pub(crate) use verify::{ProducerContext, verify};
+pub(crate) use verify::{BATCHED_ADD_VERSION, ProducerContext, verify};

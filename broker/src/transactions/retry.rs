@@ -9,7 +9,7 @@ use transactions::TopicPartition;
 
 pub(crate) type Codes = HashMap<TopicPartition, ErrorCode>;
 
-/// Retry timing while the previous transaction is completing.
+/// Retry timing if the coordinator does not wait for the previous transaction to complete.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Retry {
     pub(super) backoff: Duration,

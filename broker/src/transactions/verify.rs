@@ -1,10 +1,20 @@
 //! Verifies with transaction coordinators that local partitions were added to a transaction
 //! (KIP-890).
+//!
+//! A request that also adds the partitions often finds the previous transaction still completing.
+//! It waits at the coordinator if that delays no other producer:
+//!
+//! | request | route | if the transactional id is busy |
+//! |---|---|---|
+//! | to this broker | a direct call | an add waits |
+//! | an add, while a dedicated connection is free | alone on that connection | it waits |
+//! | any other | batched on one shared connection | it is rejected; an add is retried after a backoff |
 
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::FutureExt;
 use groups::partition_for;
 use protocol::messages::add_partitions_to_txn_request::{
     AddPartitionsToTxnTopic, AddPartitionsToTxnTransaction,
@@ -23,7 +33,11 @@ use super::retry::{Codes, Retry, verify_with_retry};
 use crate::cluster::Cluster;
 use crate::peers::Channel;
 
-const VERSION: i16 = 5;
+/// The AddPartitionsToTxn version of batches, which never wait for a busy transactional id.
+pub(crate) const BATCHED_ADD_VERSION: i16 = 5;
+/// The version of a request that may wait. The API has no field for this, but both versions have
+/// the same format. Older releases send only batches, and handle this version without waiting.
+const UNBATCHED_ADD_VERSION: i16 = 4;
 
 /// A queued verification request.
 #[derive(Debug)]
@@ -63,12 +77,11 @@ pub(crate) async fn verify<V: PartialEq>(
         );
     }
     let millis = |key| Duration::from_millis(cluster.configs.static_long(key).unsigned_abs());
-    let max_wait = millis("add.partitions.to.txn.retry.backoff.max.ms");
     let retry = Retry {
         backoff: millis("add.partitions.to.txn.retry.backoff.ms"),
         // Older producers retry on the client side.
         max_wait: if context.adds_implicitly {
-            max_wait.min(millis("request.timeout.ms"))
+            Duration::from_millis(transactions.inner.max_add_wait_ms)
         } else {
             Duration::ZERO
         },
@@ -119,11 +132,40 @@ async fn send_verification(
 ) -> Result<Codes, ErrorCode> {
     let coordinator = coordinator(&cluster.image(), &transaction.transactional_id)
         .ok_or(ErrorCode::COORDINATOR_NOT_AVAILABLE)?;
-    let (reply_to, response) = oneshot::channel();
-    if inner.verifications.add(coordinator, Verification { transaction, reply_to }) {
+    if coordinator == cluster.node_id {
+        let codes = send_unbatched(cluster, coordinator, Channel::Verification, transaction).await;
+        return codes.ok_or(ErrorCode::NETWORK_EXCEPTION);
+    }
+    let (reply_to, response) = oneshot::channel::<Option<Codes>>();
+    if !transaction.verify_only
+        && let Some(lease) = inner.channels.try_acquire(coordinator)
+    {
+        let cluster = Arc::clone(cluster);
+        // The connection is busy until the response arrives, even if the producer disconnects.
+        inner.spawn(async move {
+            let codes = send_unbatched(&cluster, coordinator, lease.channel(), transaction).await;
+            drop(lease);
+            reply_to.send(codes).ok();
+        });
+    } else if inner.verifications.add(coordinator, Verification { transaction, reply_to }) {
         inner.spawn(send_queued_verifications(Arc::clone(inner), Arc::clone(cluster), coordinator));
     }
     response.await.ok().flatten().ok_or(ErrorCode::NETWORK_EXCEPTION)
+}
+
+async fn send_unbatched(
+    cluster: &Cluster,
+    coordinator: i32,
+    channel: Channel,
+    transaction: AddPartitionsToTxnTransaction,
+) -> Option<Codes> {
+    let id = transaction.transactional_id.clone();
+    let request =
+        AddPartitionsToTxnRequest { transactions: vec![transaction], ..Default::default() };
+    // Boxed to keep the futures of Produce and TxnOffsetCommit small.
+    let response =
+        call_node(cluster, coordinator, channel, UNBATCHED_ADD_VERSION, &request).boxed().await;
+    by_id(response).remove(&id)
 }
 
 fn coordinator(image: &MetadataImage, transactional_id: &str) -> Option<i32> {
@@ -152,7 +194,8 @@ async fn send_queued_verifications(inner: Arc<Inner>, cluster: Arc<Cluster>, coo
             .unzip();
         let request = AddPartitionsToTxnRequest { transactions, ..Default::default() };
         let response =
-            call_node(&cluster, coordinator, Channel::Verification, VERSION, &request).await;
+            call_node(&cluster, coordinator, Channel::Verification, BATCHED_ADD_VERSION, &request)
+                .await;
         let mut results = by_id(response);
         for (id, reply_to) in waiting {
             // The requester may have disconnected.

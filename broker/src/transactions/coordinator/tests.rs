@@ -143,8 +143,11 @@ impl Fixture {
         let partitions: Vec<TopicPartition> =
             partitions.iter().map(|index| ("t".into(), *index)).collect();
         let (id, version) = (Str::from(id), TransactionVersion::V2);
-        let add =
-            async || self.coordinator.add_partitions(&id, producer, &partitions, version).await;
+        let add = async || {
+            self.coordinator
+                .add_partitions(&id, producer, &partitions, version, WhenBusy::Wait)
+                .await
+        };
         with_retry(add).await.err().unwrap_or(ErrorCode::NONE)
     }
 

@@ -29,3 +29,15 @@ async fn transaction_ends_after_restart() {
     assert_eq!(end(&mut conn, ("a", producer), true, 4).await, Ok((-1, -1)));
     wait_for_state(&mut conn, "a", "CompleteCommit").await;
 }
+
+#[tokio::test]
+async fn next_transaction_starts_without_client_retry() {
+    let (_broker, mut conn) =
+        start(&[("add.partitions.to.txn.retry.backoff.max.ms", "60000")]).await;
+    let txn = ("a", init(&mut conn, "a").await);
+    for committed in [true, false, true, true] {
+        assert_eq!(add(&mut conn, txn, &[0, 1], false, 3).await, [ErrorCode::NONE; 2]);
+        assert_eq!(end(&mut conn, txn, committed, 4).await, Ok((-1, -1)));
+    }
+    wait_for_state(&mut conn, "a", "CompleteCommit").await;
+}
