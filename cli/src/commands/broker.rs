@@ -123,7 +123,7 @@ pub(crate) async fn run(args: BrokerArgs) -> anyhow::Result<ExitCode> {
             tracing::info!(%error, "stopped during startup");
             return Ok(ExitCode::SUCCESS);
         }
-        started => started?,
+        started => started.map_err(without_repeated_causes)?,
     };
     tracing::info!(address = %broker.addr(), cluster = %broker.cluster_id(), "the broker serves");
     tokio::select! {
@@ -133,9 +133,23 @@ pub(crate) async fn run(args: BrokerArgs) -> anyhow::Result<ExitCode> {
             anyhow::bail!("the broker failed: {reason}");
         }
     }
-    broker.shutdown().await?;
+    broker.shutdown().await.map_err(without_repeated_causes)?;
     tracing::info!("the broker has stopped");
     Ok(ExitCode::SUCCESS)
+}
+
+/// Flattens an error and its causes into one message. Disk errors already display their cause,
+/// because the broker also logs them without their chain.
+fn without_repeated_causes(error: impl Into<anyhow::Error>) -> anyhow::Error {
+    let error: anyhow::Error = error.into();
+    let mut message = error.to_string();
+    for cause in error.chain().skip(1) {
+        let cause = cause.to_string();
+        if !message.contains(&cause) {
+            message = format!("{message}: {cause}");
+        }
+    }
+    anyhow::Error::msg(message)
 }
 
 fn first_log_dir(settings: &BTreeMap<String, String>) -> anyhow::Result<PathBuf> {
@@ -181,6 +195,18 @@ mod tests {
         };
         assert!(!parse(&[]).unwrap());
         assert!(parse(&["--join-only"]).unwrap());
+    }
+
+    #[test]
+    fn prints_each_cause_once() {
+        let cause = || std::io::Error::other("device error");
+        let disk = storage::DiskError::new("write", std::path::Path::new("a.log"), cause());
+        for (error, expected) in [
+            (::broker::StartError::Disk(disk), "cannot write a.log: device error"),
+            (::broker::StartError::Thread(cause()), "failed to start a thread: device error"),
+        ] {
+            assert_eq!(format!("{:#}", without_repeated_causes(error)), expected);
+        }
     }
 
     #[test]
