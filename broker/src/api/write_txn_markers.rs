@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use futures_util::future::join_all;
+use futures_util::future::{BoxFuture, join_all};
 use groups::{EndedTransaction, OFFSETS_TOPIC};
 use protocol::ErrorCode;
 use protocol::messages::write_txn_markers_request::WritableTxnMarker;
@@ -12,8 +12,11 @@ use protocol::messages::write_txn_markers_response::{
 use protocol::messages::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
 
 use crate::context::Broker;
-use crate::partition::Marker;
+use crate::partition::{Marker, PendingCommit};
 use crate::session::RequestContext;
+
+/// A future for the commit of an appended marker.
+type Committed = BoxFuture<'static, Result<(), ErrorCode>>;
 
 /// Responds once every marker is committed or has failed.
 pub(crate) async fn handle(
@@ -22,11 +25,20 @@ pub(crate) async fn handle(
     request: WriteTxnMarkersRequest,
     _version: i16,
 ) -> WriteTxnMarkersResponse {
-    let markers = request.markers.iter().map(|marker| write(broker, marker));
+    // All markers are appended first, so that they share one sync and one replica fetch.
+    let mut commit = PendingCommit::default();
+    let markers: Vec<_> =
+        request.markers.iter().map(|marker| write(broker, marker, &mut commit)).collect();
+    drop(commit);
     WriteTxnMarkersResponse { markers: join_all(markers).await }
 }
 
-async fn write(broker: &Arc<Broker>, requested: &WritableTxnMarker) -> WritableTxnMarkerResult {
+/// Appends a transaction's markers and returns a future for their results.
+fn write(
+    broker: &Arc<Broker>,
+    requested: &WritableTxnMarker,
+    commit: &mut PendingCommit,
+) -> BoxFuture<'static, WritableTxnMarkerResult> {
     let marker = Marker {
         producer_id: requested.producer_id,
         producer_epoch: requested.producer_epoch,
@@ -34,38 +46,54 @@ async fn write(broker: &Arc<Broker>, requested: &WritableTxnMarker) -> WritableT
         is_commit: requested.transaction_result,
         transaction_version: requested.transaction_version,
     };
-    let topics = requested.topics.iter().map(|topic| async {
-        let partitions = topic.partition_indexes.iter().map(|index| async {
-            let written = write_to(broker, &topic.name, *index, marker).await;
-            let error_code = written.err().unwrap_or(ErrorCode::NONE).0;
-            WritableTxnMarkerPartitionResult { partition_index: *index, error_code }
-        });
-        let partitions = join_all(partitions).await;
-        WritableTxnMarkerTopicResult { name: topic.name.clone(), partitions }
-    });
-    let topics = join_all(topics).await;
-    WritableTxnMarkerResult { producer_id: requested.producer_id, topics }
+    let mut topics = Vec::new();
+    for topic in &requested.topics {
+        let name = topic.name.clone();
+        let mut partitions = Vec::new();
+        for &index in &topic.partition_indexes {
+            partitions.push(partition_result(index, append(broker, &name, index, marker, commit)));
+        }
+        let partitions = join_all(partitions);
+        topics.push(
+            async move { WritableTxnMarkerTopicResult { name, partitions: partitions.await } },
+        );
+    }
+    let producer_id = requested.producer_id;
+    Box::pin(async move { WritableTxnMarkerResult { producer_id, topics: join_all(topics).await } })
 }
 
-async fn write_to(
+async fn partition_result(
+    partition_index: i32,
+    appended: Result<Committed, ErrorCode>,
+) -> WritableTxnMarkerPartitionResult {
+    let code = match appended {
+        Ok(committed) => committed.await.err().unwrap_or(ErrorCode::NONE),
+        Err(code) => code,
+    };
+    WritableTxnMarkerPartitionResult { partition_index, error_code: code.0 }
+}
+
+fn append(
     broker: &Arc<Broker>,
     topic: &str,
     partition: i32,
     marker: Marker,
-) -> Result<(), ErrorCode> {
+    commit: &mut PendingCommit,
+) -> Result<Committed, ErrorCode> {
     if topic != OFFSETS_TOPIC {
-        return broker.partitions.write_marker(topic, partition, marker).await.map(drop);
+        let committed = broker.partitions.write_marker(topic, partition, marker, commit)?;
+        return Ok(Box::pin(async move { committed.await.map(drop) }));
     }
     // Otherwise retries would write duplicate markers while the groups are loading.
     broker.groups.check_ready(partition)?;
+    let committed = broker.partitions.write_marker(topic, partition, marker, commit)?;
     let shared_broker = Arc::clone(broker);
     // A disconnect cancels the request, but the groups must still learn of an appended marker.
     let written = broker.transactions.finish(async move {
-        let offset =
-            shared_broker.partitions.write_marker(OFFSETS_TOPIC, partition, marker).await?;
+        let marker_offset = committed.await?;
         let Marker { producer_id, is_commit, .. } = marker;
-        let ended = EndedTransaction { marker_offset: offset, producer_id, is_commit };
+        let ended = EndedTransaction { marker_offset, producer_id, is_commit };
         shared_broker.groups.complete_transaction(partition, &ended)
     });
-    written.await.unwrap_or(Err(ErrorCode::NOT_LEADER_OR_FOLLOWER))
+    Ok(Box::pin(async move { written.await.unwrap_or(Err(ErrorCode::NOT_LEADER_OR_FOLLOWER)) }))
 }

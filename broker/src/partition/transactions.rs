@@ -8,6 +8,7 @@ use protocol::ErrorCode;
 use protocol::records::{Batch, TransactionMarker};
 use storage::producers::{MarkerError, ProducerState, SequenceCheck, SequenceError, Verification};
 
+use super::commit::PendingCommit;
 use super::hosted::{Accepted, Partition, ProduceError};
 use super::registry::Partitions;
 use super::waiters::CommitWait;
@@ -28,23 +29,27 @@ pub(crate) struct Marker {
 }
 
 impl Partitions {
-    /// Writes a marker to a partition led here and returns its offset once committed.
+    /// Appends a marker to a partition led here. Dropping `commit` starts its flush and
+    /// replication. The future returns its offset once it is known to be committed.
     ///
     /// # Errors
-    /// If the write fails or is not known to be committed.
-    pub(crate) async fn write_marker(
+    /// If the append fails.
+    pub(crate) fn write_marker(
         &self,
         topic: &str,
         partition: i32,
         marker: Marker,
-    ) -> Result<i64, ErrorCode> {
+        commit: &mut PendingCommit,
+    ) -> Result<impl Future<Output = Result<i64, ErrorCode>> + Send + use<>, ErrorCode> {
         let partition = self.get(topic, partition)?;
-        let wait = CommitWait::new();
+        let wait = CommitWait::deferred();
+        commit.add(&partition);
         let accepted = partition.append_marker(&marker, &wait, self.now_ms());
-        let accepted = accepted.map_err(|error| error.code)?;
-        planted!(MarkerAckedBeforeCommit, return Ok(accepted.base_offset));
-        wait.wait_timeout(MARKER_TIMEOUT).await.all()?;
-        Ok(accepted.base_offset)
+        let offset = accepted.map_err(|error| error.code)?.base_offset;
+        Ok(async move {
+            planted!(MarkerAckedBeforeCommit, return Ok(offset));
+            wait.wait_timeout(MARKER_TIMEOUT).await.all().map(|()| offset)
+        })
     }
 }
 

@@ -144,14 +144,15 @@ impl TransactionCoordinator {
         inner.spawn(Arc::clone(inner).watch_metadata());
     }
 
-    /// Runs a future to completion even if the caller is cancelled. Returns `None` during shutdown.
-    pub(crate) async fn finish<T: Send + 'static>(
+    /// Starts a task that completes even if the caller is cancelled. The receiver fails during
+    /// shutdown.
+    pub(crate) fn finish<T: Send + 'static>(
         &self,
         task: impl Future<Output = T> + Send + 'static,
-    ) -> Option<T> {
+    ) -> oneshot::Receiver<T> {
         let (done, result) = oneshot::channel();
         self.inner.spawn(async move { drop(done.send(task.await)) });
-        result.await.ok()
+        result
     }
 
     /// Returns whether every partition has finished its first load attempt.
