@@ -15,6 +15,8 @@ use crate::traffic::SAMPLE_INTERVAL;
 
 /// Default for `log.flush.scheduler.interval.ms`.
 const FLUSH_INTERVAL: Duration = Duration::from_secs(1);
+/// How long a segment file may lack records that are durable in the journal.
+const WRITE_BUFFERS_INTERVAL: Duration = Duration::from_secs(2);
 /// Effectively infinite.
 const NEVER: Duration = Duration::from_secs(u32::MAX as u64);
 
@@ -36,6 +38,7 @@ pub(crate) async fn run(logs: Arc<Maintenance>, shutdown: CancellationToken) {
     let mut checkpoint = every("log.flush.offset.checkpoint.interval.ms");
     let mut traffic = ticks(SAMPLE_INTERVAL);
     let mut flush = ticks(flush_interval(&logs.configs));
+    let mut buffers = ticks(WRITE_BUFFERS_INTERVAL);
     let mut high_watermarks = every("replica.high.watermark.checkpoint.interval.ms");
     loop {
         let work = tokio::select! {
@@ -43,6 +46,7 @@ pub(crate) async fn run(logs: Arc<Maintenance>, shutdown: CancellationToken) {
             _ = checkpoint.tick() => Work::Checkpoint,
             _ = high_watermarks.tick() => Work::HighWatermarks,
             _ = flush.tick() => Work::Flush,
+            _ = buffers.tick() => Work::WriteBuffers,
             _ = traffic.tick() => Work::Traffic,
             () = shutdown.cancelled() => return,
         };
@@ -74,6 +78,7 @@ fn ticks(period: Duration) -> Interval {
 #[derive(Debug, Clone, Copy)]
 enum Work {
     Flush,
+    WriteBuffers,
     Traffic,
     Retention,
     Checkpoint,
@@ -84,6 +89,11 @@ impl Work {
     fn run(self, logs: &Maintenance) {
         match self {
             Self::Flush => logs.partitions.flush_overdue(logs.clock.monotonic_ms()),
+            Self::WriteBuffers => {
+                if let Err(error) = logs.partitions.write_buffers() {
+                    tracing::error!(%error, "failed to write buffered records; the journal has them");
+                }
+            }
             Self::Traffic => logs.partitions.sample_traffic(logs.clock.monotonic_ms()),
             Self::Retention => {
                 let expiration_ms =

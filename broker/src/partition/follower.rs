@@ -72,7 +72,7 @@ impl Partition {
         inner.replica.is_follower().then(|| inner.replica.assignment().leader)
     }
 
-    /// Appends fetched records with one `pwritev` per batch, unless the disk is unwritable.
+    /// Appends fetched records, unless the disk is unwritable.
     /// Adds to `flushes` if the next fetch needs a flush.
     ///
     /// # Errors
@@ -89,6 +89,8 @@ impl Partition {
         }
         let mut inner = self.inner.lock();
         let start = inner.replica.log().start_offset();
+        let acks_after_flush = inner.replica.rules().flush_before_ack;
+        inner.replica.log_mut().set_acks_after_flush(acks_after_flush);
         let appended = inner.replica.take(response, now_ms);
         inner.touched |= !response.records.is_empty();
         if let Err(TakeError::Append(AppendError::Disk(error))) = &appended {

@@ -28,8 +28,8 @@ use crate::traffic::PartitionTraffic;
 
 /// A partition replica on this broker.
 ///
-/// One lock covers replica and waiters: an append decides, writes and registers its wait under it,
-/// in one system call. Syncs and cold reads run without it.
+/// One lock covers replica and waiters: an append decides, writes and registers its wait under it.
+/// Syncs and cold reads run without it.
 #[derive(Debug)]
 pub(crate) struct Partition {
     pub(crate) topic: Str,
@@ -170,9 +170,6 @@ impl Partition {
     /// Appends a client's batch. With acks=all, `wait` completes on commit, and its index
     /// identifies this partition in failures.
     ///
-    /// Locks: settings (shared), partition. System calls: one `pwritev`. Copies: none of records of
-    /// 32 KiB and more, one of smaller ones (into the hot tail).
-    ///
     /// # Errors
     /// [`ProduceError`]; nothing was appended.
     pub(crate) fn append(
@@ -248,6 +245,8 @@ impl Partition {
             Err(error) => return Err(ProduceError { log_start_offset, ..error }),
         }
         let append_time_ms = (timestamp_type == TimestampType::LogAppendTime).then_some(now_ms);
+        let acks_after_flush = wait.is_some() && inner_mut.replica.rules().flush_before_ack;
+        inner_mut.replica.log_mut().set_acks_after_flush(acks_after_flush);
         let (appended, mut changed) = match inner_mut.replica.append(batch, append_time_ms, now_ms)
         {
             Ok(appended) => appended,

@@ -43,6 +43,13 @@ impl Partitions {
         }
     }
 
+    /// Writes buffered appends to their segment files.
+    pub(crate) fn write_buffers(&self) -> Result<(), DiskError> {
+        self.for_each_directory(|dir| {
+            dir.journal().map_or(Ok(()), |journal| journal.write_buffers())
+        })
+    }
+
     /// Brings the averages of bytes in and out up to date.
     pub(crate) fn sample_traffic(&self, monotonic_ms: u64) {
         for partition in self.view().online() {

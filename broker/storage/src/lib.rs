@@ -10,6 +10,7 @@
 //! - [`failure`]: permanent directory failures.
 //! - [`flusher`]: group commit.
 //! - `journal`: one sync for the appends to all logs of a directory.
+//! - `buffered`: merges small appends into large writes.
 //! - [`write_gate`]: whether the directory accepts writes, and when to probe a full one.
 //! - [`log_dir`]: the directory's partitions and shutdown state.
 //! - [`checkpoint`]: Kafka's offset checkpoint files.
@@ -36,6 +37,7 @@
 #[cfg(feature = "simulation")]
 extern crate sim_runtime as parking_lot;
 
+mod buffered;
 pub mod checkpoint;
 mod dir_entries;
 pub mod disk;

@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use parking_lot::Mutex;
 use planted_bugs::planted;
 
+use crate::buffered::BufferedFile;
 use crate::{DiskError, DiskFailure, DiskFile};
 
 /// An append-only file that a log shares with its flushes and with the journal.
@@ -17,7 +18,7 @@ use crate::{DiskError, DiskFailure, DiskFile};
 /// first two.
 #[derive(Debug)]
 pub(crate) struct SegmentFile {
-    file: Arc<dyn DiskFile>,
+    file: BufferedFile,
     path: PathBuf,
     /// Bytes of whole batches. Published after the write, so that readers never pass it.
     len: AtomicU64,
@@ -34,7 +35,7 @@ impl SegmentFile {
     /// Wraps a file whose `len` bytes are not known to be durable.
     pub(crate) fn new(file: Arc<dyn DiskFile>, path: PathBuf, len: u64) -> Self {
         Self {
-            file,
+            file: BufferedFile::new(file),
             path,
             len: AtomicU64::new(len),
             durable_len: AtomicU64::default(),
@@ -44,7 +45,7 @@ impl SegmentFile {
         }
     }
 
-    pub(crate) fn file(&self) -> &Arc<dyn DiskFile> {
+    pub(crate) fn file(&self) -> &BufferedFile {
         &self.file
     }
 
@@ -88,7 +89,7 @@ impl SegmentFile {
 
     /// Records that a sync of the whole file system has covered the first `len` bytes.
     pub(crate) fn mark_synced(&self, len: u64) {
-        self.file.mark_synced(len);
+        self.file.inner().mark_synced(len);
         self.raise_synced_len(len);
     }
 

@@ -10,6 +10,8 @@ const SECTOR_BYTES: usize = 512;
 pub(super) struct Content {
     durable: Vec<u8>,
     pub(super) current: Vec<u8>,
+    /// The end of the preallocated space.
+    pub(super) preallocated: usize,
     pending: Vec<Change>,
     /// Whether some data failed to sync and exists only in memory.
     unwritten: bool,
@@ -40,6 +42,10 @@ fn write(file: &mut Vec<u8>, offset: usize, bytes: &[u8]) {
 }
 
 impl Content {
+    pub(super) fn used_bytes(&self) -> usize {
+        self.current.len().max(self.preallocated)
+    }
+
     pub(super) fn change(&mut self, change: Change) {
         change.apply(&mut self.current);
         self.pending.push(change);
@@ -91,6 +97,7 @@ impl Content {
         self.current.clone_from(&survived);
         self.durable = survived;
         self.unwritten = false;
+        self.preallocated = 0;
     }
 }
 

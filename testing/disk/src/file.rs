@@ -2,6 +2,7 @@
 
 use std::fs::File;
 use std::io::{self, IoSlice};
+use std::ops::Range;
 use std::path::PathBuf;
 use std::sync::Arc;
 
@@ -65,16 +66,17 @@ impl DiskFile for SimFile {
 
     fn write_at(&self, bufs: &mut [IoSlice<'_>], offset: u64) -> Result<(), DiskError> {
         self.check_writable("write")?;
-        let bytes: Vec<u8> = bufs.iter().flat_map(|buf| buf.iter().copied()).collect();
+        let mut bytes = Vec::new();
+        bufs.iter().for_each(|buf| bytes.extend_from_slice(buf));
         let (room, fails) = {
             let state = self.state.lock();
-            (state.capacity_bytes.saturating_sub(state.used_bytes()), state.writes_fail)
+            (state.free_bytes(), state.writes_fail)
         };
         self.with("write", |content| {
             if fails {
                 return Err(io::Error::from_raw_os_error(5));
             }
-            let grows = (offset as usize + bytes.len()).saturating_sub(content.current.len());
+            let grows = (offset as usize + bytes.len()).saturating_sub(content.used_bytes());
             if grows > room {
                 // A real disk may write partially before it fills up.
                 let part = bytes[..bytes.len().saturating_sub(grows)].to_vec();
@@ -123,9 +125,26 @@ impl DiskFile for SimFile {
     fn truncate(&self, len: u64) -> Result<(), DiskError> {
         self.check_writable("truncate")?;
         self.with("truncate", |content| {
+            content.preallocated = 0;
             content.change(Change::Truncate(len as usize));
             Ok(())
         })
+    }
+
+    fn preallocate(&self, range: Range<u64>) -> bool {
+        let (end, free_bytes) = (range.end as usize, self.state.lock().free_bytes());
+        let allocated = self.with("preallocate", |content| {
+            if end.saturating_sub(content.used_bytes()) > free_bytes {
+                return Err(io::ErrorKind::StorageFull.into());
+            }
+            content.preallocated = content.preallocated.max(end);
+            Ok(())
+        });
+        allocated.is_ok()
+    }
+
+    fn free_preallocated(&self) {
+        _ = self.with("truncate", |content| Ok(std::mem::take(&mut content.preallocated)));
     }
 
     fn len(&self) -> Result<u64, DiskError> {

@@ -97,7 +97,14 @@ impl State {
     }
 
     pub(super) fn used_bytes(&self) -> usize {
-        self.inodes.values().map(|content| content.current.len()).sum()
+        self.inodes.values().map(Content::used_bytes).sum()
+    }
+
+    pub(super) fn free_bytes(&self) -> usize {
+        match self.capacity_bytes {
+            usize::MAX => usize::MAX,
+            capacity => capacity.saturating_sub(self.used_bytes()),
+        }
     }
 }
 

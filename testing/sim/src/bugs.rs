@@ -136,6 +136,10 @@ catalog! {
         ReplayUnsynced: "Replay empties the journal without syncing the segments.",
         ReplayedJournalUnsynced: "A replayed journal can reappear after a power failure.",
         JournalClosedEarly: "A clean stop empties the journal without a checkpoint.",
+        SyncSkipsBuffer: "The sync of a segment leaves its buffered appends in memory.",
+        CheckpointSkipsBuffer: "A checkpoint by `syncfs` leaves buffered appends in memory.",
+        BufferedWithoutSpace: "An append is buffered although its write may find the disk full.",
+        EveryAppendBuffered: "An append that is acknowledged before its flush is buffered.",
         VersionNotRaised: "An older release can open a directory whose journal has entries.",
     }
 

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, VecDeque};
 use std::fmt;
 use std::fs::File;
 use std::io::{self, IoSlice};
-use std::ops::Bound;
+use std::ops::{Bound, Range};
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Weak};
@@ -63,7 +63,7 @@ struct Slot {
     /// The mode for the next open. A file is never recreated, since an empty one would mask its
     /// loss.
     mode: OpenMode,
-    /// In-flight writes and syncs.
+    /// Pins, and in-flight writes and syncs.
     users: u32,
     /// The highest end of the writes that no sync has covered, if any.
     dirty_end: Option<u64>,
@@ -392,6 +392,24 @@ impl DiskFile for KeptFile {
 
     fn allocate(&self, bytes: u64) -> Result<(), DiskError> {
         self.write(u64::MAX, |file| file.allocate(bytes))
+    }
+
+    fn preallocate(&self, range: Range<u64>) -> bool {
+        self.open(|_| ()).is_ok_and(|file| file.preallocate(range))
+    }
+
+    fn free_preallocated(&self) {
+        if let Ok(file) = self.open(|_| ()) {
+            file.free_preallocated();
+        }
+    }
+
+    fn pin(&self) -> Result<(), DiskError> {
+        self.open(|slot| slot.users += 1).map(drop)
+    }
+
+    fn unpin(&self) {
+        self.slot.lock().users -= 1;
     }
 
     fn len(&self) -> Result<u64, DiskError> {

@@ -16,6 +16,7 @@ mod reserved;
 use std::fmt::Debug;
 use std::fs::File;
 use std::io::IoSlice;
+use std::ops::Range;
 use std::path::Path;
 use std::sync::Arc;
 
@@ -89,13 +90,7 @@ pub trait Disk: Send + Sync + Debug {
             Err(e) => return Err(e),
         };
         let mut buf = vec![0; file.len()? as usize];
-        let mut filled = 0;
-        while filled < buf.len() {
-            match file.read_at(&mut buf[filled..], filled as u64)? {
-                0 => break,
-                n => filled += n,
-            }
-        }
+        let filled = file.fill_at(&mut buf, 0)?;
         buf.truncate(filled);
         Ok(Some(Bytes::from(buf)))
     }
@@ -143,6 +138,17 @@ fn allocate_by_writing<F: DiskFile + ?Sized>(file: &F, bytes: u64) -> Result<(),
 pub trait DiskFile: Send + Sync + Debug {
     /// Reads at `offset`; fewer bytes than asked for at the end of the file, 0 past it.
     fn read_at(&self, buf: &mut [u8], offset: u64) -> Result<usize, DiskError>;
+    /// Reads until `buf` is full or the file ends, and returns the number of bytes.
+    fn fill_at(&self, buf: &mut [u8], offset: u64) -> Result<usize, DiskError> {
+        let mut filled = 0;
+        while filled < buf.len() {
+            match self.read_at(&mut buf[filled..], offset + filled as u64)? {
+                0 => break,
+                read => filled += read,
+            }
+        }
+        Ok(filled)
+    }
     /// Reads from the page cache only. Returns `None` if the read would block.
     fn read_cached_at(&self, buf: &mut [u8], offset: u64) -> Result<Option<usize>, DiskError> {
         self.read_at(buf, offset).map(Some)
@@ -173,6 +179,19 @@ pub trait DiskFile: Send + Sync + Debug {
     fn allocate(&self, bytes: u64) -> Result<(), DiskError> {
         allocate_by_writing(self, bytes)
     }
+    /// Allocates space for appends without changing the length. Returns whether writes to `range`
+    /// cannot run out of space until the file is truncated.
+    fn preallocate(&self, _range: Range<u64>) -> bool {
+        false
+    }
+    /// Tries to free the space past the end of the file. No write may be running.
+    fn free_preallocated(&self) {}
+    /// Keeps a file from [`Disk::open_kept`] open until [`DiskFile::unpin`].
+    fn pin(&self) -> Result<(), DiskError> {
+        Ok(())
+    }
+    /// Undoes one successful [`DiskFile::pin`].
+    fn unpin(&self) {}
     /// Length in bytes.
     fn len(&self) -> Result<u64, DiskError>;
     /// Returns the modification time in Unix milliseconds, if supported.

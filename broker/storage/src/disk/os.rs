@@ -1,5 +1,6 @@
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, IoSlice, IoSliceMut};
+use std::ops::Range;
 use std::os::unix::fs::{FileExt, MetadataExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -174,6 +175,17 @@ impl DiskFile for OsFile {
                 }
                 Err(e) => return Err(self.failed("allocate")(e.into())),
             }
+        }
+    }
+
+    fn preallocate(&self, range: Range<u64>) -> bool {
+        // The write that follows reports a full or failed disk.
+        super::file_system::preallocate(&self.file, range).unwrap_or(false)
+    }
+
+    fn free_preallocated(&self) {
+        if let Err(error) = super::file_system::free_preallocated(&self.file) {
+            tracing::debug!(%error, "cannot free the unused space of {}", self.path.display());
         }
     }
 

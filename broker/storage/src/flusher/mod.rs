@@ -24,8 +24,8 @@ use crate::journal::Journal;
 use crate::log::FlushPlan;
 use queue::Queue;
 
-/// Threads that sync segments. The file system can merge their concurrent syncs.
-const SYNC_THREADS: usize = 4;
+/// Threads that sync segments. Concurrent syncs share a flush of the disk's cache.
+const SYNC_THREADS: usize = 16;
 
 /// A log that can be flushed.
 pub trait FlushTarget: Send + Sync {

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use parking_lot::{Condvar, Mutex};
 
-use super::FlushTarget;
+use super::{FlushTarget, SYNC_THREADS};
 
 type Target = Arc<dyn FlushTarget>;
 
@@ -41,10 +41,8 @@ impl Queue {
         }
         let added = state.targets.len() - before;
         drop(state);
-        if added == 1 {
+        for _ in 0..added.min(SYNC_THREADS) {
             self.changed.notify_one();
-        } else if added > 1 {
-            self.changed.notify_all();
         }
     }
 

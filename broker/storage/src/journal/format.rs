@@ -9,19 +9,23 @@
 //! entry:  path size: u16 | path | position: u64 | size: u32 | bytes
 //! ```
 
+use std::alloc::{Layout, handle_alloc_error};
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Component, Path};
 
 use bytes::Buf;
+use memmap2::{Advice, MmapMut};
 
 /// The alignment that direct I/O needs on all common disks.
 pub(super) const BLOCK_BYTES: usize = 4096;
 pub(super) const HEADER_BYTES: usize = 28;
-/// A commit accepts no further entry at this size.
-const FULL_COMMIT_BYTES: usize = 2 << 20;
+/// A commit accepts no further entry at this size, which exceeds a producer's five requests.
+const FULL_COMMIT_BYTES: u64 = 7 << 20;
 /// No commit is larger, whatever the limits.
-const MAX_COMMIT_BYTES: usize = 2 * FULL_COMMIT_BYTES;
+const MAX_COMMIT_BYTES: usize = 8 << 20;
+/// The capacity of a buffer until a commit needs more.
+const SMALL_BUFFER_BYTES: usize = 512 << 10;
 const MAGIC: [u8; 4] = *b"VLJ1";
 const CHECKED_FROM: usize = 8;
 const ENTRY_OVERHEAD: usize = 14;
@@ -94,10 +98,8 @@ pub(super) fn entries(commit: &[u8]) -> Option<Vec<StoredEntry<'_>>> {
 /// Builds a commit in memory that is aligned for direct I/O.
 #[derive(Default)]
 pub(super) struct CommitBuffer {
-    /// Grows to the largest commit so far.
-    memory: Vec<u8>,
-    /// The first aligned index of `memory`.
-    start: usize,
+    /// Only the pages that a commit has used are resident.
+    memory: Option<MmapMut>,
     /// The size of the entries.
     entries_bytes: usize,
 }
@@ -111,8 +113,8 @@ impl CommitBuffer {
         self.entries_bytes == 0
     }
 
-    pub(super) fn is_full(&self) -> bool {
-        self.size() >= FULL_COMMIT_BYTES
+    pub(super) fn is_full(&self, generation_bytes: u64) -> bool {
+        self.size() as u64 >= FULL_COMMIT_BYTES.min(generation_bytes)
     }
 
     fn size(&self) -> usize {
@@ -160,18 +162,29 @@ impl CommitBuffer {
         bytes
     }
 
-    /// Returns the first `len` aligned bytes, keeping the entries.
+    /// Returns the first `len` bytes, keeping the entries.
     fn prefix(&mut self, len: usize) -> &mut [u8] {
-        if self.memory.len() < self.start + len {
-            let mut memory = vec![0; len.next_power_of_two() + BLOCK_BYTES];
-            let start = memory.as_ptr().addr().wrapping_neg() % BLOCK_BYTES;
-            let used = self.memory.get(self.start..self.start + self.size()).unwrap_or_default();
-            memory[start..start + used.len()].copy_from_slice(used);
-            self.memory = memory;
-            self.start = start;
+        let size = self.size();
+        let smaller = self.memory.take_if(|memory| memory.len() < len);
+        let memory = self.memory.get_or_insert_with(|| map_memory(len));
+        if let Some(smaller) = smaller {
+            memory[..size].copy_from_slice(&smaller[..size]);
         }
-        &mut self.memory[self.start..self.start + len]
+        &mut memory[..len]
     }
+}
+
+/// Maps at least `len` bytes. Large commits use huge pages, because a disk needs far fewer
+/// requests for a direct write from contiguous memory.
+fn map_memory(len: usize) -> MmapMut {
+    let is_large = len > SMALL_BUFFER_BYTES;
+    let capacity = if is_large { len.max(MAX_COMMIT_BYTES) } else { SMALL_BUFFER_BYTES };
+    let memory = MmapMut::map_anon(capacity)
+        .unwrap_or_else(|_| handle_alloc_error(Layout::new::<[u8; MAX_COMMIT_BYTES]>()));
+    if is_large && let Err(error) = memory.advise(Advice::HugePage) {
+        tracing::debug!(%error, "the journal cannot use huge pages");
+    }
+    memory
 }
 
 /// Omits the memory, which holds record data.
@@ -212,6 +225,14 @@ mod tests {
         expected.extend(b"\0\x09t-0/0.log\0\0\0\0\0\0\x01\x02\0\0\0\x02xy");
         let crc = crc_fast::crc32_iscsi(&expected).to_be_bytes();
         assert_eq!(commit[..53], [b"VLJ1", &crc[..], &expected].concat());
+    }
+
+    #[test]
+    fn growing_the_buffer_keeps_its_entries() {
+        let bytes = &vec![7; SMALL_BUFFER_BYTES / 2];
+        let written = [0, 1, 2].map(|position| StoredEntry { path: b"t-0/0.log", position, bytes });
+        let commit = build(&written);
+        assert!(entries(&commit[..Header::parse(&commit).unwrap().size]).unwrap() == written);
     }
 
     #[test]

@@ -23,6 +23,10 @@ impl<S: Clone> Generations<S> {
         self.active
     }
 
+    pub(super) fn active_segments(&self) -> &[S] {
+        &self.segments
+    }
+
     pub(super) fn sealed(&self) -> Option<u64> {
         self.sealed.as_ref().map(|_| self.active - 1)
     }

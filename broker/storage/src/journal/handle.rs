@@ -8,6 +8,7 @@ use planted_bugs::planted;
 use super::Journal;
 use super::generations::Generations;
 use crate::DiskError;
+use crate::buffered::Buffering;
 use crate::segment_file::SegmentFile;
 
 /// Creates a log's entries, and drains them before the log does anything but append.
@@ -41,6 +42,10 @@ pub struct Entry {
 impl Handle {
     pub(crate) fn new(journal: Arc<Journal>) -> Self {
         Self { journal, state: Mutex::default() }
+    }
+
+    pub(crate) fn buffering(&self) -> &Buffering {
+        &self.journal.buffering
     }
 
     /// Returns an entry for the current contents of `segment`, unless too much of it is new.

@@ -20,6 +20,10 @@ pub struct JournalLimits {
     pub max_entry_bytes: u64,
     /// A checkpoint of at least this many segments syncs their whole file system, if possible.
     pub min_segments_for_syncfs: usize,
+    /// Small appends to a segment are merged into writes of this size. A power of two.
+    pub write_chunk_bytes: u64,
+    /// The memory for the unwritten appends of all segments.
+    pub write_buffer_bytes: usize,
 }
 
 impl Default for JournalLimits {
@@ -29,6 +33,8 @@ impl Default for JournalLimits {
             generation_segments: 8_192,
             max_entry_bytes: 128 << 10,
             min_segments_for_syncfs: 64,
+            write_chunk_bytes: 64 << 10,
+            write_buffer_bytes: 32 << 20,
         }
     }
 }

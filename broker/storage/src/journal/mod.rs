@@ -1,6 +1,6 @@
 //! The journal of a log directory, which makes appends to many logs durable with one sync.
 //!
-//! An append goes to its segment through the page cache, where readers find it. A *commit* then
+//! An append goes to its segment's buffer or page cache, where readers find it. A *commit* then
 //! copies the new bytes of many segments to the journal and syncs only that. Later, a *checkpoint*
 //! syncs the segments and discards their entries. After a crash, [`replay`] writes the remaining
 //! entries back before any log is opened. The rest of this crate can therefore treat a journaled
@@ -40,7 +40,9 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use parking_lot::Mutex;
 use planted_bugs::planted;
 
+use crate::buffered::Buffering;
 use crate::failure::LogDirFailure;
+use crate::log::HotBudget;
 use crate::{Disk, DiskError};
 use sync::SegmentSyncer;
 use writer::{Progress, Writer};
@@ -60,6 +62,7 @@ pub struct Journal {
     dir: PathBuf,
     failure: Arc<LogDirFailure>,
     max_entry_bytes: u64,
+    buffering: Buffering,
     /// Locked during each write to the journal's files.
     writer: Mutex<Writer>,
     /// Locked during a checkpoint, before `writer`.
@@ -84,6 +87,10 @@ impl Journal {
             dir: dir.to_owned(),
             failure,
             max_entry_bytes: limits.max_entry_bytes,
+            buffering: Buffering {
+                chunk_bytes: limits.write_chunk_bytes,
+                budget: HotBudget::new(limits.write_buffer_bytes),
+            },
             syncer: Mutex::new(SegmentSyncer::new(Arc::clone(&files[0]), &limits)),
             writer: Mutex::new(Writer::new(disk, dir, files, limits)),
             checkpointed: AtomicU64::default(),
@@ -116,6 +123,20 @@ impl Journal {
             Progress::Committed(prefix) => self.failure.check(&self.dir).map(|()| prefix),
             Progress::Full { sealed } => self.checkpoint_through(sealed).map(|()| Vec::new()),
         }
+    }
+
+    /// Writes buffered appends to their segments, so that the files of idle partitions are current.
+    ///
+    /// # Errors
+    /// If a write fails, which fails the log directory.
+    pub fn write_buffers(&self) -> Result<(), DiskError> {
+        if self.buffering.budget.used() == 0 || self.failure.has_failed() {
+            return Ok(());
+        }
+        // A flush or a checkpoint is pending for any other segment with a buffer.
+        let segments = self.writer.lock().generations.active_segments().to_vec();
+        let written = segments.iter().try_for_each(|segment| segment.file().write_buffer());
+        written.inspect_err(|error| self.failure.record(error))
     }
 
     /// Returns whether a full generation is waiting for [`Journal::checkpoint_sealed`].

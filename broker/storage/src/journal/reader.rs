@@ -84,29 +84,18 @@ impl Reader {
         salt: Option<u64>,
     ) -> Result<Option<Header>, DiskError> {
         planted!(SaltIgnored, salt => None::<u64>);
-        let head = read_up_to(&*self.file, position, format::HEADER_BYTES, &mut self.buffer)?;
+        let head = self.read(position, format::HEADER_BYTES)?;
         let has_salt = |header: &Header| salt.is_none_or(|salt| salt == header.salt);
         let Some(header) = Header::parse(head).filter(has_salt) else { return Ok(None) };
-        let bytes = read_up_to(&*self.file, position, header.size, &mut self.buffer)?;
+        let bytes = self.read(position, header.size)?;
         planted!(TornCommitReplayed, return Ok((bytes.len() == header.size).then_some(header)));
         Ok(header.verify(bytes).then_some(header))
     }
-}
 
-/// Reads `size` bytes into `buffer`, or fewer at the end of the file.
-pub(super) fn read_up_to<'a>(
-    file: &dyn DiskFile,
-    position: u64,
-    size: usize,
-    buffer: &'a mut Vec<u8>,
-) -> Result<&'a [u8], DiskError> {
-    buffer.resize(buffer.len().max(size), 0);
-    let mut filled = 0;
-    while filled < size {
-        match file.read_at(&mut buffer[filled..size], position + filled as u64)? {
-            0 => break,
-            read => filled += read,
-        }
+    /// Reads `size` bytes into the buffer, or fewer at the end of the file.
+    fn read(&mut self, position: u64, size: usize) -> Result<&[u8], DiskError> {
+        self.buffer.resize(self.buffer.len().max(size), 0);
+        let len = self.file.fill_at(&mut self.buffer[..size], position)?;
+        Ok(&self.buffer[..len])
     }
-    Ok(&buffer[..filled])
 }

@@ -11,7 +11,7 @@ use rustix::fs::{Advice, fadvise};
 
 use super::format::StoredEntry;
 use super::limits::JournalLimits;
-use super::reader::{REPLAY, Reader, corrupt, read_up_to};
+use super::reader::{REPLAY, Reader, corrupt};
 use super::sync::SegmentSyncer;
 use super::{FILE_NAMES, version};
 use crate::failure::LogDirFailure;
@@ -210,9 +210,8 @@ impl Replay<'_> {
 impl Segment {
     /// Returns the segment's bytes at the entry's position.
     fn read(&self, entry: &StoredEntry<'_>) -> Result<Vec<u8>, DiskError> {
-        let mut buffer = Vec::new();
-        let len =
-            read_up_to(&**self.file.file(), entry.position, entry.bytes.len(), &mut buffer)?.len();
+        let mut buffer = vec![0; entry.bytes.len()];
+        let len = self.file.file().fill_at(&mut buffer, entry.position)?;
         buffer.truncate(len);
         Ok(buffer)
     }
@@ -220,7 +219,7 @@ impl Segment {
     /// Returns whether the entry leaves no gap, and changes only bytes that were never written.
     fn agrees_with(&self, entry: &StoredEntry<'_>) -> Result<bool, DiskError> {
         let agrees = |(present, new): (&u8, &u8)| present == new || *present == 0;
-        Ok(entry.position <= self.file.file().len()?
+        Ok(entry.position <= self.file.file().inner().len()?
             && self.read(entry)?.iter().zip(entry.bytes).all(agrees))
     }
 
@@ -229,7 +228,7 @@ impl Segment {
     fn has_on_disk(&mut self, entry: &StoredEntry<'_>) -> Result<bool, DiskError> {
         if !std::mem::replace(&mut self.is_evicted, true) {
             self.file.sync()?;
-            if let Some(file) = self.file.file().raw() {
+            if let Some(file) = self.file.file().inner().raw() {
                 fadvise(&*file, 0, None, Advice::DontNeed)
                     .map_err(|error| DiskError::new("evict", self.file.path(), error.into()))?;
             }
@@ -241,7 +240,7 @@ impl Segment {
     /// decide whether it was offline for long enough to have missed tombstones.
     fn backdate(&self) {
         let modified_ms = self.modified_ms.and_then(|ms| u64::try_from(ms).ok());
-        if let (Some(file), Some(modified_ms)) = (self.file.file().raw(), modified_ms)
+        if let (Some(file), Some(modified_ms)) = (self.file.file().inner().raw(), modified_ms)
             && let Err(error) = file.set_modified(UNIX_EPOCH + Duration::from_millis(modified_ms))
         {
             let path = self.file.path().display();

@@ -28,7 +28,7 @@ impl SegmentSyncer {
     pub(super) fn sync(&mut self, segments: &[Arc<SegmentFile>]) -> Result<(), DiskError> {
         let segments = segments.iter().filter(|segment| segment.depends_on_journal());
         let segments: Vec<_> = segments.map(Arc::as_ref).collect();
-        if segments.len() >= self.min_segments_for_syncfs && self.sync_file_system(&segments) {
+        if segments.len() >= self.min_segments_for_syncfs && self.sync_file_system(&segments)? {
             return Ok(());
         }
         segments.iter().try_for_each(|segment| match segment.sync() {
@@ -39,16 +39,20 @@ impl SegmentSyncer {
     }
 
     /// Returns whether the segments are synced.
-    fn sync_file_system(&mut self, segments: &[&SegmentFile]) -> bool {
-        let Some(journal_file) = &self.journal_file else { return false };
+    fn sync_file_system(&mut self, segments: &[&SegmentFile]) -> Result<bool, DiskError> {
+        let Some(journal_file) = &self.journal_file else { return Ok(false) };
         let lens: Vec<_> = segments.iter().map(|segment| segment.len()).collect();
-        let files: Vec<_> = segments.iter().map(|segment| &**segment.file()).collect();
+        for segment in segments {
+            planted!(CheckpointSkipsBuffer, continue);
+            segment.file().write_buffer()?;
+        }
+        let files: Vec<_> = segments.iter().map(|segment| segment.file().inner()).collect();
         let synced = journal_file.sync_file_system(&files);
         planted!(SyncfsErrorIgnored, synced => synced.or(Ok(true)));
         match synced {
             Ok(true) => {
                 segments.iter().zip(lens).for_each(|(segment, len)| segment.mark_synced(len));
-                return true;
+                return Ok(true);
             }
             Ok(false) => {}
             // The error may concern any file on the volume, and is reported only once. From now on,
@@ -58,6 +62,6 @@ impl SegmentSyncer {
                 self.journal_file = None;
             }
         }
-        false
+        Ok(false)
     }
 }

@@ -28,8 +28,16 @@ pub(super) struct Writer {
     recent_bytes: u64,
     generation_bytes: u64,
     is_version_raised: bool,
-    accepts_commits: bool,
-    is_released: bool,
+    state: State,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum State {
+    Open,
+    /// Declines entries, but still discards them.
+    Closed,
+    /// Writes nothing.
+    Released,
 }
 
 /// The result of one attempt to commit.
@@ -57,8 +65,7 @@ impl Writer {
             recent_bytes: 0,
             generation_bytes: limits.generation_bytes,
             is_version_raised: false,
-            accepts_commits: true,
-            is_released: false,
+            state: State::Open,
         }
     }
 
@@ -68,7 +75,7 @@ impl Writer {
         journal: &Journal,
         entries: &[&Entry],
     ) -> Result<Progress, DiskError> {
-        if !self.accepts_commits {
+        if self.state != State::Open {
             return Ok(Progress::Committed(vec![false; entries.len()]));
         }
         self.generations.rotate_if_full();
@@ -79,7 +86,7 @@ impl Writer {
         let mut staged = Vec::with_capacity(entries.len());
         for entry in entries {
             staged.push(entry.is_for(journal) && self.stage(entry));
-            if self.buffer.is_full() || self.generations.is_full() {
+            if self.buffer.is_full(self.generation_bytes) || self.generations.is_full() {
                 break;
             }
         }
@@ -115,7 +122,7 @@ impl Writer {
             return false;
         }
         let start = segment.durable_len();
-        // Read only from the page cache, where the file system supports that. Evicted bytes have been
+        // Read only from memory, where the file system supports that. Evicted pages have been
         // written back, and only a sync of the segment reports whether that succeeded.
         let read = |out: &mut [u8]| {
             segment.file().read_cached_at(out, start).is_ok_and(|read| read == Some(out.len()))
@@ -132,14 +139,16 @@ impl Writer {
         Ok(())
     }
 
-    /// Empties the files without entries, unless recent commits were enough to fill both.
+    /// Frees the buffer. Also empties the files without entries, unless recent commits were enough
+    /// to fill both.
     pub(super) fn trim(&mut self) -> Result<(), DiskError> {
+        self.buffer = CommitBuffer::default();
         let active = self.generations.active();
         let is_busy = std::mem::take(&mut self.recent_bytes) / 2 >= self.generation_bytes;
         for generation in [active - 1, active] {
             let file = &mut self.files[file_index(generation)];
             let is_in_use = self.generations.has_entries(generation);
-            if !(is_busy || is_in_use || self.is_released || file.is_empty()) {
+            if !(is_busy || is_in_use || self.state == State::Released || file.is_empty()) {
                 // On a full copy-on-write disk, even this may need space.
                 file.truncate()
                     .or_else(|error| if error.is_transient() { Ok(()) } else { Err(error) })?;
@@ -156,16 +165,15 @@ impl Writer {
     }
 
     pub(super) fn stop_commits(&mut self) {
-        self.accepts_commits = false;
+        self.state = self.state.max(State::Closed);
     }
 
     pub(super) fn release(&mut self) {
-        self.stop_commits();
-        self.is_released = true;
+        self.state = State::Released;
     }
 
     fn check_not_released(&self) -> Result<(), DiskError> {
-        if self.is_released {
+        if self.state == State::Released {
             let source = io::Error::other("the log directory has been released");
             return Err(DiskError::new("checkpoint the journal of", &self.dir, source));
         }

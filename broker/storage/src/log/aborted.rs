@@ -294,7 +294,7 @@ impl Log {
             let fills = is_stale(segment);
             let found = find(segment, from, segment.len(), false).map_err(open_error)?.flatten();
             let Some((position, _)) = found else { continue };
-            let mut walk = Walk::new(&**segment.file(), position, segment.len());
+            let mut walk = Walk::new(segment.file(), position, segment.len());
             loop {
                 let next = walk.peek().and_then(|header| {
                     header.map(|header| Ok((header, walk.marker(&header)?))).transpose()

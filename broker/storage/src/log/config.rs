@@ -39,7 +39,7 @@ impl Default for LogConfig {
     }
 }
 
-/// Memory that the hot tails of all partitions share.
+/// Memory that all partitions share, such as that of their hot tails.
 #[derive(Debug, Clone)]
 pub struct HotBudget {
     used: Arc<AtomicUsize>,
@@ -63,16 +63,16 @@ impl HotBudget {
         self.used.load(Ordering::Relaxed)
     }
 
-    /// Reserves `bytes` if available. Concurrent appends may exceed the limit slightly.
-    pub(super) fn take(&self, bytes: usize) -> bool {
-        if self.used() + bytes > self.limit {
-            return false;
-        }
-        self.used.fetch_add(bytes, Ordering::Relaxed);
-        true
+    /// Returns whether `bytes` may be charged. Concurrent appends may exceed the limit slightly.
+    pub(crate) fn has_capacity(&self, bytes: usize) -> bool {
+        self.used() + bytes <= self.limit
     }
 
-    pub(super) fn release(&self, bytes: usize) {
+    pub(crate) fn charge(&self, bytes: usize) {
+        self.used.fetch_add(bytes, Ordering::Relaxed);
+    }
+
+    pub(crate) fn release(&self, bytes: usize) {
         self.used.fetch_sub(bytes, Ordering::Relaxed);
     }
 }

@@ -9,7 +9,8 @@ use bytes::{Bytes, BytesMut};
 use protocol::Segment;
 
 use super::config::{HOT_TAIL_BYTES, HotBudget};
-use super::read::{LogSlice, SENDFILE_FROM_BYTES};
+use super::read::LogSlice;
+use crate::buffered::BatchBytes;
 
 /// A read of more batches than this is coalesced if they are small, since `writev` has a per-slice
 /// cost.
@@ -35,24 +36,22 @@ impl HotTail {
         Self { batches: VecDeque::new(), bytes: 0, budget }
     }
 
-    /// Caches an appended batch, unless it is large enough for `sendfile`. `head` is its patched
-    /// header and `body` the rest.
-    pub(super) fn push(&mut self, base_offset: i64, next_offset: i64, head: &[u8], body: &[u8]) {
-        let len = head.len() + body.len();
-        if len >= SENDFILE_FROM_BYTES {
+    /// Caches an appended batch if it is owned.
+    pub(super) fn push(&mut self, base_offset: i64, next_offset: i64, batch: BatchBytes<'_>) {
+        let BatchBytes::Owned(bytes) = batch else {
             // Drop older batches, because the cache must be contiguous.
-            self.clear();
-            return;
-        }
+            return self.clear();
+        };
+        let len = bytes.len();
         while self.bytes + len > HOT_TAIL_BYTES {
             self.evict();
         }
-        while !self.budget.take(len) {
+        while !self.budget.has_capacity(len) {
             if !self.evict() {
                 return;
             }
         }
-        let bytes = [head, body].concat().into();
+        self.budget.charge(len);
         self.bytes += len;
         self.batches.push_back(HotBatch { base_offset, next_offset, bytes });
     }

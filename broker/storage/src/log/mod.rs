@@ -21,7 +21,6 @@ mod timestamps;
 mod truncate;
 mod walk;
 
-use std::io::IoSlice;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -31,6 +30,7 @@ use protocol::records::{
     patch_log_append_time, patch_partition_leader_epoch,
 };
 
+use crate::buffered::{BatchBytes, Buffering};
 use crate::disk::{Disk, DiskError};
 use crate::epochs::LeaderEpochs;
 use crate::producers::Producers;
@@ -107,6 +107,8 @@ pub struct Log {
     epochs: LeaderEpochs,
     /// The truncation count, used to invalidate flushes planned earlier.
     truncations: u64,
+    /// See [`Log::set_acks_after_flush`].
+    acks_after_flush: bool,
     failed: bool,
 }
 
@@ -198,6 +200,19 @@ impl Log {
         self.config = config;
     }
 
+    /// Declares whether the following appends are acknowledged only after a flush. They need not
+    /// survive a crash of the process until then, so the log may merge them into larger writes.
+    #[doc(hidden)]
+    pub fn set_acks_after_flush(&mut self, acks_after_flush: bool) {
+        self.acks_after_flush = acks_after_flush;
+    }
+
+    fn buffering(&self) -> Option<&Buffering> {
+        let journal = self.shared.journal()?;
+        planted!(EveryAppendBuffered, return Some(journal.buffering()));
+        self.acks_after_flush.then(|| journal.buffering())
+    }
+
     /// Returns the producer state, which must be checked before an append.
     pub fn producers(&self) -> &Producers {
         &self.producers
@@ -217,7 +232,7 @@ impl Log {
     /// turns it to LogAppendTime. The caller has validated it ([`Batch::verify_crc`], producer
     /// state, size).
     ///
-    /// One system call (`pwritev`). Only a small batch is copied, into the in-memory tail.
+    /// Only a small batch is copied, once, for the hot tail and the write buffer.
     ///
     /// # Errors
     /// [`AppendError`]; the log is unchanged then.
@@ -244,8 +259,9 @@ impl Log {
             header.max_timestamp = now;
         }
         let marker = TransactionMarker::of(batch);
-        let appended = self.append_patched(&header, &head, &records, marker, now_ms)?;
-        self.hot.push(header.base_offset, self.end_offset, &head, &records);
+        let bytes = copy_if_small([&head, &records]);
+        let appended = self.append_patched(&header, &bytes, marker, now_ms)?;
+        self.hot.push(header.base_offset, self.end_offset, bytes);
         Ok(appended)
     }
 
@@ -267,16 +283,17 @@ impl Log {
                 end_offset: self.end_offset,
             });
         }
-        let (head, records) = split(batch);
+        let parts = batch.bytes().split_at(BATCH_OVERHEAD).into();
+        let bytes =
+            if self.acks_after_flush { copy_if_small(parts) } else { BatchBytes::Borrowed(parts) };
         self.hot.clear();
-        self.append_patched(header, &head, &records, TransactionMarker::of(batch), now_ms)
+        self.append_patched(header, &bytes, TransactionMarker::of(batch), now_ms)
     }
 
     fn append_patched(
         &mut self,
         header: &BatchHeader,
-        head: &[u8; BATCH_OVERHEAD],
-        records: &bytes::Bytes,
+        bytes: &BatchBytes<'_>,
         marker: Option<TransactionMarker>,
         now_ms: i64,
     ) -> Result<Appended, AppendError> {
@@ -289,10 +306,9 @@ impl Log {
         if self.epochs.latest() != Some(header.partition_leader_epoch) {
             self.epochs.assign(header.partition_leader_epoch, header.base_offset);
         }
-        let pieces = &mut [IoSlice::new(head), IoSlice::new(records)];
         let aborts = marker.and_then(|marker| self.aborted_by(header, marker));
-        let active = self.active();
-        let appended = active.append(header, pieces, self.config.index_interval_bytes, aborts);
+        let interval = self.config.index_interval_bytes;
+        let appended = self.active().append(header, bytes, self.buffering(), interval, aborts);
         let position = appended.map_err(|error| self.disk_failed(error))?;
         if position == 0 {
             // This append may have created the segment file.
@@ -377,6 +393,8 @@ impl Log {
     }
 
     fn begin_segment(&mut self, _guard: &DirGuard<'_>, now_ms: i64) -> Result<(), DiskError> {
+        // After a crash of the process, a gap would also discard the new segment.
+        self.active().file().write_buffer()?;
         self.first_txn_index_base = self.record_active_txn_index()?;
         let new = Segment::create(&self.disk, &self.dir, self.end_offset)?;
         if self.active().aborted(|aborted| aborted.has_file()) {
@@ -436,6 +454,15 @@ impl Log {
         for segment in &self.segments {
             segment.cool();
         }
+    }
+}
+
+/// Copies a batch that is too small for `sendfile`.
+fn copy_if_small(parts: [&[u8]; 2]) -> BatchBytes<'_> {
+    if parts[0].len() + parts[1].len() < SENDFILE_FROM_BYTES {
+        BatchBytes::Owned(parts.concat().into())
+    } else {
+        BatchBytes::Borrowed(parts)
     }
 }
 

@@ -1,4 +1,5 @@
-//! State transfer for logs that move between directories.
+//! Opens a log, and rebuilds its producer state and leader epochs.
+
 use std::path::Path;
 use std::sync::Arc;
 
@@ -132,6 +133,7 @@ impl Log {
             first_txn_index_base,
             epochs: LeaderEpochs::default(),
             truncations: 0,
+            acks_after_flush: false,
             failed: false,
         };
         if !state.is_new {
@@ -182,7 +184,7 @@ impl Log {
             }
             let found = find(segment, from, end, false).map_err(open_error)?.flatten();
             let Some((position, _)) = found else { continue };
-            let mut walk = Walk::new(&**segment.file(), position, end);
+            let mut walk = Walk::new(segment.file(), position, end);
             loop {
                 let header = walk.peek();
                 let header =

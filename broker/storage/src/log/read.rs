@@ -154,18 +154,25 @@ impl ColdRead {
             }
             warm(segment, range)?;
         }
-        let piece = match segment.file().raw() {
-            Some(file) if len >= SENDFILE_FROM_BYTES => {
-                Piece::File(FileSlice { file, position: start, len: len as u32 })
-            }
-            _ => Piece::Bytes(copy(segment, start, len)?),
-        };
         Ok(Found::Batches(FoundBatches {
-            slice: LogSlice { len, segments: vec![piece] },
+            slice: LogSlice { len, segments: pieces(segment, start, len)? },
             has_more,
             end: (segment.base_offset(), start + len as u64),
         }))
     }
+}
+
+/// Returns a range for `sendfile` if the file has enough of it, and a copy of the rest.
+fn pieces(segment: &Segment, start: u64, len: usize) -> Result<Vec<Piece>, ReadError> {
+    let written = segment.file().buffer_start().saturating_sub(start).min(len as u64) as usize;
+    let Some(file) = segment.file().inner().raw().filter(|_| written >= SENDFILE_FROM_BYTES) else {
+        return Ok(vec![Piece::Bytes(copy(segment, start, len)?)]);
+    };
+    let mut pieces = vec![Piece::File(FileSlice { file, position: start, len: written as u32 })];
+    if written < len {
+        pieces.push(Piece::Bytes(copy(segment, start + written as u64, len - written)?));
+    }
+    Ok(pieces)
 }
 
 /// Where the batches up to `upper` end in this segment.
@@ -200,8 +207,7 @@ pub(super) fn find(
     }
     // Ignore an index entry past the bound.
     let start = if start <= bound { start } else { 0 };
-    let file = &**segment.file();
-    let mut walk = Walk::new(file, start, bound).in_chunks_of(LOOKUP_CHUNK_BYTES);
+    let mut walk = Walk::new(segment.file(), start, bound).in_chunks_of(LOOKUP_CHUNK_BYTES);
     loop {
         match walk.peek() {
             Ok(None) => return Ok(Some(None)),
@@ -243,13 +249,13 @@ fn in_memory(segment: &Segment, range: std::ops::Range<u64>) -> Result<bool, Dis
 
 /// Reads the range once, so that `sendfile` finds it in memory.
 fn warm(segment: &Segment, range: std::ops::Range<u64>) -> Result<(), DiskError> {
-    if segment.file().raw().is_none() {
+    if segment.file().inner().raw().is_none() {
         return Ok(());
     }
     let mut scratch = vec![0; WARM_CHUNK_BYTES.min((range.end - range.start) as usize)];
     let mut at = range.start;
     while at < range.end && !scratch.is_empty() {
-        match segment.file().read_at(&mut scratch, at)? {
+        match segment.file().fill_at(&mut scratch, at)? {
             0 => break,
             n => at += n as u64,
         }
@@ -259,15 +265,10 @@ fn warm(segment: &Segment, range: std::ops::Range<u64>) -> Result<(), DiskError>
 
 pub(super) fn copy(segment: &Segment, start: u64, len: usize) -> Result<Bytes, ReadError> {
     let mut buf = vec![0; len];
-    let mut filled = 0;
-    while filled < len {
-        match segment.file().read_at(&mut buf[filled..], start + filled as u64)? {
-            0 => {
-                let reason = RecordsError::NotEnough { needed: len, have: filled };
-                return Err(read_error(segment, start, WalkError::Bad(reason)));
-            }
-            n => filled += n,
-        }
+    let have = segment.file().fill_at(&mut buf, start)?;
+    if have < len {
+        let reason = RecordsError::NotEnough { needed: len, have };
+        return Err(read_error(segment, start, WalkError::Bad(reason)));
     }
     Ok(Bytes::from(buf))
 }

@@ -12,6 +12,7 @@ use protocol::records::BatchHeader;
 use super::aborted::{AbortedIndex, AbortedTransaction};
 use super::index::{OffsetEntry, SparseIndex, TimeEntry};
 use super::walk::{Walk, WalkError};
+use crate::buffered::{BatchBytes, BufferedFile, Buffering};
 use crate::segment_file::SegmentFile;
 use crate::{Disk, DiskError, DiskFailure, DiskFile, OpenMode};
 
@@ -161,7 +162,7 @@ impl Segment {
         self.log.path()
     }
 
-    pub(super) fn file(&self) -> &Arc<dyn DiskFile> {
+    pub(super) fn file(&self) -> &BufferedFile {
         self.log.file()
     }
 
@@ -186,20 +187,20 @@ impl Segment {
         self.indexes.lock().offsets.bytes()
     }
 
-    /// Appends a batch in one system call. `aborts` is the transaction that it aborts, if any. A
-    /// failed write is rolled back. If that also fails, the error is not
-    /// [`crate::DiskFailure::Full`].
+    /// Appends a batch. `aborts` is the transaction that it aborts, if any. A failed write is rolled
+    /// back. If that also fails, the error is not [`crate::DiskFailure::Full`].
     pub(super) fn append(
         &self,
         header: &BatchHeader,
-        pieces: &mut [IoSlice<'_>],
+        batch: &BatchBytes<'_>,
+        buffering: Option<&Buffering>,
         index_interval_bytes: u32,
         aborts: Option<AbortedTransaction>,
     ) -> Result<u64, DiskError> {
         let position = self.len();
         let written = self
             .file()
-            .write_at(pieces, position)
+            .append(batch, position, self.log.durable_len(), buffering)
             .and_then(|()| self.note(header, position, index_interval_bytes))
             .and_then(|()| aborts.map_or(Ok(()), |transaction| self.add_aborted(transaction)));
         if let Err(error) = written {
@@ -317,7 +318,7 @@ impl Segment {
         let mut chunk = vec![0; REWRITE_CHUNK_BYTES];
         while at < end {
             let want = chunk.len().min(usize::try_from(end - at).unwrap_or(usize::MAX));
-            let read = self.file().read_at(&mut chunk[..want], at)?;
+            let read = self.file().fill_at(&mut chunk[..want], at)?;
             if read == 0 {
                 break;
             }
@@ -337,6 +338,7 @@ impl Segment {
             // Removed by retention or truncation during a flush.
             return Ok(());
         }
+        self.file().free_preallocated();
         self.update_time_index(indexes)?;
         indexes.offsets.seal()?;
         indexes.times.seal()?;
@@ -351,7 +353,7 @@ impl Segment {
         interval: u32,
         visit: &mut dyn FnMut(&BatchHeader),
     ) -> Result<Scan, DiskError> {
-        let mut walk = Walk::new(&**self.file(), start, self.len());
+        let mut walk = Walk::new(self.file(), start, self.len());
         let mut next_offset = self.base_offset;
         loop {
             let step = walk.peek().and_then(|header| {
@@ -396,7 +398,7 @@ impl Segment {
     }
 
     pub(super) fn load_first_timestamp(&self) -> Result<(), WalkError> {
-        let mut walk = Walk::new(&**self.file(), 0, self.len()).in_chunks_of(0);
+        let mut walk = Walk::new(self.file(), 0, self.len()).in_chunks_of(0);
         if let Some(header) = walk.peek()? {
             self.first_timestamp.store(header.max_timestamp, Ordering::Relaxed);
         }

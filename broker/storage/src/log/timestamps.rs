@@ -78,7 +78,7 @@ impl TimeSearch {
             if segment.max_timestamp() <= newest {
                 break;
             }
-            let mut walk = Walk::new(&**segment.file(), 0, segment.len());
+            let mut walk = Walk::new(segment.file(), 0, segment.len());
             loop {
                 let header = walk.peek().map_err(|e| read_error(segment, walk.position(), e))?;
                 let Some(header) = header else { break };
@@ -99,7 +99,7 @@ impl TimeSearch {
     ) -> Result<Option<TimestampedOffset>, ReadError> {
         let end = segment.len();
         let Some(Some((start, _))) = find(segment, from, end, false)? else { return Ok(None) };
-        let mut walk = Walk::new(&**segment.file(), start, end);
+        let mut walk = Walk::new(segment.file(), start, end);
         loop {
             let header = walk.peek().map_err(|e| read_error(segment, walk.position(), e))?;
             let Some(header) = header else { return Ok(None) };

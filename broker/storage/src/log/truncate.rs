@@ -293,7 +293,7 @@ impl Log {
         }
         let newest = match segment.max_timestamp() {
             0.. => Some(segment.max_timestamp()),
-            _ => segment.file().modified_ms().ok().flatten(),
+            _ => segment.file().inner().modified_ms().ok().flatten(),
         };
         newest.is_some_and(|newest| now_ms.saturating_sub(newest) > self.config.retention_ms)
     }
@@ -352,7 +352,7 @@ fn truncation_point(segment: &Segment, offset: i64) -> Result<(u64, i64), ReadEr
     let found = find(segment, offset, segment.len(), false)?.flatten();
     let position = found.map_or(segment.len(), |(position, _)| position);
     let start = segment.boundary_before(position.saturating_sub(1), false)?.unwrap_or(0);
-    let mut walk = Walk::new(&**segment.file(), start, position);
+    let mut walk = Walk::new(segment.file(), start, position);
     let mut end = segment.base_offset();
     while let Some(header) = walk.peek().map_err(|e| read_error(segment, walk.position(), e))? {
         end = header.next_offset();

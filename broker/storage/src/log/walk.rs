@@ -3,7 +3,8 @@
 use bytes::Bytes;
 use protocol::records::{BATCH_OVERHEAD, Batch, BatchHeader, RecordsError, TransactionMarker};
 
-use crate::{DiskError, DiskFile};
+use crate::DiskError;
+use crate::buffered::BufferedFile;
 
 /// Bytes per read, covering many small headers or one large batch's.
 const CHUNK_BYTES: usize = 64 * 1024;
@@ -29,7 +30,7 @@ impl From<DiskError> for WalkError {
 /// A cursor over the batches between two byte positions.
 #[derive(Debug)]
 pub(super) struct Walk<'a> {
-    file: &'a dyn DiskFile,
+    file: &'a BufferedFile,
     position: u64,
     end: u64,
     chunk: Vec<u8>,
@@ -38,7 +39,7 @@ pub(super) struct Walk<'a> {
 }
 
 impl<'a> Walk<'a> {
-    pub(super) fn new(file: &'a dyn DiskFile, start: u64, end: u64) -> Self {
+    pub(super) fn new(file: &'a BufferedFile, start: u64, end: u64) -> Self {
         let chunk_bytes = CHUNK_BYTES;
         Self { file, position: start, end, chunk: Vec::new(), chunk_at: start, chunk_bytes }
     }
@@ -120,13 +121,7 @@ impl<'a> Walk<'a> {
             let want = ((self.end - at) as usize).min(self.chunk_bytes);
             self.chunk.resize(want, 0);
             self.chunk_at = at;
-            let mut filled = 0;
-            while filled < want {
-                match self.file.read_at(&mut self.chunk[filled..], at + filled as u64)? {
-                    0 => break,
-                    n => filled += n,
-                }
-            }
+            let filled = self.file.fill_at(&mut self.chunk, at)?;
             self.chunk.truncate(filled);
         }
         let from = (at - self.chunk_at) as usize;

@@ -158,6 +158,16 @@ impl DiskFile for ProcessFile {
         self.disk.call().and_then(|_| self.file.allocate(bytes / RESERVATION_SCALE))
     }
 
+    fn preallocate(&self, range: std::ops::Range<u64>) -> bool {
+        self.disk.call().is_ok() && self.file.preallocate(range)
+    }
+
+    fn free_preallocated(&self) {
+        if self.disk.call().is_ok() {
+            self.file.free_preallocated();
+        }
+    }
+
     fn len(&self) -> Result<u64, DiskError> {
         self.disk.call().and_then(|_| self.file.len())
     }

@@ -60,6 +60,8 @@ struct Model {
     start: i64,
     /// Offsets below are acknowledged.
     acknowledged: i64,
+    /// Offsets below are acknowledged without a flush, and survive a crash of the process.
+    written: i64,
 }
 
 struct Run {
@@ -131,7 +133,7 @@ impl Run {
             55..76 => self.flush(),
             76..79 => {
                 // Tears a commit, if the disk stops between its write and its sync.
-                let reads = self.plans.len() as u64;
+                let reads = self.random.u64(..=self.plans.len() as u64);
                 self.disk.stop_after_calls(self.disk.calls() + self.random.u64(..=reads + 1));
                 self.flush()
             }
@@ -143,7 +145,10 @@ impl Run {
             80..83 => {
                 self.disk.set_capacity_bytes(self.disk.used_bytes() + self.random.usize(..5_000));
                 let committed = self.commit();
+                self.disk.set_capacity_bytes(self.disk.used_bytes());
+                let written = self.journals().try_for_each(Journal::write_buffers);
                 self.disk.set_capacity_bytes(usize::MAX);
+                written?;
                 self.complete(committed)
             }
             83..86 => self.journals().try_for_each(Journal::checkpoint_sealed).map_err(Into::into),
@@ -175,7 +180,12 @@ impl Run {
         let log = &mut self.logs[partition];
         // A failed append may still have been written.
         self.models[partition].records.insert(log.end_offset(), self.next_id);
+        let acks_after_flush = self.random.u8(..6) > 0;
+        log.set_acks_after_flush(acks_after_flush);
         log.append(&Batch::parse(&builder.build()?)?, 0, None, 0)?;
+        if !acks_after_flush {
+            self.models[partition].written = log.end_offset();
+        }
         self.plans.push(log.plan_journaled_flush().unwrap_or_else(|| log.plan_flush()));
         Ok(())
     }
@@ -221,6 +231,7 @@ impl Run {
         let (log, model) = (&mut self.logs[partition], &mut self.models[partition]);
         let offset = self.random.i64(log.superseded_by().min(log.end_offset())..=log.end_offset());
         model.acknowledged = model.acknowledged.min(offset);
+        model.written = model.written.min(offset);
         log.prepare_truncation(offset);
         self.dirs[model.dir].checkpoint()?;
         log.truncate_to(offset, 0)?;
@@ -255,6 +266,7 @@ impl Run {
     /// Removes a log and creates it again with the same topic id, as two reassignments do.
     fn recreate(&mut self, partition: usize) -> Result {
         self.models[partition].acknowledged = 0;
+        self.models[partition].written = 0;
         self.dir(partition).remove_log(TOPIC, partition as i32, TOPIC_ID)?;
         self.models[partition] = Model { dir: self.models[partition].dir, ..Model::default() };
         self.logs[partition] = self.open_log(partition)?;
@@ -296,7 +308,11 @@ impl Run {
     fn crash(&mut self) -> Result {
         loop {
             self.report.crashes += 1;
-            if self.random.bool() {
+            let is_kill = self.random.bool();
+            if !is_kill || self.disk.is_faulty() {
+                self.models.iter_mut().for_each(|model| model.written = 0);
+            }
+            if is_kill {
                 self.disk.kill();
             } else {
                 self.disk.crash();
@@ -353,9 +369,9 @@ impl Run {
     fn check(&mut self, partition: usize) -> Result {
         let (log, model) = (&self.logs[partition], &mut self.models[partition]);
         let (start, end) = (log.start_offset(), log.end_offset());
-        if end < model.acknowledged || start > model.start {
-            let Model { start: deleted, acknowledged, .. } = model;
-            return Err(format!("has {start}..{end}, but needs {deleted}..{acknowledged}").into());
+        let required = model.start..model.acknowledged.max(model.written);
+        if start > required.start || end < required.end {
+            return Err(format!("has {start}..{end}, but needs {required:?}").into());
         }
         self.report.unacknowledged_lost += model.records.split_off(&end).len() as u64;
         model.acknowledged = model.acknowledged.max(log.recovery_point());

@@ -250,7 +250,7 @@ impl Log {
 fn is_older(segment: &Segment, now_ms: i64, age_ms: i64) -> bool {
     let newest = match segment.max_timestamp() {
         0.. => Some(segment.max_timestamp()),
-        _ => segment.file().modified_ms().ok().flatten(),
+        _ => segment.file().inner().modified_ms().ok().flatten(),
     };
     newest.is_some_and(|newest| now_ms.saturating_sub(newest) > age_ms)
 }
