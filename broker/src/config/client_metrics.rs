@@ -69,5 +69,5 @@ pub(crate) fn check(key: &str, op: &ConfigOp) -> Result<(), ConfigError> {
             SELECTORS.join(", ")
         )));
     }
-    def.check(value).map_err(|reason| ConfigError::Request(invalid(reason).to_string()))
+    def.check(value).map_err(|error| ConfigError::Request(invalid(error.to_string()).to_string()))
 }

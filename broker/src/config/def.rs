@@ -1,6 +1,8 @@
 use std::collections::HashSet;
 use std::str::FromStr;
 
+use super::error::ValueError;
+
 /// The definition of a Kafka config.
 #[derive(Debug)]
 pub(crate) struct ConfigDef {
@@ -72,11 +74,11 @@ impl ConfigDef {
     ///
     /// # Errors
     /// If the value is invalid. The message states the constraint.
-    pub(crate) fn check(&self, value: &str) -> Result<(), String> {
+    pub(crate) fn check(&self, value: &str) -> Result<(), ValueError> {
         match self.kind {
             Kind::Boolean => match value.trim().to_ascii_lowercase().as_str() {
                 "true" | "false" => Ok(()),
-                _ => Err("Expected value to be either true or false".to_owned()),
+                _ => Err(ValueError::NotBoolean),
             },
             Kind::Short => {
                 number::<i16>(value, "SHORT").and_then(|n| self.valid.check_integer(n.into()))
@@ -116,64 +118,49 @@ impl ConfigDef {
     }
 }
 
-fn number<T: FromStr>(value: &str, kind: &str) -> Result<T, String> {
-    value.trim().parse().map_err(|_| format!("Not a number of type {kind}"))
+fn number<T: FromStr>(value: &str, kind: &'static str) -> Result<T, ValueError> {
+    value.trim().parse().map_err(|_| ValueError::NotNumber(kind))
 }
 
 impl Valid {
-    fn check_integer(&self, n: i64) -> Result<(), String> {
+    fn check_integer(&self, n: i64) -> Result<(), ValueError> {
         match *self {
-            Valid::AtLeast(low) if n < low => Err(format!("Value must be at least {low}")),
-            Valid::Range(low, high) if n < low => {
-                Err(format!("Value must be at least {low} (and no more than {high})"))
-            }
-            Valid::Range(low, high) if n > high => {
-                Err(format!("Value must be no more than {high} (and at least {low})"))
-            }
-            Valid::GzipLevel if n != -1 && !(1..=9).contains(&n) => {
-                Err("Value must be between 1 and 9 or equal to -1".to_owned())
-            }
+            Valid::AtLeast(low) if n < low => Err(ValueError::BelowMinimum(low)),
+            Valid::Range(low, high) if n < low => Err(ValueError::BelowRange { low, high }),
+            Valid::Range(low, high) if n > high => Err(ValueError::AboveRange { low, high }),
+            Valid::GzipLevel if n != -1 && !(1..=9).contains(&n) => Err(ValueError::GzipLevel),
             _ => Ok(()),
         }
     }
 
-    fn check_double(&self, n: f64) -> Result<(), String> {
+    fn check_double(&self, n: f64) -> Result<(), ValueError> {
         match *self {
             Valid::Between(low, high) if !(low..=high).contains(&n) => {
-                Err(format!("Value must be between {low} and {high}"))
+                Err(ValueError::NotBetween { low, high })
             }
-            _ if n.is_nan() => Err("Value must be a number".to_owned()),
+            _ if n.is_nan() => Err(ValueError::Nan),
             _ => Ok(()),
         }
     }
 
-    fn check_text(&self, value: &str) -> Result<(), String> {
+    fn check_text(&self, value: &str) -> Result<(), ValueError> {
         match *self {
-            Valid::OneOf(names) if !names.contains(&value) => {
-                Err(format!("String must be one of: {}", names.join(", ")))
-            }
+            Valid::OneOf(names) if !names.contains(&value) => Err(ValueError::NotOneOf(names)),
             Valid::OneOfAnyCase(names)
                 if !names.iter().any(|name| name.eq_ignore_ascii_case(value)) =>
             {
-                Err(format!("String must be one of (case insensitive): {}", names.join(", ")))
+                Err(ValueError::NotOneOfAnyCase(names))
             }
-            Valid::ListOf(names) => {
-                match list_items(value).find(|item| !names.contains(item)) {
-                    Some(item) => {
-                        Err(format!("`{item}` is not one of the allowed items: {}", names.join(", ")))
-                    }
-                    None => Ok(()),
-                }
+            Valid::ListOf(names) => match list_items(value).find(|item| !names.contains(item)) {
+                Some(item) => Err(ValueError::UnknownItem { item: item.to_owned(), names }),
+                None => Ok(()),
+            },
+            Valid::NonEmpty if value.trim().is_empty() => Err(ValueError::Empty),
+            Valid::ThrottledReplicas if !is_throttled_replicas(value) => {
+                Err(ValueError::ThrottledReplicas)
             }
-            Valid::NonEmpty if value.trim().is_empty() => {
-                Err("String must be non-empty".to_owned())
-            }
-            Valid::ThrottledReplicas if !is_throttled_replicas(value) => Err(
-                "must be the literal '*' or a list of replicas in the form [partitionId]:[brokerId],…"
-                    .to_owned(),
-            ),
             Valid::HostCounts if !list_items(value).all(is_host_count) => {
-                Err("must be a list in the form [host]:[number],[host]:[number],…".to_owned())
+                Err(ValueError::HostCounts)
             }
             _ => Ok(()),
         }

@@ -4,6 +4,7 @@ use quorum::controller::ConfigError;
 use quorum::image::ConfigMap;
 
 use super::effective::Configs;
+use super::error::ValueError;
 
 /// The protocols with per-group configs, used as key prefixes.
 const PROTOCOLS: [&str; 2] = ["consumer", "streams"];
@@ -19,15 +20,15 @@ pub(crate) fn limit_keys(protocol: &str, setting: &str) -> Option<(Option<String
 }
 
 /// Checks a group override against the broker's limits.
-pub(super) fn check(configs: &Configs, key: &str, value: &str) -> Result<(), String> {
+pub(super) fn check(configs: &Configs, key: &str, value: &str) -> Result<(), ValueError> {
     let limits = key.split_once('.').and_then(|(protocol, setting)| limit_keys(protocol, setting));
     let (Some((min, max)), Ok(value)) = (limits, value.trim().parse::<i64>()) else {
         return Ok(());
     };
     let limit = |name: String| (configs.static_long(&name), name);
     match (min.map(limit), limit(max)) {
-        (Some((min, name)), _) if value < min => Err(format!("it is below {name} ({min})")),
-        (_, (max, name)) if value > max => Err(format!("it is above {name} ({max})")),
+        (Some((min, name)), _) if value < min => Err(ValueError::BelowLimit { name, min }),
+        (_, (max, name)) if value > max => Err(ValueError::AboveLimit { name, max }),
         _ => Ok(()),
     }
 }

@@ -3,7 +3,7 @@
 //! | module | purpose |
 //! |---|---|
 //! | `table` | the definitions: name, type, default, allowed values, whether they change while running, documentation |
-//! | `def` | one definition, and the check of a value against it |
+//! | `def`, `error` | one definition, and the check of a value against it |
 //! | `synonyms` | which broker configs a topic config falls back to, with their units |
 //! | `effective` | [`Configs`]: effective values and their sources |
 //! | `schema` | the same table as the controller sees it ([`quorum::controller::ConfigSchema`]) |
@@ -24,6 +24,7 @@ pub(crate) mod client_metrics;
 mod conflicts;
 mod def;
 mod effective;
+mod error;
 mod group_rules;
 pub(crate) mod ignored;
 mod markdown;

@@ -9,6 +9,7 @@ use security::Principal;
 use super::accepted::listener_config;
 use super::def::{ConfigDef, Kind, Update, Valid};
 use super::effective::Configs;
+use super::error::ValueError;
 use super::nearest::nearest;
 use super::table::{
     broker_config, broker_configs, group_config, group_configs, topic_config, topic_configs,
@@ -79,7 +80,8 @@ impl TableSchema {
 impl ConfigSchema for TableSchema {
     fn check(&self, resource: &ConfigResource, key: &str, value: &str) -> Result<(), ConfigError> {
         let def = dynamic_config(resource, key)?;
-        let invalid = |reason| {
+        let invalid = |error: ValueError| {
+            let reason = error.to_string();
             let displayed = if def.is_sensitive() { "[hidden]" } else { value };
             ConfigError::Invalid { key: key.to_owned(), value: displayed.to_owned(), reason }
         };
@@ -151,12 +153,12 @@ fn dynamic_config(resource: &ConfigResource, key: &str) -> Result<&'static Confi
 
 /// Applies the rules of Kafka that earlier releases did not enforce. Properties files are exempt,
 /// so that an upgraded broker still starts.
-fn check_dynamic(def: &ConfigDef, value: &str) -> Result<(), String> {
+fn check_dynamic(def: &ConfigDef, value: &str) -> Result<(), ValueError> {
     let has_empty_item = value.contains(',') && value.split(',').any(|item| item.trim().is_empty());
     if matches!(def.valid, Valid::ListOf(_)) && has_empty_item {
-        Err("List items must not be empty".to_owned())
+        Err(ValueError::EmptyItem)
     } else if def.name == "log.roll.jitter.ms" && value.trim().starts_with('-') {
-        Err("Value must be at least 0".to_owned())
+        Err(ValueError::BelowMinimum(0))
     } else {
         Ok(())
     }
@@ -164,9 +166,9 @@ fn check_dynamic(def: &ConfigDef, value: &str) -> Result<(), String> {
 
 /// Rejects secrets, since the metadata log is unencrypted, and connection and authentication
 /// settings, which are read only at startup.
-fn check_storable(def: &ConfigDef) -> Result<(), String> {
+fn check_storable(def: &ConfigDef) -> Result<(), ValueError> {
     if def.is_sensitive() {
-        Err("secrets are not kept in the metadata: set it in the broker's properties file; key and trust store files are read again when they change".to_owned())
+        Err(ValueError::Secret)
     } else if def.name.starts_with("ssl.")
         || def.name.starts_with("sasl.")
         || matches!(
@@ -174,33 +176,32 @@ fn check_storable(def: &ConfigDef) -> Result<(), String> {
             "principal.builder.class" | "listeners" | "listener.security.protocol.map"
         )
     {
-        Err("set it in the broker's properties file, and restart the broker".to_owned())
+        Err(ValueError::RequiresRestart)
     } else {
         Ok(())
     }
 }
 
 /// Rejects values that Kafka allows but that would be harmful to accept silently.
-pub(super) fn check_supported(def: &ConfigDef, value: &str) -> Result<(), String> {
+pub(super) fn check_supported(def: &ConfigDef, value: &str) -> Result<(), ValueError> {
     match def.name {
         "remote.storage.enable" if value.trim().eq_ignore_ascii_case("true") => {
-            Err("Tiered Storage functionality is disabled in the broker".to_owned())
+            Err(ValueError::TieredStorage)
         }
         // It would delete everything, and is easily written for "no limit".
         "log.retention.hours" | "log.retention.minutes" | "log.retention.ms"
             if value.trim().parse() == Ok(0) =>
         {
-            Err("must not be 0: use -1 to keep records indefinitely".to_owned())
+            Err(ValueError::ZeroRetention)
         }
         // Ignoring this would leave all requests unrestricted.
         "authorizer.class.name" if !["", STANDARD_AUTHORIZER].contains(&value.trim()) => {
-            Err(format!("only {STANDARD_AUTHORIZER} is known"))
+            Err(ValueError::UnknownClass { known: STANDARD_AUTHORIZER })
         }
-        "super.users" => super_users(value)
-            .try_for_each(|user| user.map(drop).map_err(|reason| reason.to_string())),
+        "super.users" => Ok(super_users(value).try_for_each(|user| user.map(drop))?),
         "replica.selector.class" => match value.trim().rsplit('.').next() {
             None | Some("" | "RackAwareReplicaSelector" | "LeaderSelector") => Ok(()),
-            Some(_) => Err("only RackAwareReplicaSelector and LeaderSelector are known".to_owned()),
+            Some(_) => Err(ValueError::UnknownSelector),
         },
         _ => Ok(()),
     }
