@@ -2,7 +2,7 @@
 //!
 //! | module | purpose |
 //! |---|---|
-//! | [`syntax`], [`layout`], [`checks`] | parsing and validation of listener configs |
+//! | [`syntax`], [`layout`], [`checks`], [`error`] | parsing and validation of listener configs |
 //! | [`setup`], [`socket`] | opens the sockets at the start |
 //! | [`listeners`] | the listeners that are open, and where their clients find other brokers |
 //! | [`accept`] | accepts connections and gives each a task |
@@ -13,6 +13,7 @@ mod accept;
 mod addresses;
 mod checks;
 mod context;
+mod error;
 mod layout;
 mod limits;
 mod listeners;

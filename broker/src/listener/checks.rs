@@ -2,71 +2,61 @@
 
 use std::net::IpAddr;
 
+use super::error::LayoutError;
 use super::layout::Layout;
 use super::syntax::Entry;
 use crate::roles::Roles;
 
 /// Returns the first violated rule.
-pub(super) fn check(layout: &Layout, roles: Roles) -> Result<(), String> {
+pub(super) fn check(layout: &Layout, roles: Roles) -> Result<(), LayoutError> {
     check_ports(&layout.listeners)?;
     check_roles(layout, roles)?;
     for Entry { name, host, .. } in &layout.advertised {
         if layout.entry(name).is_none() && name != layout.primary(roles) {
-            return Err(format!("advertised.listeners has {name}, which is not in listeners"));
+            return Err(LayoutError::UnknownAdvertised(name.clone()));
         }
         if host.parse::<IpAddr>().is_ok_and(|ip| ip.is_unspecified()) {
-            return Err(format!(
-                "advertised.listeners: no client can connect to {host}; give {name} a name or an address of this machine"
-            ));
+            return Err(LayoutError::UnspecifiedHost { name: name.clone(), host: host.clone() });
         }
     }
     Ok(())
 }
 
 /// Two listeners may share a port only if one has an IPv4 address and the other an IPv6 address.
-fn check_ports(listeners: &[Entry]) -> Result<(), String> {
+fn check_ports(listeners: &[Entry]) -> Result<(), LayoutError> {
     let is_v4 = |entry: &Entry| entry.host.parse::<IpAddr>().ok().map(|ip| ip.is_ipv4());
     for (at, first) in listeners.iter().enumerate().filter(|(_, entry)| entry.port != 0) {
         for second in listeners.iter().take(at).filter(|second| second.port == first.port) {
             if is_v4(first).zip(is_v4(second)).is_none_or(|(first, second)| first == second) {
-                let (port, first, second) = (first.port, &first.name, &second.name);
-                return Err(format!("listeners: {second} and {first} have the same port, {port}"));
+                let (port, first, second) = (first.port, first.name.clone(), second.name.clone());
+                return Err(LayoutError::DuplicatePort { port, first, second });
             }
         }
     }
     Ok(())
 }
 
-fn check_roles(layout: &Layout, roles: Roles) -> Result<(), String> {
+fn check_roles(layout: &Layout, roles: Roles) -> Result<(), LayoutError> {
     let inter_broker = &layout.inter_broker;
     if roles.broker && layout.is_controller_listener(inter_broker) {
-        return Err(format!(
-            "{inter_broker} is the inter-broker listener, so controller.listener.names must not have it"
-        ));
+        return Err(LayoutError::InterBrokerIsController(inter_broker.clone()));
     }
     let primary = layout.primary(roles);
     if primary == inter_broker && !layout.listeners.is_empty() && layout.entry(primary).is_none() {
-        return Err(format!(
-            "listeners does not have the inter-broker listener, {primary}: add it, or name another one in inter.broker.listener.name"
-        ));
+        return Err(LayoutError::MissingInterBroker(primary.to_owned()));
     }
     for Entry { name, .. } in &layout.listeners {
         if !roles.controller && layout.is_controller_listener(name) {
-            return Err(format!(
-                "listeners has the controller listener {name}, but process.roles does not have controller"
-            ));
+            return Err(LayoutError::RequiresControllerRole(name.clone()));
         }
         if !roles.broker && !layout.is_controller_listener(name) && name != primary {
-            return Err(format!(
-                "listeners has {name}, but a controller-only node may have only the listeners in \
-                 controller.listener.names"
-            ));
+            return Err(LayoutError::RequiresBrokerRole(name.clone()));
         }
     }
     let is_configured_by_flags = !roles.broker && layout.listeners.is_empty();
     match layout.controllers.first().filter(|_| roles.controller && !is_configured_by_flags) {
         Some(name) if layout.entry(name).is_none() => {
-            Err(format!("listeners does not have the controller listener, {name}"))
+            Err(LayoutError::MissingController(name.clone()))
         }
         _ => Ok(()),
     }
@@ -82,7 +72,7 @@ mod tests {
     const KAFKA_DEFAULTS: &str =
         "listeners=PLAINTEXT://:9092,CONTROLLER://:9093 controller.listener.names=CONTROLLER";
 
-    fn layout(lines: &str, roles: Roles) -> Result<Option<Layout>, String> {
+    fn layout(lines: &str, roles: Roles) -> Result<Option<Layout>, LayoutError> {
         let pairs = lines.split(' ').filter_map(|line| line.split_once('='));
         Layout::from_properties(
             &pairs.map(|(key, value)| (key.into(), value.into())).collect(),
@@ -120,7 +110,7 @@ mod tests {
             ("listeners=SSL://:1,C://:2 controller.listener.names=C", broker, "process.roles"),
             ("listeners=SSL://:1,C://:2 controller.listener.names=C", controller, "-only node"),
         ] {
-            let error = layout(&format!("{ssl} {lines}"), roles).unwrap_err();
+            let error = layout(&format!("{ssl} {lines}"), roles).unwrap_err().to_string();
             assert!(error.contains(expected), "{lines}: {error}");
         }
         let dual_stack = format!("{ssl} listeners=SSL://127.0.0.1:1,C://[::1]:1");

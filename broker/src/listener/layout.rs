@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use transport::SecurityProtocol;
 
 use super::checks;
+use super::error::LayoutError;
 use super::syntax::{self, Entry};
 use crate::roles::Roles;
 
@@ -48,7 +49,7 @@ impl Layout {
     pub(super) fn from_properties(
         properties: &BTreeMap<String, String>,
         roles: Roles,
-    ) -> Result<Option<Self>, String> {
+    ) -> Result<Option<Self>, LayoutError> {
         let text = |key: &str| properties.get(key).map_or("", |value| value.trim());
         let is_enabled = text(PLAINTEXT_LISTENERS).eq_ignore_ascii_case("true");
         if !is_enabled && !mentions_security(properties) {
@@ -67,7 +68,7 @@ impl Layout {
             return Ok(None);
         }
         if inter_broker.iter().all(|name| !name.is_empty()) {
-            return Err(format!("set only one of {INTER_BROKER_NAME} and {INTER_BROKER_PROTOCOL}"));
+            return Err(LayoutError::AmbiguousInterBroker);
         }
         layout.listeners = syntax::entries("listeners", text("listeners"))?;
         layout.advertised = syntax::entries("advertised.listeners", text("advertised.listeners"))?;
@@ -80,7 +81,7 @@ impl Layout {
         &self,
         listeners: &str,
         map: &str,
-    ) -> Result<BTreeMap<String, SecurityProtocol>, String> {
+    ) -> Result<BTreeMap<String, SecurityProtocol>, LayoutError> {
         let map = syntax::protocols(map)?;
         let mut used: Vec<String> = syntax::names(listeners).collect();
         used.extend(self.controllers.iter().chain([&self.inter_broker]).cloned());
@@ -96,7 +97,7 @@ impl Layout {
             let is_default = is_plain && self.controllers.contains(name);
             match protocol_for(name).or(is_default.then_some(SecurityProtocol::Plaintext)) {
                 Some(protocol) => Ok((name.clone(), protocol)),
-                None => Err(format!("{MAP} has no security protocol for the listener {name}")),
+                None => Err(LayoutError::MissingProtocol(name.clone())),
             }
         };
         used.iter().map(protocol).collect()

@@ -76,8 +76,8 @@ pub async fn listen_address(
     }
 }
 
-fn invalid_property(reason: String) -> PropertiesError {
-    PropertiesError(vec![reason])
+fn invalid_property(reason: impl ToString) -> PropertiesError {
+    PropertiesError(vec![reason.to_string()])
 }
 
 fn warn_about_unused(properties: &Properties) {

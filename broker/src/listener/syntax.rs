@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use transport::SecurityProtocol;
 
+use super::error::LayoutError;
 use crate::config::list_items;
 
 /// One item of a list of listeners: `NAME://host:port`.
@@ -21,13 +22,13 @@ pub(super) fn names(list: &str) -> impl Iterator<Item = String> {
     list_items(list).map(|item| item.split("://").next().unwrap_or(item).to_ascii_uppercase())
 }
 
-pub(super) fn entries(key: &str, list: &str) -> Result<Vec<Entry>, String> {
+pub(super) fn entries(key: &'static str, list: &str) -> Result<Vec<Entry>, LayoutError> {
     let mut entries: Vec<Entry> = Vec::new();
     for item in list_items(list) {
         let entry = entry(item)
-            .ok_or_else(|| format!("{key}: `{item}` is not of the form NAME://host:port"))?;
+            .ok_or_else(|| LayoutError::MalformedEntry { key, item: item.to_owned() })?;
         if entries.iter().any(|other| other.name == entry.name) {
-            return Err(format!("{key}: two listeners have the name {}", entry.name));
+            return Err(LayoutError::DuplicateName { key, name: entry.name });
         }
         entries.push(entry);
     }
@@ -45,20 +46,18 @@ fn entry(item: &str) -> Option<Entry> {
 }
 
 /// Reads `listener.security.protocol.map`.
-pub(super) fn protocols(map: &str) -> Result<BTreeMap<String, SecurityProtocol>, String> {
+pub(super) fn protocols(map: &str) -> Result<BTreeMap<String, SecurityProtocol>, LayoutError> {
     let mut protocols = BTreeMap::new();
     for item in list_items(map) {
         let pair = item.split_once(':');
         let pair =
             pair.and_then(|(name, protocol)| Some((name, SecurityProtocol::named(protocol)?)));
         let Some((name, protocol)) = pair else {
-            return Err(format!(
-                "listener.security.protocol.map: `{item}` is not a name, a colon, and PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL"
-            ));
+            return Err(LayoutError::MalformedProtocol(item.to_owned()));
         };
         let name = name.trim().to_ascii_uppercase();
         if protocols.insert(name.clone(), protocol).is_some() {
-            return Err(format!("listener.security.protocol.map names {name} twice"));
+            return Err(LayoutError::DuplicateProtocol(name));
         }
     }
     Ok(protocols)
@@ -92,10 +91,11 @@ mod tests {
     #[test]
     fn reports_malformed_entries() {
         for bad in ["a:1", "A://a", "://a:1", "A://a:70000", "A://a b:1"] {
-            assert!(entries("listeners", bad).unwrap_err().contains(bad), "{bad}");
+            assert!(entries("listeners", bad).unwrap_err().to_string().contains(bad), "{bad}");
         }
-        assert!(entries("listeners", "a://:1,A://:2").unwrap_err().contains("two listeners"));
-        assert!(protocols("A:TLS").unwrap_err().contains("`A:TLS`"));
-        assert!(protocols("a:SSL,A:PLAINTEXT").unwrap_err().contains("twice"));
+        let duplicate = entries("listeners", "a://:1,A://:2").unwrap_err();
+        assert!(duplicate.to_string().contains("two listeners"));
+        assert!(protocols("A:TLS").unwrap_err().to_string().contains("`A:TLS`"));
+        assert!(protocols("a:SSL,A:PLAINTEXT").unwrap_err().to_string().contains("twice"));
     }
 }
