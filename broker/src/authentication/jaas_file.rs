@@ -12,6 +12,17 @@ use crate::config::PropertiesError;
 const OPTION: &str = "-Djava.security.auth.login.config=";
 const SECTION: &str = "KafkaServer";
 
+/// Failure to load the JAAS file.
+#[derive(Debug, thiserror::Error)]
+enum JaasFileError {
+    #[error(transparent)]
+    Read(#[from] std::io::Error),
+    #[error(transparent)]
+    Syntax(#[from] jaas::JaasError),
+    #[error("the section {0} refers to a Java system property: use a literal value")]
+    SystemProperty(String),
+}
+
 /// Merges the `KafkaServer` and `<listener>.KafkaServer` sections of the JAAS file named in the
 /// Java options into the properties. Existing properties take precedence. Does nothing without
 /// SASL.
@@ -30,14 +41,14 @@ pub fn add_jaas_file(
         || protocols.into_iter().flatten().any(|text| text.to_ascii_uppercase().contains("SASL_"));
     let Some(path) = path.filter(|_| has_sasl) else { return Ok(()) };
     let path = path.trim_start_matches('=').trim_start_matches("file:");
-    let text = std::fs::read_to_string(path).map_err(|error| error.to_string());
+    let text = std::fs::read_to_string(path).map_err(JaasFileError::Read);
     text.and_then(|text| add_sections(properties, &text)).map_err(|reason| {
         PropertiesError(vec![format!("the JAAS file {path} of KAFKA_OPTS: {reason}")])
     })
 }
 
-fn add_sections(properties: &mut Properties, text: &str) -> Result<(), String> {
-    for (name, entries) in jaas::parse_file(text).map_err(|error| error.to_string())? {
+fn add_sections(properties: &mut Properties, text: &str) -> Result<(), JaasFileError> {
+    for (name, entries) in jaas::parse_file(text)? {
         let prefix = match name.strip_suffix(SECTION) {
             Some("") => String::new(),
             Some(listener) if listener.ends_with('.') => format!("listener.name.{listener}"),
@@ -45,9 +56,7 @@ fn add_sections(properties: &mut Properties, text: &str) -> Result<(), String> {
         };
         if entries.iter().flat_map(|entry| entry.options.values()).any(|value| value.contains("${"))
         {
-            return Err(format!(
-                "the section {name} refers to a Java system property: use a literal value"
-            ));
+            return Err(JaasFileError::SystemProperty(name));
         }
         // A listener's section hides all of the general one, so each mechanism gets an entry.
         for mechanism in Mechanism::ALL {

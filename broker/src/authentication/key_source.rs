@@ -7,9 +7,9 @@ use backoff::Backoff;
 use security::sasl::oauth::{KeySet, Token};
 use tokio::sync::{Notify, watch};
 use tokio::time::{Instant, sleep, timeout};
-use transport::Properties;
+use transport::{Properties, SettingsError};
 
-use super::jwks_location::{JwksLocation, TIMEOUT, read};
+use super::jwks_location::{JwksError, JwksLocation, TIMEOUT, read};
 use super::settings::Settings;
 
 pub(super) const URL: &str = "sasl.oauthbearer.jwks.endpoint.url";
@@ -40,13 +40,11 @@ impl KeySource {
         url: &str,
         settings: &Settings<'_>,
         options: &Properties,
-    ) -> Result<Self, String> {
-        let location =
-            JwksLocation::parse(url, options).map_err(|reason| format!("{URL}: {reason}"))?;
+    ) -> Result<Self, SettingsError> {
+        let invalid = |error: JwksError| SettingsError::new(URL, error);
+        let location = JwksLocation::parse(url, options).map_err(invalid)?;
         let keys = match &location {
-            JwksLocation::File(path) => {
-                Some(Arc::new(read(path).map_err(|reason| format!("{URL}: {reason}"))?))
-            }
+            JwksLocation::File(path) => Some(Arc::new(read(path).map_err(invalid)?)),
             JwksLocation::Http(..) => None,
         };
         let interval = |key: &str| {
@@ -97,7 +95,7 @@ impl KeySource {
         loop {
             let keys = self.location.load().await.map(Arc::new);
             self.cached.send_modify(|cached| {
-                cached.keys = keys.clone().ok().or(cached.keys.take());
+                cached.keys = keys.as_ref().ok().cloned().or(cached.keys.take());
                 cached.fetched_at = Instant::now();
             });
             if let Err(reason) = keys {

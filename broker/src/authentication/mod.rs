@@ -5,7 +5,7 @@
 //! | [`frames`], [`step`], [`wire`] | frame handling for the state machine |
 //! | [`accounts`] | the users, tokens and keys that this node knows |
 //! | [`password`] | password checks for HTTP |
-//! | [`settings`], [`oauth`], [`jaas_file`] | listener configuration |
+//! | [`settings`], [`oauth`], [`jaas_file`], [`error`] | listener configuration |
 //! | [`key_source`], [`jwks_location`] | an identity provider's keys |
 //! | [`audit`] | logging and metrics |
 //! | [`periodic`] | periodic tasks |
@@ -15,6 +15,7 @@
 
 mod accounts;
 mod audit;
+mod error;
 mod frames;
 pub(crate) mod jaas_file;
 mod jwks_location;
@@ -94,7 +95,7 @@ impl SaslSettings {
         }
         let general = Settings::general(&listeners.primary().properties);
         for key in [INITIAL_USERS, TOKEN_KEY].into_iter().filter(|_| !sasl.is_empty()) {
-            general.secret(key).map_err(invalid)?;
+            general.secret(key).map_err(|error| invalid(error.to_string()))?;
         }
         let initial_users = InitialUser::parse_list(&configs.static_text(INITIAL_USERS))
             .map_err(|error| invalid(format!("--add-scram ({INITIAL_USERS}): {error}")))?;

@@ -7,6 +7,7 @@ use security::sasl::jaas::Entry;
 use security::sasl::oauth::{Expected, TokenError, Unsecured};
 use transport::Properties;
 
+use super::error::SaslConfigError;
 use super::key_source::{KeySource, URL};
 use super::settings::{HANDLER, Settings};
 use crate::config::list_items;
@@ -23,7 +24,7 @@ impl Validator {
     pub(super) fn from_settings(
         settings: &Settings<'_>,
         jaas: Option<&Entry>,
-    ) -> Result<Self, String> {
+    ) -> Result<Self, SaslConfigError> {
         let validators = ["DefaultJwtValidator", "BrokerJwtValidator"];
         settings.class("sasl.oauthbearer.jwt.validator.class", &validators)?;
         let options = jaas.map(|entry| entry.options.clone()).unwrap_or_default();
@@ -50,7 +51,7 @@ impl Validator {
             None => options.keys().any(|key| key.starts_with("unsecured")),
         };
         if !is_explicit || expected.issuer.is_some() || !expected.audiences.is_empty() {
-            return Err(format!("OAUTHBEARER needs {URL}, to check the signatures of tokens"));
+            return Err(SaslConfigError::MissingJwksUrl);
         }
         tracing::warn!(
             "OAUTHBEARER accepts unsigned tokens: any client can authenticate as any user"
@@ -72,14 +73,13 @@ impl Validator {
     }
 }
 
-fn unsecured(options: &Properties) -> Result<Unsecured, String> {
+fn unsecured(options: &Properties) -> Result<Unsecured, SaslConfigError> {
     let option = |name: &str, default: &str| {
         let value = options.get(&format!("unsecuredValidator{name}")).map(|value| value.trim());
         value.filter(|value| !value.is_empty()).unwrap_or(default).to_owned()
     };
-    let skew: u32 = option("AllowableClockSkewMs", "0")
-        .parse()
-        .map_err(|_| "unsecuredValidatorAllowableClockSkewMs must be a non-negative number")?;
+    let skew: u32 =
+        option("AllowableClockSkewMs", "0").parse().map_err(|_| SaslConfigError::ClockSkew)?;
     Ok(Unsecured {
         subject_claim: option("PrincipalClaimName", "sub"),
         scope_claim: option("ScopeClaimName", "scope"),

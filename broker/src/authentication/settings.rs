@@ -5,8 +5,9 @@ use std::time::Duration;
 
 use security::sasl::jaas::{self, Entry};
 use security::sasl::{Mechanism, plain};
-use transport::{Properties, SecurityProtocol, kerberos};
+use transport::{Properties, SecurityProtocol, SettingsError, kerberos};
 
+use super::error::SaslConfigError;
 use super::oauth::Validator;
 use crate::config::{broker_configs, list_items};
 
@@ -46,7 +47,7 @@ impl ListenerSasl {
         protocol: SecurityProtocol,
         properties: &Properties,
         is_inter_node: bool,
-    ) -> Result<Option<Self>, String> {
+    ) -> Result<Option<Self>, SaslConfigError> {
         let general = Settings::general(properties);
         if protocol != SecurityProtocol::Plaintext {
             general.class("principal.builder.class", &["DefaultKafkaPrincipalBuilder"])?;
@@ -65,18 +66,21 @@ impl ListenerSasl {
         }
         if login.mechanisms.is_empty() {
             let kerberos = kerberos::MISSING.unwrap_or(NO_KEYTAB);
-            return Err(format!(
-                "sasl.enabled.mechanisms is `{enabled}`: enable PLAIN, SCRAM-SHA-256, SCRAM-SHA-512 or OAUTHBEARER; {kerberos}"
-            ));
+            return Err(SaslConfigError::NoMechanism { enabled: enabled.to_owned(), kerberos });
         }
         Ok(Some(login))
     }
 
-    fn enable(&mut self, mechanism: Mechanism, properties: &Properties) -> Result<(), String> {
+    fn enable(
+        &mut self,
+        mechanism: Mechanism,
+        properties: &Properties,
+    ) -> Result<(), SaslConfigError> {
         let prefix = format!("{}.", mechanism.name().to_ascii_lowercase());
         let key = format!("{prefix}sasl.jaas.config");
         let text = Settings::general(properties).secret(&key)?;
-        let jaas = text.map(jaas::parse).transpose().map_err(|error| format!("{key}: {error}"))?;
+        let jaas =
+            text.map(jaas::parse).transpose().map_err(|error| SettingsError::new(&key, error))?;
         // GSSAPI is Kafka's default, so it is often listed unintentionally.
         let has_options = jaas.as_ref().is_some_and(|entry| !entry.options.is_empty());
         let missing = kerberos::MISSING.or((!has_options).then_some(NO_KEYTAB));
@@ -86,27 +90,20 @@ impl ListenerSasl {
         }
         let module = login_module(mechanism);
         if jaas.as_ref().is_some_and(|entry| entry.module != module) {
-            return Err(format!(
-                "{key}: the login module must be {module}: Java classes are not loaded"
-            ));
+            return Err(SaslConfigError::LoginModule { key, module });
         }
         let settings = Settings { properties, prefix };
         settings.class(HANDLER, HANDLERS)?;
         match (mechanism, &jaas) {
             (Mechanism::Plain, Some(entry)) => self.plain_users = plain::Users::of(entry),
-            (Mechanism::Plain, None) => {
-                return Err(format!(
-                    "PLAIN has no users: name them in listener.name.<listener>.{key}"
-                ));
-            }
+            (Mechanism::Plain, None) => return Err(SaslConfigError::NoPlainUsers { key }),
             (Mechanism::OauthBearer, _) => {
                 self.oauth = Some(Validator::from_settings(&settings, jaas.as_ref())?);
             }
             (Mechanism::Gssapi, Some(entry)) => {
                 let rules = settings.text("sasl.kerberos.principal.to.local.rules");
                 let rules: Vec<&str> = list_items(rules.unwrap_or_default()).collect();
-                let acceptor = kerberos::Acceptor::new(&entry.options, &rules);
-                self.kerberos = Some(acceptor.map_err(|error| error.to_string())?);
+                self.kerberos = Some(kerberos::Acceptor::new(&entry.options, &rules)?);
             }
             _ => {}
         }
@@ -159,24 +156,25 @@ impl<'a> Settings<'a> {
     }
 
     /// Reads a secret. Rejects an unresolved reference, which would be a guessable password.
-    pub(super) fn secret(&self, key: &str) -> Result<Option<&'a str>, String> {
+    pub(super) fn secret(&self, key: &str) -> Result<Option<&'a str>, SaslConfigError> {
         match (self.text(key), self.text("config.providers")) {
-            (Some(value), Some(_)) if value.contains("${") => Err(format!(
-                "{key} refers to a config provider, and none is loaded: use a literal value"
-            )),
+            (Some(value), Some(_)) if value.contains("${") => {
+                Err(SaslConfigError::ConfigProvider { key: key.to_owned() })
+            }
             (value, _) => Ok(value),
         }
     }
 
     /// Returns the simple name of the known Kafka class that `key` selects.
-    pub(super) fn class(&self, key: &str, supported: &[&str]) -> Result<Option<&'a str>, String> {
+    pub(super) fn class(
+        &self,
+        key: &str,
+        supported: &[&str],
+    ) -> Result<Option<&'a str>, SaslConfigError> {
         let Some(class) = self.text(key) else { return Ok(None) };
         let name = class.strip_prefix("org.apache.kafka.").and_then(|rest| rest.rsplit('.').next());
         name.filter(|name| supported.contains(name)).map(Some).ok_or_else(|| {
-            format!(
-                "{key} is {class}: Java classes are not loaded, and ignoring this one could admit \
-             clients that it would reject"
-            )
+            SaslConfigError::UnknownClass { key: key.to_owned(), class: class.to_owned() }
         })
     }
 }

@@ -2,11 +2,20 @@
 
 use transport::{ClientSecurity, Properties, SecurityProtocol, SettingsError};
 
+/// Invalid settings for connections to other nodes.
+#[derive(Debug, Clone, thiserror::Error)]
+#[error("connections to the listener {name} of other nodes{hint}: {error}")]
+pub(crate) struct LinkError {
+    name: String,
+    hint: String,
+    error: SettingsError,
+}
+
 /// How this node secures its connections to one listener of the others. The default is plain text.
 #[derive(Debug, Clone)]
 pub(crate) struct LinkSecurity {
     /// An error prevents connections, but a single node can still start.
-    pub(crate) client: Result<ClientSecurity, String>,
+    pub(crate) client: Result<ClientSecurity, LinkError>,
     /// `ssl.allow.plaintext`: falls back to plaintext for nodes that do not use TLS yet.
     pub(super) allows_plaintext: bool,
 }
@@ -28,14 +37,11 @@ impl LinkSecurity {
         let client = ClientSecurity::from_properties(&as_client(protocol, listener, mechanism_key));
         let hint =
             if protocol.has_sasl() { format!(" (see {mechanism_key})") } else { String::new() };
-        let describe_error = |error: SettingsError| {
-            format!("connections to the listener {name} of other nodes{hint}: {error}")
-        };
         let allows_plaintext = listener.get("ssl.allow.plaintext");
         let allows_plaintext =
             allows_plaintext.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"));
         Self {
-            client: client.map_err(describe_error),
+            client: client.map_err(|error| LinkError { name: name.to_owned(), hint, error }),
             allows_plaintext: allows_plaintext && protocol == SecurityProtocol::Ssl,
         }
     }
@@ -69,7 +75,7 @@ mod tests {
         let client_security = |listener: &Properties| {
             LinkSecurity::new(("INSIDE", SecurityProtocol::SaslPlaintext), listener, key).client
         };
-        assert!(client_security(&listener).unwrap_err().contains(key));
+        assert!(client_security(&listener).unwrap_err().to_string().contains(key));
         listener.insert(key.to_owned(), "PLAIN".to_owned());
         assert_eq!(client_security(&listener).unwrap().protocol(), SecurityProtocol::SaslPlaintext);
     }

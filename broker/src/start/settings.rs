@@ -52,7 +52,7 @@ pub(super) fn check_links(
         Some(reason) if is_standalone => {
             tracing::warn!("no other node can join this one: {reason}");
         }
-        Some(reason) => return Err(PropertiesError(vec![reason.clone()])),
+        Some(reason) => return Err(PropertiesError(vec![reason.to_string()])),
         None => {}
     }
     Ok(())

@@ -1,7 +1,7 @@
 use super::*;
 
 /// Properties with `|` between them.
-fn login(lines: &str) -> Result<Option<ListenerSasl>, String> {
+fn login(lines: &str) -> Result<Option<ListenerSasl>, SaslConfigError> {
     let pairs = lines.split('|').filter_map(|line| line.split_once('='));
     let properties = pairs.map(|(key, value)| (key.to_owned(), value.to_owned())).collect();
     ListenerSasl::from_properties(SecurityProtocol::SaslSsl, &properties, false)
@@ -33,7 +33,7 @@ fn unsupported_settings_fail_startup() {
         (format!("{unsecured}|sasl.oauthbearer.expected.issuer=idp"), "jwks.endpoint.url"),
         (format!("{unsecured}|sasl.oauthbearer.jwks.endpoint.url=ftp://hush"), "https"),
     ] {
-        let error = login(&properties).unwrap_err();
+        let error = login(&properties).unwrap_err().to_string();
         assert!(error.contains(expected) && !error.contains("hush"), "{error}");
     }
 }
