@@ -11,7 +11,7 @@ use protocol::messages::{
     CreateTopicsRequest, StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse,
 };
 use protocol::{ApiKey, ErrorCode, Str};
-use quorum::controller::{MAX_PARTITIONS_PER_REQUEST, check_topic_name};
+use quorum::controller::{MAX_PARTITIONS_PER_REQUEST, NameError, check_topic_name};
 
 use super::metadata::with_defaults;
 use super::rules::Access;
@@ -27,6 +27,21 @@ const CREATE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Maximum unauthorized topics listed in the response.
 const MAX_DENIED_NAMES: usize = 20;
 
+/// A topic of the topology is invalid or cannot be created.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum TopicError {
+    #[error("A topic of the topology: {0}")]
+    Name(NameError),
+    #[error("A topology can't use the internal broker topic {0}.")]
+    Internal(Str),
+    #[error("Unauthorized to CREATE on topics {topics}.")]
+    Unauthorized { topics: String },
+    #[error("They are not created yet: {0}")]
+    NoController(to_controller::NoController),
+    #[error("Topic {name} cannot be created: {reason}")]
+    Rejected { name: Str, reason: Str },
+}
+
 pub(crate) async fn handle(
     broker: &Arc<Broker>,
     ctx: &RequestContext,
@@ -38,7 +53,8 @@ pub(crate) async fn handle(
         return StreamsAnswer::refused(ErrorCode::UNSUPPORTED_VERSION, reason).response;
     }
     if let Err(reason) = request.topology.iter().try_for_each(check_names) {
-        return StreamsAnswer::refused(ErrorCode::STREAMS_INVALID_TOPOLOGY, reason).response;
+        return StreamsAnswer::refused(ErrorCode::STREAMS_INVALID_TOPOLOGY, reason.to_string())
+            .response;
     }
     planted!(RevocationNotAwaited, mut request => request.active_tasks = Some(vec![]));
     let heartbeat = StreamsHeartbeat {
@@ -61,11 +77,11 @@ pub(crate) async fn handle(
     response
 }
 
-pub(crate) fn check_names(topology: &Topology) -> Result<(), String> {
+pub(crate) fn check_names(topology: &Topology) -> Result<(), TopicError> {
     for name in topic_names(topology) {
-        check_topic_name(name).map_err(|reason| format!("A topic of the topology: {reason}"))?;
+        check_topic_name(name).map_err(TopicError::Name)?;
         if is_internal(name) {
-            return Err(format!("A topology can't use the internal broker topic {name}."));
+            return Err(TopicError::Internal(name.clone()));
         }
     }
     Ok(())
@@ -85,7 +101,7 @@ fn authorize_creation(
     broker: &Broker,
     ctx: &RequestContext,
     missing: &[InternalTopic],
-) -> Result<(), String> {
+) -> Result<(), TopicError> {
     let Some(access) = Access::for_request(broker, ctx, ApiKey::StreamsGroupHeartbeat) else {
         return Ok(());
     };
@@ -93,7 +109,7 @@ fn authorize_creation(
     let denied = names().filter(|name| access.require_to_create(name).is_err());
     let denied: Vec<_> = denied.take(MAX_DENIED_NAMES).map(Str::as_str).collect();
     if !denied.is_empty() {
-        return Err(format!("Unauthorized to CREATE on topics {}.", denied.join(", ")));
+        return Err(TopicError::Unauthorized { topics: denied.join(", ") });
     }
     access.log_topics(names());
     Ok(())
@@ -104,7 +120,7 @@ async fn create(
     broker: &Arc<Broker>,
     ctx: &RequestContext,
     missing: &[InternalTopic],
-) -> Result<(), String> {
+) -> Result<(), TopicError> {
     authorize_creation(broker, ctx, missing)?;
     let (mut topics, mut partitions) = (Vec::new(), 0);
     // Later heartbeats create the topics that exceed the request limit.
@@ -118,7 +134,7 @@ async fn create(
     let timeout_ms = CREATE_TIMEOUT.as_millis() as i32;
     let request = CreateTopicsRequest { topics, timeout_ms, ..Default::default() };
     let response = to_controller::call(&broker.cluster, &request, CREATE_TIMEOUT).await;
-    let response = response.map_err(|error| format!("They are not created yet: {error}"))?;
+    let response = response.map_err(TopicError::NoController)?;
     // Another member's heartbeat may have been faster.
     let success_codes = [ErrorCode::NONE.0, ErrorCode::TOPIC_ALREADY_EXISTS.0];
     match response.topics.into_iter().find(|topic| !success_codes.contains(&topic.error_code)) {
@@ -126,7 +142,7 @@ async fn create(
         Some(topic) => {
             let reason =
                 topic.error_message.unwrap_or(ErrorCode(topic.error_code).message().into());
-            Err(format!("Topic {} cannot be created: {reason}", topic.name))
+            Err(TopicError::Rejected { name: topic.name, reason })
         }
     }
 }

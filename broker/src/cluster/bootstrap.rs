@@ -145,9 +145,18 @@ fn partition(response: &DescribeQuorumResponse) -> Option<&Quorum> {
     response.topics.first().and_then(|topic| topic.partitions.first())
 }
 
+/// Failure to learn the voters from a server.
+#[derive(Debug, thiserror::Error)]
+enum DiscoveryError {
+    #[error(transparent)]
+    Peer(#[from] PeerError),
+    #[error("it names no voters")]
+    NoVoters,
+}
+
 /// Fetches the voters and their addresses.
-async fn voters(peers: &Peers, server: i32) -> Result<Vec<(i32, String, u16)>, String> {
-    let response = describe(peers, server, TIMEOUT).await.map_err(|error| error.to_string())?;
+async fn voters(peers: &Peers, server: i32) -> Result<Vec<(i32, String, u16)>, DiscoveryError> {
+    let response = describe(peers, server, TIMEOUT).await?;
     let voters = partition(&response).map_or(&[][..], |partition| &partition.current_voters);
     let is_voter = |id: i32| voters.iter().any(|voter| voter.replica_id == id);
     let nodes = response.nodes.iter().filter(|node| is_voter(node.node_id));
@@ -157,7 +166,7 @@ async fn voters(peers: &Peers, server: i32) -> Result<Vec<(i32, String, u16)>, S
     });
     let addresses: Vec<_> = addresses.collect();
     if addresses.is_empty() {
-        return Err("it names no voters".to_owned());
+        return Err(DiscoveryError::NoVoters);
     }
     Ok(addresses)
 }

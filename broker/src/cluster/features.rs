@@ -15,6 +15,15 @@ use super::{Cluster, to_controller};
 const UPGRADE: i8 = 1;
 const TIMEOUT: Duration = Duration::from_secs(30);
 
+/// Failure to raise the feature levels.
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum RaiseError {
+    #[error(transparent)]
+    NoController(#[from] to_controller::NoController),
+    #[error("{}", .message.as_deref().unwrap_or(.code.message()))]
+    Rejected { code: ErrorCode, message: Option<Str> },
+}
+
 /// Returns the upgradable features and their maximum levels.
 fn upgradable(image: &MetadataImage) -> Vec<(&'static str, i16)> {
     let lower = SUPPORTED.iter().filter(|feature| image.feature_level(feature.name) < feature.max);
@@ -25,7 +34,7 @@ fn upgradable(image: &MetadataImage) -> Vec<(&'static str, i16)> {
 ///
 /// # Errors
 /// If a node does not support a level, or there is no active controller.
-pub(crate) async fn raise(cluster: &Cluster) -> Result<Vec<(&'static str, i16)>, String> {
+pub(crate) async fn raise(cluster: &Cluster) -> Result<Vec<(&'static str, i16)>, RaiseError> {
     let raised = upgradable(&cluster.image());
     if raised.is_empty() {
         return Ok(raised);
@@ -41,12 +50,9 @@ pub(crate) async fn raise(cluster: &Cluster) -> Result<Vec<(&'static str, i16)>,
         feature_updates: raised.iter().map(update).collect(),
         ..Default::default()
     };
-    let response = to_controller::call(cluster, &request, TIMEOUT).await;
-    let response = response.map_err(|error| error.to_string())?;
+    let response = to_controller::call(cluster, &request, TIMEOUT).await?;
     match ErrorCode(response.error_code) {
         ErrorCode::NONE => Ok(raised),
-        code => Err(response
-            .error_message
-            .map_or(code.message().to_owned(), |reason| reason.to_string())),
+        code => Err(RaiseError::Rejected { code, message: response.error_message }),
     }
 }

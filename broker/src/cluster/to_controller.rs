@@ -14,8 +14,9 @@ use thiserror::Error;
 use tokio::time::Instant;
 
 use super::Cluster;
-use crate::peers::Channel;
+use crate::peers::{Channel, PeerError};
 use crate::replication::alter_partition;
+use crate::session::CloseReason;
 
 const BACKOFF: Duration = Duration::from_millis(50);
 /// Timeout per attempt, in case the controller hangs.
@@ -24,7 +25,22 @@ const ATTEMPT_TIMEOUT: Duration = Duration::from_secs(5);
 /// No active controller answered in time.
 #[derive(Debug, Error)]
 #[error("no active controller has answered: {0}")]
-pub(crate) struct NoController(String);
+pub(crate) struct NoController(AttemptError);
+
+/// Failure of one attempt to reach the active controller.
+#[derive(Debug, Error)]
+enum AttemptError {
+    #[error("the metadata quorum has no leader")]
+    NoLeader,
+    #[error("the request timed out")]
+    TimedOut,
+    #[error("{}", ErrorCode::NOT_CONTROLLER.message())]
+    NotController,
+    #[error(transparent)]
+    Local(CloseReason),
+    #[error(transparent)]
+    Peer(PeerError),
+}
 
 /// A request that the active controller answers.
 pub(crate) trait ControllerRequest: Request {
@@ -74,7 +90,7 @@ pub(crate) async fn call<R: ControllerRequest>(
     loop {
         let reason = match attempt(cluster, request, deadline).await {
             Ok(response) if R::error_code(&response) == ErrorCode::NOT_CONTROLLER.0 => {
-                ErrorCode::NOT_CONTROLLER.message().to_owned()
+                AttemptError::NotController
             }
             Ok(response) => return Ok(response),
             Err(reason) => reason,
@@ -90,19 +106,19 @@ async fn attempt<R: ControllerRequest>(
     cluster: &Cluster,
     request: &R,
     deadline: Instant,
-) -> Result<R::Response, String> {
+) -> Result<R::Response, AttemptError> {
     let remaining = deadline.saturating_duration_since(Instant::now()).min(ATTEMPT_TIMEOUT);
     match cluster.quorum.leader().node_id {
-        None => Err("the metadata quorum has no leader".to_owned()),
+        None => Err(AttemptError::NoLeader),
         Some(node) if node == cluster.node_id => {
             let response = cluster.call_local(R::VERSION, request);
             let response = tokio::time::timeout(remaining, response).await;
-            response.map_err(|_| "the request timed out".to_owned())?.map_err(|e| e.to_string())
+            response.map_err(|_| AttemptError::TimedOut)?.map_err(AttemptError::Local)
         }
         Some(node) => {
             let response =
                 cluster.controllers.call(node, R::CHANNEL, R::VERSION, request, remaining).await;
-            response.map_err(|e| e.to_string())
+            response.map_err(AttemptError::Peer)
         }
     }
 }

@@ -25,5 +25,6 @@ pub(super) async fn get(safety: &Safety) -> Result<FeaturesResponse, NotActive> 
 /// support one.
 pub(super) async fn raise(safety: &Safety) -> Result<(), ActionError> {
     confirm_active(safety).await?;
-    features::raise(&safety.cluster).await.map(drop).map_err(ActionError::Conflict)
+    let raised = features::raise(&safety.cluster).await;
+    raised.map(drop).map_err(|error| ActionError::Conflict(error.to_string()))
 }

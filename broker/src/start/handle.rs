@@ -79,7 +79,8 @@ impl BrokerHandle {
     /// # Errors
     /// If a node does not support a level, or there is no active controller.
     pub async fn raise_features(&self) -> Result<(), String> {
-        for (feature, level) in features::raise(&self.broker.cluster).await? {
+        let raised = features::raise(&self.broker.cluster).await;
+        for (feature, level) in raised.map_err(|error| error.to_string())? {
             tracing::info!(feature, level, "raised a feature level");
         }
         Ok(())

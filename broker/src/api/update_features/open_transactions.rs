@@ -12,7 +12,7 @@ use transactions::TRANSACTIONS_TOPIC;
 use transactions::transaction::State;
 
 use crate::cluster::Cluster;
-use crate::peers::Channel;
+use crate::peers::{Channel, PeerError};
 use crate::transactions::TransactionCoordinator;
 
 const VERSION: i16 = 1;
@@ -20,6 +20,15 @@ const VERSION: i16 = 1;
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(3);
 /// Maximum transactional ids listed in the error. The rest are only counted.
 const MAX_LISTED: usize = 5;
+
+/// Failure to list a broker's open transactions.
+#[derive(Debug, thiserror::Error)]
+enum ListError {
+    #[error("cannot list open transactions on broker {0}: {1}")]
+    Peer(i32, PeerError),
+    #[error("cannot list open transactions on broker {}: {}", .0, .1.message())]
+    Rejected(i32, ErrorCode),
+}
 
 /// Returns an error if a transaction is open or a coordinator does not respond. Transactions that
 /// start later are aborted once their coordinator sees the feature disabled.
@@ -41,9 +50,9 @@ pub(super) async fn check(
     let results =
         join_all(leaders.into_iter().map(|leader| list_open_on(cluster, transactions, leader)))
             .await;
-    match results.into_iter().collect::<Result<Vec<_>, String>>() {
+    match results.into_iter().collect::<Result<Vec<_>, _>>() {
         Ok(open) => describe_open(open.concat()),
-        Err(reason) => Some(reason),
+        Err(error) => Some(error.to_string()),
     }
 }
 
@@ -52,23 +61,21 @@ async fn list_open_on(
     cluster: &Cluster,
     transactions: &TransactionCoordinator,
     node: i32,
-) -> Result<Vec<Str>, String> {
+) -> Result<Vec<Str>, ListError> {
     let states = (0..).map_while(State::from_id).filter(|state| !state.is_idle());
     let request = ListTransactionsRequest {
         state_filters: states.map(|state| state.name().into()).collect(),
         ..Default::default()
     };
-    let unknown =
-        |reason: String| format!("cannot list open transactions on broker {node}: {reason}");
     let listed = if node == cluster.node_id {
         transactions.list(&request, |_| true)
     } else {
         let response =
             cluster.peers.call(node, Channel::Control, VERSION, &request, REQUEST_TIMEOUT);
-        let response = response.await.map_err(|error| unknown(error.to_string()))?;
+        let response = response.await.map_err(|error| ListError::Peer(node, error))?;
         ErrorCode(response.error_code).ok().map(|()| response.transaction_states)
     };
-    let listed = listed.map_err(|code| unknown(code.message().to_owned()))?;
+    let listed = listed.map_err(|code| ListError::Rejected(node, code))?;
     Ok(listed.into_iter().map(|transaction| transaction.transactional_id).collect())
 }
 
