@@ -23,6 +23,7 @@ pub(super) const MAX_PROPOSED: usize = 10_000;
 pub(super) enum ActionError {
     /// This node is not the active controller.
     NotActive(Option<i32>),
+    BadRequest(String),
     Conflict(String),
     NotFound(String),
 }

@@ -12,9 +12,8 @@ use serde::{Deserialize, Serialize};
 
 use super::access::{Access, admit};
 use super::actions::{self, ActionError};
-use super::queries::{self, NotActive};
 use super::responses::Message;
-use super::{Safety, Slot, bandwidth, features};
+use super::{Safety, Slot, bandwidth, features, queries};
 
 const CLUSTER_ID: HeaderName = HeaderName::from_static("vltava-cluster-id");
 /// This node's committed metadata offset.
@@ -25,6 +24,7 @@ const MAX_BROKERS: usize = 1_000;
 const MAX_REPLICAS: usize = 1_000;
 
 type SlotState = State<Arc<Slot>>;
+type Reply = Result<Response, ActionError>;
 
 fn routes() -> Router<Arc<Slot>> {
     Router::new()
@@ -81,15 +81,14 @@ struct BandwidthQuery {
 }
 
 impl BrokersQuery {
-    fn ids(&self) -> Result<Vec<i32>, Box<Response>> {
+    fn ids(&self) -> Result<Vec<i32>, ActionError> {
         let ids: Result<Vec<i32>, _> =
             self.brokers.split(',').map(|id| id.trim().parse::<i32>()).collect();
         match ids {
             Ok(ids) if ids.len() <= MAX_BROKERS && ids.iter().all(|id| *id >= 0) => Ok(ids),
-            _ => Err(Box::new(message(
-                StatusCode::BAD_REQUEST,
-                format!("brokers={}: expected comma-separated node ids", self.brokers),
-                None,
+            _ => Err(ActionError::BadRequest(format!(
+                "brokers={}: expected comma-separated node ids",
+                self.brokers
             ))),
         }
     }
@@ -104,137 +103,111 @@ pub(super) fn not_active(controller: Option<i32>) -> Response {
     message(StatusCode::SERVICE_UNAVAILABLE, text.to_owned(), controller)
 }
 
-fn query_response<T: Serialize>(result: Result<T, NotActive>) -> Response {
-    match result {
-        Ok(result) => Json(result).into_response(),
-        Err(NotActive(controller)) => not_active(controller),
+impl IntoResponse for ActionError {
+    fn into_response(self) -> Response {
+        match self {
+            Self::NotActive(controller) => not_active(controller),
+            Self::BadRequest(reason) => message(StatusCode::BAD_REQUEST, reason, None),
+            Self::Conflict(reason) => message(StatusCode::CONFLICT, reason, None),
+            Self::NotFound(reason) => message(StatusCode::NOT_FOUND, reason, None),
+        }
     }
 }
 
-fn action_response<T: Serialize>(result: Result<T, ActionError>) -> Response {
-    match result {
-        Ok(result) => Json(result).into_response(),
-        Err(ActionError::NotActive(controller)) => not_active(controller),
-        Err(ActionError::Conflict(reason)) => message(StatusCode::CONFLICT, reason, None),
-        Err(ActionError::NotFound(reason)) => message(StatusCode::NOT_FOUND, reason, None),
-    }
+fn respond(result: Result<impl Serialize, impl Into<ActionError>>) -> Reply {
+    result.map(|body| Json(body).into_response()).map_err(Into::into)
 }
 
 /// The broker, once it serves.
-fn require_ready(slot: &Slot) -> Result<Arc<Safety>, Box<Response>> {
-    slot.get().ok_or_else(|| Box::new(not_active(None)))
+fn require_ready(slot: &Slot) -> Result<Arc<Safety>, ActionError> {
+    slot.get().ok_or(ActionError::NotActive(None))
 }
 
-/// Runs `$body` with the broker and the ids of the query.
-macro_rules! with_brokers {
-    ($slot:ident, $query:ident, |$safety:ident, $ids:ident| $body:expr) => {{
-        let ($safety, $ids) = match (require_ready(&$slot), $query.ids()) {
-            (Ok(safety), Ok(ids)) => (safety, ids),
-            (Err(response), _) | (_, Err(response)) => return *response,
-        };
-        $body
-    }};
+async fn restart(State(slot): SlotState, Query(query): Query<BrokersQuery>) -> Reply {
+    let safety = require_ready(&slot)?;
+    let ids = query.ids()?;
+    respond(queries::restart(&safety, ids).await)
 }
 
-async fn restart(State(slot): SlotState, Query(query): Query<BrokersQuery>) -> Response {
-    with_brokers!(slot, query, |safety, ids| query_response(queries::restart(&safety, ids).await))
+async fn replicas(State(slot): SlotState, Query(query): Query<BrokersQuery>) -> Reply {
+    let safety = require_ready(&slot)?;
+    let ids = query.ids()?;
+    respond(queries::replicas(&safety, &ids).await)
 }
 
-async fn replicas(State(slot): SlotState, Query(query): Query<BrokersQuery>) -> Response {
-    with_brokers!(slot, query, |safety, ids| query_response(queries::replicas(&safety, &ids).await))
+async fn quorum(State(slot): SlotState) -> Reply {
+    let safety = require_ready(&slot)?;
+    respond(queries::quorum(&safety).await)
 }
 
-async fn quorum(State(slot): SlotState) -> Response {
-    match require_ready(&slot) {
-        Ok(safety) => query_response(queries::quorum(&safety).await),
-        Err(response) => *response,
-    }
+async fn drain(State(slot): SlotState, Query(query): Query<BrokersQuery>) -> Reply {
+    let safety = require_ready(&slot)?;
+    let ids = query.ids()?;
+    respond(actions::drain(&safety, ids).await)
 }
 
-async fn drain(State(slot): SlotState, Query(query): Query<BrokersQuery>) -> Response {
-    with_brokers!(slot, query, |safety, ids| action_response(actions::drain(&safety, ids).await))
+async fn evacuate(State(slot): SlotState, Query(query): Query<BrokersQuery>) -> Reply {
+    let safety = require_ready(&slot)?;
+    let ids = query.ids()?;
+    respond(actions::evacuate_brokers(&safety, &ids).await)
 }
 
-async fn evacuate(State(slot): SlotState, Query(query): Query<BrokersQuery>) -> Response {
-    with_brokers!(slot, query, |safety, ids| action_response(
-        actions::evacuate_brokers(&safety, &ids).await
-    ))
+async fn spread(State(slot): SlotState) -> Reply {
+    let safety = require_ready(&slot)?;
+    respond(actions::rebalance(&safety).await)
 }
 
-async fn spread(State(slot): SlotState) -> Response {
-    match require_ready(&slot) {
-        Ok(safety) => action_response(actions::rebalance(&safety).await),
-        Err(response) => *response,
-    }
+async fn proposal(State(slot): SlotState) -> Reply {
+    let safety = require_ready(&slot)?;
+    respond(queries::proposal(&safety).await)
 }
 
-async fn proposal(State(slot): SlotState) -> Response {
-    match require_ready(&slot) {
-        Ok(safety) => query_response(queries::proposal(&safety).await),
-        Err(response) => *response,
-    }
+async fn get_bandwidth(State(slot): SlotState) -> Reply {
+    let safety = require_ready(&slot)?;
+    respond(bandwidth::get(&safety).await)
 }
 
-async fn get_bandwidth(State(slot): SlotState) -> Response {
-    match require_ready(&slot) {
-        Ok(safety) => query_response(bandwidth::get(&safety).await),
-        Err(response) => *response,
-    }
-}
-
-async fn limit_bandwidth(State(slot): SlotState, Query(limit): Query<BandwidthQuery>) -> Response {
+async fn limit_bandwidth(State(slot): SlotState, Query(limit): Query<BandwidthQuery>) -> Reply {
     if limit.bytes_per_second.is_some_and(|rate| rate < 1) {
         let text = "bytesPerSecond must be at least 1; omit it for no limit".to_owned();
-        return message(StatusCode::BAD_REQUEST, text, None);
+        return Err(ActionError::BadRequest(text));
     }
-    match require_ready(&slot) {
-        Ok(safety) => action_response(bandwidth::limit(&safety, limit.bytes_per_second).await),
-        Err(response) => *response,
-    }
+    let safety = require_ready(&slot)?;
+    respond(bandwidth::limit(&safety, limit.bytes_per_second).await)
 }
 
-async fn feature_levels(State(slot): SlotState) -> Response {
-    match require_ready(&slot) {
-        Ok(safety) => query_response(features::get(&safety).await),
-        Err(response) => *response,
-    }
+async fn feature_levels(State(slot): SlotState) -> Reply {
+    let safety = require_ready(&slot)?;
+    respond(features::get(&safety).await)
 }
 
-async fn raise_features(State(slot): SlotState) -> Response {
-    match require_ready(&slot) {
-        Ok(safety) => action_response(features::raise(&safety).await),
-        Err(response) => *response,
-    }
+async fn raise_features(State(slot): SlotState) -> Reply {
+    let safety = require_ready(&slot)?;
+    respond(features::raise(&safety).await)
 }
 
-async fn resize(State(slot): SlotState, Query(query): Query<ResizeQuery>) -> Response {
+async fn resize(State(slot): SlotState, Query(query): Query<ResizeQuery>) -> Reply {
     if !(1..=MAX_REPLICAS).contains(&query.replicas) {
         let text = format!("replicas={}: write 1 to {MAX_REPLICAS}", query.replicas);
-        return message(StatusCode::BAD_REQUEST, text, None);
+        return Err(ActionError::BadRequest(text));
     }
-    match require_ready(&slot) {
-        Ok(safety) => {
-            action_response(actions::resize_topic(&safety, &query.topic, query.replicas).await)
-        }
-        Err(response) => *response,
-    }
+    let safety = require_ready(&slot)?;
+    respond(actions::resize_topic(&safety, &query.topic, query.replicas).await)
 }
 
-async fn stop_moves(State(slot): SlotState, Query(query): Query<BrokersQuery>) -> Response {
-    with_brokers!(slot, query, |safety, ids| action_response(
-        actions::stop_moves(&safety, &ids).await
-    ))
+async fn stop_moves(State(slot): SlotState, Query(query): Query<BrokersQuery>) -> Reply {
+    let safety = require_ready(&slot)?;
+    let ids = query.ids()?;
+    respond(actions::stop_moves(&safety, &ids).await)
 }
 
-async fn unregister(State(slot): SlotState, Query(query): Query<BrokersQuery>) -> Response {
-    with_brokers!(slot, query, |safety, ids| match ids.as_slice() {
-        [id] => action_response(actions::unregister(&safety, *id).await),
-        _ => message(
-            StatusCode::BAD_REQUEST,
-            "specify exactly one broker as broker=N".to_owned(),
-            None
-        ),
-    })
+async fn unregister(State(slot): SlotState, Query(query): Query<BrokersQuery>) -> Reply {
+    let safety = require_ready(&slot)?;
+    let ids = query.ids()?;
+    match ids.as_slice() {
+        [id] => respond(actions::unregister(&safety, *id).await),
+        _ => Err(ActionError::BadRequest("specify exactly one broker as broker=N".to_owned())),
+    }
 }
 
 #[cfg(test)]
