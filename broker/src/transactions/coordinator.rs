@@ -51,6 +51,9 @@ pub(super) struct ActiveCoordinator {
     wake_at: watch::Sender<u64>,
 }
 
+/// A queued request must expire before a broker's call times out, so that the broker retries it.
+const MAX_QUEUE_WAIT_MS: u64 = 1_000;
+
 /// Handling of a request whose transactional id is completing a transaction or has a pending write.
 #[derive(Debug, Clone, Copy)]
 pub(crate) enum WhenBusy {
@@ -206,7 +209,7 @@ impl TransactionCoordinator {
         when_busy: WhenBusy,
     ) -> Result<(), ErrorCode> {
         let max_wait_ms = match when_busy {
-            WhenBusy::Wait => self.inner.max_add_wait_ms,
+            WhenBusy::Wait => self.inner.max_add_wait_ms.min(MAX_QUEUE_WAIT_MS),
             WhenBusy::Reject => 0,
         };
         let request = AddPartitions { producer, partitions, version, max_wait_ms };

@@ -6,7 +6,8 @@
 //! backs off. Here the requests are queued, and then applied together in one record.
 //!
 //! The queue is drained in the same call that makes the id available, so a later EndTxn cannot
-//! overtake it.
+//! overtake it. A queued request thus behaves as if the network had delayed it. As in Kafka, only
+//! version 2 can tell a delayed duplicate from the start of the next transaction.
 
 use protocol::{ErrorCode, Str};
 
@@ -18,6 +19,7 @@ use crate::{Now, TransactionVersion};
 pub(super) const MAX_QUEUED_ADDS: usize = 256;
 
 /// Parameters of [`Coordinator::add_partitions_or_wait`].
+#[doc(hidden)]
 #[derive(Debug, Clone, Copy)]
 pub struct AddPartitions<'a> {
     pub producer: Producer,
@@ -46,6 +48,7 @@ impl<W> QueuedAdd<W> {
 impl<W> Coordinator<W> {
     /// Like [`Coordinator::add_partitions`], but waits while the previous transaction is completing
     /// or other partitions are being added.
+    #[doc(hidden)]
     pub fn add_partitions_or_wait(
         &mut self,
         id: &Str,
@@ -54,11 +57,12 @@ impl<W> Coordinator<W> {
         now: Now,
     ) -> Vec<Output<W>> {
         let AddPartitions { producer, partitions, version, max_wait_ms } = request;
-        if max_wait_ms == 0 || !self.should_queue(id) {
-            return self.add_partitions(id, producer, partitions, version, waiter, now);
-        }
-        if self.is_added(id, producer, partitions) {
+        let should_queue = self.should_queue(id);
+        if should_queue && self.is_added(id, producer, partitions) {
             return vec![Output::Answer(waiter, Answer::Added(Ok(())))];
+        }
+        if !should_queue || max_wait_ms == 0 {
+            return self.add_partitions(id, producer, partitions, version, waiter, now);
         }
         let deadline_ms = now.monotonic_ms.saturating_add(max_wait_ms);
         let partitions = partitions.to_vec();
@@ -73,8 +77,7 @@ impl<W> Coordinator<W> {
     fn should_queue(&self, id: &Str) -> bool {
         let Some(entry) = self.ids.get(id) else { return false };
         let is_busy = match &entry.change {
-            // Until EndTxn is acknowledged, a request can only be a late one of that transaction.
-            // It must not start the next.
+            // Until the prepare record is committed, a request cannot be of the next transaction.
             Some(change) => change.to.as_ref().is_some_and(|next| !next.state.is_ending()),
             None => entry.committed.as_ref().is_some_and(|current| current.state.is_ending()),
         };

@@ -32,7 +32,7 @@ pub(super) struct PendingTransition<W> {
 }
 
 /// Initial backoff before retrying a marker. Doubles on each failure up to the maximum.
-const INITIAL_BACKOFF_MS: u64 = 50;
+pub(super) const INITIAL_BACKOFF_MS: u64 = 50;
 const MAX_BACKOFF_MS: u64 = 2_000;
 
 /// Markers of one transaction, sent in a WriteTxnMarkers request to each partition leader.
@@ -75,6 +75,7 @@ pub(super) struct MarkerDelivery {
     to_send: BTreeSet<TopicPartition>,
     backoff: Backoff,
     is_in_backoff: bool,
+    has_attempted_completion: bool,
 }
 
 impl<W> Coordinator<W> {
@@ -221,11 +222,16 @@ impl<W> Coordinator<W> {
             to_send: transaction.partitions.clone(),
             backoff: Backoff::from_millis(INITIAL_BACKOFF_MS, MAX_BACKOFF_MS),
             is_in_backoff: false,
+            has_attempted_completion: false,
         });
         delivery.is_in_backoff = false;
         let partitions = mem::take(&mut delivery.to_send);
         if transaction.partitions.is_empty() {
             let completed = transaction.completed(now.wall_ms);
+            // A queued request may have made the first attempt too large.
+            if mem::replace(&mut delivery.has_attempted_completion, true) {
+                return self.change(id, completed, None, now, out);
+            }
             let (next, waiting) = self.drain_queue(id, &completed, now);
             match next {
                 Some(next) => self.write_transition(id, Some(&completed), next, waiting, now, out),

@@ -1,5 +1,6 @@
 use super::*;
 use crate::coordinator::queue::MAX_QUEUED_ADDS;
+use crate::coordinator::writes::INITIAL_BACKOFF_MS;
 
 const MAX_WAIT_MS: u64 = 30;
 const ADDED: Answer = Answer::Added(Ok(()));
@@ -141,9 +142,13 @@ fn retries_only_completion_after_failed_append() {
     partition.append_error = Some(ErrorCode::NOT_ENOUGH_REPLICAS);
     partition.mark(&markers, ErrorCode::NONE);
     assert_eq!(partition.response(), (1, Answer::Added(Err(ErrorCode::COORDINATOR_NOT_AVAILABLE))));
-    partition.advance_time(50);
-    partition.commit();
-    assert_eq!(partition.state(), Some(State::CompleteCommit));
+    let records = partition.log.len();
+    partition.advance_time(INITIAL_BACKOFF_MS - 1);
+    partition.add_or_wait(2, producer, 1);
+    partition.advance_time(1);
+    assert_eq!(partition.log.len(), records + 1);
+    partition.settle();
+    assert_eq!(partition.response(), (2, ADDED));
 }
 
 #[test]
