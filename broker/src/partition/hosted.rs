@@ -361,6 +361,12 @@ impl Partition {
         let mut inner = self.inner.lock();
         inner.replica.log_mut().set_config(settings.log_config_for((self.topic_id, self.index)));
         inner.replica.set_delete_retention(settings.delete_retention_ms());
+        if !rules.flush_before_ack
+            && let Err(error) = inner.replica.log_mut().write_buffer()
+        {
+            // The new rules would acknowledge records that exist only in memory.
+            return inner.report(self, &error);
+        }
         let changed = inner.replica.set_rules(rules);
         let wakeups = inner.wakeups_for(changed);
         drop(inner);

@@ -136,6 +136,10 @@ impl DiskFile for HookedFile {
     fn truncate(&self, len: u64) -> Result<(), DiskError> {
         self.file.truncate(len)
     }
+    /// Always succeeds, so that appends are buffered on any file system.
+    fn preallocate(&self, _range: std::ops::Range<u64>) -> bool {
+        true
+    }
     fn len(&self) -> Result<u64, DiskError> {
         self.file.len()
     }

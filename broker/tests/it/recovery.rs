@@ -53,7 +53,10 @@ async fn acknowledged_records_survive_kill() {
         }
         let killed = tempfile::tempdir().unwrap();
         snapshot(dir.path(), killed.path());
-        // Simulate a torn write from a crash during an append.
+        // Replay the journal first, so that the torn write follows the acknowledged records.
+        storage::LogDir::open(std::sync::Arc::new(storage::OsDisk), killed.path())
+            .unwrap()
+            .release();
         let active = fs::read_dir(killed.path().join("t-0")).unwrap();
         let logs = active.map(|e| e.unwrap().path());
         let last = logs.filter(|p| p.extension().is_some_and(|e| e == "log")).max().unwrap();

@@ -120,6 +120,9 @@ unsafe impl lock_api::RawMutexTimed for RawLock {
     type Instant = Instant;
 
     fn try_lock_for(&self, timeout: Duration) -> bool {
+        if !coroutine::is_running() {
+            return self.try_exclusive();
+        }
         self.try_lock_until(Instant::now() + timeout)
     }
 

@@ -89,6 +89,7 @@ pub(crate) fn journal_limits(random: &mut fastrand::Rng) -> JournalLimits {
     limits.min_segments_for_syncfs = [1, 100, 100][random.usize(..3)];
     limits.write_chunk_bytes = 64 << random.u8(..5);
     limits.write_buffer_bytes = [1_000, 100_000, 100_000][random.usize(..3)];
+    limits.max_preallocated_segments = [2, 100, 100][random.usize(..3)];
     limits
 }
 

@@ -4,10 +4,11 @@ use std::collections::VecDeque;
 use std::fmt;
 use std::io::IoSlice;
 use std::ops::Range;
+use std::sync::Arc;
 
 use bytes::{Buf, Bytes};
 
-use crate::log::HotBudget;
+use super::Buffering;
 
 /// A buffer is full at this many chunks, which it reaches only while flushes lag.
 const MAX_CHUNKS: u64 = 4;
@@ -19,12 +20,12 @@ pub(super) struct Buffer {
     batches: VecDeque<Bytes>,
     /// Their positions in the file.
     range: Range<u64>,
-    budget: HotBudget,
+    pub(super) buffering: Arc<Buffering>,
 }
 
 impl Buffer {
-    pub(super) fn new(start: u64, budget: HotBudget) -> Self {
-        Self { batches: VecDeque::new(), range: start..start, budget }
+    pub(super) fn new(start: u64, buffering: Arc<Buffering>) -> Self {
+        Self { batches: VecDeque::new(), range: start..start, buffering }
     }
 
     pub(super) fn start(&self) -> u64 {
@@ -35,13 +36,13 @@ impl Buffer {
         self.range.is_empty()
     }
 
-    pub(super) fn is_full(&self, chunk_bytes: u64) -> bool {
+    pub(super) fn is_full(&self) -> bool {
         self.batches.len() >= MAX_BATCHES
-            || self.range.end - self.range.start >= MAX_CHUNKS * chunk_bytes
+            || self.range.end - self.range.start >= MAX_CHUNKS * self.buffering.chunk_bytes
     }
 
     pub(super) fn push(&mut self, batch: Bytes) {
-        self.budget.charge(batch.len());
+        self.buffering.memory.charge(batch.len());
         self.range.end += batch.len() as u64;
         self.batches.push_back(batch);
     }
@@ -62,7 +63,7 @@ impl Buffer {
 
     pub(super) fn remove_before(&mut self, end: u64) {
         let mut remaining = self.len_before(end);
-        self.budget.release(remaining);
+        self.buffering.memory.release(remaining);
         self.range.start += remaining as u64;
         while let Some(batch) = self.batches.pop_front_if(|batch| batch.len() <= remaining) {
             remaining -= batch.len();
@@ -93,7 +94,7 @@ impl Buffer {
 
 impl Drop for Buffer {
     fn drop(&mut self) {
-        self.budget.release(self.len_before(u64::MAX));
+        self.buffering.memory.release(self.len_before(u64::MAX));
     }
 }
 

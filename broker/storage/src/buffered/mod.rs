@@ -11,11 +11,13 @@
 //!   before they are written. A failure to write them is therefore a device failure.
 
 mod buffer;
+mod limits;
 #[cfg(test)]
 mod tests;
 
-use std::io::IoSlice;
+use std::io::{self, IoSlice};
 use std::ops::Range;
+use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -24,24 +26,16 @@ use bytes::Bytes;
 use parking_lot::Mutex;
 use planted_bugs::planted;
 
-use crate::log::HotBudget;
 use crate::{DiskError, DiskFailure, DiskFile};
 use buffer::Buffer;
+use limits::Permit;
 
-/// A file is preallocated in steps that double up to this many chunks.
-const MAX_PREALLOCATED_CHUNKS: u64 = 16;
+pub(crate) use limits::{Buffering, MAX_PREALLOCATED_CHUNKS};
+
 /// A file below this fraction of a chunk is not worth a chunk of disk space.
 const SMALL_FILE_DIVISOR: u64 = 4;
 /// How long a read that must not block waits for a write to the same file.
 const CACHED_READ_TIMEOUT: Duration = Duration::from_millis(5);
-
-/// The limits of the buffers in one log directory.
-#[derive(Debug)]
-pub(crate) struct Buffering {
-    /// The size and alignment of a write. A power of two.
-    pub(crate) chunk_bytes: u64,
-    pub(crate) budget: HotBudget,
-}
 
 /// The bytes of an appended batch.
 pub(crate) enum BatchBytes<'a> {
@@ -79,7 +73,8 @@ struct State {
 #[derive(Debug, Default)]
 struct Preallocation {
     end: u64,
-    has_succeeded: bool,
+    /// Present if the attempt has succeeded.
+    permit: Option<Permit>,
 }
 
 impl BufferedFile {
@@ -103,26 +98,26 @@ impl BufferedFile {
         batch: &BatchBytes<'_>,
         position: u64,
         durable_len: u64,
-        buffering: Option<&Buffering>,
+        buffering: Option<&Arc<Buffering>>,
     ) -> Result<(), DiskError> {
         let state = &mut *self.state.lock();
         let parts = batch.parts();
         let end = position + parts.iter().map(|part| part.len() as u64).sum::<u64>();
         // Large batches gain from preallocation too, because their syncs then allocate no blocks.
-        if let Some(Buffering { chunk_bytes, budget }) = buffering
-            && self.preallocate(&mut state.preallocation, position..end, *chunk_bytes)
+        if let Some(buffering) = buffering
+            && self.preallocate(&mut state.preallocation, position..end, buffering)
             && let BatchBytes::Owned(bytes) = batch
         {
-            let is_full = !budget.has_capacity(bytes.len())
-                || state.buffer.as_ref().is_some_and(|buffer| buffer.is_full(*chunk_bytes));
-            let durable_chunks_end = durable_len - durable_len % chunk_bytes;
+            let has_memory = || buffering.memory.has_capacity(bytes.len());
+            let is_full = !has_memory() || state.buffer.as_ref().is_some_and(Buffer::is_full);
+            let durable_chunks_end = durable_len - durable_len % buffering.chunk_bytes;
             self.write_before(state, if is_full { position } else { durable_chunks_end })?;
-            if budget.has_capacity(bytes.len()) {
+            if has_memory() {
                 if state.buffer.is_none() {
                     self.file.pin()?;
                     self.buffer_start.store(position, Ordering::Release);
                 }
-                let new = || Buffer::new(position, budget.clone());
+                let new = || Buffer::new(position, Arc::clone(buffering));
                 state.buffer.get_or_insert_with(new).push(bytes.clone());
                 return Ok(());
             }
@@ -132,21 +127,37 @@ impl BufferedFile {
     }
 
     /// Returns whether a write to `range` cannot run out of space.
-    fn preallocate(&self, latest: &mut Preallocation, range: Range<u64>, chunk_bytes: u64) -> bool {
+    fn preallocate(
+        &self,
+        latest: &mut Preallocation,
+        range: Range<u64>,
+        buffering: &Arc<Buffering>,
+    ) -> bool {
         planted!(BufferedWithoutSpace, return true);
+        let chunk_bytes = buffering.chunk_bytes;
         if range.end > latest.end && range.start >= chunk_bytes / SMALL_FILE_DIVISOR {
             let max_step = MAX_PREALLOCATED_CHUNKS * chunk_bytes;
             let step = range.end.next_power_of_two().clamp(chunk_bytes, max_step);
             latest.end = range.end.next_multiple_of(step);
-            latest.has_succeeded = self.file.preallocate(range.start..latest.end);
+            let permit = latest.permit.take().or_else(|| buffering.try_acquire());
+            latest.permit = permit.filter(|_| self.file.preallocate(range.start..latest.end));
         }
-        latest.has_succeeded
+        latest.permit.is_some()
     }
 
-    /// Frees the preallocated space of a file that no longer grows.
-    pub(crate) fn free_preallocated(&self) {
+    /// Writes the buffer and frees the preallocated space, including that of an earlier process.
+    pub(crate) fn seal(&self) -> Result<(), DiskError> {
         let state = &mut *self.state.lock();
-        if state.buffer.is_none() && std::mem::take(&mut state.preallocation).has_succeeded {
+        self.write_before(state, u64::MAX)?;
+        state.preallocation = Preallocation::default();
+        self.file.free_preallocated();
+        Ok(())
+    }
+
+    /// Frees the preallocated space of an idle file.
+    pub(crate) fn cool(&self) {
+        let state = &mut *self.state.lock();
+        if state.buffer.is_none() && std::mem::take(&mut state.preallocation).permit.is_some() {
             self.file.free_preallocated();
         }
     }
@@ -163,6 +174,10 @@ impl BufferedFile {
         let Some(buffer) = state.buffer.as_mut().filter(|buffer| buffer.start() < end) else {
             return Ok(());
         };
+        if buffer.buffering.is_released() {
+            let source = io::Error::other("the log directory has been released");
+            return Err(DiskError::new("write", Path::new("a segment"), source));
+        }
         let written = self.file.write_at(&mut buffer.slices_before(end), buffer.start());
         written.map_err(|error| DiskError { failure: DiskFailure::Failed, ..error })?;
         buffer.remove_before(end);

@@ -1,6 +1,5 @@
 use std::fs::File;
 use std::io::ErrorKind;
-use std::path::Path;
 
 use super::*;
 
@@ -65,14 +64,14 @@ impl DiskFile for Mutex<MemoryFile> {
     }
 }
 
-fn open(budget_bytes: usize) -> (BufferedFile, Arc<Mutex<MemoryFile>>, Buffering) {
+fn open(budget_bytes: usize) -> (BufferedFile, Arc<Mutex<MemoryFile>>, Arc<Buffering>) {
     let disk = Arc::new(Mutex::new(MemoryFile::default()));
-    let buffering = Buffering { chunk_bytes: CHUNK_BYTES, budget: HotBudget::new(budget_bytes) };
+    let buffering = Buffering::new(CHUNK_BYTES, budget_bytes, 1);
     (BufferedFile::new(disk.clone()), disk, buffering)
 }
 
 /// Appends batches of 100 bytes, each of which is durable before the next.
-fn fill(file: &BufferedFile, buffering: &Buffering, len: u64) {
+fn fill(file: &BufferedFile, buffering: &Arc<Buffering>, len: u64) {
     let batch = BatchBytes::Owned(vec![1; 100].into());
     for position in (0..len).step_by(100) {
         file.append(&batch, position, position, Some(buffering)).unwrap();
@@ -96,6 +95,30 @@ fn failure_to_write_the_buffer_is_not_transient() {
 }
 
 #[test]
+fn limits_the_number_of_preallocated_files() {
+    let (first, first_disk, buffering) = open(10_000);
+    let is_preallocated = || {
+        let (file, disk, _) = open(0);
+        fill(&file, &buffering, 200);
+        disk.lock().preallocated_end > 0
+    };
+    fill(&first, &buffering, 200);
+    assert!(!is_preallocated());
+    first.seal().unwrap();
+    assert_eq!(first_disk.lock().preallocated_end, 0);
+    assert!(is_preallocated());
+}
+
+#[test]
+fn writes_no_buffer_to_a_released_directory() {
+    let (file, disk, buffering) = open(10_000);
+    fill(&file, &buffering, 200);
+    buffering.release();
+    assert!(file.sync().is_err());
+    assert_eq!(disk.lock().bytes.len(), 100);
+}
+
+#[test]
 fn behaves_like_an_unbuffered_file() {
     for seed in 0..100 {
         let mut random = fastrand::Rng::with_seed(seed);
@@ -113,7 +136,8 @@ fn behaves_like_an_unbuffered_file() {
                     expected.truncate(random.usize(..=expected.len()));
                     file.truncate(expected.len() as u64).unwrap();
                 }
-                2 => file.free_preallocated(),
+                2 if random.bool() => file.cool(),
+                2 => file.seal().unwrap(),
                 3 | 4 => disk.lock().is_full = random.u8(..3) == 0,
                 step => {
                     let mut bytes = vec![0; random.usize(1..400)];
@@ -128,7 +152,7 @@ fn behaves_like_an_unbuffered_file() {
                 }
             }
             let buffered = expected.len() - disk.lock().bytes.len();
-            assert!(buffered == buffering.budget.used() && buffered <= budget_bytes);
+            assert!(buffered == buffering.memory.used() && buffered <= budget_bytes);
             assert_eq!(disk.lock().is_pinned, buffered > 0);
 
             let offset = expected.len().saturating_sub(random.usize(..1_500));
@@ -142,6 +166,6 @@ fn behaves_like_an_unbuffered_file() {
             assert_eq!(&buf[..read], expected, "seed {seed}");
         }
         drop(file);
-        assert_eq!(buffering.budget.used(), 0);
+        assert_eq!(buffering.memory.used(), 0);
     }
 }

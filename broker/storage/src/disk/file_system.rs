@@ -16,6 +16,8 @@ const RELIABLE_TYPES: [u64; 2] = [0xEF53, 0x5846_5342];
 const MIN_KERNEL: (u32, u32) = (5, 17);
 /// Nothing is preallocated from the last 5% of a volume, so that records can use all of it.
 const MIN_FREE_DIVISOR: u64 = 20;
+/// The unit of `st_blocks`.
+const STAT_BLOCK_BYTES: u64 = 512;
 
 fn is_reliable(volume: &StatFs) -> bool {
     RELIABLE_TYPES.iter().any(|reliable| i128::from(*reliable) == volume.f_type.into())
@@ -35,6 +37,10 @@ pub(super) fn preallocate(file: &File, range: Range<u64>) -> io::Result<bool> {
 /// the followers of compacted topics rely.
 pub(super) fn free_preallocated(file: &File) -> io::Result<()> {
     let metadata = file.metadata()?;
+    let needed_bytes = metadata.len().next_multiple_of(metadata.blksize().max(1));
+    if metadata.blocks() * STAT_BLOCK_BYTES <= needed_bytes || !is_reliable(&fstatfs(file)?) {
+        return Ok(());
+    }
     let modified = metadata.modified()?;
     // Only the owner may set the time, so fail before changing it.
     file.set_modified(modified)?;
@@ -73,7 +79,7 @@ mod tests {
     #[test]
     fn preallocation_keeps_the_length_and_the_modification_time() -> io::Result<()> {
         let (file, bytes) = (tempfile::tempfile()?, 1 << 20);
-        let has_space = || file.metadata().unwrap().blocks() * 512 >= bytes;
+        let has_space = || file.metadata().unwrap().blocks() * STAT_BLOCK_BYTES >= bytes;
         file.set_len(10)?;
         assert_eq!(preallocate(&file, 0..bytes)?, has_space());
         file.set_modified(std::time::UNIX_EPOCH)?;

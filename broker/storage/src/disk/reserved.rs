@@ -34,6 +34,10 @@ impl Reserve {
         let reserve = Self { disk, path, bytes, held: AtomicBool::new(false), on_release };
         if let Err(error) = reserve.fill() {
             tracing::warn!("cannot reserve disk space for the metadata: {error}");
+            if error.failure == DiskFailure::Full {
+                // Records must not take the little space that is left.
+                (reserve.on_release)(&error);
+            }
         }
         Arc::new(reserve)
     }

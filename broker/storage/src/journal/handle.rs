@@ -44,7 +44,7 @@ impl Handle {
         Self { journal, state: Mutex::default() }
     }
 
-    pub(crate) fn buffering(&self) -> &Buffering {
+    pub(crate) fn buffering(&self) -> &Arc<Buffering> {
         &self.journal.buffering
     }
 

@@ -2,8 +2,9 @@
 
 use super::format::BLOCK_BYTES;
 use crate::DiskFile;
+use crate::buffered::MAX_PREALLOCATED_CHUNKS;
 
-/// A file may use this fraction of a small volume.
+/// A file may use this fraction of a small volume, and preallocated space twice as much.
 const VOLUME_DIVISOR: u64 = 64;
 /// A file grows in this many steps, so that most commits change no file system metadata.
 const GROWTH_STEPS: u64 = 256;
@@ -24,6 +25,9 @@ pub struct JournalLimits {
     pub write_chunk_bytes: u64,
     /// The memory for the unwritten appends of all segments.
     pub write_buffer_bytes: usize,
+    /// The number of segments that may have preallocated space, and thus a buffer. Writing to it can
+    /// take a metadata block, of which a full ext4 volume keeps 4,096 in reserve.
+    pub max_preallocated_segments: usize,
 }
 
 impl Default for JournalLimits {
@@ -35,6 +39,7 @@ impl Default for JournalLimits {
             min_segments_for_syncfs: 64,
             write_chunk_bytes: 64 << 10,
             write_buffer_bytes: 32 << 20,
+            max_preallocated_segments: 2_048,
         }
     }
 }
@@ -47,7 +52,12 @@ impl JournalLimits {
         // Some file systems report no size.
         let share =
             volume_bytes.filter(|bytes| *bytes > 0).map_or(u64::MAX, |b| b / VOLUME_DIVISOR);
-        Self { generation_bytes: self.generation_bytes.min(share), ..self }
+        let segments = share.saturating_mul(2) / (MAX_PREALLOCATED_CHUNKS * self.write_chunk_bytes);
+        Self {
+            generation_bytes: self.generation_bytes.min(share),
+            max_preallocated_segments: segments.min(self.max_preallocated_segments as u64) as usize,
+            ..self
+        }
     }
 
     pub(super) fn growth_bytes(&self) -> u64 {

@@ -42,7 +42,6 @@ use planted_bugs::planted;
 
 use crate::buffered::Buffering;
 use crate::failure::LogDirFailure;
-use crate::log::HotBudget;
 use crate::{Disk, DiskError};
 use sync::SegmentSyncer;
 use writer::{Progress, Writer};
@@ -62,7 +61,7 @@ pub struct Journal {
     dir: PathBuf,
     failure: Arc<LogDirFailure>,
     max_entry_bytes: u64,
-    buffering: Buffering,
+    buffering: Arc<Buffering>,
     /// Locked during each write to the journal's files.
     writer: Mutex<Writer>,
     /// Locked during a checkpoint, before `writer`.
@@ -87,10 +86,11 @@ impl Journal {
             dir: dir.to_owned(),
             failure,
             max_entry_bytes: limits.max_entry_bytes,
-            buffering: Buffering {
-                chunk_bytes: limits.write_chunk_bytes,
-                budget: HotBudget::new(limits.write_buffer_bytes),
-            },
+            buffering: Buffering::new(
+                limits.write_chunk_bytes,
+                limits.write_buffer_bytes,
+                limits.max_preallocated_segments,
+            ),
             syncer: Mutex::new(SegmentSyncer::new(Arc::clone(&files[0]), &limits)),
             writer: Mutex::new(Writer::new(disk, dir, files, limits)),
             checkpointed: AtomicU64::default(),
@@ -130,7 +130,7 @@ impl Journal {
     /// # Errors
     /// If a write fails, which fails the log directory.
     pub fn write_buffers(&self) -> Result<(), DiskError> {
-        if self.buffering.budget.used() == 0 || self.failure.has_failed() {
+        if self.buffering.is_idle() || self.failure.has_failed() {
             return Ok(());
         }
         // A flush or a checkpoint is pending for any other segment with a buffer.
@@ -198,6 +198,7 @@ impl Journal {
 
     /// Stops all writes, because another process may take over the directory.
     pub(crate) fn release(&self) {
+        self.buffering.release();
         self.writer.lock().release();
     }
 }

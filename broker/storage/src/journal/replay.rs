@@ -87,7 +87,13 @@ fn apply_and_clear(disk: &dyn Disk, dir: &Path) -> Result<(), DiskError> {
 
 /// Ignores a corrupt journal in a copy, whose files may be from different moments.
 fn tolerate_in_copy(read: Result<(), DiskError>, is_copy: bool) -> Result<(), DiskError> {
-    read.or_else(|error| if is_copy && error.op == REPLAY { Ok(()) } else { Err(error) })
+    match read {
+        Err(error) if is_copy && error.op == REPLAY => {
+            tracing::warn!("continuing, because the directory is a copy: {error}");
+            Ok(())
+        }
+        read => read,
+    }
 }
 
 struct Replay<'a> {
@@ -154,6 +160,8 @@ impl Replay<'_> {
         if self.is_copy && !segment.agrees_with(entry)? {
             // The segment was replaced between the copies of the two files. Later entries could
             // happen to continue it.
+            let path = segment.file.path().display();
+            tracing::warn!("skipping the journal's entries for {path}: the copies do not match");
             segment.backdate();
             segment.file.sync()?;
             self.segments.insert(entry.path.to_owned(), None);
@@ -200,8 +208,8 @@ impl Replay<'_> {
     /// Syncs and closes the open segments.
     fn sync(&mut self) -> Result<(), DiskError> {
         self.backdate_segments();
-        let segments = std::mem::take(&mut self.segments).into_values().flatten();
-        let files: Vec<_> = segments.map(|segment| segment.file).collect();
+        let open = self.segments.extract_if(.., |_, segment| segment.is_some());
+        let files: Vec<_> = open.filter_map(|(_, segment)| Some(segment?.file)).collect();
         planted!(ReplayUnsynced, return Ok(()));
         self.syncer.sync(&files)
     }

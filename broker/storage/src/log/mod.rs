@@ -207,7 +207,17 @@ impl Log {
         self.acks_after_flush = acks_after_flush;
     }
 
-    fn buffering(&self) -> Option<&Buffering> {
+    /// Makes all appends so far survive a crash of the process.
+    ///
+    /// # Errors
+    /// If a write fails, which fails the log and its directory.
+    #[doc(hidden)]
+    pub fn write_buffer(&mut self) -> Result<(), DiskError> {
+        let written = self.active().file().write_buffer();
+        written.map_err(|error| self.disk_failed(error))
+    }
+
+    fn buffering(&self) -> Option<&Arc<Buffering>> {
         let journal = self.shared.journal()?;
         planted!(EveryAppendBuffered, return Some(journal.buffering()));
         self.acks_after_flush.then(|| journal.buffering())
@@ -394,7 +404,7 @@ impl Log {
 
     fn begin_segment(&mut self, _guard: &DirGuard<'_>, now_ms: i64) -> Result<(), DiskError> {
         // After a crash of the process, a gap would also discard the new segment.
-        self.active().file().write_buffer()?;
+        self.write_buffer()?;
         self.first_txn_index_base = self.record_active_txn_index()?;
         let new = Segment::create(&self.disk, &self.dir, self.end_offset)?;
         if self.active().aborted(|aborted| aborted.has_file()) {
@@ -448,7 +458,7 @@ impl Log {
         }))
     }
 
-    /// Releases an idle partition's in-memory tail and open index files.
+    /// Releases an idle partition's in-memory tail, preallocated space and open index files.
     pub fn cool(&mut self) {
         self.hot.clear();
         for segment in &self.segments {

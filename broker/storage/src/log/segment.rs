@@ -193,7 +193,7 @@ impl Segment {
         &self,
         header: &BatchHeader,
         batch: &BatchBytes<'_>,
-        buffering: Option<&Buffering>,
+        buffering: Option<&Arc<Buffering>>,
         index_interval_bytes: u32,
         aborts: Option<AbortedTransaction>,
     ) -> Result<u64, DiskError> {
@@ -338,7 +338,7 @@ impl Segment {
             // Removed by retention or truncation during a flush.
             return Ok(());
         }
-        self.file().free_preallocated();
+        self.file().seal()?;
         self.update_time_index(indexes)?;
         indexes.offsets.seal()?;
         indexes.times.seal()?;
@@ -431,8 +431,9 @@ impl Segment {
         Ok(())
     }
 
-    /// Closes the index files until the next lookup.
+    /// Frees preallocated space, and closes the index files until the next lookup.
     pub(super) fn cool(&self) {
+        self.file().cool();
         // A concurrent lookup means that they are still in use.
         if let Some(mut indexes) = self.indexes.try_lock() {
             indexes.offsets.close();

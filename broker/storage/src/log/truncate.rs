@@ -79,6 +79,8 @@ impl Log {
         let dir_guard = self.lock_dir_for_truncation(&shared)?;
         let files = dir_guard.files();
         let checked = shared.failure().check(&self.dir).and_then(|()| shared.drain_journal());
+        // The new segment may reuse the file, so a pending flush must have nothing left to write.
+        let checked = checked.and_then(|()| self.active().file().write_buffer());
         let new = checked.and_then(|()| Segment::create(&self.disk, &self.dir, offset));
         let reset = match new {
             Err(error) if error.is_transient() => return Err(error),

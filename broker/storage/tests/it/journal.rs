@@ -11,7 +11,7 @@ use storage::testing::{Call, HookedDisk, is_log};
 use storage::{BoundedDisk, Disk, FolderMark, Log, LogConfig, LogDir, OsDisk};
 use tempfile::TempDir;
 
-use crate::support::batch;
+use crate::support::{batch, offsets, read, read_all};
 
 const BLOCK: u64 = 4096;
 const META: &str = "version=1\n";
@@ -110,6 +110,27 @@ fn one_sync_makes_many_logs_durable() {
     assert!(fixture.commit());
     assert_eq!(syncs.load(Ordering::SeqCst), 1);
     assert_eq!(fixture.lose_power(), Ok(vec![3; 20]));
+}
+
+#[test]
+fn buffered_records_are_readable_and_durable() {
+    let mut fixture = Fixture::new(HookedDisk::new(|_, _| Ok(())), 1, JournalLimits::default());
+    fixture.logs[0].set_acks_after_flush(true);
+    append(&mut fixture.logs[0], &"x".repeat(40_000));
+    let path = segment(fixture.root.path(), 0);
+    let file_len = || fs::metadata(&path).unwrap().len();
+    let written = file_len();
+    assert!(fixture.commit() && fixture.commit());
+    assert_eq!(file_len(), written);
+
+    let log = &fixture.logs[0];
+    assert_eq!(read(log, 0, log.end(), 1 << 20).segments.len(), 2, "the file and the buffer");
+    assert_eq!(offsets(&read_all(log, 0, 1 << 20)), [0, 1, 2, 3]);
+    fixture.dir.journal().unwrap().write_buffers().unwrap();
+    assert_eq!(file_len(), log.size());
+
+    assert!(fixture.commit());
+    assert_eq!(fixture.lose_power().unwrap(), [5]);
 }
 
 #[test]

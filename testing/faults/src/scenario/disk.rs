@@ -20,6 +20,12 @@ pub(super) const ALL: &[Scenario] = &[
     .on(Kind::Small)
     .in_short_set(),
     Scenario::new(
+        "full-disk-ext4",
+        full_while_buffering,
+        "The same on ext4, where the broker buffers acknowledged records for preallocated space.",
+    )
+    .on(Kind::Device),
+    Scenario::new(
         "slow-disk",
         slow,
         "A leader's disk is limited to 20 operations per second for 15 s. Only writes to that \
@@ -64,6 +70,12 @@ fn full(run: &mut Run) -> Result<()> {
     run.cluster.brokers[leader].disk.free()?;
     run.start_missing()?;
     run.load_for(5)
+}
+
+fn full_while_buffering(run: &mut Run) -> Result<()> {
+    // Small segments are not preallocated.
+    run.load_for(8)?;
+    full(run)
 }
 
 fn slow(run: &mut Run) -> Result<()> {
