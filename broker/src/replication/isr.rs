@@ -6,6 +6,7 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use quorum::MetadataImage;
 use replica::IsrOutcome;
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use super::ReplicationSettings;
@@ -41,9 +42,14 @@ impl IsrManager {
     pub(super) async fn run(self, shutdown: CancellationToken) {
         let period = (self.settings.max_lag / 2).clamp(MIN_PERIOD, MAX_PERIOD);
         let mut check_all = true;
+        let mut next_check = Instant::now();
         loop {
             self.send_resignations().await;
             let (needs_retry, has_sent) = self.propose(check_all).await;
+            if check_all {
+                // A deadline, so that frequent expansions cannot postpone a shrink.
+                next_check = Instant::now() + period;
+            }
             if check_all || has_sent {
                 self.partitions.count_under_replicated();
             }
@@ -59,7 +65,7 @@ impl IsrManager {
                 }
                 // Handle changes that arose during the last batch.
                 () = tokio::task::yield_now(), if has_sent && !needs_retry => check_all = false,
-                () = tokio::time::sleep(period) => check_all = true,
+                () = tokio::time::sleep_until(next_check) => check_all = true,
                 () = shutdown.cancelled() => return,
             }
         }
