@@ -10,6 +10,7 @@ use crate::clock::Clock;
 use crate::cluster::{Cluster, Lifecycle};
 use crate::config::Configs;
 use crate::fetch_sessions::cache::Sessions;
+use crate::first_batches::FirstBatches;
 use crate::group::GroupCoordinator;
 use crate::image_cell::ImageCell;
 use crate::listener::Listeners;
@@ -35,6 +36,7 @@ pub struct Broker {
     pub(crate) lifecycle: Arc<Lifecycle>,
     pub(crate) listeners: Arc<Listeners>,
     pub(crate) producer_ids: Arc<ProducerIds>,
+    pub(crate) first_batches: FirstBatches,
     pub(crate) groups: GroupCoordinator,
     pub(crate) transactions: TransactionCoordinator,
     pub(crate) clock: Arc<dyn Clock>,

@@ -11,6 +11,7 @@
 //! | [`context`] | state shared by handlers |
 //! | [`roles`], [`voters`] | this node's roles and the configured voters |
 //! | [`session`], [`fetch_sessions`] | state of a connection and of incremental fetches |
+//! | [`first_batches`] | recently rejected first batches of producers |
 //! | [`image_cell`], [`broker_epoch`], [`clock`] | current metadata, broker epoch and time |
 //! | [`platform`] | time, threads, streams and the disk, which the simulation replaces |
 //! | [`listener`], [`connection`] | sockets, frames, pipelining, writing |
@@ -77,6 +78,7 @@ mod descriptors;
 mod dispatch;
 mod entropy;
 mod fetch_sessions;
+mod first_batches;
 mod group;
 mod housekeeping;
 mod image_cell;

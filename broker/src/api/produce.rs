@@ -16,7 +16,7 @@ use protocol::messages::produce_response::{
     TopicProduceResponse,
 };
 use protocol::messages::{ProduceRequest, ProduceResponse};
-use protocol::records::IMPORT_ACKS;
+use protocol::records::{BatchHeader, IMPORT_ACKS};
 use protocol::{ApiKey, ErrorCode, Str};
 
 use super::leader_hint::{self, Hints};
@@ -74,6 +74,9 @@ fn append(
         parts: 0,
         is_transactional: request.transactional_id.is_some(),
         verifications,
+        has_rejected_first_batches: broker
+            .first_batches
+            .has_rejections(broker.clock.monotonic_ms()),
     };
     let mut responses: Vec<_> =
         request.topic_data.iter().map(|topic| append.topic(topic)).collect();
@@ -207,6 +210,7 @@ struct Append<'a> {
     parts: usize,
     is_transactional: bool,
     verifications: &'a [Result<Option<Verification>, ErrorCode>],
+    has_rejected_first_batches: bool,
 }
 
 fn find<'v>(
@@ -231,6 +235,14 @@ impl Append<'_> {
         for data in &topic.partition_data {
             let part = self.parts;
             self.parts += 1;
+            let key = (&topic.name, topic.topic_id, data.index);
+            let header = || BatchHeader::parse(data.records.as_ref()?).ok();
+            let first_batches = &self.broker.first_batches;
+            let first_batch_error = if self.has_rejected_first_batches {
+                header().and_then(|header| first_batches.check(key, &header))
+            } else {
+                None
+            };
             let result = if self.valid_acks {
                 hosted
                     .and_then(|topic| topic.partition(data.index))
@@ -244,11 +256,18 @@ impl Append<'_> {
                         if self.is_import {
                             return partition.import(records, wait, self.now_ms);
                         }
-                        partition.append(records, self.produce(part)?, wait, self.now_ms)
+                        let produce = self.produce(part, first_batch_error)?;
+                        partition.append(records, produce, wait, self.now_ms)
                     })
             } else {
                 Err(ProduceError::new(ErrorCode::INVALID_REQUIRED_ACKS))
             };
+            if let Err(error) = &result
+                && let Some(header) = header()
+            {
+                let now_ms = self.broker.clock.monotonic_ms();
+                first_batches.on_rejected(key, &header, error.code, now_ms);
+            }
             let bytes = data.records.as_ref().map_or(0, bytes::Bytes::len);
             partition_responses.push(self.partition(data.index, bytes, result));
         }
@@ -259,12 +278,17 @@ impl Append<'_> {
         }
     }
 
-    fn produce(&self, part: usize) -> Result<Produce, ProduceError> {
+    fn produce(
+        &self,
+        part: usize,
+        first_batch_error: Option<ErrorCode>,
+    ) -> Result<Produce, ProduceError> {
         let verification = self.verifications.get(part).copied().unwrap_or(Ok(None));
         Ok(Produce {
             version: self.version,
             is_transactional: self.is_transactional,
             verification: verification.map_err(ProduceError::new)?,
+            first_batch_error,
         })
     }
 

@@ -80,6 +80,8 @@ pub(crate) struct Produce {
     pub(crate) is_transactional: bool,
     /// Proof that the partition was added to the batch's transaction.
     pub(crate) verification: Option<Verification>,
+    /// The error of the producer's first batch, which this batch must not overtake.
+    pub(crate) first_batch_error: Option<ErrorCode>,
 }
 
 /// A batch that was appended or recognized as a duplicate.
@@ -192,6 +194,11 @@ impl Partition {
         let batch = validate::produced(records, &settings, produce, now_ms)?;
         self.append_batch(&batch, settings.timestamp_type, -1, wait, now_ms, |log| {
             planted!(SequencesIgnored, return Ok(SequenceCheck::Append));
+            if let Some(code) = produce.first_batch_error
+                && !log.producers().contains(batch.header().producer_id)
+            {
+                return Err(ProduceError::new(code));
+            }
             let checked = log.producers().check_verified(batch.header(), produce.verification);
             checked.map_err(|error| sequence_produce_error(&error))
         })

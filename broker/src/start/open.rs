@@ -34,6 +34,7 @@ use crate::context::Broker;
 use crate::descriptors;
 use crate::entropy::SystemEntropy;
 use crate::fetch_sessions::cache::Sessions;
+use crate::first_batches::FirstBatches;
 use crate::group::GroupCoordinator;
 use crate::image_cell::ImageCell;
 use crate::internal_topics::log::CoordinatorLog;
@@ -173,6 +174,7 @@ impl Parts {
             producer_ids: Arc::clone(&producer_ids),
         };
         Broker {
+            first_batches: FirstBatches::default(),
             groups: GroupCoordinator::new(
                 cluster.node_id,
                 &configs,

@@ -60,3 +60,22 @@ async fn rejects_sequence_gaps_and_stale_epochs() {
     }
     assert_eq!(conn.values(TOPIC, 0).await, ["a", "b"]);
 }
+
+#[tokio::test]
+async fn second_batch_does_not_overtake_rejected_first_batch() {
+    let dir = tempfile::tempdir().unwrap();
+    let broker = start(dir.path()).await;
+    let mut conn = Conn::to(broker.addr()).await;
+    let first = from_producer(7, 0, 0, &["a"]);
+    let second = from_producer(7, 0, 1, &["b"]);
+    let error = ErrorCode(conn.produce(TOPIC, first.clone()).await.error_code);
+    assert!(error.is_retriable(), "{error:?}");
+    conn.create(TOPIC, &[]).await;
+    assert_eq!(conn.produce(TOPIC, second.clone()).await.error_code, error.0);
+
+    // The partition may have forgotten another producer, which therefore starts anywhere.
+    for batch in [from_producer(8, 0, 5, &["other"]), first, second] {
+        assert_eq!(conn.produce(TOPIC, batch).await.error_code, 0);
+    }
+    assert_eq!(conn.values(TOPIC, 0).await, ["other", "a", "b"]);
+}

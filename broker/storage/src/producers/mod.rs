@@ -63,6 +63,11 @@ impl Producers {
         self.by_id.is_empty()
     }
 
+    /// Returns whether the log has state for this producer.
+    pub fn contains(&self, producer_id: i64) -> bool {
+        self.by_id.contains_key(&producer_id)
+    }
+
     /// Iterates over all producers in arbitrary order.
     pub fn states(&self) -> impl Iterator<Item = ProducerState> {
         self.by_id.iter().map(|(id, producer)| ProducerState {
