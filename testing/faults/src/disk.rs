@@ -1,6 +1,7 @@
 //! A broker's disk: a plain directory, or a mount that can fill up, slow down or fail.
 
 use std::fs;
+use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result};
@@ -85,6 +86,14 @@ impl Disk {
     /// Returns the broker's data directory.
     pub(crate) fn data(&self) -> PathBuf {
         self.root().join("data")
+    }
+
+    /// Returns whether the first segment of any partition has space allocated past its end.
+    pub(crate) fn has_preallocated_segment(&self) -> Result<bool> {
+        let mut segments = fs::read_dir(self.data())?.filter_map(|partition| {
+            fs::metadata(partition.ok()?.path().join("00000000000000000000.log")).ok()
+        });
+        Ok(segments.any(|segment| segment.blocks() * 512 > segment.len() + 2 * segment.blksize()))
     }
 
     /// Fills the disk with an unrelated file.

@@ -157,7 +157,7 @@ impl BufferedFile {
     /// Frees the preallocated space of an idle file.
     pub(crate) fn cool(&self) {
         let state = &mut *self.state.lock();
-        if state.buffer.is_none() && std::mem::take(&mut state.preallocation).permit.is_some() {
+        if state.buffer.is_none() && std::mem::take(&mut state.preallocation).end > 0 {
             self.file.free_preallocated();
         }
     }

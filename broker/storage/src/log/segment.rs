@@ -501,6 +501,11 @@ impl Segment {
         self.remove_indexes(disk)
     }
 
+    /// Records that a new segment has taken over the files, so that a pending flush leaves them alone.
+    pub(super) fn mark_removed(&self) {
+        self.indexes.lock().removed = true;
+    }
+
     fn remove_indexes(&self, disk: &dyn Disk) -> Result<(), DiskError> {
         INDEX_SUFFIXES.iter().try_for_each(|suffix| {
             disk.remove(&self.path().with_extension(suffix.trim_start_matches('.')))

@@ -168,7 +168,10 @@ impl Opener<'_> {
                 segment.rewrite_from(position)?;
             }
         }
-        if !is_active {
+        if is_active {
+            // The crashed process may have left preallocated space.
+            segment.file().seal()?;
+        } else {
             segment.sync()?;
             segment.seal()?;
         }

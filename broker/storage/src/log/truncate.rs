@@ -128,8 +128,12 @@ impl Log {
         let old = std::mem::replace(&mut self.segments, vec![Arc::new(new)]);
         // Newest first: a crash in between leaves no gap but the one before the new segment, which
         // holds nothing yet.
-        for old in old.iter().rev().filter(|old| old.base_offset() != offset) {
-            old.remove(&*self.disk)?;
+        for old in old.iter().rev() {
+            if old.base_offset() == offset {
+                old.mark_removed();
+            } else {
+                old.remove(&*self.disk)?;
+            }
         }
         self.end_offset = offset;
         self.shared.set_start_offset(offset);

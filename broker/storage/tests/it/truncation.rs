@@ -86,6 +86,18 @@ fn keeps_appends_after_reset_to_lower_offset() {
     assert_eq!((log.start_offset(), log.end_offset()), (30, 36));
 }
 
+#[test]
+fn flush_planned_before_reset_leaves_reused_files_alone() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut log = crate::support::open(dir.path(), crate::support::small());
+    fill(&mut log, 0, 100);
+    let stale = log.plan_flush();
+    log.reset_to(0, 0).unwrap();
+    stale.run().unwrap();
+    let index = log.dir().join("00000000000000000000.timeindex");
+    assert_eq!(std::fs::metadata(index).map_or(0, |metadata| metadata.len()), 0);
+}
+
 /// A consumer fetching from a follower must not silently skip deleted records.
 #[test]
 fn pending_reset_keeps_start_offset() {

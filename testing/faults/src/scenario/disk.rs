@@ -1,6 +1,6 @@
 //! Full, slow, failing, lost and stale disks, and power failures.
 
-use anyhow::Result;
+use anyhow::{Result, ensure};
 
 use super::Scenario;
 use crate::broker::Broker;
@@ -68,13 +68,18 @@ fn full(run: &mut Run) -> Result<()> {
     run.cluster.brokers[leader].disk.fill()?;
     run.load_for(8)?;
     run.cluster.brokers[leader].disk.free()?;
-    run.start_missing()?;
+    for exit in run.cluster.start_missing()? {
+        run.problem(exit);
+    }
     run.load_for(5)
 }
 
 fn full_while_buffering(run: &mut Run) -> Result<()> {
     // Small segments are not preallocated.
     run.load_for(8)?;
+    for broker in &run.cluster.brokers {
+        ensure!(broker.disk.has_preallocated_segment()?, "broker {} does not buffer", broker.id);
+    }
     full(run)
 }
 
