@@ -108,16 +108,15 @@ fn three_brokers(bench: &mut Bench) {
     let workload = Workload::new("produce-3-200", "Produce, 3 brokers, 200 partitions").charted();
     suite.run(workload, |fixture| fixture.compare(KEYED_200));
 
-    let workload = Workload::new("latency-3", "Produce 10,000 records/s, 3 brokers");
-    let measured = Measured::Latency { records_per_second: 10_000 };
-    let traffic = Traffic { measured, records: 20_000, ..PRODUCE };
-    suite.run(workload.kind(Kind::Latency), |fixture| fixture.compare(traffic));
-
-    let title = "Produce at half of Kafka's peak rate, 3 brokers, 200 partitions";
-    suite.run(Workload::new("latency-3-200", title).kind(Kind::Latency), |fixture| {
-        let measured = Measured::Latency { records_per_second: fixture.kafka_peak(KEYED_200)? / 2 };
-        fixture.compare(Traffic { measured, records: KEYED_200.records / 2, ..KEYED_200 })
-    });
+    for (name, traffic) in [("latency-3", PRODUCE), ("latency-3-200", KEYED_200)] {
+        let partitions = traffic.partitions;
+        let title = format!("Half of Kafka's peak rate, 3 brokers, {partitions} partitions");
+        suite.run(Workload::new(name, title).kind(Kind::Latency), |fixture| {
+            let records_per_second = fixture.kafka_peak(traffic)? / 2;
+            let measured = Measured::Latency { records_per_second };
+            fixture.compare(Traffic { measured, records: traffic.records / 2, ..traffic })
+        });
+    }
 }
 
 fn availability(bench: &mut Bench) {
