@@ -7,7 +7,8 @@ use groups::{ConsumerConfigs, Topic, Topics};
 use parking_lot::RwLock;
 use protocol::Uuid;
 use quorum::MetadataImage;
-use quorum::image::{TopicChange, TopicImage};
+use quorum::image::{ConfigMap, TopicChange, TopicImage};
+use quorum::record::ConfigResource;
 
 use super::coordinator::Coordinator;
 use super::settings;
@@ -23,6 +24,8 @@ pub(super) struct MetadataCache {
 struct Snapshot {
     topics: Arc<ImageTopics>,
     configs: Settings,
+    /// The last applied image, whose dynamic configs `configs` reflects.
+    image: Arc<MetadataImage>,
 }
 
 type Settings = (Arc<ConsumerConfigs>, Arc<StreamsConfigs>);
@@ -38,8 +41,8 @@ impl MetadataCache {
     pub(super) fn new(configs: &Configs) -> Self {
         let image = Arc::<MetadataImage>::default();
         let configs = settings_from(configs, &image);
-        let topics = Arc::new(ImageTopics { image, last_created: 0 });
-        Self { snapshot: RwLock::new(Snapshot { topics, configs }) }
+        let topics = Arc::new(ImageTopics { image: Arc::clone(&image), last_created: 0 });
+        Self { snapshot: RwLock::new(Snapshot { topics, configs, image }) }
     }
 
     pub(super) fn topics(&self) -> Arc<ImageTopics> {
@@ -58,8 +61,11 @@ impl MetadataCache {
         configs: &Configs,
     ) -> bool {
         let before = self.snapshot.read().clone();
-        let configs = settings_from(configs, image);
-        let has_new_configs = configs != before.configs;
+        // Most images change only partitions, and parsing takes time for each configured group.
+        let may_differ = dynamic_configs(image).ne(dynamic_configs(&before.image));
+        let configs = may_differ.then(|| settings_from(configs, image));
+        let new_configs = configs.filter(|configs| *configs != before.configs);
+        let has_new_configs = new_configs.is_some();
         let old = &before.topics;
         let has_new_topics = !changes.iter().all(is_same);
         if has_new_topics {
@@ -68,8 +74,10 @@ impl MetadataCache {
             self.snapshot.write().topics =
                 Arc::new(ImageTopics { image: Arc::clone(image), last_created });
         }
-        if has_new_configs {
-            self.snapshot.write().configs = configs;
+        let mut snapshot = self.snapshot.write();
+        snapshot.image = Arc::clone(image);
+        if let Some(configs) = new_configs {
+            snapshot.configs = configs;
         }
         has_new_topics || has_new_configs
     }
@@ -82,6 +90,13 @@ impl MetadataCache {
         coordinator.set_configs(consumers);
         coordinator.set_streams_configs(streams);
     }
+}
+
+/// Returns the dynamic configs of all brokers and groups.
+fn dynamic_configs(
+    image: &MetadataImage,
+) -> impl Iterator<Item = (&ConfigResource, Option<&ConfigMap>)> {
+    image.configured_resources().map(|resource| (resource, image.configs(resource)))
 }
 
 fn settings_from(configs: &Configs, image: &MetadataImage) -> Settings {
