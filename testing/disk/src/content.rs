@@ -77,6 +77,10 @@ impl Content {
     /// Each pending change survives, or is lost, or (a write) some of its sectors survive: the
     /// first ones, or any.
     pub(super) fn crash(&mut self, random: &mut fastrand::Rng) {
+        self.preallocated = 0;
+        if self.pending.is_empty() && !self.unwritten {
+            return;
+        }
         let mut survived = std::mem::take(&mut self.durable);
         for change in self.pending.drain(..) {
             match (random.u8(..4), &change) {
@@ -97,7 +101,6 @@ impl Content {
         self.current.clone_from(&survived);
         self.durable = survived;
         self.unwritten = false;
-        self.preallocated = 0;
     }
 }
 

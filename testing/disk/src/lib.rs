@@ -75,10 +75,14 @@ impl SimDisk {
         {
             let to = &mut *copy.state.lock();
             to.names = state.names.clone();
-            to.inodes = state.inodes.clone();
+            to.names.crash(&mut to.random);
+            for inode in to.names.inodes() {
+                let mut content = state.inodes.get(&inode).cloned().unwrap_or_default();
+                content.crash(&mut to.random);
+                to.inodes.insert(inode, content);
+            }
             to.next_inode = state.next_inode;
         }
-        copy.crash();
         copy
     }
 

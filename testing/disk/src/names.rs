@@ -127,7 +127,9 @@ impl Names {
 
     pub(super) fn list(&self, dir: &Path) -> Option<Vec<String>> {
         (self.current.get(dir) == Some(&Entry::Folder)).then(|| {
-            let inside = self.current.keys().filter(|name| name.parent() == Some(dir));
+            let after = self.current.range::<Path, _>((Bound::Excluded(dir), Bound::Unbounded));
+            let descendants = after.map(|(name, _)| name).take_while(|name| name.starts_with(dir));
+            let inside = descendants.filter(|name| name.parent() == Some(dir));
             inside
                 .filter_map(|name| Some(name.file_name()?.to_string_lossy().into_owned()))
                 .collect()

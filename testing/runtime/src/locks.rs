@@ -1,7 +1,7 @@
 //! Locks that block only the simulated thread. Acquiring one is also where threads are preempted.
 
-use std::sync::atomic::AtomicUsize;
 use std::sync::atomic::Ordering::{AcqRel, Acquire, Release};
+use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::time::Duration;
 
 use parking_lot::lock_api::{self, GuardNoSend};
@@ -25,19 +25,32 @@ pub type RwLockReadGuard<'a, T> = lock_api::RwLockReadGuard<'a, RawLock, T>;
 pub type RwLockWriteGuard<'a, T> = lock_api::RwLockWriteGuard<'a, RawLock, T>;
 
 #[derive(Debug, Default)]
-struct WaitQueue(parking_lot::Mutex<Vec<ThreadId>>);
+struct WaitQueue {
+    threads: parking_lot::Mutex<Vec<ThreadId>>,
+    /// Lets an uncontended release skip the lock of `threads`.
+    has_threads: AtomicBool,
+}
 
 impl WaitQueue {
+    const fn new() -> Self {
+        Self { threads: parking_lot::Mutex::new(Vec::new()), has_threads: AtomicBool::new(false) }
+    }
+
     fn join(&self) -> ThreadId {
         let thread = world(|world| world.running);
-        self.0.lock().push(thread);
+        self.threads.lock().push(thread);
+        self.has_threads.store(true, Release);
         thread
     }
 
     /// Wakes the `count` threads that joined last.
     fn wake(&self, count: usize) {
-        let mut threads = self.0.lock();
+        if !self.has_threads.load(Acquire) {
+            return;
+        }
+        let mut threads = self.threads.lock();
         let kept = threads.len().saturating_sub(count);
+        self.has_threads.store(kept > 0, Release);
         for thread in threads.drain(kept..) {
             try_world(|world| world.wake(thread));
         }
@@ -63,7 +76,7 @@ pub struct RawLock {
 
 impl RawLock {
     const fn new() -> Self {
-        Self { holders: AtomicUsize::new(0), waiters: WaitQueue(parking_lot::Mutex::new(vec![])) }
+        Self { holders: AtomicUsize::new(0), waiters: WaitQueue::new() }
     }
 
     fn acquire(&self, try_acquire: impl Fn(&Self) -> bool) {
@@ -183,7 +196,9 @@ impl Condvar {
         // The guard must hold the lock again before the thread unwinds, so a kill is deferred.
         scheduler::defer_kill(|| {
             MutexGuard::unlocked(guard, || {
-                while self.0.0.lock().contains(&thread) && !crate::Process::current().is_killed() {
+                while self.0.threads.lock().contains(&thread)
+                    && !crate::Process::current().is_killed()
+                {
                     scheduler::park();
                 }
             });

@@ -1,7 +1,6 @@
 //! Runs one simulated thread at a time, in an order that the seed determines.
 
 use std::cell::{Cell, RefCell};
-use std::collections::BTreeMap;
 use std::panic::{AssertUnwindSafe, catch_unwind, resume_unwind};
 use std::pin::pin;
 use std::rc::Rc;
@@ -34,7 +33,7 @@ pub struct Panicked {
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct ThreadId(u64);
+pub struct ThreadId(usize);
 
 struct Thread {
     process: Process,
@@ -51,10 +50,10 @@ pub(crate) struct World {
     pub(crate) timers: Timers,
     pub(crate) process: Process,
     pub(crate) running: ThreadId,
-    threads: BTreeMap<ThreadId, Thread>,
+    /// Indexed by id. `None` for a thread that has finished.
+    threads: Vec<Option<Box<Thread>>>,
     /// Sorted, so that the order of wakeups has no effect. Tokio's `watch` randomizes it.
     ready: Vec<ThreadId>,
-    last_id: u64,
 }
 
 /// The payload that unwinds the threads of a killed process.
@@ -149,9 +148,9 @@ fn tear_down() {
         (0..count).map(Process).for_each(Process::kill);
         (0..count).map(Process).for_each(Process::clear_locals);
     });
-    while world(|world| !world.threads.is_empty()) && step() {}
+    while world(|world| world.processes.iter().any(|process| process.threads > 0)) && step() {}
     // Only threads that deadlock while they unwind are left.
-    world(|world| std::mem::forget(std::mem::take(&mut world.threads)));
+    world(|world| world.threads.drain(..).for_each(std::mem::forget));
     drop(WORLD.take());
 }
 
@@ -169,7 +168,7 @@ fn step() -> bool {
     world(|world| match suspended {
         Some(coroutine) => world.thread(id).coroutine = Some(coroutine),
         None => {
-            world.threads.remove(&id);
+            world.threads[id.0] = None;
             world.processes[world.process.0].threads -= 1;
         }
     });
@@ -178,13 +177,13 @@ fn step() -> bool {
 
 impl World {
     fn thread(&mut self, id: ThreadId) -> &mut Thread {
-        self.threads.get_mut(&id).expect("the thread exists")
+        self.threads[id.0].as_mut().expect("the thread exists")
     }
 
     fn take_next(&mut self) -> Option<(ThreadId, Coroutine)> {
         while !self.ready.is_empty() {
             let id = self.ready.remove(fastrand::usize(..self.ready.len()));
-            let Some(thread) = self.threads.get_mut(&id) else { continue };
+            let Some(thread) = &mut self.threads[id.0] else { continue };
             // Resuming a process wakes all of its threads.
             if self.processes[thread.process.0].may_run(thread.name.as_deref()) {
                 self.running = id;
@@ -202,9 +201,10 @@ impl World {
     }
 
     pub(crate) fn wake_all(&mut self, process: Process) {
-        let threads = self.threads.iter().filter(|(_, thread)| thread.process == process);
-        for id in threads.map(|(id, _)| *id).collect::<Vec<_>>() {
-            self.wake(id);
+        for index in 0..self.threads.len() {
+            if self.threads[index].as_ref().is_some_and(|thread| thread.process == process) {
+                self.wake(ThreadId(index));
+            }
         }
     }
 }
@@ -218,12 +218,9 @@ pub(crate) fn spawn(process: Process, name: Option<String>, main: Box<dyn FnOnce
         })));
     }));
     world(|world| {
-        world.last_id += 1;
-        let id = ThreadId(world.last_id);
-        world.threads.insert(
-            id,
-            Thread { process, coroutine, name, is_unwinding: false, defers_kill: false },
-        );
+        let id = ThreadId(world.threads.len());
+        let thread = Thread { process, coroutine, name, is_unwinding: false, defers_kill: false };
+        world.threads.push(Some(Box::new(thread)));
         world.processes[process.0].threads += 1;
         world.wake(id);
         id
