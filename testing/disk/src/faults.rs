@@ -34,6 +34,11 @@ impl SimDisk {
         self.state.lock().stop = Some((calls, Stop::Machine));
     }
 
+    /// Simulates a power failure just before the next sync of a file, unless a stop is scheduled.
+    pub fn stop_at_next_sync(&self) {
+        self.state.lock().stops_at_sync = true;
+    }
+
     /// Kills the process, but not the machine, after `calls` more calls.
     pub fn kill_after_calls(&self, calls: u64) {
         self.state.lock().stop = Some((calls, Stop::Process));

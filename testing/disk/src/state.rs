@@ -49,6 +49,7 @@ pub(super) struct State {
     pub(super) writes_fail: bool,
     pub(super) calls: u64,
     pub(super) stop: Option<(u64, Stop)>,
+    pub(super) stops_at_sync: bool,
     pub(super) meanwhile: Option<Meanwhile>,
     pub(super) cold_percent: u8,
 }
@@ -70,6 +71,7 @@ impl State {
             writes_fail: false,
             calls: 0,
             stop: None,
+            stops_at_sync: false,
             meanwhile: None,
             cold_percent: 0,
         }
@@ -84,6 +86,7 @@ impl State {
         self.writes_fail = false;
         self.calls = 0;
         self.stop = None;
+        self.stops_at_sync = false;
         self.meanwhile = None;
         self.cold_percent = 0;
     }
@@ -119,6 +122,10 @@ pub(super) fn call<'a>(
         drop(locked);
         work();
         locked = state.lock();
+    }
+    if locked.stops_at_sync && op == "sync" {
+        let stop = (locked.calls, Stop::Machine);
+        locked.stop.get_or_insert(stop);
     }
     locked.calls += 1;
     if locked.stop.is_some_and(|(calls, _)| locked.calls > calls) {

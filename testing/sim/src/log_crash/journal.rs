@@ -130,9 +130,10 @@ impl Run {
         let partition = self.random.usize(..PARTITIONS);
         match self.random.u8(..100) {
             0..55 => self.append(partition),
-            55..76 => self.flush(),
-            76..79 => {
-                // Tears a commit, if the disk stops between its write and its sync.
+            55..75 => self.flush(),
+            75 => self.trim_journaled_segment(),
+            76 | 77 => self.tear_commit(),
+            78 => {
                 let reads = self.random.u64(..=self.plans.len() as u64);
                 self.disk.stop_after_calls(self.disk.calls() + self.random.u64(..=reads + 1));
                 self.flush()
@@ -193,6 +194,29 @@ impl Run {
     fn flush(&mut self) -> Result {
         let committed = self.commit();
         self.complete(committed)
+    }
+
+    /// Crashes between the write and the sync of a commit whose entries span several sectors.
+    fn tear_commit(&mut self) -> Result {
+        // The first flush of a segment or of a generation needs other syncs.
+        for is_torn in [false, false, true] {
+            (0..PARTITIONS).try_for_each(|partition| self.append(partition))?;
+            if is_torn {
+                self.disk.stop_at_next_sync();
+            }
+            self.flush()?;
+        }
+        self.crash()
+    }
+
+    /// Fills a segment and deletes it, in so few commits that the journal may still have them.
+    fn trim_journaled_segment(&mut self) -> Result {
+        let partition = self.random.usize(COMPACTED + 1..PARTITIONS);
+        for _ in 0..5 {
+            (0..4).try_for_each(|_| self.append(partition))?;
+            self.flush()?;
+        }
+        self.trim(partition)
     }
 
     /// Offers most plans to both journals, and returns them with whether one has committed them.
