@@ -8,7 +8,7 @@ use std::time::Instant;
 use clap::{Parser, ValueEnum};
 use quorum::raft::explore;
 use sim::bugs::{self, Bug};
-use sim::runner::{Simulation, planted_bugs};
+use sim::runner::{Simulation, missed_bugs, planted_bugs};
 
 #[derive(Debug, Clone, Copy, ValueEnum)]
 enum Mode {
@@ -16,6 +16,8 @@ enum Mode {
     All,
     /// Report how many seeds it takes to detect each planted bug
     Bugs,
+    /// Estimate the share of seeds that detect each planted bug
+    Rates,
     /// Print every event of one seed
     Trace,
     /// Search all orders of a few events in small quorums
@@ -37,6 +39,9 @@ struct Arguments {
     /// Number of seeds per scenario or bug
     #[arg(long, value_name = "N", default_value_t = 100)]
     seeds: u64,
+    /// Number of detections after which `rates` continues with the next bug
+    #[arg(long, value_name = "N", default_value_t = 10)]
+    detections: usize,
 }
 
 fn simulation(name: &str) -> Result<Simulation, String> {
@@ -57,6 +62,7 @@ fn main() -> ExitCode {
     let failures = match arguments.mode {
         Mode::All => run_all(&arguments, &seeds),
         Mode::Bugs => find_bugs(&arguments, &seeds),
+        Mode::Rates => estimate_rates(&arguments, &seeds),
         Mode::Trace => trace(&arguments),
         Mode::Explore => explore_quorums(),
     };
@@ -79,20 +85,37 @@ fn run_all(arguments: &Arguments, seeds: &Range<u64>) -> usize {
     simulations.into_iter().filter(fails).count()
 }
 
+/// Returns the selected bugs, each with the simulation to search.
+fn searches(arguments: &Arguments) -> Vec<(Bug, Simulation)> {
+    let is_selected = |(bug, _): &(Bug, _)| arguments.bug.is_empty() || arguments.bug.contains(bug);
+    let selected = planted_bugs().into_iter().filter(is_selected);
+    selected.map(|(bug, default)| (bug, arguments.scenario.unwrap_or(default))).collect()
+}
+
 fn find_bugs(arguments: &Arguments, seeds: &Range<u64>) -> usize {
-    let is_missed = |(bug, simulation): &(Bug, Simulation)| {
-        let simulation = arguments.scenario.unwrap_or(*simulation);
-        let found = simulation.first_violation(seeds.clone(), Some(*bug));
+    let detects = |bug, simulation: Simulation| {
+        let found = simulation.violations(seeds.clone(), bug).next();
         // A seed that also fails without the bug proves nothing.
         let found = found.filter(|violation| simulation.run(violation.seed, None, false).is_ok());
         match &found {
             Some(violation) => println!("{bug} in {}: {violation}", simulation.name()),
             None => println!("{bug} was NOT FOUND in seeds {seeds:?} of {}", simulation.name()),
         }
-        found.is_none()
+        found.is_some()
     };
-    let is_selected = |(bug, _): &(Bug, _)| arguments.bug.is_empty() || arguments.bug.contains(bug);
-    planted_bugs().into_iter().filter(is_selected).filter(is_missed).count()
+    missed_bugs(searches(arguments), detects).len()
+}
+
+fn estimate_rates(arguments: &Arguments, seeds: &Range<u64>) -> usize {
+    let detects = |bug, simulation: Simulation| {
+        let violations = simulation.violations(seeds.clone(), bug).take(arguments.detections);
+        let found: Vec<u64> = violations.map(|violation| violation.seed).collect();
+        let last = found.last().filter(|_| found.len() == arguments.detections);
+        let tried = last.map_or(seeds.end, |last| last + 1) - seeds.start;
+        println!("{bug} in {}: {} of {tried} seeds {found:?}", simulation.name(), found.len());
+        !found.is_empty()
+    };
+    missed_bugs(searches(arguments), detects).len()
 }
 
 fn trace(arguments: &Arguments) -> usize {

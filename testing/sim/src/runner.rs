@@ -75,13 +75,41 @@ impl Simulation {
                 violations.lock().extend(violation);
             }
         };
-        std::thread::scope(|scope| {
-            for _ in 0..std::thread::available_parallelism().map_or(1, usize::from) {
-                scope.spawn(work);
-            }
-        });
+        on_all_cores(work);
         violations.into_inner().into_iter().min_by_key(|violation| violation.seed)
     }
+
+    /// Runs one seed after another while `bug` is active, and yields the violations.
+    pub fn violations(self, seeds: Range<u64>, bug: Bug) -> impl Iterator<Item = Violation> {
+        seeds.filter_map(move |seed| self.run(seed, Some(bug), false).err())
+    }
+}
+
+fn on_all_cores(work: impl Fn() + Sync) {
+    std::thread::scope(|scope| {
+        for _ in 0..std::thread::available_parallelism().map_or(1, usize::from) {
+            scope.spawn(&work);
+        }
+    });
+}
+
+/// Returns the searches for which `detects` returns `false`.
+///
+/// The searches run in parallel, and not their seeds, because the first seed often suffices.
+pub fn missed_bugs(
+    searches: Vec<(Bug, Simulation)>,
+    detects: impl Fn(Bug, Simulation) -> bool + Sync,
+) -> Vec<(Bug, Simulation)> {
+    let remaining = Mutex::new(searches.into_iter());
+    let missed = Mutex::new(Vec::new());
+    on_all_cores(|| {
+        for (bug, simulation) in std::iter::from_fn(|| remaining.lock().next()) {
+            if !detects(bug, simulation) {
+                missed.lock().push((bug, simulation));
+            }
+        }
+    });
+    missed.into_inner()
 }
 
 /// Returns each planted bug with a simulation that detects it.

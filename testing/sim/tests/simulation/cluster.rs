@@ -2,7 +2,7 @@
 
 use sim::bugs;
 use sim::cluster::{Report, Scenario, detections, run};
-use sim::runner::Simulation;
+use sim::runner::{Simulation, missed_bugs};
 
 /// Seeds per scenario.
 const SEEDS: u64 = 2;
@@ -49,11 +49,10 @@ fn detects_planted_bugs() {
     ];
     let searches = common.map(|detection| (detection.bug, detection.scenario));
     let searches = searches.chain(in_streams_groups.map(|bug| (bug, Scenario::StreamsGroups)));
-    let missed: Vec<_> = searches
-        .filter(|(bug, scenario)| {
-            Simulation::Cluster(*scenario).first_violation(0..BUG_SEEDS, Some(*bug)).is_none()
-        })
-        .collect();
+    let searches = searches.map(|(bug, scenario)| (bug, Simulation::Cluster(scenario)));
+    let missed = missed_bugs(searches.collect(), |bug, simulation| {
+        simulation.violations(0..BUG_SEEDS, bug).next().is_some()
+    });
     assert_eq!(missed, [], "not found in {BUG_SEEDS} seeds");
 }
 

@@ -1,4 +1,4 @@
-//! Whole quorums from fixed seeds. More: `cargo run --release -p sim -- quorum --seeds N`.
+//! Whole quorums from fixed seeds. More: `cargo xtask sim --scenario quorum --seeds N`.
 #![allow(clippy::print_stdout)] // prints the seeds needed to find each bug
 
 use sim::bugs;
