@@ -143,6 +143,17 @@ impl World {
         usize::try_from(self.image().partition(topic, index)?.leader).ok()
     }
 
+    /// Returns a partition's leader epoch, if `machine` is its current leader and knows it.
+    pub(super) fn leader_epoch(&self, machine: usize, key: Key) -> Option<i32> {
+        let current = self.image().topic_by_id(&key.0)?.partition(key.1)?.leader_epoch;
+        self.checker
+            .borrow()
+            .replicas
+            .get(&(machine, key))?
+            .leads_in
+            .filter(|epoch| *epoch == current)
+    }
+
     /// Returns the leader of the metadata quorum's latest epoch.
     pub(super) fn controller(&self) -> Option<usize> {
         let checker = self.checker.borrow();

@@ -1,12 +1,14 @@
 //! Checks what a group coordinator tells its clients:
 //!
 //! - A partition has one owner per generation or epoch, and one at a time.
+//! - A member of a classic group has one assignment per generation.
 //! - An assignment or an offset is committed before it is returned.
 //! - A fetched offset is never older than the last acknowledged commit.
 //! - A member that has lost a partition cannot commit its offset.
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bytes::Bytes;
 use protocol::Str;
 use sim_runtime::time::elapsed_ms;
 
@@ -25,6 +27,8 @@ pub(in crate::cluster) type Member = (usize, usize);
 pub(in crate::cluster) struct GroupChecker {
     /// The owner of a partition, by group and generation or epoch.
     owners: BTreeMap<(usize, i32, Key), Member>,
+    /// The assignment of a classic member, by member id and generation.
+    assignments: BTreeMap<(Str, i32), Bytes>,
     /// The newest generation of each classic group that a member has been given.
     pub(in crate::cluster) generations: BTreeMap<usize, i32>,
     /// The member that was last given a partition, and until when the coordinator must leave it there.
@@ -49,6 +53,13 @@ impl GroupChecker {
             let owner = *self.owners.entry((member.0, epoch, *key)).or_insert(member);
             assert_eq!(owner, member, "partition {} has two owners in epoch {epoch}", key.1);
         }
+    }
+
+    /// Checks that every SyncGroup of a generation returns the same assignment to a member.
+    pub(in crate::cluster) fn synced(&mut self, id: &Str, generation: i32, assignment: &Bytes) {
+        let first =
+            self.assignments.entry((id.clone(), generation)).or_insert_with(|| assignment.clone());
+        assert_eq!(first, assignment, "member {id} has two assignments in generation {generation}");
     }
 
     /// Ends a member's leases, except those of `kept`.
@@ -80,10 +91,7 @@ impl World {
     /// Returns the leader epoch of the group coordinator, if `machine` is the current one and knows
     /// it. A deposed coordinator may return outdated state, as in Kafka.
     pub(in crate::cluster) fn coordinator_epoch(&self, machine: usize) -> Option<i32> {
-        let (key, partition) = self.partition(OFFSETS_TOPIC, 0)?;
-        let checker = self.checker.borrow();
-        let epoch = checker.replicas.get(&(machine, key))?.leads_in?;
-        (epoch == partition.leader_epoch).then_some(epoch)
+        self.leader_epoch(machine, self.partition(OFFSETS_TOPIC, 0)?.0)
     }
 
     fn with_offsets_log<T>(&self, access: impl FnOnce(&Keyed) -> T) -> T {

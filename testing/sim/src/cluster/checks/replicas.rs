@@ -20,7 +20,7 @@ use crate::cluster::{DATA_TOPIC, Key, Scenario, one_in, pick, trace};
 pub(in crate::cluster) struct ReplicaState {
     pub(super) process: Process,
     /// The epoch in which the replica leads, if it does.
-    pub(super) leads_in: Option<i32>,
+    pub(in crate::cluster) leads_in: Option<i32>,
     start: i64,
     pub(super) last_stable: i64,
     pub(super) high_watermark: i64,
@@ -35,8 +35,6 @@ pub(super) fn check(
     replica: &Replica,
 ) {
     let log = replica.log();
-    let directory = log.dir().file_name().unwrap_or_default().to_string_lossy();
-    let name = format_args!("{directory} on {machine}");
     let state = ReplicaState {
         process: Process::current(),
         leads_in: replica.is_leader().then(|| replica.assignment().leader_epoch),
@@ -50,6 +48,8 @@ pub(super) fn check(
     if before == Some(state) && event == ReplicaEvent::Changed {
         return;
     }
+    let directory = log.dir().file_name().unwrap_or_default().to_string_lossy();
+    let name = format_args!("{directory} on {machine}");
     let ReplicaState { leads_in, start, high_watermark, end, .. } = state;
     trace!("{name}: {event:?}, leads in {leads_in:?}, {start}..{high_watermark}..{end}");
     assert!(high_watermark <= end, "{name} has high watermark {high_watermark}, and ends at {end}");

@@ -16,7 +16,7 @@ use super::member::Session;
 use super::offsets::group_id;
 use super::subscribed_partitions;
 use crate::cluster::world::World;
-use crate::cluster::{MEMBER_SESSION_MS, OFFSETS_TOPIC};
+use crate::cluster::{MEMBER_SESSION_MS, OFFSETS_TOPIC, one_in};
 
 const REBALANCE_TIMEOUT_MS: u64 = 1_000;
 
@@ -104,7 +104,7 @@ fn join(session: &mut Session<'_>) -> Result<(), ErrorCode> {
         session.client.call(coordinator, 3, &request).ok_or(ErrorCode::NETWORK_EXCEPTION)?;
     ErrorCode(synced.error_code).ok()?;
 
-    let mut decoder = Decoder::new(synced.assignment);
+    let mut decoder = Decoder::new(synced.assignment.clone());
     let version = decoder.i16().expect("the member has no assignment");
     let assignment = ConsumerProtocolAssignment::decode(&mut decoder, version);
     let image = world.image();
@@ -115,9 +115,24 @@ fn join(session: &mut Session<'_>) -> Result<(), ErrorCode> {
     world.count("assignments");
     if session.is_homogeneous {
         let groups = &mut world.checker.borrow_mut().groups;
+        groups.synced(&session.id, session.epoch, &synced.assignment);
         groups.assigned(session.member, session.epoch, &session.owned);
         let newest = groups.generations.entry(group).or_default();
         *newest = session.epoch.max(*newest);
+    }
+    if session.is_homogeneous && one_in(4) {
+        // A leader that retries may have computed another assignment, which must have no effect.
+        let retry = SyncGroupRequest { assignments: assign(world, &joined), ..request };
+        let coordinator = world.leader(OFFSETS_TOPIC, 0).unwrap_or(coordinator);
+        if let Some(synced) =
+            session.client.call(coordinator, 3, &retry).filter(|r| r.error_code == 0)
+        {
+            world.checker.borrow_mut().groups.synced(
+                &session.id,
+                session.epoch,
+                &synced.assignment,
+            );
+        }
     }
     Ok(())
 }

@@ -23,6 +23,8 @@ struct Consumer<'a> {
     key: Key,
     position: i64,
     is_read_committed: bool,
+    /// The leader epoch and the high watermark of the last response from a current leader.
+    last_reported: (i32, i64),
 }
 
 /// Consumes until the producers are done and every record is read.
@@ -37,7 +39,15 @@ pub(super) fn run(world: &World, topic: &str, index: i32) {
         };
         let is_read_committed = world.plan.transactional_ids > 0;
         let client = Client::default();
-        let mut consumer = Consumer { world, client, topic, key, position: 0, is_read_committed };
+        let mut consumer = Consumer {
+            world,
+            client,
+            topic,
+            key,
+            position: 0,
+            is_read_committed,
+            last_reported: (-1, 0),
+        };
         while world.image().topic_by_id(&key.0).is_some() {
             let end = world.checker.borrow().committed_end(key);
             if are_writers_done(world) && consumer.position == end {
@@ -74,10 +84,18 @@ impl Consumer<'_> {
             topics: vec![FetchTopic { topic_id, partitions, ..Default::default() }],
             ..Default::default()
         };
+        let epoch = world.leader_epoch(machine, self.key);
         let response = self.client.call(machine, 16, &request)?;
         let data = response.responses.into_iter().next()?.partitions.pop()?;
         match ErrorCode(data.error_code) {
-            ErrorCode::NONE => self.check_records(data),
+            ErrorCode::NONE => {
+                if let Some(epoch) = epoch
+                    && world.leader_epoch(machine, self.key) == Some(epoch)
+                {
+                    self.check_high_watermark(epoch, data.high_watermark);
+                }
+                self.check_records(data);
+            }
             // A replica that is behind reports it too.
             ErrorCode::OFFSET_OUT_OF_RANGE if world.plan.drops_records() => {
                 self.position = self.list_offset(leader, -1, EARLIEST)?;
@@ -85,6 +103,13 @@ impl Consumer<'_> {
             _ => return None,
         }
         Some(())
+    }
+
+    /// Checks that a leader's high watermark does not decrease within its epoch.
+    fn check_high_watermark(&mut self, epoch: i32, high_watermark: i64) {
+        let reported = (epoch, high_watermark);
+        let before = std::mem::replace(&mut self.last_reported, reported);
+        assert!(reported >= before, "{:?} reports {reported:?} after {before:?}", self.key);
     }
 
     fn check_records(&mut self, data: PartitionData) {

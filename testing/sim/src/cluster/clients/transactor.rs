@@ -56,7 +56,9 @@ pub(super) fn run(world: &World, client: usize) {
         let mut result = transactor.initialize(client);
         while result.is_some() {
             let is_last = world.is_healed();
-            result = transactor.transact(is_last);
+            // Without a pause, the next transaction begins while markers are still being written.
+            let pauses = is_last || !one_in(3);
+            result = transactor.transact(is_last, pauses);
             if is_last && result.is_some() {
                 // Only the timeout ends this one. A clock that steps back would postpone it.
                 if !world.plan.scenario.has(&[Fault::Clock]) && fastrand::bool() {
@@ -65,7 +67,9 @@ pub(super) fn run(world: &World, client: usize) {
                 }
                 return;
             }
-            sleep_ms(fastrand::u64(..300));
+            if pauses {
+                sleep_ms(fastrand::u64(..300));
+            }
         }
     }
 }
@@ -128,7 +132,7 @@ impl Transactor<'_> {
         );
     }
 
-    fn transact(&mut self, is_last: bool) -> Option<()> {
+    fn transact(&mut self, is_last: bool, checks_offset: bool) -> Option<()> {
         let world = self.world;
         let number = world.checker.borrow_mut().transactions.begin(self.id);
         for _ in 0..fastrand::u8(1..=3) {
@@ -150,7 +154,9 @@ impl Transactor<'_> {
         let response = self.call((TRANSACTIONS_TOPIC, 0), (version, &request), |r| r.error_code)?;
         world.count("transactions");
         world.checker.borrow_mut().transactions.ended(number, committed, "the coordinator");
-        self.check_offset(number + 1);
+        if checks_offset {
+            self.check_offset(number + 1);
+        }
         if !committed && one_in(3) {
             // A delayed request of the aborted transaction arrives.
             self.write(number, 0, false);
