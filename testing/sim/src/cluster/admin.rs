@@ -3,23 +3,23 @@
 use std::rc::Rc;
 
 use protocol::messages::{
-    AddRaftVoterRequest, AlterPartitionReassignmentsRequest, CreatePartitionsRequest,
-    CreateTopicsRequest, DeleteRecordsRequest, DeleteTopicsRequest, ElectLeadersRequest,
-    FindCoordinatorRequest, IncrementalAlterConfigsRequest, RemoveRaftVoterRequest,
-    UnregisterBrokerRequest, UpdateFeaturesRequest,
-    alter_partition_reassignments_request as reassignments, create_partitions_request as growth,
-    create_topics_request as creation, delete_records_request as trimming,
-    delete_topics_request as deletion, elect_leaders_request as elections,
-    incremental_alter_configs_request as configs, update_features_request as features,
+    AddRaftVoterRequest, AlterPartitionReassignmentsRequest, AlterPartitionRequest,
+    CreatePartitionsRequest, CreateTopicsRequest, DeleteRecordsRequest, DeleteTopicsRequest,
+    ElectLeadersRequest, FindCoordinatorRequest, IncrementalAlterConfigsRequest,
+    RemoveRaftVoterRequest, UnregisterBrokerRequest, UpdateFeaturesRequest,
+    alter_partition_reassignments_request as reassignments, alter_partition_request as isr,
+    create_partitions_request as growth, create_topics_request as creation,
+    delete_records_request as trimming, delete_topics_request as deletion,
+    elect_leaders_request as elections, incremental_alter_configs_request as configs,
+    update_features_request as features,
 };
-use protocol::{Request, Str};
+use protocol::{Request, Str, Uuid};
 use quorum::raft::Voter;
 use quorum::record::ConfigResource;
 use transactions::TRANSACTIONS_TOPIC;
 
 use super::checks::progress::voters_are_healthy;
 use super::clients::Client;
-use super::machine::Crash;
 use super::plan::VOTERS;
 use super::world::{Phase, World};
 use super::{
@@ -58,7 +58,7 @@ pub(super) fn reconcile(world: &Rc<World>) {
         match world.phase.get() {
             Phase::Starting => {}
             Phase::Healed => repair_partitions(world),
-            _ if world.plan.trims && one_in(4) => trim(world),
+            _ if world.plan.trims && !world.races.is_idle() && one_in(4) => trim(world),
             _ if one_in(3) => write_metadata(world, round),
             _ => {}
         }
@@ -306,7 +306,28 @@ pub(super) fn delete_topic(world: &World) {
     send(world, 6, &DeleteTopicsRequest { topics, timeout_ms: TIMEOUT_MS, ..Default::default() });
     if fastrand::bool() {
         create_topics(world);
+        send_stale_isr_change(world, topic_id);
     }
+}
+
+/// Checks that the controller rejects a late ISR change of the deleted churn topic. The request has
+/// the leader and the epochs of the recreated topic, which a delayed one rarely has by chance.
+fn send_stale_isr_change(world: &World, topic_id: Uuid) -> Option<()> {
+    let (_, partition) = world.partition(CHURN_TOPIC, 0).filter(|(key, _)| key.0 != topic_id)?;
+    let broker_id = partition.leader;
+    let broker_epoch = world.image().broker(broker_id)?.epoch;
+    let partitions = vec![isr::PartitionData {
+        leader_epoch: partition.leader_epoch,
+        partition_epoch: partition.partition_epoch,
+        new_isr_with_epochs: vec![isr::BrokerState { broker_id, broker_epoch }],
+        ..Default::default()
+    }];
+    let topics = vec![isr::TopicData { topic_id, partitions }];
+    let request = AlterPartitionRequest { broker_id, broker_epoch, topics };
+    let mut response = Client::default().call(world.controller()?, 3, &request)?;
+    let result = response.topics.pop()?.partitions.pop()?;
+    assert_ne!(result.error_code, 0, "an ISR change of the deleted topic {topic_id} is accepted");
+    Some(())
 }
 
 pub(super) fn add_partition(world: &World) {
@@ -322,20 +343,10 @@ pub(super) fn add_partition(world: &World) {
     }
 }
 
-/// Stops a broker and unregisters it. It later registers again.
 pub(super) fn unregister(world: &World, id: usize) {
-    if world.machines[id].is_serving.get() && world.is_redundant(id) {
+    if let Some(controller) = world.controller() {
         world.count("unregistrations");
-        world.machines[id].has_lost_data.set(true);
-        world.stop(id, Crash::Process, fastrand::u64(1_200..3_000), |_| {});
-        sleep_ms(200);
-        if let Some(controller) = world.controller() {
-            Client::default().call(
-                controller,
-                0,
-                &UnregisterBrokerRequest { broker_id: id as i32 },
-            );
-        }
+        Client::default().call(controller, 0, &UnregisterBrokerRequest { broker_id: id as i32 });
     }
 }
 
@@ -345,7 +356,11 @@ fn trim(world: &World) {
     let Some((key, _)) = world.partition(DATA_TOPIC, partition_index) else { return };
     let Some(leader) = world.leader(DATA_TOPIC, partition_index) else { return };
     let Some(end) = world.checker.borrow().log_end(leader, key) else { return };
-    let offset = pick(&[-1, end, (end - 10).max(0)]);
+    delete_records(leader, partition_index, pick(&[-1, end, (end - 10).max(0)]));
+}
+
+/// Deletes the records below `offset` from a partition of the data topic.
+pub(super) fn delete_records(leader: usize, partition_index: i32, offset: i64) {
     let partitions = vec![trimming::DeleteRecordsPartition { partition_index, offset }];
     let topics = vec![trimming::DeleteRecordsTopic { name: Str::copy(DATA_TOPIC), partitions }];
     Client::default().call(leader, 2, &DeleteRecordsRequest { topics, timeout_ms: 100 });

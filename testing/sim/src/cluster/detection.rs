@@ -45,12 +45,7 @@ const SCENARIOS: &[(Scenario, &[Bug])] = &[
     (
         Disks,
         &[
-            FollowerEpochIgnored,
-            LostDiskKeepsProgress,
-            EmptyDiskInSync,
             StaleDiskInSync,
-            BrokerEpochIgnored,
-            UnregisteredStaysEligible,
             LogsOpenedUnregistered,
             BootstrapsAgain,
             LostMetadataAccepted,
@@ -59,6 +54,16 @@ const SCENARIOS: &[(Scenario, &[Bug])] = &[
             LostLogRecreated,
             UnreadableLogReplaced,
             SnapshotsNotServed,
+        ],
+    ),
+    (
+        Replacements,
+        &[
+            FollowerEpochIgnored,
+            LostDiskKeepsProgress,
+            EmptyDiskInSync,
+            BrokerEpochIgnored,
+            UnregisteredStaysEligible,
         ],
     ),
     (Reassignments, &[ReassignedBeforeInSync]),
@@ -90,7 +95,10 @@ const SCENARIOS: &[(Scenario, &[Bug])] = &[
     (AnyLeader, &[EmptyReplicaElected]),
 ];
 
+/// The bugs that few seeds detect. `sim rates` estimates the share of seeds for each bug.
 const RARE: &[Bug] = &[
+    BrokerEpochIgnored,
+    FollowerEpochIgnored,
     LeaderEpochIgnored,
     ProgressKeptAcrossEpochs,
     MaximalIsrIgnored,

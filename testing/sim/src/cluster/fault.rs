@@ -72,6 +72,12 @@ pub(super) enum Fault {
     InterimLeader,
     /// A leader is isolated from its followers and dies as the only ISR member.
     IsolatedLeader,
+    /// A follower of an idle, trimmed partition loses its disk, and then fetches slowly.
+    IdleReplacement,
+    /// A follower in the ELR is unregistered, and its id is reused with an empty disk.
+    EligibleReplacement,
+    /// A follower loses its disk, and loses the next one while it joins the ISR.
+    RepeatedReplacement,
 }
 
 impl Scenario {
@@ -111,6 +117,13 @@ impl Scenario {
                 (SlowDisk, 2),
                 (Power, 2),
                 (Kill, 2),
+            ],
+            Scenario::Replacements => &[
+                (IdleReplacement, 3),
+                (EligibleReplacement, 3),
+                (RepeatedReplacement, 4),
+                (LostDisk, 1),
+                (Unregister, 1),
             ],
             Scenario::Clocks => &[(Clock, 8), (Kill, 2), (Pause, 1)],
             Scenario::RollingRestarts => &[(Stop, 8), (Kill, 1), (MetadataLag, 2), (MinIsr, 2)],

@@ -1,6 +1,7 @@
 //! Injects process, disk, clock and network faults. A disk loses data only if other replicas have it.
 
 use std::net::Ipv4Addr;
+use std::ops::Range;
 use std::rc::Rc;
 use std::time::Duration;
 
@@ -119,7 +120,7 @@ impl World {
             }
             Fault::OldDisk => self.restore_old_disk(),
             Fault::RemovedMetadata if self.becomes_redundant(id) => {
-                self.lose_data(id, 1_000, |machine| {
+                self.lose_data(id, 1..1_000, |machine| {
                     remove_durably(machine, METADATA_DIR);
                     machine.lacks_metadata.set(true);
                 });
@@ -160,7 +161,7 @@ impl World {
             Fault::Delete => admin::delete_topic(self),
             Fault::AddPartition => admin::add_partition(self),
             Fault::MinIsr => admin::change_min_isr(self),
-            Fault::Unregister => admin::unregister(self, id),
+            Fault::Unregister => self.unregister(id, one_in(3)),
             Fault::Voters => admin::change_voters(self),
             Fault::TransactionVersion => admin::change_transaction_version(self),
             Fault::MetadataLag => self.lag_metadata(id),
@@ -168,6 +169,9 @@ impl World {
             Fault::StaleIsrChange => self.races.arm_stale_isr_change(),
             Fault::InterimLeader => self.elect_interim_leader(),
             Fault::IsolatedLeader => self.isolate_leader(),
+            Fault::IdleReplacement => self.replace_idle_follower(),
+            Fault::EligibleReplacement => self.replace_eligible_follower(),
+            Fault::RepeatedReplacement => self.replace_follower_twice(),
             Fault::LostDisk
             | Fault::RemovedMetadata
             | Fault::RemovedPartitions
@@ -211,6 +215,11 @@ impl World {
             })
         });
         has_copies && self.machines.iter().all(is_intact) && voters_are_healthy(self)
+    }
+
+    /// Returns whether a broker serves, and its data can be lost.
+    pub(super) fn is_replaceable(&self, id: usize) -> bool {
+        self.machines[id].is_serving.get() && self.is_redundant(id)
     }
 
     /// Waits a few seconds for [`World::is_redundant`], since earlier faults rarely leave it true.
@@ -284,23 +293,41 @@ impl World {
         }
     }
 
-    /// Stops a machine, lets `remove` destroy data, and restarts it within `longest_ms`.
-    fn lose_data(&self, id: usize, longest_ms: u64, remove: impl FnOnce(&Machine)) {
+    /// Stops a machine, lets `remove` destroy data, and restarts it after `downtime_ms`.
+    fn lose_data(&self, id: usize, downtime_ms: Range<u64>, remove: impl FnOnce(&Machine)) {
         let machine = &self.machines[id];
         if machine.process.get().is_some() {
             machine.has_lost_data.set(true);
-            self.stop(id, Crash::Process, fastrand::u64(1..longest_ms), remove);
+            self.stop(id, Crash::Process, fastrand::u64(downtime_ms), remove);
             self.checker.borrow_mut().replicas.retain(|(machine, _), _| *machine != id);
         }
     }
 
     pub(super) fn replace_disk(&self, id: usize, longest_ms: u64) {
-        self.lose_data(id, longest_ms, |machine| {
-            self.count("lost disks");
-            machine.disk.replace(SimDisk::new(fastrand::u64(..)));
-            machine.backup.take();
-            machine.lacks_metadata.set(false);
-        });
+        self.lose_data(id, 1..longest_ms, |machine| self.install_empty_disk(machine));
+    }
+
+    fn install_empty_disk(&self, machine: &Machine) {
+        self.count("lost disks");
+        machine.disk.replace(SimDisk::new(fastrand::u64(..)));
+        machine.backup.take();
+        machine.lacks_metadata.set(false);
+    }
+
+    /// Stops a broker and unregisters it. It later registers again.
+    pub(super) fn unregister(&self, id: usize, loses_disk: bool) {
+        if !self.is_replaceable(id) {
+            return;
+        }
+        let downtime_ms = 1_200..3_000;
+        if loses_disk {
+            self.lose_data(id, downtime_ms, |machine| self.install_empty_disk(machine));
+        } else {
+            self.machines[id].has_lost_data.set(true);
+            self.stop(id, Crash::Process, fastrand::u64(downtime_ms), |_| {});
+        }
+        sleep_ms(200);
+        admin::unregister(self, id);
     }
 
     /// Copies a disk, or restores an earlier copy. A node that may have voted is never restored,
@@ -320,14 +347,14 @@ impl World {
         };
         if self.is_redundant(machine.id) {
             self.count("old disks");
-            self.lose_data(machine.id, 2_000, |machine| drop(machine.disk.replace(backup)));
+            self.lose_data(machine.id, 1..2_000, |machine| drop(machine.disk.replace(backup)));
             self.crash_others(machine.id);
         }
     }
 
     /// Removes one or all partition directories, as the error about a corrupt log advises.
     fn remove_partitions(&self, id: usize) {
-        self.lose_data(id, 2_000, |machine| {
+        self.lose_data(id, 1..2_000, |machine| {
             let mut partitions = checkpointed_partitions(machine);
             fastrand::shuffle(&mut partitions);
             partitions.truncate(super::pick(&[1, usize::MAX]));

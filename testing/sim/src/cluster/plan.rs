@@ -126,7 +126,8 @@ impl Plan {
         let needs_two_copies = loses_disks || (!flush_before_ack && scenario.loses_power());
         let unclean =
             scenario == Scenario::AnyLeader || (scenario.has(&[Fault::Unclean]) && one_in(4));
-        let transacts = scenario == Scenario::Transactions || (!unclean && one_in(6));
+        let must_trim = scenario.has(&[Fault::IdleReplacement]);
+        let transacts = scenario == Scenario::Transactions || (!unclean && !must_trim && one_in(6));
         let is_everything = scenario == Scenario::Everything;
         let tests_groups = matches!(scenario, Scenario::Groups | Scenario::StreamsGroups);
         let protocol = || match scenario {
@@ -160,7 +161,7 @@ impl Plan {
             flush_before_ack,
             // Transactions cannot be read in full after deletions.
             retention_bytes: if !transacts && one_in(3) { 1_500 } else { -1 },
-            trims: !transacts && one_in(3),
+            trims: must_trim || (!transacts && one_in(3)),
             in_flight: pick(&[1, 2, 5]),
             producers: fastrand::usize(1..=2),
             groups: (0..fastrand::usize(1..=2)).map(|_| protocol()).collect(),

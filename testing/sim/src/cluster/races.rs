@@ -32,10 +32,18 @@ pub(super) struct Races {
     trigger: Cell<Option<Trigger>>,
     /// A leader that receives no fetches from followers until this time.
     isolated: Cell<Option<(usize, u64)>>,
+    /// A follower whose fetches are delayed until this time.
+    slow_follower: Cell<Option<(usize, u64)>>,
+    /// Producers pause until this time.
+    idle_until_ms: Cell<u64>,
     power_fails_at_commit: Cell<bool>,
 }
 
 impl Races {
+    pub(super) fn is_idle(&self) -> bool {
+        elapsed_ms() < self.idle_until_ms.get()
+    }
+
     pub(super) fn arm_stale_follower_request(&self) {
         self.trigger.set(Some(pick(&[Trigger::ExpansionOfLostDisk, Trigger::FetchOfLostDisk])));
     }
@@ -52,10 +60,12 @@ impl Races {
 /// Decodes the first request of a packet if it has type `R`.
 fn decode<R: Request>(packet: &Packet<'_>) -> Option<R> {
     let bytes = packet.bytes.get(4..).filter(|_| packet.is_request)?;
+    if !bytes.starts_with(&i16::from(R::KEY).to_be_bytes()) {
+        return None;
+    }
     let mut decoder = Decoder::new(Bytes::copy_from_slice(bytes));
     let header = frame::decode_request_header(&mut decoder).ok()?;
-    let is_expected = header.api_key == i16::from(R::KEY);
-    is_expected.then(|| <R as Message>::decode(&mut decoder, header.api_version).ok())?
+    <R as Message>::decode(&mut decoder, header.api_version).ok()
 }
 
 impl World {
@@ -75,6 +85,12 @@ impl World {
             && decode::<FetchRequest>(packet).is_some()
         {
             return Some(until_ms - elapsed_ms());
+        }
+        if let Some((follower, until_ms)) = self.races.slow_follower.get()
+            && (follower == from && elapsed_ms() < until_ms)
+            && decode::<FetchRequest>(packet).is_some()
+        {
+            return Some(fastrand::u64(MAX_LAG_MS / 2..MAX_LAG_MS));
         }
         let trigger = self.races.trigger.get()?;
         let delay_ms = match trigger {
@@ -109,10 +125,11 @@ impl World {
     /// Restarts a follower with an empty disk, and returns a delay after which it has registered but
     /// has not fetched. The leader may die soon afterwards.
     fn replace_follower(self: &Rc<Self>, follower: usize, leader: usize) -> Option<u64> {
-        if !self.machines[follower].is_serving.get() || !self.is_redundant(follower) {
+        if !self.is_replaceable(follower) {
             return None;
         }
-        let delay_ms = fastrand::u64(400..BROKER_SESSION_MS + 1_000);
+        let delay_ms =
+            fastrand::u64(pick(&[400, BROKER_SESSION_MS + 500])..BROKER_SESSION_MS + 1_500);
         self.machines[follower].has_lost_data.set(true);
         self.spawn(move |world| {
             world.replace_disk(follower, 60);
@@ -177,6 +194,46 @@ impl World {
         followers
     }
 
+    /// Returns the leader of the first data partition, and a follower that can be replaced. Prefers
+    /// one that does not vote, since it can be replaced again sooner.
+    fn replaceable_follower(&self) -> Option<(usize, usize)> {
+        let followers =
+            self.followers(DATA_TOPIC).into_iter().filter(|id| self.is_replaceable(*id));
+        self.leader(DATA_TOPIC, 0).zip(followers.min_by_key(|id| *id < self.plan.controllers))
+    }
+
+    /// Replaces the disk of a follower whose progress would still qualify it for the ISR. Its first
+    /// fetch is out of range, and the leader checks the ISR before the second one.
+    pub(super) fn replace_idle_follower(&self) {
+        let Some((leader, follower)) = self.replaceable_follower() else { return };
+        let Some((key, _)) = self.partition(DATA_TOPIC, 0) else { return };
+        let until_ms = self.heal_ms.get().min(elapsed_ms() + BROKER_SESSION_MS + 2_000);
+        self.races.idle_until_ms.set(until_ms);
+        let end = self.checker.borrow().committed_end(key);
+        admin::delete_records(leader, 0, end / 2);
+        if self.last(100) && self.is_replaceable(follower) {
+            self.races.slow_follower.set(Some((follower, until_ms)));
+            self.replace_disk(follower, 60);
+        }
+    }
+
+    /// Isolates a leader until its followers move to the ELR, and replaces one of those brokers.
+    pub(super) fn replace_eligible_follower(&self) {
+        let Some((leader, follower)) = self.replaceable_follower() else { return };
+        self.races.isolated.set(Some((leader, elapsed_ms() + fastrand::u64(3_000..5_000))));
+        if self.last(fastrand::u64(..2 * MAX_LAG_MS)) {
+            self.unregister(follower, true);
+        }
+    }
+
+    /// Replaces a follower's disk, and again when it joins an ISR. The replica is already marked as
+    /// empty then, so the partition epoch stays, and only the broker epoch reveals the second loss.
+    pub(super) fn replace_follower_twice(&self) {
+        let Some((_, follower)) = self.replaceable_follower() else { return };
+        self.replace_disk(follower, 60);
+        self.races.trigger.set(Some(Trigger::ExpansionOfLostDisk));
+    }
+
     /// Briefly elects a replica with unreplicated records. It must not serve them, because the next
     /// leader lacks them.
     pub(super) fn elect_interim_leader(&self) {
@@ -215,7 +272,7 @@ impl World {
         if lowers_min_isr {
             admin::set_min_isr(self, self.plan.replication_factor);
         } else if let Some(follower) = follower.filter(|_| unregisters) {
-            admin::unregister(self, follower);
+            self.unregister(follower, false);
         }
         if self.last(alone_ms) {
             self.crash_if_safe(leader, Crash::Process);

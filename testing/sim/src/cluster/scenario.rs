@@ -13,6 +13,8 @@ pub enum Scenario {
     Pauses,
     /// Disks are lost, replaced by old copies, full, slow; syncs fail.
     Disks,
+    /// Followers return with empty disks, some after they were unregistered.
+    Replacements,
     /// Clocks drift and jump.
     Clocks,
     /// Brokers shut down cleanly and restart, one at a time.
@@ -40,12 +42,13 @@ pub enum Scenario {
 
 impl Scenario {
     /// All scenarios.
-    pub const ALL: [Scenario; 16] = [
+    pub const ALL: [Scenario; 17] = [
         Scenario::Kills,
         Scenario::PowerLoss,
         Scenario::Partitions,
         Scenario::Pauses,
         Scenario::Disks,
+        Scenario::Replacements,
         Scenario::Clocks,
         Scenario::RollingRestarts,
         Scenario::Reassignments,
@@ -67,6 +70,7 @@ impl Scenario {
             Scenario::Partitions => "partitions",
             Scenario::Pauses => "pauses",
             Scenario::Disks => "disks",
+            Scenario::Replacements => "replacements",
             Scenario::Clocks => "clocks",
             Scenario::RollingRestarts => "rolling-restarts",
             Scenario::Reassignments => "reassignments",

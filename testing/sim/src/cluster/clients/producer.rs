@@ -43,6 +43,9 @@ fn produce(world: &World, client: &mut Client, (topic, key): (&str, Key), id: Pr
     let (mut pending, mut sequence) = (VecDeque::new(), 0);
     let partitions: i32 = world.plan.topics().map(|(_, partitions)| partitions).sum();
     loop {
+        while world.races.is_idle() {
+            sleep_ms(100);
+        }
         let is_last = world.is_healed();
         for _ in pending.len()..fastrand::usize(1..=world.plan.in_flight) {
             let payload = Payload { topic_id: key.0, transaction: (0, 0) };
@@ -52,12 +55,17 @@ fn produce(world: &World, client: &mut Client, (topic, key): (&str, Key), id: Pr
         }
         let requests: Vec<_> = pending.iter().map(|write| write.request.clone()).collect();
         let leader = client.leader(world, topic, key.1);
+        let is_current_leader = world.leader_epoch(leader, key).is_some();
         let responses = client.pipeline(leader, 13, &requests);
         let codes = pending.iter().zip(&responses).map(|(write, r)| write.check(world, r));
         let codes: Vec<ErrorCode> = codes.collect();
         let acknowledged = codes.iter().take_while(|code| **code == ErrorCode::NONE).count();
         pending.drain(..acknowledged);
-        if codes.get(acknowledged) == Some(&ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER) {
+        // A batch behind an unacknowledged one is retried, as in the Java client. So is one that a
+        // deposed leader rejects, since its log may lack batches that its successor acknowledged.
+        if is_current_leader
+            && codes.get(acknowledged) == Some(&ErrorCode::OUT_OF_ORDER_SEQUENCE_NUMBER)
+        {
             assert!(world.plan.drops_records(), "{topic}-{} has forgotten producer {id:?}", key.1);
             return false;
         }
