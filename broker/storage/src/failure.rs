@@ -72,7 +72,10 @@ impl LogDirFailure {
             if let Some((disk, marker)) = &self.marker
                 && let Err(error) = disk.open(marker, OpenMode::Create)
             {
-                tracing::warn!("the next start will trust the page cache: {error}");
+                tracing::warn!(
+                    "cannot record the disk failure; if the disk is not merely full, remount it \
+                     before a restart, to discard unwritten cached data: {error}"
+                );
             }
         });
     }
