@@ -85,6 +85,7 @@ pub(crate) fn journal_limits(random: &mut fastrand::Rng) -> JournalLimits {
     let mut limits = JournalLimits::default();
     limits.generation_bytes = 4096 << random.u8(1..7);
     limits.generation_segments = [2, 100, 100][random.usize(..3)];
+    limits.checkpoint_bytes_per_segment = [2_000, 100_000, 100_000][random.usize(..3)];
     limits.max_entry_bytes = [600, 10_000, 10_000][random.usize(..3)];
     limits.min_segments_for_syncfs = [1, 100, 100][random.usize(..3)];
     limits.write_chunk_bytes = 64 << random.u8(..5);

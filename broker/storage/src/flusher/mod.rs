@@ -177,7 +177,7 @@ impl Shared {
     }
 }
 
-/// Checkpoints the journal's full generation.
+/// Checkpoints the journal's sealed generation.
 struct Checkpoint(Arc<Journal>);
 
 impl FlushTarget for Checkpoint {

@@ -2,6 +2,9 @@
 
 use super::limits::JournalLimits;
 
+/// Fewer segments count as this many, because a checkpoint also has a fixed cost.
+const MIN_CHECKPOINT_SEGMENTS: usize = 8;
+
 /// The generations with entries: the active one, and possibly its predecessor. `S` is a segment.
 #[derive(Debug)]
 pub(super) struct Generations<S> {
@@ -56,9 +59,10 @@ impl<S: Clone> Generations<S> {
         self.bytes += bytes;
     }
 
-    /// Starts the next generation if the active one is full and the other file is free.
-    pub(super) fn rotate_if_full(&mut self) {
-        if self.is_full() {
+    /// Starts the next generation if the active one is worth a checkpoint and the other file is free.
+    pub(super) fn rotate_if_due(&mut self) {
+        let segments = self.segments.len().max(MIN_CHECKPOINT_SEGMENTS) as u64;
+        if self.is_full() || self.bytes / segments >= self.limits.checkpoint_bytes_per_segment {
             self.seal();
         }
     }
@@ -95,7 +99,7 @@ mod tests {
     fn commit(generations: &mut Generations<char>, segment: char, bytes: u64) {
         generations.add_segment(segment);
         generations.add_bytes(bytes);
-        generations.rotate_if_full();
+        generations.rotate_if_due();
     }
 
     #[test]
@@ -105,11 +109,23 @@ mod tests {
         assert_eq!((generations.sealed(), generations.is_full()), (Some(1), false));
         commit(&mut generations, 'b', 10);
         assert_eq!(generations.begin_checkpoint(), (1, vec!['a']));
-        generations.rotate_if_full();
+        generations.rotate_if_due();
         assert_eq!((generations.active(), generations.is_full()), (2, true));
         generations.end_checkpoint();
-        generations.rotate_if_full();
+        generations.rotate_if_due();
         assert_eq!((generations.sealed(), generations.is_full()), (Some(2), false));
+    }
+
+    #[test]
+    fn checkpoints_few_segments_early_without_backpressure() {
+        let mut generations = Generations::new(JournalLimits::default());
+        commit(&mut generations, 'a', 4 << 20);
+        commit(&mut generations, 'a', 32 << 20);
+        assert_eq!((generations.sealed(), generations.is_full()), (Some(1), false));
+
+        let mut generations = Generations::new(JournalLimits::default());
+        ('a'..='z').for_each(|segment| commit(&mut generations, segment, 256 << 10));
+        assert_eq!(generations.sealed(), None);
     }
 
     #[test]

@@ -17,6 +17,9 @@ pub struct JournalLimits {
     pub generation_bytes: u64,
     /// A generation ends when it covers this many segments, which stay open until its checkpoint.
     pub generation_segments: usize,
+    /// A generation ends early at this size per segment, if its checkpoint can start. A larger
+    /// checkpoint would hardly be more efficient, and commits wait behind its writes.
+    pub checkpoint_bytes_per_segment: u64,
     /// For a larger append, syncing its segment is cheaper than writing it twice.
     pub max_entry_bytes: u64,
     /// A checkpoint of at least this many segments syncs their whole file system, if possible.
@@ -35,6 +38,7 @@ impl Default for JournalLimits {
         Self {
             generation_bytes: 64 << 20,
             generation_segments: 8_192,
+            checkpoint_bytes_per_segment: 512 << 10,
             max_entry_bytes: 128 << 10,
             min_segments_for_syncfs: 64,
             write_chunk_bytes: 64 << 10,

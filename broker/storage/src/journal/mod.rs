@@ -139,12 +139,12 @@ impl Journal {
         written.inspect_err(|error| self.failure.record(error))
     }
 
-    /// Returns whether a full generation is waiting for [`Journal::checkpoint_sealed`].
+    /// Returns whether a sealed generation is waiting for [`Journal::checkpoint_sealed`].
     pub fn has_sealed(&self) -> bool {
         self.writer.lock().generations.sealed().is_some()
     }
 
-    /// Checkpoints the full generation, if any.
+    /// Checkpoints the sealed generation, if any.
     ///
     /// # Errors
     /// If a disk operation fails, which fails the log directory.

@@ -78,7 +78,7 @@ impl Writer {
         if self.state != State::Open {
             return Ok(Progress::Committed(vec![false; entries.len()]));
         }
-        self.generations.rotate_if_full();
+        self.generations.rotate_if_due();
         if let Some(sealed) = self.generations.sealed().filter(|_| self.generations.is_full()) {
             return Ok(Progress::Full { sealed });
         }
@@ -102,7 +102,7 @@ impl Writer {
         for (entry, _) in entries.iter().zip(&staged).filter(|(_, is_staged)| **is_staged) {
             entry.segment.mark_durable(entry.end);
         }
-        self.generations.rotate_if_full();
+        self.generations.rotate_if_due();
         Ok(Progress::Committed(staged))
     }
 
