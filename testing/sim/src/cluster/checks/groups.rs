@@ -68,9 +68,12 @@ impl GroupChecker {
         leases.filter(|(_, lease)| lease.0 == member).for_each(|(_, lease)| lease.1 = 0);
     }
 
-    /// Returns whether another member has been given a partition since this one.
-    pub(in crate::cluster) fn has_lost(&self, member: Member, key: Key) -> bool {
+    /// Returns whether another member has been given a partition that this one owns in `epoch`.
+    pub(in crate::cluster) fn has_lost(&self, member: Member, epoch: i32, key: Key) -> bool {
+        // A lease alone may be outdated, because only the current coordinator renews it.
+        let mut later = self.owners.range((member.0, epoch + 1, key)..(member.0, i32::MAX, key));
         self.leases.get(&(member.0, key)).is_some_and(|(owner, _)| *owner != member)
+            && later.any(|((_, _, assigned), owner)| *assigned == key && *owner != member)
     }
 
     /// Returns a new value to commit as the offset of a partition.

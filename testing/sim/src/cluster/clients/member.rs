@@ -72,7 +72,8 @@ impl Session<'_> {
         }
         let is_zombie = self.is_homogeneous && {
             let groups = &world.checker.borrow().groups;
-            groups.generations.get(&group) > Some(&self.epoch) || groups.has_lost(self.member, key)
+            groups.generations.get(&group) > Some(&self.epoch)
+                || groups.has_lost(self.member, self.epoch, key)
         };
         let is_accepted =
             offsets::commit(world, &mut self.client, (group, key), (&self.id, self.epoch));
