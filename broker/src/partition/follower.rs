@@ -29,7 +29,7 @@ pub(crate) struct FollowerAppend {
 #[derive(Debug, Error)]
 pub(crate) enum TruncateError {
     /// The checkpoints could not be lowered.
-    #[error("failed to lower the checkpoints of recovery point and log start")]
+    #[error("failed to lower the offset checkpoints")]
     Checkpoint(#[source] DiskError),
     #[error("failed to truncate the log")]
     Truncate(#[source] storage::log::OpenError),
@@ -155,12 +155,17 @@ impl Partition {
             }
         };
         let before = inner.replica.log().end_offset();
+        let committed = inner.replica.high_watermark().offset;
         let truncated =
             inner.replica.truncate(truncation, now_ms).map_err(TruncateError::Truncate)?;
         observe!(replica(Changed, (self.topic_id, self.index), &inner.replica));
         let after = inner.replica.log().end_offset();
         if let Some(active_move) = &inner.active_move {
             active_move.record_truncation(after);
+        }
+        let has_lost_committed = after < committed;
+        if has_lost_committed {
+            inner.replica.log().note_high_watermark(inner.replica.high_watermark().offset);
         }
         let flush = inner.replica.needs_flush();
         drop(inner);
@@ -170,6 +175,11 @@ impl Partition {
         }
         if truncated && before != after {
             tracing::info!(partition = %self, from = before, "the log was {truncation} to match the leader");
+        }
+        if has_lost_committed {
+            // After a crash, the old checkpoint would mark the replacement records as committed.
+            let log_dir = &self.directory().log_dir;
+            log_dir.checkpoint_high_watermarks().map_err(TruncateError::Checkpoint)?;
         }
         Ok(())
     }

@@ -18,7 +18,7 @@ impl DiskFile for Mutex<MemoryFile> {
     fn read_at(&self, buf: &mut [u8], offset: u64) -> Result<usize, DiskError> {
         let file = self.lock();
         let mut rest = file.bytes.get(offset as usize..).unwrap_or_default();
-        Ok(std::io::Read::read(&mut rest, buf).unwrap())
+        Ok(io::Read::read(&mut rest, buf).unwrap())
     }
     fn write_at(&self, bufs: &mut [IoSlice<'_>], offset: u64) -> Result<(), DiskError> {
         let file = &mut *self.lock();
