@@ -20,6 +20,7 @@ use transactions::TRANSACTIONS_TOPIC;
 
 use super::checks::progress::voters_are_healthy;
 use super::clients::Client;
+use super::fault::Fault;
 use super::plan::VOTERS;
 use super::world::{Phase, World};
 use super::{
@@ -170,8 +171,12 @@ fn write_metadata(world: &World, round: u32) {
     let group = format!("config-{round}");
     if set_configs(world, (GROUP_RESOURCE, &group), &[("consumer.session.timeout.ms", 2_000)]) {
         world.count("metadata writes");
-        let is_committed = world.image().configs(&ConfigResource::Group(group.clone())).is_some();
-        assert!(is_committed, "the config of {group} is acknowledged, but not committed");
+        let resource = ConfigResource::Group(group.clone());
+        let is_committed = || world.image().configs(&resource).is_some();
+        // If the controller's disk fails just after a commit, only its successor publishes it.
+        let retries = if world.plan.scenario.has(&[Fault::FailedSync]) { 200 } else { 0 };
+        (0..retries).take_while(|_| !is_committed()).for_each(|_| sleep_ms(100));
+        assert!(is_committed(), "the config of {group} is acknowledged, but not committed");
     }
 }
 
