@@ -6,8 +6,9 @@
 //! first is then out of order until the producer drops it (KAFKA-15591).
 //!
 //! So the later batches fail with the first batch's retriable error until the partition knows the
-//! producer. Unlike requiring sequence 0 on an empty log, this also covers leader changes, and a
-//! producer can continue its sequence in a recreated topic.
+//! producer. Unlike requiring sequence 0 on an empty log, this also covers logs with records, and
+//! a producer can continue its sequence in a recreated topic. It does not cover a first batch that
+//! another broker has rejected.
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
@@ -16,7 +17,7 @@ use parking_lot::Mutex;
 use protocol::ErrorCode;
 use protocol::records::BatchHeader;
 
-/// How long after a rejection a later batch may be in flight: the default `request.timeout.ms`.
+/// A rejection is kept for once to twice this time, which is the default `request.timeout.ms`.
 const RETENTION_MS: u64 = 30_000;
 /// Bounds the memory. Further rejections are not recorded.
 const MAX_REJECTIONS: usize = 65_536;

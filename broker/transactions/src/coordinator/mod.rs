@@ -17,6 +17,7 @@ mod timer;
 mod writes;
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
+use std::panic::UnwindSafe;
 
 use protocol::{ErrorCode, Str};
 
@@ -57,6 +58,9 @@ pub struct Coordinator<W> {
     /// Whether an invariant was violated, after which nothing is written.
     is_stopped: bool,
 }
+
+// Keeps the released bound. `BTreeMap` would also require `W: RefUnwindSafe`.
+impl<W> UnwindSafe for Coordinator<W> where W: UnwindSafe {}
 
 /// Kafka's settings of a transaction coordinator.
 #[derive(Debug, Clone, Copy)]
