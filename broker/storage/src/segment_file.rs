@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 
-use parking_lot::Mutex;
+use parking_lot::{Mutex, MutexGuard};
 use planted_bugs::planted;
 
 use crate::buffered::BufferedFile;
@@ -88,9 +88,24 @@ impl SegmentFile {
     }
 
     /// Records that a sync of the whole file system has covered the first `len` bytes.
-    pub(crate) fn mark_synced(&self, len: u64) {
+    ///
+    /// # Errors
+    /// If an earlier or concurrent sync of this file fails. It may have dropped the dirty pages.
+    pub(crate) fn mark_synced(&self, len: u64) -> Result<(), DiskError> {
+        let _guard = self.lock_for_sync()?;
         self.file.inner().mark_synced(len);
         self.raise_synced_len(len);
+        Ok(())
+    }
+
+    /// Waits for a running sync, and fails if any sync has failed.
+    fn lock_for_sync(&self) -> Result<MutexGuard<'_, bool>, DiskError> {
+        let has_failed = self.has_sync_failed.lock();
+        if *has_failed {
+            let source = io::Error::other("an earlier sync of this file failed");
+            return Err(DiskError::new("sync", &self.path, source));
+        }
+        Ok(has_failed)
     }
 
     fn raise_synced_len(&self, len: u64) {
@@ -105,11 +120,7 @@ impl SegmentFile {
 
     /// Syncs the file. After a failure, every later sync fails too.
     pub(crate) fn sync(&self) -> Result<(), DiskError> {
-        let has_failed = &mut *self.has_sync_failed.lock();
-        if *has_failed {
-            let source = io::Error::other("an earlier sync of this file failed");
-            return Err(DiskError::new("sync", &self.path, source));
-        }
+        let has_failed = &mut *self.lock_for_sync()?;
         let len = self.len();
         planted!(FailedSyncRetried, _ = self.file.sync());
         self.file.sync().inspect_err(|error| {

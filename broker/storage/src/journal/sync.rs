@@ -51,7 +51,9 @@ impl SegmentSyncer {
         planted!(SyncfsErrorIgnored, synced => synced.or(Ok(true)));
         match synced {
             Ok(true) => {
-                segments.iter().zip(lens).for_each(|(segment, len)| segment.mark_synced(len));
+                for (segment, len) in segments.iter().zip(lens) {
+                    segment.mark_synced(len)?;
+                }
                 return Ok(true);
             }
             Ok(false) => {}
