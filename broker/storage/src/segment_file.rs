@@ -140,3 +140,25 @@ impl SegmentFile {
         self.sync()
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::testing::{Call, HookedDisk};
+    use crate::{Disk, OpenMode};
+
+    #[test]
+    fn file_system_sync_does_not_hide_a_failed_sync() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("0.log");
+        let disk = HookedDisk::new(|call, _| match call {
+            Call::Sync => Err(io::Error::other("device error")),
+            _ => Ok(()),
+        });
+        let segment = SegmentFile::new(disk.open(&path, OpenMode::Create).unwrap(), path, 10);
+        segment.mark_durable(10);
+        segment.sync().unwrap_err();
+        segment.mark_synced(10).unwrap_err();
+        assert!(segment.depends_on_journal());
+    }
+}
