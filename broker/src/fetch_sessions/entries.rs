@@ -29,6 +29,8 @@ pub(crate) struct Entry {
     pub(crate) request: FetchPartition,
     /// The high watermark and log start offset last sent.
     pub(crate) last_sent: Option<(i64, i64)>,
+    /// Whether the follower may have discarded `last_sent`.
+    pub(crate) must_resend: bool,
     /// Whether the entry is in the current fetch's list.
     pub(crate) listed: bool,
     /// Whether `request` has been applied to the follower state.
@@ -81,10 +83,14 @@ impl State {
                 subscription,
                 request,
                 last_sent: None,
+                must_resend: false,
                 listed: false,
                 follower_updated,
             }
         });
+        // A follower ignores the offsets in a response that reports a divergence, or that arrives
+        // after a new leader epoch. It then sends a position that has not advanced.
+        entry.must_resend |= request.fetch_offset <= entry.request.fetch_offset;
         entry.request = request.clone();
         entry.follower_updated = follower_updated;
         (!std::mem::replace(&mut entry.listed, true)).then_some(slot)

@@ -142,3 +142,21 @@ async fn follower_rejoins_isr_after_late_fetch() {
     until(&cluster, &topic, follower, true).await;
     cluster.end().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn resends_high_watermark_after_follower_truncates() {
+    let (cluster, topic, follower) = replicated().await;
+    let mut request = fetch_as(follower, &topic, 0);
+    let position = &mut request.topics[0].partitions[0];
+    position.fetch_offset = 2;
+    position.last_fetched_epoch = topic.leader_epoch;
+    let (response, data) = fetch(&cluster, topic.leader, &request).await;
+    assert_eq!((data.diverging_epoch.end_offset, data.high_watermark), (1, 1));
+
+    request.session_id = response.session_id;
+    request.session_epoch = 1;
+    request.topics[0].partitions[0].fetch_offset = 1;
+    let (_, data) = fetch(&cluster, topic.leader, &request).await;
+    assert_eq!(data.high_watermark, 1);
+    cluster.end().await;
+}

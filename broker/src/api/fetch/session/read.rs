@@ -69,7 +69,7 @@ impl SessionFetch {
                 result.limited.push((limits, read.slice.len));
             }
             result.bytes += read.slice.len;
-            if has_content || has_new_offsets || self.full {
+            if has_content || has_new_offsets || entry.must_resend || self.full {
                 let topic_id = entry.topic_id;
                 result.push(topic_id, self.fetch.partition_data(entry.request.partition, read));
             }
@@ -136,6 +136,7 @@ impl SessionFetch {
                     && let Some(entry) = state.entries.get_mut(&slot)
                 {
                     entry.last_sent = Some((data.high_watermark, data.log_start_offset));
+                    entry.must_resend = false;
                 }
             }
         }
