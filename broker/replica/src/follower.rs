@@ -102,7 +102,7 @@ pub enum TakeError {
     Append(#[from] AppendError),
 }
 
-/// A pending follower truncation. Call [`Replica::prepare`], checkpoint the recovery points, then
+/// A pending follower truncation. Call [`Replica::prepare`], write the checkpoints, then
 /// call [`Replica::truncate`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Truncation {
@@ -300,18 +300,23 @@ impl Replica {
         })
     }
 
-    /// Lowers the recovery point to the truncation offset. The caller must persist it before
-    /// truncating.
+    /// Lowers the recovery point and the recorded high watermark to the truncation offset. The
+    /// caller must checkpoint both before truncating.
     ///
     /// Returns whether the truncation still applies.
     pub fn prepare(&mut self, truncation: &Truncation) -> bool {
         if !self.is_applicable(truncation) {
             return false;
         }
-        self.log.prepare_truncation(match truncation.kind {
+        let offset = match truncation.kind {
             TruncationKind::From(offset) => offset,
             TruncationKind::Reset(_) => 0,
-        });
+        };
+        self.log.prepare_truncation(offset);
+        if offset < self.high_watermark.offset {
+            // After a crash, the old checkpoint would mark the replacement records as committed.
+            self.log.note_high_watermark(offset);
+        }
         true
     }
 

@@ -148,6 +148,7 @@ impl Partition {
             };
             drain_journal().map_err(|error| TruncateError::Truncate(error.into()))?;
             directory.log_dir.checkpoint().map_err(TruncateError::Checkpoint)?;
+            directory.log_dir.checkpoint_high_watermarks().map_err(TruncateError::Checkpoint)?;
             let inner = self.inner.lock();
             // The log may have moved to another directory, whose checkpoints were not lowered.
             if Arc::ptr_eq(&directory, &self.directory()) {
@@ -155,17 +156,12 @@ impl Partition {
             }
         };
         let before = inner.replica.log().end_offset();
-        let committed = inner.replica.high_watermark().offset;
         let truncated =
             inner.replica.truncate(truncation, now_ms).map_err(TruncateError::Truncate)?;
         observe!(replica(Changed, (self.topic_id, self.index), &inner.replica));
         let after = inner.replica.log().end_offset();
         if let Some(active_move) = &inner.active_move {
             active_move.record_truncation(after);
-        }
-        let has_lost_committed = after < committed;
-        if has_lost_committed {
-            inner.replica.log().note_high_watermark(inner.replica.high_watermark().offset);
         }
         let flush = inner.replica.needs_flush();
         drop(inner);
@@ -175,11 +171,6 @@ impl Partition {
         }
         if truncated && before != after {
             tracing::info!(partition = %self, from = before, "the log was {truncation} to match the leader");
-        }
-        if has_lost_committed {
-            // After a crash, the old checkpoint would mark the replacement records as committed.
-            let log_dir = &self.directory().log_dir;
-            log_dir.checkpoint_high_watermarks().map_err(TruncateError::Checkpoint)?;
         }
         Ok(())
     }

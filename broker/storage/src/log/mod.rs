@@ -170,7 +170,8 @@ impl Log {
         self.written_before_ms
     }
 
-    /// Records the high watermark for [`crate::LogDir::checkpoint_high_watermarks`].
+    /// Records the high watermark for [`crate::LogDir::checkpoint_high_watermarks`]. A prepared
+    /// truncation caps it.
     pub fn note_high_watermark(&self, offset: i64) {
         self.shared.note_high_watermark(offset);
     }

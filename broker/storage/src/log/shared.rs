@@ -157,7 +157,8 @@ impl LogShared {
     }
 
     pub(super) fn note_high_watermark(&self, offset: i64) {
-        self.high_watermark.store(offset, Ordering::Release);
+        let limit = self.truncation_limit.load(Ordering::Acquire);
+        self.high_watermark.store(offset.min(limit), Ordering::Release);
     }
 
     /// Reads without the files lock, so planning does not wait for the previous flush.

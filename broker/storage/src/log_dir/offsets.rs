@@ -21,6 +21,8 @@ pub(super) struct Checkpoints {
     pub(super) recovery_points: BTreeMap<PartitionName, i64>,
     pub(super) start_offsets: BTreeMap<PartitionName, i64>,
     pub(super) high_watermarks: BTreeMap<PartitionName, i64>,
+    /// Whether `high_watermarks` has changed since its file was written.
+    are_high_watermarks_dirty: bool,
     pub(super) open: BTreeMap<PartitionName, Arc<LogShared>>,
     /// Partitions opened by this process, to which the last shutdown's state no longer applies.
     pub(super) opened: BTreeSet<PartitionName>,
@@ -118,7 +120,7 @@ impl LogDir {
     }
 
     /// Like [`LogDir::checkpoint_high_watermarks`] with explicit values, restricted as for
-    /// [`LogDir::write_checkpoints`]. A failed write is retried on the next change.
+    /// [`LogDir::write_checkpoints`]. A failed write is retried by the next call.
     ///
     /// # Errors
     /// When the file cannot be written.
@@ -136,16 +138,18 @@ impl LogDir {
         let _writing = self.writing.lock();
         let high_watermarks = {
             let known = &mut *self.known.lock();
-            let mut changed = false;
             for (name, offset) in take(known) {
-                changed |= known.high_watermarks.insert(name, offset) != Some(offset);
+                let previous = known.high_watermarks.insert(name, offset);
+                known.are_high_watermarks_dirty |= previous != Some(offset);
             }
-            if !changed {
+            if !known.are_high_watermarks_dirty {
                 return Ok(());
             }
             known.high_watermarks.clone()
         };
-        self.write_file(HIGH_WATERMARKS, &high_watermarks)
+        self.write_file(HIGH_WATERMARKS, &high_watermarks)?;
+        self.known.lock().are_high_watermarks_dirty = false;
+        Ok(())
     }
 
     pub(super) fn write_file(

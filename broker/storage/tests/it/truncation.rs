@@ -193,3 +193,14 @@ fn closed_log_is_not_truncated() {
     assert!(logs.was_clean());
     assert_eq!(offsets(&read_all(&log, 0, 500)), (0..10).collect::<Vec<_>>());
 }
+
+#[test]
+fn prepared_truncation_caps_checkpointed_high_watermark() {
+    let dir = tempfile::tempdir().unwrap();
+    let (logs, mut log) = with_deleted_records(dir.path());
+    log.prepare_truncation(115);
+    log.note_high_watermark(log.end_offset());
+    logs.checkpoint_high_watermarks().unwrap();
+    drop((log, logs));
+    assert_eq!(open(dir.path()).0.high_watermark("t", 0), Some(114));
+}
