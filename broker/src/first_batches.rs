@@ -12,6 +12,7 @@
 
 use std::collections::BTreeMap;
 use std::hash::{BuildHasher, BuildHasherDefault, DefaultHasher, Hash};
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use parking_lot::Mutex;
 use protocol::ErrorCode;
@@ -24,7 +25,11 @@ const MAX_REJECTIONS: usize = 65_536;
 
 /// The first batches that this broker has recently rejected with a retriable error.
 #[derive(Debug, Default)]
-pub(crate) struct FirstBatches(Mutex<Rejections>);
+pub(crate) struct FirstBatches {
+    rejections: Mutex<Rejections>,
+    /// Whether `rejections` may have entries, so that a Produce request usually needs no lock.
+    is_in_use: AtomicBool,
+}
 
 #[derive(Debug, Default)]
 struct Rejections {
@@ -37,12 +42,17 @@ struct Rejections {
 impl FirstBatches {
     /// Purges expired rejections, and returns whether any remain.
     pub(crate) fn has_rejections(&self, now_ms: u64) -> bool {
-        let mut rejections = self.0.lock();
+        if !self.is_in_use.load(Ordering::Relaxed) {
+            return false;
+        }
+        let mut rejections = self.rejections.lock();
         if now_ms >= rejections.next_purge_ms {
             rejections.by_key.retain(|_, (_, expires_ms)| now_ms < *expires_ms);
             rejections.next_purge_ms = now_ms + RETENTION_MS;
         }
-        !rejections.by_key.is_empty()
+        let is_in_use = !rejections.by_key.is_empty();
+        self.is_in_use.store(is_in_use, Ordering::Relaxed);
+        is_in_use
     }
 
     /// Records that `batch` was rejected, if it is a first batch that its producer will retry.
@@ -54,9 +64,10 @@ impl FirstBatches {
         now_ms: u64,
     ) {
         if batch.has_producer() && batch.base_sequence == 0 && error.is_retriable() {
-            let by_key = &mut self.0.lock().by_key;
+            let by_key = &mut self.rejections.lock().by_key;
             if by_key.len() < MAX_REJECTIONS {
                 by_key.insert(key(partition, batch), (error, now_ms + RETENTION_MS));
+                self.is_in_use.store(true, Ordering::Relaxed);
             }
         }
     }
@@ -65,7 +76,7 @@ impl FirstBatches {
     /// clears the rejection.
     pub(crate) fn check(&self, partition: impl Hash, batch: &BatchHeader) -> Option<ErrorCode> {
         let key = key(partition, batch);
-        let by_key = &mut self.0.lock().by_key;
+        let by_key = &mut self.rejections.lock().by_key;
         if batch.base_sequence == 0 {
             by_key.remove(&key);
         }

@@ -68,13 +68,12 @@ impl MetadataCache {
         let has_new_configs = new_configs.is_some();
         let old = &before.topics;
         let has_new_topics = !changes.iter().all(is_same);
+        let mut snapshot = self.snapshot.write();
         if has_new_topics {
             let has_created = changes.iter().any(|(before, _)| before.is_none());
             let last_created = if has_created { image.offset() } else { old.last_created };
-            self.snapshot.write().topics =
-                Arc::new(ImageTopics { image: Arc::clone(image), last_created });
+            snapshot.topics = Arc::new(ImageTopics { image: Arc::clone(image), last_created });
         }
-        let mut snapshot = self.snapshot.write();
         snapshot.image = Arc::clone(image);
         if let Some(configs) = new_configs {
             snapshot.configs = configs;
