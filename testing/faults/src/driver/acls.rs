@@ -117,8 +117,8 @@ pub(super) async fn run(client: &Client, stop: CancellationToken) -> Result<()> 
     line(&[
         &"N",
         &format!(
-            "{acknowledged} changes of rights were acknowledged and {unanswered} were not; {} logins were accepted and {} refused, \
-             all rightly",
+            "{acknowledged} changes of rights were acknowledged and {unanswered} were not; \
+             as expected, {} logins were accepted and {} rejected",
             logins.accepted, logins.rejected
         ),
     ]);
