@@ -135,8 +135,9 @@ impl Step<'_> {
         assigned: Owned,
         revoking: Owned,
     ) -> Progress {
-        // The previous epoch stays valid until the member acknowledges the current one.
-        let previous_epoch = if epoch == self.progress.epoch {
+        // The previous epoch stays valid until the member acknowledges the current one. It ends
+        // with a revocation, which a delayed heartbeat of that epoch could otherwise confirm.
+        let previous_epoch = if epoch == self.progress.epoch && state != MemberState::Unrevoked {
             self.progress.previous_epoch
         } else {
             self.progress.epoch

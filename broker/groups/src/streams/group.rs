@@ -302,7 +302,9 @@ impl StreamsGroup {
             progress.assigned.clone().into_iter().partition(|(task, _)| target.contains(task));
         if !revoking.is_empty() && still_owns(owned, &revoking) {
             let state = MemberState::Unrevoked;
-            return Progress { state, assigned, revoking, ..*progress };
+            // A delayed heartbeat of the previous epoch must not confirm the revocation.
+            let epoch = progress.epoch;
+            return Progress { epoch, previous_epoch: epoch, state, assigned, revoking };
         }
         let (epoch, mut state) = (self.target_epoch(), MemberState::Stable);
         for task in target.iter().filter(|task| !progress.assigned.contains_key(task)) {

@@ -194,6 +194,7 @@ fn revokes_unsubscribed_topics_immediately() {
     };
     let next = step.take().unwrap().unwrap();
     assert_eq!((next.epoch, next.state), (2, Unrevoked));
+    assert_eq!(next.previous_epoch, 2, "a delayed heartbeat of epoch 1 must be fenced");
     assert_eq!((next.assigned.keys().len(), next.revoking.contains_key(&OTHER)), (1, true));
     let has = partitions(&[0]);
     step.owned = Some(&has);
