@@ -308,15 +308,13 @@ impl Replica {
         if !self.is_applicable(truncation) {
             return false;
         }
-        let offset = match truncation.kind {
+        self.log.prepare_truncation(match truncation.kind {
             TruncationKind::From(offset) => offset,
             TruncationKind::Reset(_) => 0,
-        };
-        self.log.prepare_truncation(offset);
-        if offset < self.high_watermark.offset {
-            // After a crash, the old checkpoint would mark the replacement records as committed.
-            self.log.note_high_watermark(offset);
-        }
+        });
+        // The log caps this. After a crash, a higher checkpoint would mark the replacement records
+        // as committed.
+        self.log.note_high_watermark(self.high_watermark.offset);
         true
     }
 

@@ -247,6 +247,11 @@ impl LogDir {
         let shared = self.new_shared();
         let shares = (budget, Arc::clone(&shared));
         let opened = Log::open_shared(disk, &dir, config, state, shares, now_ms)?;
+        let end = opened.0.end_offset();
+        if self.high_watermark(topic, partition) > Some(end) {
+            // The log lost an unflushed tail. Its replacement must not count as committed.
+            self.write_high_watermarks([(name.clone(), end)])?;
+        }
         let known = &mut *self.known.lock();
         known.opened.insert(name.clone());
         known.open.insert(name, shared);

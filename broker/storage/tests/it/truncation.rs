@@ -204,3 +204,17 @@ fn prepared_truncation_caps_checkpointed_high_watermark() {
     drop((log, logs));
     assert_eq!(open(dir.path()).0.high_watermark("t", 0), Some(114));
 }
+
+#[test]
+fn recovery_lowers_high_watermark_checkpoint_to_log_end() {
+    let dir = tempfile::tempdir().unwrap();
+    let (logs, log) = with_deleted_records(dir.path());
+    let end = log.end_offset();
+    log.note_high_watermark(end + 10);
+    logs.checkpoint_high_watermarks().unwrap();
+    drop((log, logs));
+    let (logs, mut log) = open(dir.path());
+    append(&mut log, BATCHES);
+    drop((log, logs));
+    assert_eq!(open(dir.path()).0.high_watermark("t", 0), Some(end));
+}
