@@ -131,6 +131,10 @@ impl Disk {
 
     fn remount(&self) -> Result<()> {
         tool::run("umount", [self.root()])?;
+        // Any new mount namespace has a copy of the mount, which would keep the page cache.
+        // Removing the mount point detaches those copies.
+        fs::remove_dir(self.root())?;
+        fs::create_dir(self.root())?;
         self.mount_image()
     }
 
