@@ -132,6 +132,7 @@ catalog! {
         TruncatedRecordsReplayed: "A truncation leaves the log's entries in the journal.",
         CompactedRecordsReplayed: "Compaction leaves the old segment's entries in the journal.",
         RemovedLogReplayed: "A log that is removed or moved leaves its entries in the journal.",
+        ReleasedDirModified: "A log modifies a directory that another log may now own.",
         StaleEntryJournaled: "An entry is committed although its log was drained since its plan.",
         ReplayUnsynced: "Replay empties the journal without syncing the segments.",
         ReplayedJournalUnsynced: "A replayed journal can reappear after a power failure.",
@@ -146,7 +147,6 @@ catalog! {
     /// Bugs in `storage` that only a cluster exposes.
     STORAGE {
         ReadSkipsSegment: "A read from a closed segment is served from the next one.",
-        ReleasedDirModified: "A log modifies a directory that another log may now own.",
         RemovedPartitionCheckpointed: "A removed partition stays in the checkpoint files.",
         CompactedSegmentUnsynced: "Compaction swaps in a segment before it is durable.",
         FailedSyncRetried: "A failed sync is retried, although the kernel has dropped the pages.",
