@@ -72,6 +72,8 @@ pub(super) enum Fault {
     InterimLeader,
     /// A leader is isolated from its followers and dies as the only ISR member.
     IsolatedLeader,
+    /// The group coordinator moves to a broker that is isolated from its followers.
+    IsolatedCoordinator,
     /// A follower of an idle, trimmed partition loses its disk, and then fetches slowly.
     IdleReplacement,
     /// A follower in the ELR is unregistered, and its id is reused with an empty disk.
@@ -175,6 +177,7 @@ impl Scenario {
                 (Kill, 2),
                 (Elect, 5),
                 (InterimLeader, 6),
+                (IsolatedCoordinator, 3),
                 (Split, 1),
                 (Cut, 1),
                 (Pause, 1),

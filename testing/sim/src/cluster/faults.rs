@@ -169,6 +169,7 @@ impl World {
             Fault::StaleIsrChange => self.races.arm_stale_isr_change(),
             Fault::InterimLeader => self.elect_interim_leader(),
             Fault::IsolatedLeader => self.isolate_leader(),
+            Fault::IsolatedCoordinator => self.elect_isolated_coordinator(),
             Fault::IdleReplacement => self.replace_idle_follower(),
             Fault::EligibleReplacement => self.replace_eligible_follower(),
             Fault::RepeatedReplacement => self.replace_follower_twice(),

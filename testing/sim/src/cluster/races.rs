@@ -202,18 +202,22 @@ impl World {
         self.leader(DATA_TOPIC, 0).zip(followers.min_by_key(|id| *id < self.plan.controllers))
     }
 
-    /// Replaces the disk of a follower whose progress would still qualify it for the ISR. Its first
-    /// fetch is out of range, and the leader checks the ISR before the second one.
+    /// Replaces the disk of a follower whose progress would still qualify it for the ISR. Its
+    /// fetches are out of range, and the leader checks the ISR between them.
     pub(super) fn replace_idle_follower(&self) {
         let Some((leader, follower)) = self.replaceable_follower() else { return };
         let Some((key, _)) = self.partition(DATA_TOPIC, 0) else { return };
-        let until_ms = self.heal_ms.get().min(elapsed_ms() + BROKER_SESSION_MS + 2_000);
+        let until_ms = self.heal_ms.get().min(elapsed_ms() + BROKER_SESSION_MS + 2_500);
         self.races.idle_until_ms.set(until_ms);
-        let end = self.checker.borrow().committed_end(key);
-        admin::delete_records(leader, 0, end / 2);
-        if self.last(100) && self.is_replaceable(follower) {
-            self.races.slow_follower.set(Some((follower, until_ms)));
-            self.replace_disk(follower, 60);
+        if !self.last(100) || !self.is_replaceable(follower) {
+            return;
+        }
+        self.races.slow_follower.set(Some((follower, until_ms)));
+        self.replace_disk(follower, 60);
+        // The leader does not record the first fetch of a session, so one deletion is not enough.
+        while self.last(100) && elapsed_ms() < until_ms {
+            let Some(end) = self.checker.borrow().log_end(follower, key) else { continue };
+            admin::delete_records(leader, 0, end + 1);
         }
     }
 
@@ -253,6 +257,14 @@ impl World {
         if self.last(lead_ms) {
             admin::move_leader(self, topic, 0, *next);
         }
+    }
+
+    /// Elects a group coordinator that cannot commit, and therefore becomes read-only. Its high
+    /// watermark is usually below the last offset that its predecessor has acknowledged.
+    pub(super) fn elect_isolated_coordinator(&self) {
+        let Some(next) = self.followers(OFFSETS_TOPIC).pop() else { return };
+        self.races.isolated.set(Some((next, elapsed_ms() + fastrand::u64(1_000..2_500))));
+        admin::move_leader(self, OFFSETS_TOPIC, 0, next);
     }
 
     /// Isolates a leader until it is the only ISR member, and kills it. Leader eligibility (KIP-966)
