@@ -18,7 +18,8 @@ use super::machine::{Command, Crash, Machine, host};
 use super::plan::Absence;
 use super::world::World;
 use super::{
-    BROKER_SESSION_MS, DATA_TOPIC, OFFSETS_TOPIC, admin, clients, one_in, sleep_ms, trace,
+    BROKER_SESSION_MS, DATA_TOPIC, MAX_DELAY_MS, OFFSETS_TOPIC, admin, clients, one_in, sleep_ms,
+    trace,
 };
 use crate::bugs;
 
@@ -48,7 +49,7 @@ pub(super) fn disturb(world: &Rc<World>, packet: &Packet<'_>) -> Delivery {
         Some(delay_ms) => Delivery::Delayed(Duration::from_millis(delay_ms)),
         None if is_lossy && one_in(600) => Delivery::Reset,
         None if is_lossy && one_in(150) => {
-            Delivery::Delayed(Duration::from_millis(1 << fastrand::u8(4..12)))
+            Delivery::Delayed(Duration::from_millis(MAX_DELAY_MS >> fastrand::u8(..8)))
         }
         None => Delivery::Normal,
     }

@@ -49,6 +49,8 @@ const BROKER_SESSION_MS: u64 = 1_500;
 const MAX_LAG_MS: u64 = 600;
 /// The session timeout of group members.
 const MEMBER_SESSION_MS: u64 = 1_500;
+/// The longest random delay of a packet.
+const MAX_DELAY_MS: u64 = 2_048;
 
 const DATA_TOPIC: &str = "data";
 /// A topic that is deleted and recreated while in use.

@@ -1,6 +1,7 @@
 //! Checks what a group coordinator tells its clients:
 //!
-//! - A partition has one owner per generation or epoch, and one at a time.
+//! - A partition has one owner per generation or epoch, and one at a time, except as
+//!   [`LateHeartbeats`] describes.
 //! - A member of a classic group has one assignment per generation.
 //! - An assignment or an offset is committed before it is returned.
 //! - A fetched offset is never older than the last acknowledged commit.
@@ -15,7 +16,7 @@ use sim_runtime::time::elapsed_ms;
 use super::keyed::Keyed;
 use crate::cluster::fault::Fault;
 use crate::cluster::world::World;
-use crate::cluster::{Key, MEMBER_SESSION_MS, OFFSETS_TOPIC};
+use crate::cluster::{Key, MAX_DELAY_MS, MEMBER_SESSION_MS, OFFSETS_TOPIC};
 
 /// A lease ends this long before the session, to allow for the drift of the coordinator's clock.
 const LEASE_MARGIN_MS: u64 = 100;
@@ -84,6 +85,44 @@ impl GroupChecker {
 
     pub(in crate::cluster) fn last_acknowledged(&self, group: usize, key: Key) -> Option<i64> {
         self.acknowledged.get(&(group, key)).copied()
+    }
+}
+
+/// The heartbeats of a member that have timed out, and may arrive after their retries.
+///
+/// Heartbeats have no sequence numbers. As in Kafka, the coordinator accepts a late one with epoch 0,
+/// the current epoch or, until a revocation begins, the previous epoch. It may then reassign the
+/// partitions that the heartbeat does not list, so the member has no lease on those.
+#[derive(Debug, Default)]
+pub(in crate::cluster) struct LateHeartbeats {
+    /// The partitions that each one lists, and its latest arrival time once that is known.
+    in_flight: Vec<(BTreeSet<Key>, Option<u64>)>,
+    /// The partitions that the coordinator may regard as revoked.
+    unlisted: BTreeSet<Key>,
+}
+
+impl LateHeartbeats {
+    pub(in crate::cluster) fn push(&mut self, listed: BTreeSet<Key>) {
+        self.in_flight.push((listed, None));
+    }
+
+    /// Returns the partitions whose leases are renewed by an accepted heartbeat, sent at `sent_ms`.
+    pub(in crate::cluster) fn leased(
+        &mut self,
+        owned: &BTreeSet<Key>,
+        revoking: &BTreeSet<Key>,
+        sent_ms: u64,
+    ) -> BTreeSet<Key> {
+        // A packet's delay starts when its link is restored, which this response indicates.
+        let latest_ms = elapsed_ms() + MAX_DELAY_MS;
+        self.in_flight.retain_mut(|(_, until_ms)| sent_ms <= *until_ms.get_or_insert(latest_ms));
+        // A response confirms the assignment, but not that a revocation is still awaited.
+        self.unlisted.retain(|key| revoking.contains(key));
+        let held = owned | revoking;
+        for (listed, _) in &self.in_flight {
+            self.unlisted.extend(held.difference(listed));
+        }
+        &held - &self.unlisted
     }
 }
 

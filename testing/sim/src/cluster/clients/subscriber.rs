@@ -9,8 +9,10 @@ use protocol::messages::{ConsumerGroupHeartbeatRequest, StreamsGroupHeartbeatReq
 use protocol::{ErrorCode, Str};
 use sim_runtime::time::elapsed_ms;
 
+use super::connection::TIMEOUT;
 use super::member::Session;
 use super::offsets::group_id;
+use crate::cluster::checks::groups::LateHeartbeats;
 use crate::cluster::{DATA_TOPIC, Key, OFFSETS_TOPIC, one_in};
 
 const JOINING: i32 = 0;
@@ -29,6 +31,7 @@ struct Subscriber<'a> {
     instance_id: Option<Str>,
     /// Partitions that the member must revoke, but still processes.
     revoking: BTreeSet<Key>,
+    late_heartbeats: LateHeartbeats,
 }
 
 /// Runs until the process exits.
@@ -36,7 +39,13 @@ pub(super) fn run(mut session: Session<'_>, is_streams: bool) {
     session.id = format!("m{}", fastrand::u64(..)).into();
     let is_static = !is_streams && session.is_homogeneous && session.member.1 == 0;
     let instance_id = is_static.then(|| Str::copy("static"));
-    let mut subscriber = Subscriber { session, is_streams, instance_id, revoking: BTreeSet::new() };
+    let mut subscriber = Subscriber {
+        session,
+        is_streams,
+        instance_id,
+        revoking: BTreeSet::new(),
+        late_heartbeats: LateHeartbeats::default(),
+    };
     while !subscriber.session.exits() {
         if subscriber.session.epoch == JOINING {
             subscriber.session.owned.clear();
@@ -76,10 +85,14 @@ impl Subscriber<'_> {
         world.checker.borrow_mut().groups.release(member, &held);
         let coordinator = self.session.client.leader(world, OFFSETS_TOPIC, 0);
         let (sent_ms, coordinator_epoch) = (elapsed_ms(), world.coordinator_epoch(coordinator));
-        let (new_epoch, assignment) = match self.is_streams {
-            true => self.send_for_streams(coordinator, epoch, &held)?,
-            false => self.send_for_consumer(coordinator, epoch, &held)?,
+        let result = match self.is_streams {
+            true => self.send_for_streams(coordinator, epoch, &held),
+            false => self.send_for_consumer(coordinator, epoch, &held),
         };
+        if result.is_err() && u128::from(elapsed_ms() - sent_ms) >= TIMEOUT.as_millis() {
+            self.late_heartbeats.push(held.clone());
+        }
+        let (new_epoch, assignment) = result?;
         let session = &mut self.session;
         if epoch >= JOINING {
             world.check_member_epoch(&session.id, new_epoch);
@@ -95,8 +108,9 @@ impl Subscriber<'_> {
         }
         let is_current =
             coordinator_epoch.is_some_and(|e| world.coordinator_epoch(coordinator) == Some(e));
+        let leased = self.late_heartbeats.leased(&session.owned, &self.revoking, sent_ms);
         if is_current && session.is_homogeneous {
-            world.renew_leases(member, &(&session.owned | &self.revoking), sent_ms);
+            world.renew_leases(member, &leased, sent_ms);
         }
         Ok(())
     }
