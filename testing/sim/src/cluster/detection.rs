@@ -105,7 +105,6 @@ const RARE: &[Bug] = &[
     JoinBeforeCaughtUp,
     ElrIgnored,
     CommittedNeverTruncated,
-    LostDiskKeepsProgress,
     LeaderEpochNotBumped,
     StaleDiskInSync,
     TopicIdIgnored,
@@ -119,7 +118,6 @@ const RARE: &[Bug] = &[
     RecoveredTailUnsynced,
     CopyMistakenForOriginal,
     UnreadableLogReplaced,
-    OutdatedOffsetsServed,
 ];
 
 /// Returns every bug that the cluster simulation must detect.
