@@ -121,9 +121,12 @@ impl Edit<'_> {
         self.resolve_regexes();
         self.update_target();
         let owned = request.topic_partitions.as_ref().map(|topics| {
-            let partitions =
-                topics.iter().map(|t| (t.topic_id, t.partitions.iter().copied().collect()));
-            partitions.collect::<Partitions>()
+            // A request may list a topic more than once.
+            let mut owned = Partitions::new();
+            for topic in topics {
+                owned.entry(topic.topic_id).or_default().extend(&topic.partitions);
+            }
+            owned
         });
         let has_new_assignment = self.reconcile(&id, owned.as_ref(), has_new_subscription)?;
         self.touch(&id);

@@ -94,6 +94,18 @@ fn revokes_partitions_before_reassigning() {
 }
 
 #[test]
+fn awaits_revocation_when_heartbeat_repeats_topic() {
+    let mut world = World::new(&[("t", 4)]);
+    let all = assigned(&world.request(join("a", &["t"]))).unwrap();
+    world.request(join("b", &["t"]));
+    let kept = assigned(&world.request(heartbeat("a", 1))).unwrap();
+    let entries = [all, kept].map(|owned| has("a", 1, &owned).topic_partitions.unwrap());
+    let topic_partitions = Some(entries.concat());
+    let request = ConsumerGroupHeartbeatRequest { topic_partitions, ..heartbeat("a", 1) };
+    assert_eq!(world.request(request).member_epoch, 1);
+}
+
+#[test]
 fn resends_lost_response() {
     let mut world = World::with_two();
     // A lost join response.
