@@ -1,7 +1,7 @@
 //! Checks what a group coordinator tells its clients:
 //!
 //! - A partition has one owner per generation or epoch, and one at a time, except as
-//!   [`LateHeartbeats`] describes.
+//!   [`LateHeartbeats`] and [`World::has_longest_offsets_log`] describe.
 //! - A member of a classic group has one assignment per generation.
 //! - An assignment or an offset is committed before it is returned.
 //! - A fetched offset is never older than the last acknowledged commit.
@@ -134,6 +134,15 @@ impl World {
     /// it. A deposed coordinator may return outdated state, as in Kafka.
     pub(in crate::cluster) fn coordinator_epoch(&self, machine: usize) -> Option<i32> {
         self.leader_epoch(machine, self.partition(OFFSETS_TOPIC, 0)?.0)
+    }
+
+    /// Returns whether no replica has a longer log than `coordinator`. A new coordinator confirms
+    /// assignments without committing a record. If a replica with an uncommitted tail succeeds it,
+    /// that tail can still remove the member.
+    pub(in crate::cluster) fn has_longest_offsets_log(&self, coordinator: usize) -> bool {
+        let (key, partition) = self.partition(OFFSETS_TOPIC, 0).expect("it is never deleted");
+        let end = |machine| self.checker.borrow().log_end(machine, key);
+        partition.replicas.iter().all(|id| end(*id as usize) <= end(coordinator))
     }
 
     fn with_offsets_log<T>(&self, access: impl FnOnce(&Keyed) -> T) -> T {

@@ -109,7 +109,7 @@ impl Subscriber<'_> {
         let is_current =
             coordinator_epoch.is_some_and(|e| world.coordinator_epoch(coordinator) == Some(e));
         let leased = self.late_heartbeats.leased(&session.owned, &self.revoking, sent_ms);
-        if is_current && session.is_homogeneous {
+        if is_current && session.is_homogeneous && world.has_longest_offsets_log(coordinator) {
             world.renew_leases(member, &leased, sent_ms);
         }
         Ok(())
