@@ -153,12 +153,12 @@ async fn returns_leader_epoch_end_offsets() {
         }
         conn.produce(TOPIC, batch(&["a", "b"])).await;
         epochs.push(conn.offset(TOPIC, -1).await.leader_epoch);
-        let call_controller = |epoch| OffsetForLeaderPartition {
+        let partition_for_epoch = |epoch| OffsetForLeaderPartition {
             leader_epoch: epoch,
             current_leader_epoch: -1,
             ..Default::default()
         };
-        let partitions = epochs.iter().map(|epoch| call_controller(*epoch)).collect();
+        let partitions = epochs.iter().map(|epoch| partition_for_epoch(*epoch)).collect();
         let topics = vec![OffsetForLeaderTopic { topic: TOPIC.into(), partitions }];
         let request = OffsetForLeaderEpochRequest { topics, ..Default::default() };
         let response = conn.call(4, &request).await;
