@@ -32,6 +32,7 @@ struct Subscriber<'a> {
     /// Partitions that the member must revoke, but still processes.
     revoking: BTreeSet<Key>,
     late_heartbeats: LateHeartbeats,
+    last_heartbeat_failed: bool,
 }
 
 /// Runs until the process exits.
@@ -45,6 +46,7 @@ pub(super) fn run(mut session: Session<'_>, is_streams: bool) {
         instance_id,
         revoking: BTreeSet::new(),
         late_heartbeats: LateHeartbeats::default(),
+        last_heartbeat_failed: false,
     };
     while !subscriber.session.exits() {
         if subscriber.session.epoch == JOINING {
@@ -82,13 +84,17 @@ impl Subscriber<'_> {
     fn heartbeat(&mut self, epoch: i32) -> Result<(), ErrorCode> {
         let (world, member) = (self.session.world, self.session.member);
         let held = &self.session.owned | &self.revoking;
-        world.checker.borrow_mut().groups.release(member, &held);
+        // A failed heartbeat may have begun a revocation, which a static member's leave completes.
+        let keeps_leases = epoch != RESTARTING || !self.last_heartbeat_failed;
+        let kept = if keeps_leases { &held } else { &BTreeSet::new() };
+        world.checker.borrow_mut().groups.release(member, kept);
         let coordinator = self.session.client.leader(world, OFFSETS_TOPIC, 0);
         let (sent_ms, coordinator_epoch) = (elapsed_ms(), world.coordinator_epoch(coordinator));
         let result = match self.is_streams {
             true => self.send_for_streams(coordinator, epoch, &held),
             false => self.send_for_consumer(coordinator, epoch, &held),
         };
+        self.last_heartbeat_failed = result.is_err();
         if result.is_err() && u128::from(elapsed_ms() - sent_ms) >= TIMEOUT.as_millis() {
             self.late_heartbeats.push(held.clone());
         }
@@ -109,7 +115,11 @@ impl Subscriber<'_> {
         let is_current =
             coordinator_epoch.is_some_and(|e| world.coordinator_epoch(coordinator) == Some(e));
         let leased = self.late_heartbeats.leased(&session.owned, &self.revoking, sent_ms);
-        if is_current && session.is_homogeneous && world.has_longest_offsets_log(coordinator) {
+        if keeps_leases
+            && is_current
+            && session.is_homogeneous
+            && world.has_longest_offsets_log(coordinator)
+        {
             world.renew_leases(member, &leased, sent_ms);
         }
         Ok(())
