@@ -115,6 +115,7 @@ catalog! {
         TailAbortsLost: "Recovery does not index the aborts in the unflushed tail.",
         SnapshotOmitsTransactions: "A producer snapshot omits open transactions.",
         AbortIndexNotTruncated: "A transaction stays aborted when its marker is truncated.",
+        RecoveredTailUnsynced: "A killed process's unsynced writes are treated as durable.",
     }
 
     /// Bugs in `storage::journal` and its callers.
@@ -174,7 +175,6 @@ catalog! {
         LostMetadataAccepted: "A node starts although its metadata directory was removed.",
         LostLogRecreated: "A removed log that the cluster relies on is recreated empty.",
         UnreadableLogReplaced: "An unreadable log is replaced with an empty one.",
-        RecoveredTailUnsynced: "A killed process's unsynced writes are treated as durable.",
         CopyMistakenForOriginal: "A copy of a disk has the file identities of the original.",
         DirectoryMatchedByName: "Partition directories do not record their topic id.",
         UnknownTopicIdServed: "A request for a deleted topic is served by another topic.",

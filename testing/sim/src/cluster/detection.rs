@@ -21,7 +21,6 @@ const SCENARIOS: &[(Scenario, &[Bug])] = &[
             LeaderEpochNotBumped,
             UnflushedEpochRecorded,
             FlushCoversLaterAppends,
-            RecoveredTailUnsynced,
             SegmentNamesUnsynced,
             TopicIdUnsynced,
             CompactedSegmentUnsynced,
@@ -115,7 +114,6 @@ const RARE: &[Bug] = &[
     UncommittedDeleted,
     UnflushedEpochRecorded,
     LostMetadataAccepted,
-    RecoveredTailUnsynced,
     CopyMistakenForOriginal,
     UnreadableLogReplaced,
 ];
