@@ -3,10 +3,31 @@
 //! A source writes the form that fits the column's schema, and a sink recognizes all forms.
 
 use connect_api::Value;
+use connect_api::config::ConfigProblem;
 use md5::{Digest, Md5};
 
-/// The default of `unavailable.value.placeholder`.
+/// The configuration key of sources and sinks.
+pub const KEY: &str = "unavailable.value.placeholder";
+
+/// The default of [`KEY`].
 pub const DEFAULT: &str = "__debezium_unavailable_value";
+
+/// A header that names a field whose null stands for an unchanged value. A number has no form
+/// that a consumer could tell from data.
+pub const NULL_FIELD_HEADER: &str = "__vltava.unavailable";
+
+/// The header of an insert that results from a key change.
+pub const OLD_KEY_HEADER: &str = "__debezium.oldkey";
+
+/// Parses the value of [`KEY`], which is text, or `hex:` followed by digits.
+///
+/// # Errors
+/// If the digits are invalid.
+pub fn parse(setting: &str) -> Result<Vec<u8>, ConfigProblem> {
+    let Some(digits) = setting.strip_prefix("hex:") else { return Ok(setting.into()) };
+    hex::decode(digits)
+        .map_err(|_| ConfigProblem::invalid(KEY, "pairs of hexadecimal digits have to follow hex:"))
+}
 
 /// The forms of one placeholder.
 #[derive(Clone, Debug)]
