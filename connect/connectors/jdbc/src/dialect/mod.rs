@@ -126,9 +126,10 @@ pub(crate) trait Dialect: Send + Sync + std::fmt::Debug {
 pub(crate) trait Session: Send {
     fn run<'a>(&'a mut self, sql: &'a str) -> DbFuture<'a, ()>;
 
-    /// Runs statements in order, and returns the first failure. A transaction must be open, and
-    /// must be rolled back after a failure, because later statements may have been sent.
-    fn execute<'a>(&'a mut self, statements: &'a [Statement<'a>]) -> DbFuture<'a, ()>;
+    /// Runs statements in order, and returns the number of rows that each matched, or the first
+    /// failure. A transaction must be open, and must be rolled back after a failure, because later
+    /// statements may have been sent.
+    fn execute<'a>(&'a mut self, statements: &'a [Statement<'a>]) -> DbFuture<'a, Vec<u64>>;
 
     fn query<'a>(&'a mut self, sql: &'a str, parameters: &'a [Cell]) -> DbFuture<'a, Rows<'a>>;
 

@@ -37,7 +37,7 @@ pub(super) struct Field {
     /// The type for a new column, if it follows the field's meaning instead of its encoding.
     pub(super) semantic_type: Option<&'static str>,
     semantic: Option<Semantic>,
-    source: FieldSource,
+    pub(super) source: FieldSource,
     default: Option<Value>,
 }
 

@@ -1,6 +1,7 @@
 //! The configuration keys of the sink.
 
 use connect_api::config::{ConfigDef, ConfigType};
+use connect_databases::placeholder;
 
 use crate::keys::{MAX_BATCH_ROWS, MAX_NUMBER, define, flag, number, optional, text};
 
@@ -90,6 +91,11 @@ pub(super) fn def() -> ConfigDef {
             "The unit of those fields: `microseconds` or `nanoseconds`.",
         ),
         text(STRING_COLUMN, "record_value", "The column for a record whose value is a string."),
+        text(
+            placeholder::KEY,
+            placeholder::DEFAULT,
+            "The source's placeholder for an unchanged large (TOAST) value. A field that holds it is not written. If empty, all fields are written.",
+        ),
         flag("mssql.use.merge.holdlock", true, "Applies only to SQL Server."),
     ])
 }

@@ -74,6 +74,11 @@ impl Layout {
         Ok(Layout { table, action, fields, keys })
     }
 
+    pub(super) fn fields_except(&self, indexes: &[usize]) -> impl Iterator<Item = &Field> {
+        let fields = self.fields.iter().enumerate();
+        fields.filter(|(index, _)| !indexes.contains(index)).map(|(_, field)| field)
+    }
+
     /// Rejects two fields that map to one column.
     pub(super) fn check_names(&self) -> Result<(), DataError> {
         let mut names = HashSet::new();
@@ -85,14 +90,15 @@ impl Layout {
         }
     }
 
-    /// One cell for each field.
+    /// Returns one cell for each field, except those at the indexes in `unavailable`.
     pub(super) fn row(
         &self,
         settings: &Settings,
         record: &SinkRecord,
+        unavailable: &[usize],
     ) -> Result<Vec<Cell>, DataError> {
         let mut row = Vec::with_capacity(self.fields.len());
-        for field in &self.fields {
+        for field in self.fields_except(unavailable) {
             row.push(field.cell(settings, record)?);
         }
         match row[..self.keys].iter().position(|cell| *cell == Cell::Null) {

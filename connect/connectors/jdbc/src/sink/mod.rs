@@ -13,6 +13,7 @@ mod layout;
 mod settings;
 mod statements;
 mod task;
+mod unavailable;
 mod writer;
 
 use connect_api::config::{Config, ConfigDef, ConfigProblem};

@@ -4,6 +4,7 @@ use std::time::Duration;
 
 use connect_api::DataError;
 use connect_api::config::{Config, ConfigProblem};
+use connect_databases::placeholder::{self, Placeholder};
 
 use super::debezium::{self, Events};
 use super::keys::*;
@@ -18,7 +19,7 @@ const WRITE_TIMEOUT: Duration = Duration::from_secs(120);
 
 const KAFKA_COLUMNS: [&str; 3] = ["__connect_topic", "__connect_partition", "__connect_offset"];
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Action {
     Insert,
     Upsert,
@@ -59,6 +60,8 @@ pub(super) struct Settings {
     pub(super) timestamp_unit: Unit,
     /// The column for a value that is a plain string.
     pub(super) string_column: Option<String>,
+    /// `None` if placeholders are written like other values.
+    pub(super) placeholder: Option<Placeholder>,
     /// Set for Debezium's connector class.
     pub(super) events: Option<Events>,
     table_format: String,
@@ -76,6 +79,7 @@ impl Settings {
             ("record_key", KeyMode::RecordKey),
             ("record_value", KeyMode::RecordValue),
         ];
+        let placeholder = placeholder::parse(values.text(placeholder::KEY).unwrap_or_default())?;
         let mut settings = Settings {
             database: Database::new(&values, AccessMode::Write)?,
             action: values.choice(INSERT_MODE, &actions)?,
@@ -95,6 +99,7 @@ impl Settings {
                 &[("microseconds", Unit::Micros), ("nanoseconds", Unit::Nanos)],
             )?,
             string_column: values.text(STRING_COLUMN).map(str::to_owned),
+            placeholder: (!placeholder.is_empty()).then(|| Placeholder::new(&placeholder)),
             events: None,
             table_format: values.text(TABLE).unwrap_or_default().to_owned(),
         };

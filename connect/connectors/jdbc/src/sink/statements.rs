@@ -20,24 +20,43 @@ const MAX_PARAMETERS: usize = 30_000;
 /// Most bytes in a statement of several rows: well below MySQL's `max_allowed_packet`.
 const MAX_BYTES: usize = 1 << 20;
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Change {
     pub(super) layout: Arc<Layout>,
+    pub(super) action: Action,
     pub(super) row: Vec<Cell>,
+    /// The indexes of the layout's fields that `row` lacks. None is part of the key.
+    pub(super) unavailable: Vec<usize>,
 }
 
-/// Returns the statements that apply the changes.
+impl Change {
+    pub(super) fn new(layout: Arc<Layout>, row: Vec<Cell>, unavailable: Vec<usize>) -> Change {
+        // An upsert checks `NOT NULL` on the omitted columns even if the row exists.
+        let action = match layout.action {
+            Action::Upsert if !unavailable.is_empty() => Action::Update,
+            action => action,
+        };
+        Change { layout, action, row, unavailable }
+    }
+
+    /// Returns whether this is an update that must be repeated as an upsert if it matches no row.
+    pub(super) fn is_tentative(&self) -> bool {
+        self.action != self.layout.action
+    }
+}
+
+/// Returns the statements that apply the changes. Each update has a separate statement.
 pub(super) fn build<'a>(dialect: &dyn Dialect, mut changes: &'a [Change]) -> Vec<Statement<'a>> {
     let (mut statements, mut texts) = (Vec::new(), BTreeMap::new());
-    while let Some(Change { layout, .. }) = changes.first() {
-        let rows = dialect.statement_rows(batchable_count(layout, changes).max(1));
+    while let Some(first @ Change { layout, action, unavailable, .. }) = changes.first() {
+        let rows = dialect.statement_rows(batchable_count(first, changes).max(1));
         let mut parameters = Vec::with_capacity(rows * layout.fields.len());
         changes[..rows].iter().for_each(|change| parameters.extend(&change.row));
-        if layout.action == Action::Update {
+        if *action == Action::Update {
             parameters.rotate_left(layout.keys);
         }
-        let text = texts.entry((Arc::as_ptr(layout), rows));
-        let text = text.or_insert_with(|| Arc::from(sql(dialect, layout, rows)));
+        let text = texts.entry((Arc::as_ptr(layout), *action, unavailable, rows));
+        let text = text.or_insert_with(|| Arc::from(sql(dialect, first, rows)));
         statements.push(Statement { sql: Arc::clone(text), parameters });
         changes = &changes[rows..];
     }
@@ -45,8 +64,9 @@ pub(super) fn build<'a>(dialect: &dyn Dialect, mut changes: &'a [Change]) -> Vec
 }
 
 /// How many changes may share a statement.
-fn batchable_count(layout: &Arc<Layout>, changes: &[Change]) -> usize {
-    let max = if matches!(layout.action, Action::Update | Action::Truncate) {
+fn batchable_count(first: &Change, changes: &[Change]) -> usize {
+    let Change { layout, action, unavailable, .. } = first;
+    let max = if matches!(action, Action::Update | Action::Truncate) {
         1
     } else {
         MAX_ROWS.min(MAX_PARAMETERS / layout.fields.len())
@@ -54,7 +74,9 @@ fn batchable_count(layout: &Arc<Layout>, changes: &[Change]) -> usize {
     let (mut bytes, mut keys) = (0, HashSet::with_hasher(RandomState::default()));
     let can_batch = |change: &&Change| {
         bytes += change.row.iter().map(Cell::size).sum::<usize>();
-        Arc::ptr_eq(&change.layout, layout) && bytes <= MAX_BYTES
+        Arc::ptr_eq(&change.layout, layout)
+            && change.unavailable == *unavailable
+            && bytes <= MAX_BYTES
     };
     let batchable = changes.iter().take(max).take_while(can_batch);
     // PostgreSQL cannot change a row twice in one statement.
@@ -65,9 +87,11 @@ fn batchable_count(layout: &Arc<Layout>, changes: &[Change]) -> usize {
         .count()
 }
 
-fn sql(dialect: &dyn Dialect, layout: &Layout, rows: usize) -> String {
+fn sql(dialect: &dyn Dialect, change: &Change, rows: usize) -> String {
+    let Change { layout, action, unavailable, .. } = change;
     let table = dialect.table(&layout.table);
-    let names: Vec<String> = layout.fields.iter().map(|field| dialect.quote(&field.name)).collect();
+    let names: Vec<String> =
+        layout.fields_except(unavailable).map(|field| dialect.quote(&field.name)).collect();
     let (keys, non_keys) = names.split_at(layout.keys);
     let mut count = 0;
     // `group_count` groups of one placeholder for each name, each after `name=` if `is_assignment`.
@@ -93,15 +117,17 @@ fn sql(dialect: &dyn Dialect, layout: &Layout, rows: usize) -> String {
         }
         sql
     };
-    match (layout.action, keys) {
+    match (action, keys) {
         // MySQL would commit the transaction before a TRUNCATE.
         (Action::Truncate, _) => format!("DELETE FROM {table}"),
         (Action::Update, _) => {
-            format!(
-                "UPDATE {table} SET {} WHERE {}",
-                placeholders(non_keys, true, ",", 1, ""),
-                placeholders(keys, true, " AND ", 1, "")
-            )
+            let assignments = match (non_keys, unavailable.first()) {
+                // There is nothing to write, but the statement still shows whether the row exists.
+                ([], Some(index)) => format!("{0}={0}", dialect.quote(&layout.fields[*index].name)),
+                _ => placeholders(non_keys, true, ",", 1, ""),
+            };
+            let condition = placeholders(keys, true, " AND ", 1, "");
+            format!("UPDATE {table} SET {assignments} WHERE {condition}")
         }
         (Action::Delete, [key]) => {
             format!(
@@ -156,8 +182,9 @@ mod tests {
             fields: fields.into(),
             keys,
         });
-        let changes: Vec<_> =
-            values.map(|cell| Change { layout: Arc::clone(&layout), row: vec![cell; 2] }).collect();
+        let changes: Vec<_> = values
+            .map(|cell| Change::new(Arc::clone(&layout), vec![cell; 2], Vec::new()))
+            .collect();
         let statements = build(settings.database.dialect, &changes).into_iter();
         statements.map(|item| (item.parameters.len() / 2, item.sql.replace('"', ""))).collect()
     }

@@ -2,15 +2,20 @@
 
 use std::borrow::Cow;
 use std::sync::Arc;
+use std::time::{Duration, Instant};
 
 use connect_api::{ConnectError, DataError, ErrantRecordReporter, SinkOffsets, SinkRecord};
 
 use super::catalog::Catalog;
 use super::settings::{Action, Settings};
 use super::statements::{self, Change};
+use super::unavailable;
 use crate::database::with_timeout;
 use crate::dialect::Session;
 use crate::error::DbError;
+
+/// Minimum time between warnings about rows that lack a large value.
+const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum WriteError {
@@ -24,6 +29,7 @@ pub(super) enum WriteError {
 /// A connection. After a [`WriteError`] it is in doubt.
 pub(super) struct Writer {
     session: Box<dyn Session>,
+    last_warning: Option<Instant>,
 }
 
 /// One call of `put`.
@@ -52,7 +58,7 @@ impl Job<'_> {
 
 impl Writer {
     pub(super) fn new(session: Box<dyn Session>) -> Writer {
-        Writer { session }
+        Writer { session, last_warning: None }
     }
 
     pub(super) async fn write(
@@ -93,7 +99,7 @@ impl Writer {
         catalog: &mut Catalog,
         record: &SinkRecord,
     ) -> Result<Result<Option<Change>, DataError>, DbError> {
-        let (action, record) =
+        let (action, flat) =
             match settings.events.as_ref().map(|events| events.flatten(settings, record)) {
                 None if record.record.value.value.is_null() => {
                     (Action::Delete, Cow::Borrowed(record))
@@ -102,11 +108,13 @@ impl Writer {
                 Some(Ok(Some((action, flat)))) => (action, Cow::Owned(flat)),
                 Some(skipped) => return Ok(skipped.map(|_| None)),
             };
-        let resolved = catalog.layout(settings, &mut *self.session, &record.record, action).await?;
+        let resolved = catalog.layout(settings, &mut *self.session, &flat.record, action).await?;
         Ok(resolved.and_then(|layout| {
-            layout
-                .map(|layout| Ok(Change { row: layout.row(settings, &record)?, layout }))
-                .transpose()
+            let Some(layout) = layout else { return Ok(None) };
+            let unavailable =
+                unavailable::fields(settings, &layout, &record.record, &flat.record.value.value)?;
+            let row = layout.row(settings, &flat, &unavailable)?;
+            Ok(Some(Change::new(layout, row, unavailable)))
         }))
     }
 
@@ -157,12 +165,47 @@ impl Writer {
         let is_same_table = |a: &Change, b: &Change| {
             Arc::ptr_eq(&a.layout, &b.layout) || a.layout.table == b.layout.table
         };
-        for changes in changes.chunk_by(is_same_table) {
-            let statements = statements::build(settings.database.dialect, changes);
-            self.session.execute(&statements).await.map_err(|error| {
-                error.context(format_args!("write to the table {}", changes[0].layout.table))
-            })?;
+        for run in
+            changes.chunk_by(|a, b| is_same_table(a, b) && a.is_tentative() == b.is_tentative())
+        {
+            let counts = self.execute(settings, run).await?;
+            if run[0].is_tentative() {
+                let unmatched = run.iter().zip(counts).filter(|(_, count)| *count == 0);
+                let upserts: Vec<_> = unmatched
+                    .map(|(change, _)| Change { action: Action::Upsert, ..change.clone() })
+                    .collect();
+                self.execute(settings, &upserts).await?;
+            }
         }
         self.session.run("COMMIT").await.map_err(|error| error.context("commit"))
+    }
+
+    /// Applies changes to one table, and returns the number of rows that each statement matched.
+    async fn execute(
+        &mut self,
+        settings: &Settings,
+        changes: &[Change],
+    ) -> Result<Vec<u64>, DbError> {
+        let Some(first) = changes.first() else { return Ok(Vec::new()) };
+        self.warn_incomplete_rows(changes);
+        let statements = statements::build(settings.database.dialect, changes);
+        let counts = self.session.execute(&statements).await;
+        counts.map_err(|error| {
+            error.context(format_args!("write to the table {}", first.layout.table))
+        })
+    }
+
+    /// Such a row is not rejected, because a delete or a snapshot of it may follow.
+    fn warn_incomplete_rows(&mut self, changes: &[Change]) {
+        let is_incomplete =
+            |change: &&Change| change.action != Action::Update && !change.unavailable.is_empty();
+        if let Some(Change { layout, unavailable, .. }) = changes.iter().find(is_incomplete)
+            && self.last_warning.is_none_or(|time| time.elapsed() >= WARNING_INTERVAL)
+        {
+            self.last_warning = Some(Instant::now());
+            tracing::warn!(table = %layout.table, column = layout.fields[unavailable[0]].name,
+                "inserting a row without its large value, which is unavailable; \
+                 set REPLICA IDENTITY FULL on the source table and snapshot it again");
+        }
     }
 }

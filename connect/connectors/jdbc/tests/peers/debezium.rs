@@ -13,7 +13,7 @@ on_both!(
     writes_string_values
 );
 
-async fn debezium_sink(db: &Database, pairs: &str) -> Sink {
+pub(crate) async fn debezium_sink(db: &Database, pairs: &str) -> Sink {
     let Some(Plugin::Sink(_, connector)) = connect_jdbc::plugins().pop() else { panic!("no sink") };
     let user = db.either("admin", "root");
     let config = db.config(&format!("connection.username={user}; schema.evolution=basic; {pairs}"));

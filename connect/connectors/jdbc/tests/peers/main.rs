@@ -33,4 +33,5 @@ mod server;
 mod sink;
 mod source;
 mod types;
+mod unavailable;
 mod worker;

@@ -36,6 +36,7 @@ pub(super) async fn connect(
         .user(url.user.as_ref())
         .pass(url.password.as_ref().map(|password| &password.0))
         .db_name(url.database.as_ref())
+        .client_found_rows(true)
         .stmt_cache_size(MAX_STATEMENTS)
         .init(if access_mode == AccessMode::Read {
             READ_SETUP.to_vec()
@@ -52,17 +53,16 @@ impl Session for Connection {
         })
     }
 
-    fn execute<'a>(&'a mut self, statements: &'a [Statement<'a>]) -> DbFuture<'a, ()> {
+    fn execute<'a>(&'a mut self, statements: &'a [Statement<'a>]) -> DbFuture<'a, Vec<u64>> {
         Box::pin(async move {
+            let conn = self.conn().map_err(to_db_error)?;
+            let mut counts = Vec::with_capacity(statements.len());
             for Statement { sql, parameters } in statements {
                 let parameters = wire::parameters(parameters.iter().copied())?;
-                self.conn()
-                    .map_err(to_db_error)?
-                    .exec_drop(&**sql, parameters)
-                    .await
-                    .map_err(to_db_error)?;
+                conn.exec_drop(&**sql, parameters).await.map_err(to_db_error)?;
+                counts.push(conn.affected_rows());
             }
-            Ok(())
+            Ok(counts)
         })
     }
 

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::task::Poll;
 
+use futures_util::future::{Either, ready};
 use futures_util::poll;
 use tokio_postgres::{Client, Error};
 
@@ -19,7 +20,7 @@ pub(super) async fn execute(
     client: &Client,
     statements: &[Statement<'_>],
     may_prepare: bool,
-) -> Result<(), Error> {
+) -> Result<Vec<u64>, Error> {
     // A prepared statement keeps the types that its columns had, so none outlives the transaction.
     let mut prepared = BTreeMap::new();
     if may_prepare {
@@ -27,31 +28,33 @@ pub(super) async fn execute(
             prepared.insert(sql, client.prepare(sql).await?);
         }
     }
+    let mut counts = Vec::with_capacity(statements.len());
     for window in statements.chunks(MAX_IN_FLIGHT) {
         let (mut responses, mut result) = (Vec::new(), Ok(()));
         for Statement { sql, parameters } in window {
             let prepared = prepared.get(&**sql);
             let mut response = Box::pin(async move {
                 match prepared {
-                    Some(prepared) => client.execute_raw(prepared, parameters).await.map(drop),
+                    Some(prepared) => client.execute_raw(prepared, parameters).await,
                     None => unnamed::execute(client, sql, parameters).await,
                 }
             });
             // The driver queues a request when it is first polled, which fixes the order.
             match poll!(&mut response) {
-                Poll::Pending => responses.push(response),
-                Poll::Ready(ready) => result = ready,
+                Poll::Pending => responses.push(Either::Left(response)),
+                Poll::Ready(Ok(count)) => responses.push(Either::Right(ready(Ok(count)))),
+                Poll::Ready(Err(error)) => result = Err(error),
             }
             if result.is_err() {
                 break;
             }
         }
         for response in responses {
-            response.await?;
+            counts.push(response.await?);
         }
         result?;
     }
-    Ok(())
+    Ok(counts)
 }
 
 fn frequent_statements<'a>(statements: &'a [Statement<'_>]) -> Vec<&'a str> {

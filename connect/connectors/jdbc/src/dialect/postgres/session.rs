@@ -71,7 +71,7 @@ impl Session for Connection {
         Box::pin(async move { self.client.batch_execute(sql).await.map_err(to_db_error) })
     }
 
-    fn execute<'a>(&'a mut self, statements: &'a [Statement<'a>]) -> DbFuture<'a, ()> {
+    fn execute<'a>(&'a mut self, statements: &'a [Statement<'a>]) -> DbFuture<'a, Vec<u64>> {
         Box::pin(async move {
             pipeline::execute(&self.client, statements, self.named_statements)
                 .await

@@ -16,9 +16,13 @@ fn untyped(cell: &Cell) -> Parameter<'_> {
     (cell, Type::UNKNOWN)
 }
 
-pub(super) async fn execute(client: &Client, sql: &str, parameters: &[&Cell]) -> Result<(), Error> {
+pub(super) async fn execute(
+    client: &Client,
+    sql: &str,
+    parameters: &[&Cell],
+) -> Result<u64, Error> {
     let parameters: Vec<_> = parameters.iter().copied().map(untyped).collect();
-    client.execute_typed(sql, &parameters).await.map(drop)
+    client.execute_typed(sql, &parameters).await
 }
 
 pub(super) async fn query(

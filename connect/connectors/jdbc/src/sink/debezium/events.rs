@@ -1,17 +1,12 @@
 //! Conversion of change events to flat records.
 
-use std::sync::LazyLock;
-
 use connect_api::{
     ConnectRecord, DataError, Header, RawRecord, Schema, SchemaAndValue, SchemaBuilder, SinkRecord,
     Struct, Value,
 };
-use connect_databases::placeholder::{DEFAULT, Placeholder};
 
 use super::keys::COLLECTION;
 use crate::sink::settings::{Action, Settings};
-
-static UNAVAILABLE: LazyLock<Placeholder> = LazyLock::new(|| Placeholder::new(DEFAULT.as_bytes()));
 
 /// The part of a record that holds the primary key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -39,10 +34,7 @@ impl Events {
         record: &SinkRecord,
     ) -> Result<Option<(Action, SinkRecord)>, DataError> {
         let ConnectRecord { topic, key, value, headers, .. } = &record.record;
-        let cloud_event = as_named_struct(&value.value, "CloudEvents.Envelope");
-        let payload = cloud_event.and_then(|event| event.get("data")).unwrap_or(&value.value);
-        let envelope =
-            as_named_struct(payload, if cloud_event.is_some() { "" } else { "Envelope" });
+        let (payload, envelope) = unpack(&value.value);
         let field = |name| envelope.and_then(|envelope| envelope.get(name)).unwrap_or(&Value::Null);
         let (action, row) = match field("op") {
             Value::String(op) if *op == "d" => (Action::Delete, field("before")),
@@ -71,11 +63,7 @@ impl Events {
                 KeySource::Value => with_schema(row),
                 KeySource::Headers => from_headers(headers)?,
             },
-            value: self.select(
-                topic,
-                row,
-                matches!(field("op"), Value::String(op) if *op == "c"),
-            )?,
+            value: self.select(topic, row)?,
             ..ConnectRecord::default()
         };
         let (original, offset) = (record.original.clone(), record.offset);
@@ -103,38 +91,35 @@ impl Events {
         Ok(table)
     }
 
-    /// Omits filtered fields, and placeholders, which would overwrite the stored value.
-    fn select(
-        &self,
-        topic: &str,
-        value: &Value,
-        is_insert: bool,
-    ) -> Result<SchemaAndValue, DataError> {
+    /// Omits filtered fields.
+    fn select(&self, topic: &str, value: &Value) -> Result<SchemaAndValue, DataError> {
         let Value::Struct(row) = value else { return Ok(with_schema(value)) };
         let includes_all = listed_fields(&self.include, topic).next().is_none();
         let is_selected = |name: &str| {
             (includes_all || listed_fields(&self.include, topic).any(|field| field == name))
                 && listed_fields(&self.exclude, topic).all(|field| field != name)
         };
-        let is_written =
-            |&(name, _, value): &Member<'_>| is_selected(name) && !UNAVAILABLE.matches(value);
+        let is_written = |&(name, ..): &Member<'_>| is_selected(name);
         let fields = row.schema().fields().iter().zip(row.values());
         let members = fields.map(|(field, value)| (field.name.as_str(), &field.schema, value));
         if members.clone().all(|member| is_written(&member)) {
             return Ok(with_schema(value));
         }
-        // A key change is a delete and an insert, so no stored value survives it.
-        let is_lost = |&(name, _, value): &Member<'_>| {
-            is_insert && is_selected(name) && UNAVAILABLE.matches(value)
-        };
-        if let Some((name, ..)) = members.clone().find(is_lost) {
-            return Err(DataError::new(format!(
-                "the row's key changed, and the event lacks the large value of {name}; set REPLICA \
-                 IDENTITY FULL on the source table, skip this record and snapshot the row again"
-            )));
-        }
         build_struct(members.filter(is_written))
     }
+}
+
+/// Returns whether a record's value is the change event of an insert.
+pub(in crate::sink) fn is_insert_event(value: &Value) -> bool {
+    let (_, envelope) = unpack(value);
+    matches!(envelope.and_then(|envelope| envelope.get("op")), Some(Value::String(op)) if *op == "c")
+}
+
+/// Returns the value without any CloudEvents wrapper, and its fields if it is a change event.
+fn unpack(value: &Value) -> (&Value, Option<&Struct>) {
+    let cloud_event = as_named_struct(value, "CloudEvents.Envelope");
+    let payload = cloud_event.and_then(|event| event.get("data")).unwrap_or(value);
+    (payload, as_named_struct(payload, if cloud_event.is_some() { "" } else { "Envelope" }))
 }
 
 /// Returns the fields that entries of the form `field` or `topic:field` name for a topic.

@@ -2,6 +2,7 @@
 
 use connect_api::config::ConfigType::{List, String as Text};
 use connect_api::config::{Config, ConfigDef, ConfigProblem};
+use connect_databases::placeholder;
 
 use super::events::{Events, KeySource};
 use crate::keys::{
@@ -44,8 +45,9 @@ const IGNORED_KEYS: [&str; 13] = [
 
 pub(super) fn def() -> ConfigDef {
     let original = confluent::def();
-    let shared =
-        [URL, PASSWORD, INSERT_MODE].into_iter().filter_map(|key| original.key(key).cloned());
+    let shared = [URL, PASSWORD, INSERT_MODE, placeholder::KEY]
+        .into_iter()
+        .filter_map(|key| original.key(key).cloned());
     let own = [
         optional(USERNAME, Text, "The user, unless the URL names one."),
         optional(
@@ -164,7 +166,7 @@ pub(super) fn settings(config: &Config) -> Result<Settings, ConfigProblem> {
 
 fn translate(config: &Config, values: &Values, key_mode: &str) -> Result<Config, ConfigProblem> {
     let mut translated = Config::new();
-    for key in [URL, USER, PASSWORD, INSERT_MODE, DELETE, confluent::PK_FIELDS] {
+    for key in [URL, USER, PASSWORD, INSERT_MODE, DELETE, confluent::PK_FIELDS, placeholder::KEY] {
         translated.extend(config.get(key_for(key)).map(|value| (key.to_owned(), value.clone())));
     }
     for key in [BATCH, confluent::RETRIES, confluent::RETRY_BACKOFF] {

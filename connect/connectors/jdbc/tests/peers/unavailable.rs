@@ -1,0 +1,71 @@
+//! Placeholders for unchanged large values, in both sink classes.
+
+use connect_api::{ConnectRecord, Header, Schema, Value};
+use connect_databases::placeholder::{DEFAULT, OLD_KEY_HEADER};
+
+use crate::database::Database;
+use crate::debezium::debezium_sink;
+use crate::worker::{Sink, build_struct, item};
+
+on_both!(
+    keeps_stored_value_of_required_column,
+    inserts_missing_row_unless_its_key_changed,
+    placeholder_is_configurable
+);
+
+async fn both_sinks(db: &Database, pairs: &str) -> [Sink; 2] {
+    let confluent =
+        format!("insert.mode=upsert; pk.mode=record_key; pk.fields=id; auto.create=true; {pairs}");
+    let debezium =
+        format!("insert.mode=upsert; primary.key.mode=record_key; primary.key.fields=id; {pairs}");
+    [Sink::start(&db.config(&confluent)).await, debezium_sink(db, &debezium).await]
+}
+
+fn row(id: i32, a: &str, b: &str) -> ConnectRecord {
+    let value = build_struct(&[("a", Value::string(a)), ("b", Value::string(b))]);
+    ConnectRecord { value, ..item(id, None) }
+}
+
+async fn take_rows(db: &Database) -> Vec<String> {
+    db.run("SELECT * FROM items ORDER BY id; DELETE FROM items").await
+}
+
+async fn keeps_stored_value_of_required_column(db: Database) {
+    db.run("CREATE TABLE items (id int PRIMARY KEY, a text NOT NULL, b text NOT NULL)").await;
+    for mut sink in both_sinks(&db, "").await {
+        let records = [
+            row(1, "a", "b"),
+            row(1, DEFAULT, "c"),
+            row(2, DEFAULT, "missing"),
+            row(1, "d", DEFAULT),
+            row(1, DEFAULT, DEFAULT),
+        ];
+        let rejected = sink.put(records).await;
+        assert!(matches!(rejected[..], [(2, _)]), "{rejected:?}");
+        assert_eq!(take_rows(&db).await, ["1|d|c"]);
+    }
+}
+
+async fn inserts_missing_row_unless_its_key_changed(db: Database) {
+    for mut sink in both_sinks(&db, "").await {
+        let headers = vec![Header::new(OLD_KEY_HEADER, Schema::int32(), Value::Int32(9))];
+        let moved = ConnectRecord { headers, ..row(3, DEFAULT, "d") };
+        let rejected = sink
+            .put([row(1, DEFAULT, "a"), row(2, "b", DEFAULT), row(2, DEFAULT, "c"), moved])
+            .await;
+        assert!(
+            matches!(&rejected[..], [(3, error)] if error.contains("key changed")),
+            "{rejected:?}"
+        );
+        assert_eq!(take_rows(&db).await, ["1|NULL|a", "2|b|c"]);
+    }
+}
+
+async fn placeholder_is_configurable(db: Database) {
+    for (setting, stored) in [("?", "a"), ("hex:3f", "a"), ("", "?")] {
+        for mut sink in both_sinks(&db, &format!("unavailable.value.placeholder={setting}")).await {
+            assert_eq!(sink.put([row(1, "a", "b"), row(1, "?", DEFAULT)]).await, []);
+            assert_eq!(take_rows(&db).await, [format!("1|{stored}|{DEFAULT}")]);
+        }
+    }
+}
