@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use connect_api::Value;
+use connect_api::{OffsetMap, Value};
 
 use crate::coverage::SelectedTable;
 use crate::error::CdcError;
@@ -48,15 +48,17 @@ pub(crate) trait Backend: Sync {
         streamed: &[u32],
     ) -> impl Call<()>;
 
-    /// Prepares to read a table. Returns `None` if it no longer exists.
+    /// Prepares to read a table. Returns `None` if it no longer exists. `table_offset` has the
+    /// key that its changes use.
     fn scan(
         &self,
         settings: &Settings,
         session: &mut Self::Session,
         name: &TableName,
+        table_offset: Option<&OffsetMap>,
     ) -> impl Call<Option<Self::Scan>>;
 
-    /// Ends the transaction and returns the end of the log.
+    /// Ends the transaction and returns a log position that follows every commit it has seen.
     fn end_chunk(session: &mut Self::Session) -> impl Call<Watermark>;
 }
 
@@ -69,7 +71,8 @@ pub(crate) trait TableScan: Send + Sync {
     /// Returns the table as a `FROM` item.
     fn source(&self) -> String;
 
-    fn keyset(&self, columns: &[usize]) -> Keyset;
+    /// Prepares the open transaction to sort and compare rows by `columns`.
+    fn keyset(&self, session: &mut Self::Session, columns: &[usize]) -> impl Call<Keyset>;
 
     /// Returns the only value of a query, if it has a row.
     fn value(session: &mut Self::Session, sql: &str) -> impl Call<Option<String>>;

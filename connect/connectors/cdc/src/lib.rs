@@ -19,7 +19,8 @@
 //! This crate must not depend on the worker or REST. Only `signal::topic` connects to Kafka.
 //!
 //! Invariants:
-//! * Each log record has a unique position that does not depend on the configuration.
+//! * Each log record has a unique position that does not depend on the configuration. The
+//!   exception is the rest of a transaction once `postgres::deferred` has released a change.
 //! * A replication slot is confirmed only up to an offset that the worker has committed.
 //! * The log is read from where the first attempt at a snapshot began.
 //! * Unreadable data fails the task. Errors never include passwords or row values.

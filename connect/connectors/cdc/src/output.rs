@@ -20,7 +20,7 @@ use crate::settings::{Settings, SnapshotMode, TABLE};
 use crate::task::Shared;
 
 use self::batch::Batch;
-pub(crate) use self::changes::Change;
+pub(crate) use self::changes::{Change, Part, warn_skipped_truncate};
 pub(crate) use self::snapshots::Channels;
 use self::snapshots::Snapshots;
 use self::transaction::Transaction;

@@ -4,7 +4,7 @@ pub(crate) mod topic;
 
 use connect_api::config::{Config, ConfigKey, ConfigProblem, ConfigType, Importance};
 use connect_databases::keys::{Values, choose, flag, number, optional};
-use serde::Deserialize;
+use serde::{Deserialize, Deserializer};
 
 use crate::incremental::{Condition, Request, TablePattern};
 
@@ -112,16 +112,35 @@ impl From<serde_json::Error> for InvalidSignal {
     }
 }
 
+/// The data of a signal. Null is the same as an absent field or list item.
 #[derive(Default, Deserialize)]
 #[serde(default, rename_all = "kebab-case")]
 struct Data {
+    #[serde(deserialize_with = "without_nulls")]
     data_collections: Vec<TablePattern>,
-    r#type: String,
-    additional_conditions: Vec<Condition>,
+    r#type: Option<String>,
+    #[serde(deserialize_with = "without_nulls")]
+    additional_conditions: Vec<ConditionData>,
     /// The form used before Debezium 2.4, which applies to all tables.
     additional_condition: Option<String>,
     surrogate_key: Option<String>,
-    message: String,
+    message: Option<String>,
+}
+
+#[derive(Deserialize)]
+#[serde(rename_all = "kebab-case")]
+struct ConditionData {
+    data_collection: Option<TablePattern>,
+    /// May be null but not absent, so that a misspelled name does not select every row.
+    #[serde(deserialize_with = "Option::deserialize")]
+    filter: Option<String>,
+}
+
+fn without_nulls<'de, D: Deserializer<'de>, T: Deserialize<'de>>(
+    deserializer: D,
+) -> Result<Vec<T>, D::Error> {
+    let list = Option::<Vec<Option<T>>>::deserialize(deserializer)?;
+    Ok(list.into_iter().flatten().flatten().collect())
 }
 
 impl Signal {
@@ -135,7 +154,7 @@ impl Signal {
             "stop-snapshot" => Signal::Stop(data()?.data_collections),
             "pause-snapshot" => Signal::Pause,
             "resume-snapshot" => Signal::Resume,
-            "log" => Signal::Log(data()?.message),
+            "log" => Signal::Log(data()?.message.unwrap_or_default()),
             "snapshot-window-open" | "snapshot-window-close" => Signal::Watermark,
             _ => return Err(InvalidSignal::Type),
         })
@@ -144,19 +163,23 @@ impl Signal {
 
 impl Data {
     fn into_request(self) -> Result<Request, InvalidSignal> {
-        let (tables, mut conditions) = (self.data_collections, self.additional_conditions);
+        let tables = self.data_collections;
         if tables.is_empty() {
             return Err(InvalidSignal::NoTables);
         }
-        if let Some(filter) = self.additional_condition {
-            conditions.push(Condition { data_collection: None, filter });
-        }
-        conditions.retain(|condition| !condition.filter.trim().is_empty());
+        let for_all = ConditionData { data_collection: None, filter: self.additional_condition };
+        let conditions = self.additional_conditions.into_iter().chain([for_all]);
+        let conditions: Vec<_> = conditions
+            .filter_map(|ConditionData { data_collection, filter }| {
+                let filter = filter.filter(|filter| !filter.trim().is_empty())?;
+                Some(Condition { data_collection, filter })
+            })
+            .collect();
         // A second statement could end the read-only transaction.
         if conditions.iter().any(|condition| condition.filter.contains(';')) {
             return Err(InvalidSignal::Semicolon);
         }
-        let filters_are_queries = match &*self.r#type.to_ascii_lowercase() {
+        let filters_are_queries = match &*self.r#type.unwrap_or_default().to_ascii_lowercase() {
             "" | "incremental" => false,
             "blocking" => true,
             _ => return Err(InvalidSignal::SnapshotType),

@@ -162,6 +162,12 @@ impl Table {
         self.is_included[column] || self.key.contains(&column) || self.has_signals
     }
 
+    /// Returns the name of a column's field, if record values include it.
+    pub(crate) fn field_name(&self, column: usize) -> Option<&str> {
+        let index = self.is_included[..column].iter().filter(|is_included| **is_included).count();
+        self.is_included[column].then(|| &*self.row_schema.fields()[index].name)
+    }
+
     pub(crate) fn decode_error(&self, column: usize) -> CdcError {
         let (table, column) = (self.name(), &self.definition.columns[column].name);
         CdcError::Fatal(format!(
@@ -173,6 +179,10 @@ impl Table {
         self.key.iter().all(|index| a[*index] == b[*index])
     }
 
+    pub(crate) fn record_key(&self, row: &[Value]) -> Result<SchemaAndValue, DataError> {
+        build_struct(&self.key_schema, self.key.iter().map(|index| row[*index].clone()).collect())
+    }
+
     pub(crate) fn record(
         &self,
         operation: Operation,
@@ -181,10 +191,7 @@ impl Table {
         transaction: Value,
     ) -> Result<ConnectRecord, DataError> {
         let key = match after.as_ref().or(before.as_ref()) {
-            Some(row) if !self.key.is_empty() => build_struct(
-                &self.key_schema,
-                self.key.iter().map(|index| row[*index].clone()).collect(),
-            )?,
+            Some(row) if !self.key.is_empty() => self.record_key(row)?,
             _ => SchemaAndValue::NULL,
         };
         let value = self.envelope.wrap(

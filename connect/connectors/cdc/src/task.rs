@@ -31,6 +31,7 @@ pub(crate) enum WarningKind {
     Signal,
     SignalTopic,
     Chunk,
+    DeferrableKey,
 }
 
 /// State shared by the task and its reader.

@@ -3,9 +3,10 @@
 use std::convert::Infallible;
 use std::time::Duration;
 
-use connect_api::Value;
+use connect_api::{OffsetMap, Value};
 use tokio::sync::{mpsc, oneshot};
 
+use super::Keyset;
 use super::progress::{Remaining, Request, TableCursor};
 use crate::backend::{Backend, Row, TableScan};
 use crate::error::CdcError;
@@ -21,6 +22,8 @@ const RETRY_DELAY: Duration = Duration::from_secs(5);
 pub(crate) struct Job {
     pub(crate) request: Request,
     pub(crate) cursor: Option<TableCursor>,
+    /// See [`Backend::scan`].
+    pub(crate) table_offset: Option<OffsetMap>,
     /// See [`Backend::begin_chunk`].
     pub(crate) streamed: Vec<u32>,
     pub(crate) reply: oneshot::Sender<Chunk>,
@@ -49,7 +52,7 @@ pub(crate) async fn serve<B: Backend>(
     mut jobs: mpsc::Receiver<Job>,
 ) -> Infallible {
     let mut idle_session = None;
-    while let Some(Job { request, cursor, streamed, mut reply }) = jobs.recv().await {
+    while let Some(Job { request, cursor, table_offset, streamed, mut reply }) = jobs.recv().await {
         // The reader may be waiting for capacity in the channel.
         shared.wake.notify_one();
         let read_chunk = async {
@@ -57,7 +60,7 @@ pub(crate) async fn serve<B: Backend>(
                 Some(session) => session,
                 None => backend.connect(&shared.settings).await?,
             };
-            let mut reader = ChunkReader { backend, shared, session, request };
+            let mut reader = ChunkReader { backend, shared, session, request, table_offset };
             let chunk = reader.read(cursor, &streamed).await?;
             idle_session = chunk.next.is_some().then_some(reader.session);
             Ok::<_, CdcError>(chunk)
@@ -90,6 +93,7 @@ struct ChunkReader<'a, B: Backend> {
     shared: &'a Shared,
     session: B::Session,
     request: Request,
+    table_offset: Option<OffsetMap>,
 }
 
 impl<B: Backend> ChunkReader<'_, B> {
@@ -144,7 +148,8 @@ impl<B: Backend> ChunkReader<'_, B> {
         remaining: Remaining,
     ) -> Result<(Vec<Row>, Remaining), CdcError> {
         let (settings, finished) = (&self.shared.settings, Ok((Vec::new(), Remaining::Nothing)));
-        let Some(mut scan) = self.backend.scan(settings, &mut self.session, name).await? else {
+        let scan = self.backend.scan(settings, &mut self.session, name, self.table_offset.as_ref());
+        let Some(mut scan) = scan.await? else {
             self.warn_skipped(&name.to_string(), "it was dropped, renamed or unpublished");
             return finished;
         };
@@ -155,7 +160,8 @@ impl<B: Backend> ChunkReader<'_, B> {
             );
             return finished;
         };
-        let (keyset, session) = (scan.keyset(&key), &mut self.session);
+        let session = &mut self.session;
+        let keyset = scan.keyset(session, &key).await?;
         let from_clause = match self.request.filter(name) {
             Some(query) if self.request.filters_are_queries => {
                 format!("{} WHERE true", subquery(query))
@@ -167,18 +173,41 @@ impl<B: Backend> ChunkReader<'_, B> {
                 (format!("{from_clause} AND {}", keyset.compare(">", &after)), last)
             }
             // The table also restarts if its key has changed.
-            _ => match B::Scan::value(session, &keyset.bound(&from_clause, "DESC", 0)).await? {
-                Some(last) => (from_clause, last),
-                None => return finished,
-            },
+            _ => {
+                if let Some(reason) = &keyset.full_scan_reason {
+                    tracing::warn!(table = %name, "each chunk of the snapshot scans the table: {reason}");
+                }
+                let sql = keyset.bound(&from_clause, "DESC", 0);
+                let Some(last) = B::Scan::value(session, &sql).await? else { return finished };
+                let is_greatest = Self::is_greatest(session, &keyset, &from_clause, &last).await?;
+                (from_clause, is_greatest.then_some(last))
+            }
         };
-        let up_to = |bound: &str| format!("{unread} AND {}", keyset.compare("<=", bound));
-        let sql = keyset.bound(&up_to(&last), "ASC", settings.signals.chunk_size - 1);
+        let up_to = |bound: Option<&String>| match bound {
+            Some(bound) => format!("{unread} AND {}", keyset.compare("<=", bound)),
+            None => unread.clone(),
+        };
+        let sql = keyset.bound(&up_to(last.as_ref()), "ASC", settings.signals.chunk_size - 1);
         let end = B::Scan::value(session, &sql).await?;
-        let clauses = format!("{} {}", up_to(end.as_ref().unwrap_or(&last)), keyset.order("ASC"));
+        let clauses = format!("{} {}", up_to(end.as_ref().or(last.as_ref())), keyset.order("ASC"));
         let rows = scan.rows(settings, session, &clauses).await?;
         let range = |after| Remaining::Range { columns: keyset.columns, after, last };
         Ok((rows, end.map_or(Remaining::Nothing, range)))
+    }
+
+    /// Returns whether no key exceeds the one that sorts last. If one does, the table is read
+    /// without an upper bound. The order then affects only the size of chunks.
+    async fn is_greatest(
+        session: &mut B::Session,
+        keyset: &Keyset,
+        from_clause: &str,
+        last: &str,
+    ) -> Result<bool, CdcError> {
+        if !keyset.sorts_by_prefix {
+            return Ok(true);
+        }
+        let sql = format!("SELECT 1 FROM {from_clause} AND {} LIMIT 1", keyset.compare(">", last));
+        Ok(B::Scan::value(session, &sql).await?.is_none())
     }
 
     fn warn_skipped(&self, table: &str, reason: &str) {

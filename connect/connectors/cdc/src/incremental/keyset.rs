@@ -8,6 +8,10 @@ pub(crate) struct Keyset {
     pub(crate) literals: Vec<String>,
     /// Whether the server uses an index for `(a, b) > (1, 2)`. If not, literals have no commas.
     pub(crate) compares_rows: bool,
+    /// Whether `ORDER BY` may ignore the end of a long value, although comparisons do not.
+    pub(crate) sorts_by_prefix: bool,
+    /// Why no index can serve the queries, if that is known.
+    pub(crate) full_scan_reason: Option<String>,
 }
 
 impl Keyset {

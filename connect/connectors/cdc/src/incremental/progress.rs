@@ -98,7 +98,7 @@ pub(super) enum Remaining {
     Range {
         columns: Vec<String>,
         after: String,
-        last: String,
+        last: Option<String>,
     },
     Nothing,
 }

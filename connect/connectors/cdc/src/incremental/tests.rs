@@ -31,6 +31,24 @@ fn rejects_invalid_signals() {
 }
 
 #[test]
+fn treats_null_in_signal_as_absent() {
+    for fields in [
+        r#""type": null, "surrogate-key": null, "message": null"#,
+        r#""additional-conditions": null, "additional-condition": null"#,
+        r#""additional-conditions": [null, {"data-collection": null, "filter": null}]"#,
+    ] {
+        let data = format!(r#"{{"data-collections": [".*", null], {fields}}}"#);
+        assert_eq!(
+            Signal::parse("execute-snapshot", &data),
+            Signal::parse("execute-snapshot", ALL)
+        );
+    }
+    let data = r#"{"data-collections": null}"#;
+    assert_eq!(Signal::parse("stop-snapshot", data), Ok(Signal::Stop(Vec::new())));
+    assert_eq!(Signal::parse("execute-snapshot", data), Err(InvalidSignal::NoTables));
+}
+
+#[test]
 fn pause_and_stop_survive_restart() {
     let table = Fixture::new("", None).table;
     let mut progress = Progress::default();

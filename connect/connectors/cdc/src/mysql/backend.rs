@@ -1,6 +1,6 @@
 //! The [`Backend`] for MySQL and MariaDB.
 
-use connect_api::Value;
+use connect_api::{OffsetMap, Value};
 use mysql_async::prelude::Queryable;
 
 use super::field::CapturedTable;
@@ -59,6 +59,7 @@ impl Backend for Options {
         settings: &Settings,
         session: &mut Session,
         name: &TableName,
+        _: Option<&OffsetMap>,
     ) -> Result<Option<CapturedTable>, CdcError> {
         // The lock keeps the columns as they are described.
         let sql = format!("SELECT 1 FROM {} LIMIT 0", quote_table(name));

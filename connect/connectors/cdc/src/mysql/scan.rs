@@ -77,7 +77,8 @@ impl TableScan for CapturedTable {
         quote_table(self.table.name())
     }
 
-    fn keyset(&self, columns: &[usize]) -> Keyset {
+    async fn keyset(&self, _: &mut Session, columns: &[usize]) -> Result<Keyset, CdcError> {
+        let binary_literal = |value: &str| format!("CONCAT('x', QUOTE(HEX({value})))");
         let part = |index: &usize| {
             let field = &self.fields[*index].0;
             let (name, value) = (quote(&field.name), expression(field));
@@ -95,15 +96,27 @@ impl TableScan for CapturedTable {
                 Kind::Date | Kind::Time(_) | Kind::DateTime(_) | Kind::Timestamp(_) => {
                     format!("QUOTE({value})")
                 }
-                Kind::Binary { .. } | Kind::Geometry => format!("CONCAT('x', QUOTE(HEX({value})))"),
-                Kind::Text | Kind::Json => {
+                // These have no order that a comparison with a literal follows.
+                Kind::Json | Kind::Geometry => {
+                    let bytes = format!("CAST({name} AS BINARY)");
+                    let literal = binary_literal(&bytes);
+                    return (bytes, literal);
+                }
+                Kind::Binary { .. } => binary_literal(&value),
+                Kind::Text => {
                     format!("CONCAT('_', CHARSET({value}), ' x', QUOTE(HEX({value})))")
                 }
             };
             (name, literal)
         };
         let (columns, literals) = columns.iter().map(part).unzip();
-        Keyset { columns, literals, compares_rows: false }
+        Ok(Keyset {
+            columns,
+            literals,
+            compares_rows: false,
+            sorts_by_prefix: true,
+            full_scan_reason: None,
+        })
     }
 
     async fn value(session: &mut Session, sql: &str) -> Result<Option<String>, CdcError> {

@@ -1,10 +1,13 @@
 //! The records of one change.
 
-use connect_api::{ConnectRecord, Header, SchemaAndValue, Value};
+use connect_api::{ConnectRecord, Header, Schema, SchemaAndValue, Value};
+use connect_databases::placeholder::{NULL_FIELD_HEADER, OLD_KEY_HEADER};
 
 use super::{Output, Transaction};
 use crate::envelope::{Operation, Origin};
 use crate::error::CdcError;
+use crate::selection::TableName;
+use crate::settings::Settings;
 use crate::table::Table;
 
 /// A delete, its tombstone, and the row as it is afterwards.
@@ -22,6 +25,31 @@ pub(crate) enum Change {
     },
     Delete(Vec<Value>),
     Truncate,
+}
+
+/// The records to send for an update that changes the key. Other changes are always sent whole.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Part {
+    Whole,
+    /// The delete and its tombstone.
+    OldKey,
+    /// The insert.
+    NewKey,
+}
+
+pub(crate) fn warn_skipped_truncate(settings: &Settings, table: &TableName) {
+    tracing::warn!(prefix = settings.prefix, %table,
+        "skipped a TRUNCATE, so consumers keep the removed rows; \
+         set skipped.operations=none to capture truncates");
+}
+
+/// Names the fields that are null only because their type has no placeholder.
+fn null_field_headers(table: &Table, row: &[Value], unsent: &[usize]) -> Vec<Header> {
+    let nulls = unsent.iter().filter(|column| row[**column].is_null());
+    let names = nulls.filter_map(|column| table.field_name(*column));
+    names
+        .map(|name| Header::new(NULL_FIELD_HEADER, Schema::string(), Value::string(name)))
+        .collect()
 }
 
 impl Output {
@@ -59,6 +87,16 @@ impl Output {
         change: Change,
         origin: &Origin<'_>,
     ) -> Result<(), CdcError> {
+        self.change_part(table, change, Part::Whole, origin)
+    }
+
+    pub(crate) fn change_part(
+        &mut self,
+        table: &Table,
+        change: Change,
+        part: Part,
+        origin: &Origin<'_>,
+    ) -> Result<(), CdcError> {
         self.changes += 1;
         let mut unsent = Vec::new();
         let (operation, before, after) = match change {
@@ -81,31 +119,42 @@ impl Output {
         let is_redundant = settings.skips_unchanged
             && matches!(rows, [Some(before), Some(after)] if before == after);
         if is_redundant || !table.is_captured() || settings.skipped.contains(&operation) {
+            if operation == Operation::Truncate && table.is_captured() {
+                warn_skipped_truncate(settings, table.name());
+            }
             return Ok(());
         }
-        self.snapshots.observe(table, rows, unsent);
+        let mut headers = null_field_headers(table, after.as_deref().unwrap_or_default(), &unsent);
+        let sent_rows = match (part, rows) {
+            (Part::Whole, _) => rows,
+            (Part::OldKey, [before, _]) => [before, None],
+            (Part::NewKey, [_, after]) => [None, after],
+        };
+        self.snapshots.observe(table, sent_rows, unsent);
         match (before, after) {
             (Some(before), None) => {
                 let record = self.event(table, operation, [Some(before), None], origin)?;
                 self.delete(record);
             }
             (Some(before), Some(after)) if !table.has_same_key(&before, &after) => {
-                let mut delete =
-                    self.event(table, Operation::Delete, [Some(before), None], origin)?;
-                let mut create =
-                    self.event(table, Operation::Create, [None, Some(after)], origin)?;
-                delete
-                    .headers
-                    .push(Header { key: "__debezium.newkey".into(), value: create.key.clone() });
-                create
-                    .headers
-                    .push(Header { key: "__debezium.oldkey".into(), value: delete.key.clone() });
-                self.delete(delete);
-                self.push_step(STEPS, create);
+                let old_key = table.record_key(&before)?;
+                let new_key = table.record_key(&after)?;
+                if part != Part::NewKey {
+                    let mut delete =
+                        self.event(table, Operation::Delete, [Some(before), None], origin)?;
+                    delete.headers.push(Header { key: "__debezium.newkey".into(), value: new_key });
+                    self.delete(delete);
+                }
+                if part != Part::OldKey {
+                    let create =
+                        self.event(table, Operation::Create, [None, Some(after)], origin)?;
+                    headers.push(Header { key: OLD_KEY_HEADER.into(), value: old_key });
+                    self.push_step(STEPS, ConnectRecord { headers, ..create });
+                }
             }
             (before, after) => {
                 let record = self.event(table, operation, [before, after], origin)?;
-                self.push_step(STEPS, record);
+                self.push_step(STEPS, ConnectRecord { headers, ..record });
             }
         }
         Ok(())

@@ -70,20 +70,27 @@ impl Snapshots {
         }
         self.open.take_if(|(window, _)| window.watermark().is_some_and(has_reached))?.0.close()
     }
-
-    fn request_chunk(&mut self) {
-        if let (None, Some((request, cursor))) = (&self.open, self.progress.current())
-            && let Ok(permit) = self.jobs.try_reserve()
-        {
-            let (reply, receiver) = oneshot::channel();
-            let streamed = self.streamed.iter().copied().collect();
-            permit.send(Job { request: request.clone(), cursor: cursor.cloned(), streamed, reply });
-            self.open = Some((Window::new(cursor.map(|cursor| cursor.table.clone())), receiver));
-        }
-    }
 }
 
 impl Output {
+    fn request_chunk(&mut self) {
+        let Snapshots { open: None, progress, jobs, streamed, .. } = &self.snapshots else {
+            return;
+        };
+        let Some((request, cursor)) = progress.current() else { return };
+        let Ok(permit) = jobs.try_reserve() else { return };
+        let table = cursor.map(|cursor| cursor.table.clone());
+        let (reply, receiver) = oneshot::channel();
+        permit.send(Job {
+            request: request.clone(),
+            cursor: cursor.cloned(),
+            table_offset: table.as_ref().and_then(|table| self.table_offset(table)),
+            streamed: streamed.iter().copied().collect(),
+            reply,
+        });
+        self.snapshots.open = Some((Window::new(table), receiver));
+    }
+
     pub(crate) fn signal_offsets(&self) -> BTreeMap<i32, i64> {
         self.snapshots.progress.signal_offsets.clone()
     }
@@ -143,7 +150,7 @@ impl Output {
             // The rows may be large, so the batch ends with the chunk.
             self.count_bytes(super::MAX_BATCH_BYTES);
         }
-        self.snapshots.request_chunk();
+        self.request_chunk();
         Ok(())
     }
 

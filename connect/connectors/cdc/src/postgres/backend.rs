@@ -2,9 +2,10 @@
 
 use std::time::Duration;
 
-use connect_api::Value;
+use connect_api::{OffsetMap, Value};
 
 use super::connect::{self, ConnectionKind, USER_SEARCH_PATH};
+use super::key::KeyStore;
 use super::scan::Scan;
 use super::wire::Connection;
 use super::{Options, publication, slot};
@@ -73,6 +74,7 @@ impl Backend for Options {
         settings: &Settings,
         session: &mut Connection,
         name: &TableName,
+        table_offset: Option<&OffsetMap>,
     ) -> Result<Option<Scan>, CdcError> {
         let published = publication::published(settings, self, session).await?;
         let Some(listed) = published.into_iter().find(|table| table.name == *name) else {
@@ -85,13 +87,21 @@ impl Backend for Options {
                 LONG_OPERATION_TIMEOUT,
             )
             .await?;
-        Scan::new(settings, self, session, listed, None).await.map(Some)
+        Scan::new(settings, self, session, listed, KeyStore::ReadOnly(table_offset)).await.map(Some)
     }
 
     async fn end_chunk(session: &mut Connection) -> Result<Watermark, CdcError> {
-        // The server streams only flushed WAL.
-        let sql = "SELECT CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END; COMMIT";
-        let lsn = slot::read_lsn(&session.value(sql).await?)?;
+        // An asynchronous commit is visible before it is flushed. The server streams only flushed
+        // WAL, so the chunk is durable once the stream reaches the end of the inserted WAL.
+        let lsn = slot::end_of_log(session).await?;
+        // An idle server flushes promptly only up to a commit record, which needs a transaction id.
+        let sql = format!(
+            "SET LOCAL synchronous_commit = local;
+             SELECT CASE WHEN pg_is_in_recovery() THEN NULL WHEN pg_current_wal_flush_lsn() < '{}' THEN txid_current() END;
+             COMMIT",
+            slot::write_lsn(lsn)
+        );
+        session.run(&sql).await?;
         Ok(Watermark {
             log_position: LogPosition::Lsn(lsn),
             sequence: Value::String(format!("[\"{lsn}\",\"{lsn}\"]").into()),

@@ -1,6 +1,6 @@
 //! Table metadata from the catalog, which may be newer than a relation message.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use postgres_protocol::escape::escape_literal;
 
@@ -15,10 +15,19 @@ pub(super) struct TableDetails {
     /// Keyed by column name.
     pub(super) constraints: HashMap<String, Constraints>,
     pub(super) primary_key: Vec<String>,
+    /// Includes the primary key. In the order in which Debezium considers them.
+    pub(super) unique_indexes: Vec<UniqueIndex>,
     /// A column of the table's key that the server does not send.
     pub(super) unsent_key_column: Option<String>,
     pub(super) types: HashMap<u32, TypeEntry>,
     pub(super) type_names: HashMap<u32, String>,
+}
+
+/// A unique index on plain columns that covers all rows.
+#[derive(Debug)]
+pub(super) struct UniqueIndex {
+    pub(super) columns: Vec<String>,
+    pub(super) is_deferrable: bool,
 }
 
 #[derive(Debug)]
@@ -105,10 +114,37 @@ pub(super) async fn details(
         details.primary_key.extend((!key_position.is_empty()).then(|| name.clone()));
         details.constraints.insert(name, Constraints { is_required: is_required == "t", default });
     }
+    details.unique_indexes = unique_indexes(session, relation, &columns).await?;
     if !details.constraints.keys().all(|name| relation.has_column(name)) {
         details.unsent_key_column = unsent_key_column(session, relation, publication).await?;
     }
     Ok(details)
+}
+
+async fn unique_indexes(
+    session: &mut Connection,
+    relation: &Relation,
+    columns: &[Column],
+) -> Result<Vec<UniqueIndex>, CdcError> {
+    let sql = format!(
+        "SELECT array_to_string((indkey::int2[])[0:indnkeyatts - 1], ','), indimmediate
+         FROM pg_index JOIN pg_class c ON c.oid = indexrelid
+         WHERE indrelid = {} AND indisunique AND indisvalid AND indpred IS NULL AND indexprs IS NULL
+         ORDER BY indisclustered DESC, relname",
+        relation.id
+    );
+    let name = |attnum: &str| {
+        let column = columns.iter().find(|(_, number, _)| attnum.parse() == Ok(*number))?;
+        Some(logged_name(relation, columns, column).unwrap_or_else(|| column.0.clone()))
+    };
+    let index = |[attnums, is_immediate]: [String; 2]| {
+        // An index may list a column twice.
+        let mut seen = HashSet::new();
+        let attnums = attnums.split(',').filter(|attnum| seen.insert(*attnum));
+        let columns = attnums.map(name).collect::<Option<_>>()?;
+        Some(UniqueIndex { columns, is_deferrable: is_immediate == "f" })
+    };
+    Ok(session.rows(&sql).await?.into_iter().filter_map(index).collect())
 }
 
 /// Finds a key column that is generated or unpublished. Queries through JSON because older releases

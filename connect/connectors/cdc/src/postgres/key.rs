@@ -7,8 +7,10 @@ mod tests;
 use connect_api::OffsetMap;
 use serde_json::json;
 
+use super::Options;
 use super::catalog::{Constraints, TableDetails};
 use super::pgoutput::Relation;
+use super::types::Mapper;
 use crate::error::CdcError;
 use crate::output::Output;
 use crate::settings::Settings;
@@ -22,15 +24,40 @@ pub(crate) fn read(offset: &OffsetMap) -> Option<StoredKey> {
     serde_json::from_str(offset.get(KEY)?.as_str()?).ok()
 }
 
-/// Adds the key's columns to `details` if the table no longer has them, so that the key keeps its
-/// schema.
-pub(super) fn choose_and_store(
+/// Access to the offset that holds a table's last key.
+pub(super) enum KeyStore<'a> {
+    Writable(&'a mut Output),
+    ReadOnly(Option<&'a OffsetMap>),
+}
+
+/// Chooses and stores the key. Adds its columns to `details` if the table no longer has them, so
+/// that the key keeps its schema.
+pub(super) fn resolve(
+    settings: &Settings,
+    options: &Options,
     relation: &Relation,
     details: &mut TableDetails,
-    output: &mut Output,
+    store: KeyStore<'_>,
 ) -> Result<Vec<String>, CdcError> {
-    let stored = output.table_offset(&relation.name).as_ref().and_then(read).unwrap_or_default();
-    let key = choose_checked(&output.shared().settings, relation, details, &stored)?;
+    let stored = match &store {
+        KeyStore::Writable(output) => output.table_offset(&relation.name).as_ref().and_then(read),
+        KeyStore::ReadOnly(offset) => offset.and_then(read),
+    };
+    let stored = stored.unwrap_or_default();
+    let mut key = choose(relation, details, &stored);
+    check_sent(settings, relation, details, &key)?;
+    if key.is_empty() && details.primary_key.is_empty() {
+        key = choose_unique(settings, options, relation, details)?;
+    }
+    let KeyStore::Writable(output) = store else { return Ok(key) };
+    if key.is_empty()
+        && !details.unique_indexes.is_empty()
+        && settings.selection.key(&relation.name)?.is_none()
+    {
+        tracing::warn!(table = %relation.name,
+            "records have no key, because each unique index has a column that is nullable, \
+             masked or not captured; choose a key with message.key.columns");
+    }
     let with_default = |name: &String| {
         let default = details.constraints.get(name).map(|column| column.default.clone());
         (name.clone(), default.unwrap_or_default())
@@ -43,14 +70,13 @@ pub(super) fn choose_and_store(
     Ok(key)
 }
 
-/// Chooses the key, and fails if the server does not send all of it.
-pub(super) fn choose_checked(
+/// Fails if the server does not send all of the key.
+fn check_sent(
     settings: &Settings,
     relation: &Relation,
-    details: &mut TableDetails,
-    stored: &StoredKey,
-) -> Result<Vec<String>, CdcError> {
-    let key = choose(relation, details, stored);
+    details: &TableDetails,
+    key: &[String],
+) -> Result<(), CdcError> {
     // Rows would share a key, and a compacted topic would keep only one of them.
     if let Some(column) = &details.unsent_key_column
         && (key.is_empty() || key != details.primary_key)
@@ -62,7 +88,7 @@ pub(super) fn choose_checked(
             relation.name
         )));
     }
-    Ok(key)
+    Ok(())
 }
 
 /// Chooses the primary key if old rows include it, else the stored key, else the replica identity.
@@ -79,8 +105,10 @@ fn choose(relation: &Relation, details: &mut TableDetails, stored: &StoredKey) -
     }
     let stored_names: Vec<String> = stored.iter().map(|(name, _)| name.clone()).collect();
     let is_key_dropped = details.primary_key.is_empty()
+        && !details.unique_indexes.iter().any(|index| index.columns == stored_names)
         && stored_names.iter().all(|name| details.constraints.contains_key(name));
-    let matches_identity = relation.has_full_identity || stored_names.len() == identity.len();
+    let matches_identity =
+        relation.has_full_identity || identity.is_empty() || stored_names.len() == identity.len();
     if is_fully_logged(&stored_names) && matches_identity && !is_key_dropped {
         for (name, default) in stored.iter().cloned() {
             details.constraints.entry(name).or_insert(Constraints { is_required: true, default });
@@ -88,4 +116,44 @@ fn choose(relation: &Relation, details: &mut TableDetails, stored: &StoredKey) -
         return stored_names;
     }
     if relation.has_full_identity { Vec::new() } else { identity }
+}
+
+/// Chooses the first unique index whose columns are required and captured unaltered. Rows with
+/// null would share a key, and a key would reveal an excluded or masked value.
+fn choose_unique(
+    settings: &Settings,
+    options: &Options,
+    relation: &Relation,
+    details: &TableDetails,
+) -> Result<Vec<String>, CdcError> {
+    let mapper = Mapper { modes: settings.modes, options, types: &details.types };
+    let mut eligible = Vec::new();
+    for column in &relation.columns {
+        if details.constraints.get(&column.name).is_some_and(|column| column.is_required)
+            && mapper.map(column.type_id, column.modifier, true).is_some()
+            && settings.selection.has_column(&relation.name, &column.name)?
+            && !settings.rules.rewrites(&format!("{}.{}", relation.name, column.name))?
+        {
+            eligible.push(&column.name);
+        }
+    }
+    let mut keys = details.unique_indexes.iter().map(|index| &index.columns);
+    Ok(keys
+        .find(|key| key.iter().all(|name| eligible.contains(&name)))
+        .cloned()
+        .unwrap_or_default())
+}
+
+/// Returns whether rows can share the record key until their transaction commits, and the log
+/// shows when they do. `key` has indexes of columns.
+pub(super) fn is_deferrable(relation: &Relation, details: &TableDetails, key: &[usize]) -> bool {
+    let is_in_key = |name: &String| key.iter().any(|index| relation.columns[*index].name == *name);
+    let mut enforcing = details
+        .unique_indexes
+        .iter()
+        .filter(|index| index.columns.iter().all(is_in_key))
+        .peekable();
+    enforcing.peek().is_some()
+        && enforcing.all(|index| index.is_deferrable)
+        && key.iter().all(|index| relation.columns[*index].is_identity)
 }

@@ -5,18 +5,21 @@
 //! * `publication`, `filtered`, `slot`: the connector's server-side objects.
 //! * `identity`, `timeline`: checks of replica identities and of the server's history.
 //! * `snapshot`, `scan`, `stream`: rows and changes; `pgoutput`: the messages of changes.
+//! * `ordering`: the order of keys in chunks; `deferred`: the order of changes to deferrable keys.
 //! * `catalog`, `key`, `relation`, `types`, `text`: from tuples to rows.
 
 mod backend;
 mod catalog;
 pub(crate) mod certificate;
 mod connect;
+mod deferred;
 mod filtered;
 #[cfg(any(test, feature = "fuzzing"))]
 pub(crate) mod fuzz;
 mod identity;
 pub(crate) mod key;
 mod options;
+mod ordering;
 mod pgoutput;
 mod publication;
 mod relation;

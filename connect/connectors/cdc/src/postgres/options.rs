@@ -2,6 +2,7 @@
 
 use connect_api::config::{ConfigKey, ConfigProblem, ConfigType};
 use connect_databases::keys::{Values, flag, optional, text};
+use connect_databases::placeholder;
 use connect_databases::tls::TlsMode;
 
 use super::identity::{self, Autoset};
@@ -20,7 +21,6 @@ const VIA_ROOT: &str = "publish.via.partition.root";
 const HSTORE: &str = "hstore.handling.mode";
 const INTERVALS: &str = "interval.handling.mode";
 const UNKNOWN: &str = "include.unknown.datatypes";
-const PLACEHOLDER: &str = "unavailable.value.placeholder";
 
 const MAX_NAME_BYTES: usize = 63;
 
@@ -79,8 +79,8 @@ pub(crate) fn keys() -> Vec<ConfigKey> {
             "Whether columns of other types are captured, as the bytes of their text.",
         ),
         text(
-            PLACEHOLDER,
-            connect_databases::placeholder::DEFAULT,
+            placeholder::KEY,
+            placeholder::DEFAULT,
             "The placeholder for an unchanged large (TOAST) value that the server does not send. \
              It may be `hex:` followed by digits.",
         ),
@@ -116,7 +116,7 @@ impl Options {
         values.choice(PLUGIN, &[("pgoutput", ()), ("decoderbufs", ()), ("wal2json", ())])?;
         let flush_modes = [("connector", true), ("connector_and_driver", true), ("manual", false)];
         let text = |key| values.text(key).unwrap_or_default().to_owned();
-        let (slot, publication, placeholder) = (text(SLOT), text(PUBLICATION), text(PLACEHOLDER));
+        let (slot, publication) = (text(SLOT), text(PUBLICATION));
         let is_valid_length = |name: &str| (1..=MAX_NAME_BYTES).contains(&name.len());
         if !is_valid_length(&slot)
             || !slot.bytes().all(|c| matches!(c, b'a'..=b'z' | b'0'..=b'9' | b'_'))
@@ -129,15 +129,7 @@ impl Options {
         if !is_valid_length(&publication) {
             return Err(ConfigProblem::invalid(PUBLICATION, "give a name of up to 63 bytes"));
         }
-        let placeholder = match placeholder.strip_prefix("hex:") {
-            Some(digits) => hex::decode(digits).map_err(|_| {
-                ConfigProblem::invalid(
-                    PLACEHOLDER,
-                    "pairs of hexadecimal digits have to follow hex:",
-                )
-            })?,
-            None => placeholder.into_bytes(),
-        };
+        let placeholder = placeholder::parse(&text(placeholder::KEY))?;
         let modes = [
             ("all_tables", Autocreate::AllTables),
             ("filtered", Autocreate::Filtered),

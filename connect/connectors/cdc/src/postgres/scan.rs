@@ -1,50 +1,54 @@
 //! Reads the rows of one table.
 
+use std::collections::HashMap;
 use std::sync::Arc;
 
 use connect_api::Value;
 use postgres_protocol::escape::escape_identifier;
 
+use super::catalog::{self, TypeEntry};
 use super::connect::USER_SEARCH_PATH;
+use super::key::{self, KeyStore};
+use super::pgoutput::Relation;
 use super::publication::ListedTable;
 use super::relation::CapturedTable;
 use super::wire::{self, Connection};
-use super::{Options, catalog, key};
+use super::{Options, ordering};
 use crate::backend::{Row, TableScan};
 use crate::error::{CdcError, LONG_OPERATION_TIMEOUT};
 use crate::incremental::Keyset;
-use crate::output::Output;
 use crate::settings::Settings;
 use crate::table::Table;
 
 pub(crate) struct Scan {
     listed: ListedTable,
+    relation: Relation,
+    types: HashMap<u32, TypeEntry>,
     /// Quoted names.
     columns: Vec<String>,
     pub(super) captured: CapturedTable,
 }
 
 impl Scan {
-    /// Describes the table, and stores its key in `output`.
+    /// Describes the table.
     pub(super) async fn new(
         settings: &Settings,
         options: &Options,
         session: &mut Connection,
         listed: ListedTable,
-        output: Option<&mut Output>,
+        key_store: KeyStore<'_>,
     ) -> Result<Scan, CdcError> {
         let relation = catalog::relation(session, &listed).await?;
         let mut details = catalog::details(session, &relation, &options.publication).await?;
-        let key = match output {
-            Some(output) => key::choose_and_store(&relation, &mut details, output)?,
-            None => key::choose_checked(settings, &relation, &mut details, &Vec::new())?,
-        };
+        let key = key::resolve(settings, options, &relation, &mut details, key_store)?;
         let columns =
             relation.columns.iter().map(|column| escape_identifier(&column.name)).collect();
         Ok(Scan {
             listed,
             columns,
             captured: CapturedTable::new(settings, options, &relation, &details, key)?,
+            relation,
+            types: details.types,
         })
     }
 
@@ -105,11 +109,13 @@ impl TableScan for Scan {
         }
     }
 
-    fn keyset(&self, columns: &[usize]) -> Keyset {
-        let columns: Vec<_> = columns.iter().map(|index| self.columns[*index].clone()).collect();
-        let literals =
-            columns.iter().map(|name| format!("pg_catalog.quote_literal({name})")).collect();
-        Keyset { columns, literals, compares_rows: true }
+    async fn keyset(
+        &self,
+        session: &mut Connection,
+        columns: &[usize],
+    ) -> Result<Keyset, CdcError> {
+        let key: Vec<_> = columns.iter().map(|index| &self.relation.columns[*index]).collect();
+        ordering::keyset(session, &key, &self.types).await
     }
 
     async fn value(session: &mut Connection, sql: &str) -> Result<Option<String>, CdcError> {

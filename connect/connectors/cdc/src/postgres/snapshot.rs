@@ -5,6 +5,7 @@ use connect_api::Value;
 use postgres_protocol::escape::escape_literal;
 
 use super::Options;
+use super::key::KeyStore;
 use super::publication::{self, ListedTable};
 use super::scan::Scan;
 use super::wire::Connection;
@@ -44,7 +45,8 @@ pub(super) async fn read(
     for table in tables {
         let source = settings.snapshot_override(&table.name);
         let mut scan =
-            Scan::new(settings, options, session, table, Some(snapshot.output())).await?;
+            Scan::new(settings, options, session, table, KeyStore::Writable(snapshot.output()))
+                .await?;
         snapshot.output().send_batch_if_full().await;
         scan.start(session, &source.unwrap_or_else(|| scan.source())).await?;
         while let Some((row, bytes)) = scan.next(settings, session).await? {

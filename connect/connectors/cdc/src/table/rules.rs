@@ -91,6 +91,11 @@ impl Rules {
         })
     }
 
+    /// Returns whether a column, given by its qualified name, is masked or truncated.
+    pub(crate) fn rewrites(&self, column: &str) -> Result<bool, CdcError> {
+        Ok(self.mask(column)?.is_some())
+    }
+
     fn mask(&self, column: &str) -> Result<Option<&Mask>, CdcError> {
         for (columns, mask) in &self.masks {
             if columns.matches(column)? {

@@ -26,6 +26,8 @@ mod cdc {
     mod delivery;
     mod example;
     mod incremental;
+    mod key_order;
+    mod keys;
     mod large;
     mod mysql;
     mod mysql_positions;
@@ -34,6 +36,7 @@ mod cdc {
     mod postgres;
     mod postgres_18;
     mod publication;
+    mod replication;
     mod slot;
     mod snapshots;
     mod task;

@@ -15,6 +15,7 @@ use crate::mysql::session::Session;
 use crate::mysql::statement::ddl::Ddl;
 use crate::mysql::table_map::{self, Dialect};
 use crate::mysql::{Options, catalog, declared, schema_change, versioned};
+use crate::output::warn_skipped_truncate;
 use crate::selection::TableName;
 use crate::settings::Settings;
 
@@ -137,10 +138,14 @@ impl<'a> Tables<'a> {
         &mut self,
         name: TableName,
     ) -> Result<Option<CapturedTable>, CdcError> {
-        if self.settings.skipped.contains(&Operation::Truncate) || !self.is_captured(&name)? {
+        if !self.is_captured(&name)? {
             return Ok(None);
         }
         let name = self.stored_name(name);
+        if self.settings.skipped.contains(&Operation::Truncate) {
+            warn_skipped_truncate(self.settings, &name);
+            return Ok(None);
+        }
         let description = catalog::describe(self.session().await?, name).await?;
         CapturedTable::new(self.settings, self.options, description).map(Some)
     }

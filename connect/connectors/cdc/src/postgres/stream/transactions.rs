@@ -2,19 +2,23 @@
 
 use std::collections::HashMap;
 use std::fmt::Write;
+use std::sync::Arc;
 
 use connect_api::Value;
 
 use crate::envelope::Origin;
 use crate::error::CdcError;
-use crate::output::{Change, Output};
+use crate::output::{Change, Output, Part};
 use crate::position::LogPosition;
+use crate::postgres::deferred::{DeferredRows, LoggedChange, MAX_HELD_BYTES, RowVersions};
 use crate::postgres::filtered::PublishedTables;
-use crate::postgres::pgoutput::{Message, Relation};
+use crate::postgres::key::KeyStore;
+use crate::postgres::pgoutput::{Datum, Message, Relation};
 use crate::postgres::relation::CapturedTable;
 use crate::postgres::wire::Connection;
 use crate::postgres::{self, Options, catalog, key};
 use crate::settings::Settings;
+use crate::task::WarningKind;
 
 /// Relations are sent once per connection, so evicting dropped ones requires a reconnect.
 const MAX_RELATIONS: usize = 100_000;
@@ -26,6 +30,9 @@ pub(super) struct Transactions<'a> {
     published: Option<PublishedTables>,
     /// None for a table that is not captured.
     relations: HashMap<u32, Option<CapturedTable>>,
+    /// The captured tables whose key is deferrable.
+    deferrable: HashMap<u32, Relation>,
+    deferred: DeferredRows,
     open: Option<OpenTransaction>,
 }
 
@@ -50,6 +57,8 @@ impl<'a> Transactions<'a> {
             session,
             published,
             relations: HashMap::new(),
+            deferrable: HashMap::new(),
+            deferred: DeferredRows::default(),
             open: None,
         }
     }
@@ -73,7 +82,6 @@ impl<'a> Transactions<'a> {
         lsn: u64,
         output: &mut Output,
     ) -> Result<(), CdcError> {
-        let settings = self.settings;
         match message {
             Message::Begin { commit_lsn, time_us, id } => {
                 output.move_to(LogPosition::Lsn(commit_lsn));
@@ -87,6 +95,8 @@ impl<'a> Transactions<'a> {
                 });
             }
             Message::Commit { end_lsn } => {
+                self.deferred.commit();
+                self.send_released(output).await?;
                 self.open = None;
                 output.move_to(LogPosition::Lsn(end_lsn));
                 output.end_transaction()?;
@@ -97,17 +107,18 @@ impl<'a> Transactions<'a> {
                 }
             }
             Message::Relation(relation) => Box::pin(self.describe(relation, output)).await?,
-            Message::Row { relation, old, new } => {
-                self.change(relation, lsn, output, |table| table.change(settings, old, new))?;
-            }
+            Message::Row { relation, old, new } => self.row(relation, old, new, lsn, output)?,
             Message::Truncate(relations) => {
-                relations.into_iter().try_for_each(|relation| {
-                    self.change(relation, lsn, output, |_| Ok(Change::Truncate))
-                })?;
+                for relation in relations {
+                    self.deferred.release_table(relation);
+                    self.send_released(output).await?;
+                    let logged = self.decode(relation, lsn, |_| Ok(Change::Truncate))?;
+                    self.send(logged, output)?;
+                }
             }
             Message::Type => {}
         }
-        Ok(())
+        self.send_released(output).await
     }
 
     async fn describe(&mut self, relation: Relation, output: &mut Output) -> Result<(), CdcError> {
@@ -116,31 +127,95 @@ impl<'a> Transactions<'a> {
                 "the connection has seen {MAX_RELATIONS} tables"
             )));
         }
+        let id = relation.id;
+        if self.deferrable.get(&id).is_some_and(|previous| *previous != relation) {
+            self.deferrable.remove(&id);
+            self.deferred.release_table(id);
+        }
         let mut captured = None;
         if self.settings.selection.reads_table(&relation.name)? {
+            let Transactions { settings, options, .. } = *self;
             let mut details =
-                catalog::details(&mut self.session, &relation, &self.options.publication).await?;
-            let key = key::choose_and_store(&relation, &mut details, output)?;
-            captured =
-                Some(CapturedTable::new(self.settings, self.options, &relation, &details, key)?);
+                catalog::details(&mut self.session, &relation, &options.publication).await?;
+            let store = KeyStore::Writable(output);
+            let key = key::resolve(settings, options, &relation, &mut details, store)?;
+            let described = CapturedTable::new(settings, options, &relation, &details, key)?;
+            let table = &described.table;
+            if !table.has_signals() && key::is_deferrable(&relation, &details, table.key()) {
+                self.deferrable.insert(id, relation);
+            }
+            captured = Some(described);
         }
-        self.relations.insert(relation.id, captured);
+        self.relations.insert(id, captured);
         Ok(())
     }
 
-    fn change(
+    fn row(
+        &mut self,
+        id: u32,
+        mut old: Option<Vec<Datum>>,
+        mut new: Option<Vec<Datum>>,
+        lsn: u64,
+        output: &mut Output,
+    ) -> Result<(), CdcError> {
+        let versions = self.deferrable.get(&id).map(|relation| {
+            let [old, new] = [&mut old, &mut new].map(|row| row.as_deref_mut().unwrap_or_default());
+            RowVersions::detach(relation, old, new)
+        });
+        let settings = self.settings;
+        let mut logged = self.decode(id, lsn, |table| table.change(settings, old, new))?;
+        if let Some(versions) = versions {
+            logged = logged.and_then(|logged| self.deferred.add(logged, &versions));
+            if let Some(logged) = &logged
+                && self.deferred.has_overflowed(id)
+            {
+                let warning = format!(
+                    "a transaction on {} was too large to order by its deferrable key, so \
+                     consumers may lack rows; request an incremental snapshot of the table",
+                    logged.table.name()
+                );
+                output.shared().set_warning(WarningKind::DeferrableKey, Some(warning));
+            }
+            self.deferred.shrink_to(MAX_HELD_BYTES);
+        }
+        self.send(logged, output)
+    }
+
+    /// Returns `None` if the table is not captured.
+    fn decode(
         &mut self,
         relation: u32,
         lsn: u64,
-        output: &mut Output,
         read: impl FnOnce(&mut CapturedTable) -> Result<Change, CdcError>,
-    ) -> Result<(), CdcError> {
-        let entry = self.relations.get_mut(&relation).zip(self.open.as_ref());
-        let (Some(captured), open) = entry.ok_or_else(|| CdcError::malformed("a change"))? else {
+    ) -> Result<Option<LoggedChange>, CdcError> {
+        let entry = self.relations.get_mut(&relation);
+        let Some(captured) = entry.ok_or_else(|| CdcError::malformed("a change"))? else {
+            return Ok(None);
+        };
+        let change = read(captured)?;
+        Ok(Some(LoggedChange {
+            table: Arc::clone(&captured.table),
+            change,
+            part: Part::Whole,
+            lsn,
+        }))
+    }
+
+    async fn send_released(&mut self, output: &mut Output) -> Result<(), CdcError> {
+        while let Some(logged) = self.deferred.next_released() {
+            output.send_batch_if_full().await;
+            self.send(Some(logged), output)?;
+        }
+        Ok(())
+    }
+
+    /// Adds the records of a change. `None` only takes up a position.
+    fn send(&self, logged: Option<LoggedChange>, output: &mut Output) -> Result<(), CdcError> {
+        let open = self.open.as_ref().ok_or_else(|| CdcError::malformed("a change"))?;
+        let Some(LoggedChange { table, change, part, lsn }) = logged else {
             output.skip_changes(1);
             return Ok(());
         };
-        let change = read(captured)?;
         // Allocate the exact size to avoid reallocation.
         let digits = lsn.checked_ilog10().unwrap_or(0) as usize + 1;
         let mut sequence = String::with_capacity(open.sequence.len() + digits + 2);
@@ -148,9 +223,10 @@ impl<'a> Transactions<'a> {
         let sequence = Value::String(sequence.into());
         let details =
             postgres::source_details(Value::Int64(open.id.into()), lsn, open.origin.clone());
-        output.change(
-            &captured.table,
+        output.change_part(
+            &table,
             change,
+            part,
             &Origin {
                 time_us: open.time_us,
                 snapshot: "false",

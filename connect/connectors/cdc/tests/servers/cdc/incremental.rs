@@ -19,7 +19,7 @@ on_all!(
 );
 
 /// Creates the signal table and returns the configuration for it.
-fn with_signals(db: &Database) -> String {
+pub(crate) fn with_signals(db: &Database) -> String {
     db.run("CREATE TABLE signals (id varchar(42), type varchar(32), data text)");
     format!(
         "signal.data.collection={}.signals;table.exclude.list=.*signals;incremental.snapshot.chunk.size=2;
@@ -27,7 +27,7 @@ fn with_signals(db: &Database) -> String {
 }
 
 /// Requests a snapshot of all tables.
-fn request(db: &Database, filter: &str) {
+pub(crate) fn request(db: &Database, filter: &str) {
     let conditions = [json!({"data-collection": ".*", "filter": filter})];
     let data = json!({"data-collections": [".*"], "additional-conditions": conditions});
     db.run(&format!("INSERT INTO signals VALUES ('1', 'execute-snapshot', '{data}')"));
@@ -134,6 +134,29 @@ fn chunk_waits_until_streamed_commit_is_visible() {
         waits.unwrap();
     });
     assert_eq!(task.summaries(1), ["0 r 0,jam"]);
+}
+
+/// The filter blocks the chunk until an asynchronous commit is visible.
+#[test]
+fn chunk_waits_until_visible_commit_is_flushed() {
+    let options = "-c wal_level=logical -c wal_writer_delay=2s";
+    let server = e2e::database::DatabaseServer::postgres(&std::env::temp_dir(), options).unwrap();
+    let db = Database::create(Engine::Postgres, &server);
+    db.with_table().insert(0..1);
+    let (mut task, _) = Task::from_now(&db, &format!("{};skipped.operations=u", with_signals(&db)));
+    let filter = "pg_advisory_xact_lock(1) IS NOT NULL";
+    let data = json!({"data-collections": [".*"], "additional-condition": filter});
+    let sql = format!(
+        "SELECT pg_advisory_lock(1); INSERT INTO signals VALUES ('1', 'execute-snapshot', '{data}');
+         DO $$ BEGIN WHILE NOT EXISTS (SELECT FROM pg_locks WHERE NOT granted) LOOP PERFORM pg_sleep(0.01); END LOOP; END $$;
+         SET synchronous_commit = off; UPDATE t SET item = 'jam'; SELECT pg_current_wal_insert_lsn()"
+    );
+    std::thread::scope(|scope| {
+        let writer = scope.spawn(|| db.run(&sql).pop().unwrap());
+        assert_eq!(task.summaries(1), ["0 r 0,jam"]);
+        let commit = writer.join().unwrap();
+        assert_eq!(db.run(&format!("SELECT pg_current_wal_flush_lsn() >= '{commit}'")), ["t"]);
+    });
 }
 
 #[test]
