@@ -5,6 +5,10 @@ use std::fmt::Debug;
 use bytes::Bytes;
 use connect_api::{Schema, SchemaAndValue, Value};
 
+/// The schema parameter with which a [lossless decoder](Format::lossless_decoder) names a type,
+/// such as `timestamp-micros`, `uint64` or `google.protobuf.Timestamp`.
+pub const LOGICAL_TYPE: &str = "vltava.logical.type";
+
 /// A schema as stored in a registry.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Definition {
@@ -65,6 +69,15 @@ pub trait Format: Debug + Send + Sync {
         definition: &Definition,
         version: Option<i32>,
     ) -> Result<Box<dyn Decoder>, FormatError>;
+
+    /// Creates a decoder for callers that have more types than Connect. A value of such a type is
+    /// read as its underlying type, with the parameter [`LOGICAL_TYPE`].
+    ///
+    /// # Errors
+    /// As for [`Format::decoder`].
+    fn lossless_decoder(&self, definition: &Definition) -> Result<Box<dyn Decoder>, FormatError> {
+        self.decoder(definition, None)
+    }
 }
 
 /// Writes the values of one schema.

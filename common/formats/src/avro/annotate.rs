@@ -9,9 +9,17 @@ use super::decode::{ReadPlan, Step};
 use super::interpret::Interpreter;
 use super::types::{Field, Id, Kind, Node};
 use super::{defaults, names};
-use crate::format::FormatError;
+use crate::format::{FormatError, LOGICAL_TYPE};
 use crate::identifier;
 use crate::model;
+
+/// Attributes that a decoder's caller requests.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Annotations {
+    pub(super) version: Option<i32>,
+    /// Whether schemas have the parameter [`LOGICAL_TYPE`].
+    pub(super) logical_types: bool,
+}
 
 /// Attributes contributed by a type's use site.
 #[derive(Clone, Copy, Default)]
@@ -44,6 +52,9 @@ impl Interpreter<'_> {
             builder = meta_data(node, site, builder);
         }
         builder = parameters(node, logical, builder);
+        if let Some(name) = node.text("logicalType").filter(|_| self.logical_types) {
+            builder = builder.parameter(LOGICAL_TYPE, name);
+        }
         if site.optional {
             builder = builder.optional();
         }

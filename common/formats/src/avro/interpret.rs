@@ -3,7 +3,7 @@
 use connect_api::{Schema, SchemaBuilder, Type};
 use protocol::Str;
 
-use super::annotate::UseSite;
+use super::annotate::{Annotations, UseSite};
 use super::decode::{ReadPlan, Step};
 use super::types::{self, Field, Id, Kind, Types};
 use super::{Avro, names};
@@ -15,12 +15,13 @@ use crate::recursion::{self, RecursionLimit};
 pub(super) fn interpret(
     avro: &Avro,
     types: &Types,
-    version: Option<i32>,
+    Annotations { version, logical_types }: Annotations,
     recursion_limit: RecursionLimit,
 ) -> Result<ReadPlan, FormatError> {
     let mut interpreter = Interpreter {
         avro,
         types,
+        logical_types,
         path: Vec::new(),
         recursion_limit,
         visited: TypeCounter::default(),
@@ -35,6 +36,7 @@ pub(super) fn interpret(
 pub(super) struct Interpreter<'a> {
     pub(super) avro: &'a Avro,
     pub(super) types: &'a Types,
+    pub(super) logical_types: bool,
     /// The types enclosing the current one.
     path: Vec<Id>,
     recursion_limit: RecursionLimit,

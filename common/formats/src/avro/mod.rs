@@ -30,6 +30,7 @@ mod types;
 
 use connect_api::{Schema, Type};
 
+use self::annotate::Annotations;
 pub use self::binary::{put_bytes, put_long, take_long};
 pub(crate) use self::from_json::JsonEncoding;
 pub use self::names::is_union;
@@ -71,6 +72,22 @@ impl Default for Avro {
 }
 
 impl Avro {
+    fn decoder_with(
+        &self,
+        definition: &Definition,
+        annotations: Annotations,
+    ) -> Result<Box<dyn Decoder>, FormatError> {
+        let types = types::parse(definition)?;
+        if schemaless::is_schema(&types) {
+            return Ok(Box::new(Schemaless));
+        }
+        let avro = *self;
+        let build = move |recursion_limit| {
+            interpret::interpret(&avro, &types, annotations, recursion_limit)
+        };
+        Ok(Box::new(Unrolled::new(build)?))
+    }
+
     /// Whether a map is written as Avro's map, which has only text as keys.
     fn is_plain_map(&self, map: &Schema) -> bool {
         map.key_schema().is_some_and(|keys| {
@@ -119,13 +136,10 @@ impl Format for Avro {
         definition: &Definition,
         version: Option<i32>,
     ) -> Result<Box<dyn Decoder>, FormatError> {
-        let types = types::parse(definition)?;
-        if schemaless::is_schema(&types) {
-            return Ok(Box::new(Schemaless));
-        }
-        let avro = *self;
-        let build =
-            move |recursion_limit| interpret::interpret(&avro, &types, version, recursion_limit);
-        Ok(Box::new(Unrolled::new(build)?))
+        self.decoder_with(definition, Annotations { version, logical_types: false })
+    }
+
+    fn lossless_decoder(&self, definition: &Definition) -> Result<Box<dyn Decoder>, FormatError> {
+        self.decoder_with(definition, Annotations { version: None, logical_types: true })
     }
 }

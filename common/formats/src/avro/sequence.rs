@@ -6,6 +6,7 @@ use std::panic::AssertUnwindSafe;
 use bytes::{Buf, Bytes};
 use connect_api::{Schema, SchemaAndValue};
 
+use super::annotate::Annotations;
 use super::binary::Input;
 use super::bind::Binder;
 use super::decode::{ReadPlan, Step};
@@ -48,7 +49,8 @@ impl Avro {
         }
         let avro = *self;
         let plan = Unrolled::new(move |recursion_limit| {
-            let mut read_plan = interpret::interpret(&avro, &types, None, recursion_limit)?;
+            let mut read_plan =
+                interpret::interpret(&avro, &types, Annotations::default(), recursion_limit)?;
             if let Step::Rest = read_plan.step {
                 read_plan.step = Step::Bytes;
             }

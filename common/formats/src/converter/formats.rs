@@ -12,7 +12,7 @@ use super::{RegistryConverter, Settings, settings};
 use crate::avro::Avro;
 use crate::format::Format;
 use crate::json::JsonSchema;
-use crate::protobuf::Protobuf;
+use crate::protobuf::{MappedProtobuf, Mapping, Protobuf, UINT64_MODE};
 
 /// Returns the converters, under Confluent's class names.
 pub fn plugins() -> Vec<Plugin> {
@@ -131,11 +131,19 @@ fn protobuf_keys() -> Vec<ConfigKey> {
         ),
         flag(WRAPPERS, false, "Whether optional fields are wrappers such as Int32Value."),
         flag(UNION_INDEX, true, "Whether the field for a oneof has its index after its name."),
+        ConfigKey::with_default(UINT64_MODE, ConfigType::String, "checked")
+            .doc(Importance::Low, "How uint64 and fixed64 are read: checked, decimal or signed.")
+            .check(Validator::OneOf(&["checked", "decimal", "signed"])),
     ]
 }
 
 fn protobuf(config: &Parsed) -> Box<dyn Format> {
-    Box::new(Protobuf {
+    let mapping = match config.text(UINT64_MODE) {
+        Some("decimal") => Mapping::Decimal,
+        Some("signed") => Mapping::Signed,
+        _ => Mapping::Checked,
+    };
+    let format = Protobuf {
         full_names: config.is_true(FULL_NAMES),
         scrub_names: config.is_true(SCRUB),
         int_enums: config.is_true(INT_ENUMS),
@@ -143,5 +151,6 @@ fn protobuf(config: &Parsed) -> Box<dyn Format> {
         wrappers: config.is_true(WRAPPERS),
         plain_union_names: !config.is_true(UNION_INDEX),
         keep_nulls: config.is_true(keys::IGNORE_DEFAULT),
-    })
+    };
+    Box::new(MappedProtobuf { format, mapping })
 }

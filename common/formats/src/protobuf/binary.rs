@@ -69,7 +69,6 @@ pub(super) fn read_scalar(kind: &Kind, type_: Type, raw: Raw) -> Result<Value, F
         Kind::Int32 | Kind::Sfixed32 => (bits as i32).into(),
         Kind::Uint32 | Kind::Fixed32 => (bits as u32).into(),
         Kind::Sint32 | Kind::Sint64 => varint::unzigzag(bits),
-        // Java has no unsigned numbers either: the upper half becomes negative.
         _ => bits.cast_signed(),
     };
     model::integer(type_, number)

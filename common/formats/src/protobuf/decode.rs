@@ -8,6 +8,7 @@ use protocol::Str;
 use protox::prost::encoding::WireType;
 use protox::prost_reflect::Kind;
 
+use super::Mapping;
 use super::binary::{self, Raw};
 use super::logical::Logical;
 use crate::format::FormatError;
@@ -26,6 +27,8 @@ pub(super) enum Step {
     /// The end of an unrolled recursion.
     Placeholder,
     Scalar(Kind),
+    /// A `uint64` or `fixed64`.
+    Unsigned(WireType, Mapping),
     Enum(HashMap<i32, Str>),
     Logical(Logical),
     /// A message whose first field is the value.
@@ -75,6 +78,9 @@ impl ReadPlan {
         match (&self.step, raw) {
             (Step::Placeholder, _) => Err(recursion::too_shallow()),
             (Step::Scalar(kind), raw) => binary::read_scalar(kind, self.schema.type_(), raw),
+            (Step::Unsigned(expected, mapping), Raw::Number(wire, bits)) if wire == *expected => {
+                mapping.read_unsigned(bits)
+            }
             (Step::Enum(symbols), Raw::Number(WireType::Varint, bits)) => {
                 let unknown = || FormatError::data("the number is not one of the enum's values");
                 symbols.get(&(bits as i32)).cloned().map(Value::String).ok_or_else(unknown)
@@ -165,7 +171,7 @@ impl Slot {
             Slot::One(plan, _) | Slot::List(plan, _) => plan,
             Slot::Map(_) => return true,
         };
-        !matches!(plan.step, Step::Scalar(_) | Step::Enum(_))
+        !matches!(plan.step, Step::Scalar(_) | Step::Unsigned(..) | Step::Enum(_))
     }
 
     fn finish(&self, state: SlotState, budget: &ValueBudget) -> ReadResult {

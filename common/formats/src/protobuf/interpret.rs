@@ -5,22 +5,27 @@ use protox::prost_reflect::{FieldDescriptor, Kind, MessageDescriptor, OneofDescr
 
 use super::decode::{Message, ReadPlan, Slot, Step};
 use super::logical::Logical;
-use super::{Protobuf, compile, leaves, names, scalars};
-use crate::format::FormatError;
+use super::{MappedProtobuf, Mapping, Protobuf, compile, leaves, names, scalars};
+use crate::format::{FormatError, LOGICAL_TYPE};
 use crate::limits::TypeCounter;
 use crate::model;
 use crate::recursion::{self, RecursionLimit};
 
 pub(super) fn interpret(
-    format: &Protobuf,
+    MappedProtobuf { format, mapping }: MappedProtobuf,
     message: &MessageDescriptor,
     version: Option<i32>,
     recursion_limit: RecursionLimit,
 ) -> Result<ReadPlan, FormatError> {
-    let mut interpreter =
-        Interpreter { format, path: Vec::new(), recursion_limit, visited: TypeCounter::default() };
+    let mut interpreter = Interpreter {
+        format: &format,
+        mapping,
+        path: Vec::new(),
+        recursion_limit,
+        visited: TypeCounter::default(),
+    };
     let (mut builder, step) = match scalars::wrapped(message) {
-        Some(kind) => leaves::wrapper(&kind, None)?,
+        Some(kind) => leaves::wrapper(&kind, None, mapping)?,
         None => interpreter.message(message)?,
     };
     if let Some(version) = version {
@@ -31,6 +36,7 @@ pub(super) fn interpret(
 
 pub(super) struct Interpreter<'a> {
     pub(super) format: &'a Protobuf,
+    mapping: Mapping,
     /// The messages enclosing the current field.
     pub(super) path: Vec<MessageDescriptor>,
     recursion_limit: RecursionLimit,
@@ -142,6 +148,12 @@ impl Interpreter<'_> {
         self.visited.enter(self.path.len())?;
         self.visited.add_text(field.name().len())?;
         if let Some(logical) = Logical::of_field(field) {
+            if let (Mapping::Lossless, Logical::Time | Logical::Timestamp, Kind::Message(message)) =
+                (self.mapping, logical, field.kind())
+            {
+                let (builder, step) = self.message(&message)?;
+                return Ok((builder.parameter(LOGICAL_TYPE, message.full_name()), step));
+            }
             let builder = match compile::meta(field, "precision") {
                 Some(digits) => logical.builder().parameter(model::PRECISION, digits),
                 None => logical.builder(),
@@ -150,7 +162,9 @@ impl Interpreter<'_> {
         }
         match field.kind() {
             Kind::Message(message) => match scalars::wrapped(&message) {
-                Some(kind) if self.format.wrappers => leaves::wrapper(&kind, Some(field)),
+                Some(kind) if self.format.wrappers => {
+                    leaves::wrapper(&kind, Some(field), self.mapping)
+                }
                 _ => self.message(&message),
             },
             Kind::Enum(values) => {
@@ -159,7 +173,7 @@ impl Interpreter<'_> {
                 })?;
                 Ok(leaves::enumeration(self.format, &values))
             }
-            kind => Ok((leaves::scalar(&kind, Some(field))?, Step::Scalar(kind))),
+            kind => leaves::scalar(&kind, Some(field), self.mapping),
         }
     }
 }

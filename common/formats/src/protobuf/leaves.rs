@@ -1,38 +1,52 @@
 //! Connect's schemas for scalars, wrappers and enums.
 
 use bytes::Bytes;
-use connect_api::{SchemaBuilder, Type, Value};
+use connect_api::{SchemaBuilder, Type, Value, logical};
 use protocol::Str;
 use protox::prost::encoding::WireType;
 use protox::prost_reflect::{EnumDescriptor, FieldDescriptor, Kind};
 
 use super::binary::Raw;
 use super::decode::{Message, ReadPlan, Slot, Step};
-use super::{Protobuf, compile, names, scalars};
-use crate::format::FormatError;
+use super::{Mapping, Protobuf, compile, names, scalars};
+use crate::format::{FormatError, LOGICAL_TYPE};
 use crate::limits::ValueBudget;
+use crate::model;
+
+const UINT64_DIGITS: &str = "20";
 
 pub(super) fn scalar(
     kind: &Kind,
     field: Option<&FieldDescriptor>,
-) -> Result<SchemaBuilder, FormatError> {
+    mapping: Mapping,
+) -> Result<(SchemaBuilder, Step), FormatError> {
     let (type_, name) =
         scalars::connect_type(kind).ok_or_else(|| FormatError::schema("it is not a scalar"))?;
     let declared = field.and_then(|field| compile::meta(field, "connect.type"));
-    Ok(match (type_, declared.as_deref(), name) {
+    let builder = match (type_, declared.as_deref(), name) {
         (Type::Int32, Some("int8"), _) => SchemaBuilder::new(Type::Int8),
         (Type::Int32, Some("int16"), _) => SchemaBuilder::new(Type::Int16),
         (_, _, Some(name)) => SchemaBuilder::new(type_).parameter(names::TYPE, name),
         (_, _, None) => SchemaBuilder::new(type_),
-    })
+    };
+    if !matches!(kind, Kind::Uint64 | Kind::Fixed64) {
+        return Ok((builder, Step::Scalar(kind.clone())));
+    }
+    let builder = match mapping {
+        Mapping::Checked | Mapping::Signed => builder,
+        Mapping::Decimal => logical::decimal(0).parameter(model::PRECISION, UINT64_DIGITS),
+        Mapping::Lossless => builder.parameter(LOGICAL_TYPE, "uint64"),
+    };
+    Ok((builder, Step::Unsigned(kind.wire_type(), mapping)))
 }
 
 pub(super) fn wrapper(
     kind: &Kind,
     field: Option<&FieldDescriptor>,
+    mapping: Mapping,
 ) -> Result<(SchemaBuilder, Step), FormatError> {
-    let builder = scalar(kind, field)?;
-    let value = ReadPlan { schema: builder.clone().build(), step: Step::Scalar(kind.clone()) };
+    let (builder, step) = scalar(kind, field, mapping)?;
+    let value = ReadPlan { schema: builder.clone().build(), step };
     let absent = zero(&value, kind);
     let slots = vec![("value".to_owned(), Slot::One(value, absent))];
     Ok((builder, Step::Wrapper(Message { slots, numbers: vec![(1, 0, 0)] })))

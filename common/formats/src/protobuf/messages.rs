@@ -13,7 +13,7 @@ use protox::prost_reflect::{FileDescriptor, MessageDescriptor};
 
 use super::binary::Raw;
 use super::decode::ReadPlan;
-use super::{Protobuf, interpret, scalars};
+use super::{MappedProtobuf, interpret, scalars};
 use crate::format::{Decoder, FormatError};
 use crate::limits::{ValueBudget, check_depth};
 use crate::recursion::Unrolled;
@@ -78,7 +78,7 @@ type Plan = Result<Unrolled<ReadPlan>, FormatError>;
 /// affect the others.
 #[derive(Debug)]
 pub(super) struct Messages {
-    format: Protobuf,
+    format: MappedProtobuf,
     file: FileDescriptor,
     version: Option<i32>,
     first: OnceLock<Plan>,
@@ -86,14 +86,18 @@ pub(super) struct Messages {
 }
 
 impl Messages {
-    pub(super) fn new(format: Protobuf, file: FileDescriptor, version: Option<i32>) -> Messages {
+    pub(super) fn new(
+        format: MappedProtobuf,
+        file: FileDescriptor,
+        version: Option<i32>,
+    ) -> Messages {
         Messages { format, file, version, first: OnceLock::new(), others: Mutex::default() }
     }
 
     fn plan(&self, path: &[usize]) -> Plan {
         let (format, message, version) = (self.format, at(&self.file, path)?, self.version);
         Unrolled::new(move |recursion_limit| {
-            interpret::interpret(&format, &message, version, recursion_limit)
+            interpret::interpret(format, &message, version, recursion_limit)
         })
     }
 

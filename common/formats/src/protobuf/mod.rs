@@ -5,7 +5,7 @@
 //! | text | descriptors | `compile` |
 //! | Connect's schema | text | `describe`, `print` |
 //! | Connect's schema and a descriptor | a plan for writing | `bind`, `encode` |
-//! | a descriptor | Connect's schema and a plan for reading | `interpret`, `leaves`, `decode` |
+//! | a descriptor | Connect's schema and a plan for reading | `interpret`, `leaves`, `mapping`, `decode` |
 //! | JSON | a payload, and back | `json_mapping` |
 //!
 //! A schema may define several messages, so each payload starts with message indexes (`messages`).
@@ -21,6 +21,7 @@ mod interpret;
 mod json_mapping;
 mod leaves;
 mod logical;
+mod mapping;
 mod messages;
 mod names;
 mod print;
@@ -29,6 +30,7 @@ mod scalars;
 use connect_api::Schema;
 
 pub(crate) use self::json_mapping::JsonMapping;
+pub(crate) use self::mapping::{MappedProtobuf, Mapping, UINT64_MODE};
 pub use self::names::is_union;
 use crate::format::{Decoder, Definition, Encoder, Fit, Format, FormatError};
 use crate::model;
@@ -83,6 +85,10 @@ impl Format for Protobuf {
         definition: &Definition,
         version: Option<i32>,
     ) -> Result<Box<dyn Decoder>, FormatError> {
-        Ok(Box::new(messages::Messages::new(*self, compile::compile(definition)?, version)))
+        MappedProtobuf { format: *self, mapping: Mapping::Checked }.decoder(definition, version)
+    }
+
+    fn lossless_decoder(&self, definition: &Definition) -> Result<Box<dyn Decoder>, FormatError> {
+        MappedProtobuf { format: *self, mapping: Mapping::Lossless }.decoder(definition, None)
     }
 }

@@ -230,3 +230,32 @@ async fn writes_guid_and_message_indexes_to_header() {
     }
     platform.stop().await;
 }
+
+#[tokio::test]
+async fn large_unsigned_numbers_follow_the_handling_mode() {
+    let platform = Fixture::start().await;
+    let schema = "syntax = 'proto3'; message M { uint64 a = 1; fixed64 b = 2; }";
+    let body = json!({"schemaType": "PROTOBUF", "schema": schema});
+    let id = request(&platform, "/subjects/t-value/versions", Some(body)).await["id"].as_i64();
+    let prefix = wire::prefix(id.unwrap().try_into().unwrap());
+    let read = async |settings: &str, fields: &[u8]| {
+        let bytes = Bytes::from([&prefix[..], &[0], fields].concat());
+        platform
+            .converter("Protobuf", settings)
+            .read("t", &[], &bytes)
+            .await
+            .map(|data| plain(&data.value))
+    };
+    let large = b"\x11\0\0\0\0\0\0\0\x80";
+    assert_eq!(read("", b"\x08\x07").await.unwrap(), json!({"a": 7, "b": 0}));
+    assert_rejected(read("", large).await, "uint64.handling.mode");
+    assert_rejected(
+        read("", b"\x08\x80\x80\x80\x80\x80\x80\x80\x80\x80\x01").await,
+        "does not fit",
+    );
+    let signed = read("uint64.handling.mode=signed", large).await;
+    assert_eq!(signed.unwrap(), json!({"a": 0, "b": i64::MIN}));
+    let decimal = read("uint64.handling.mode=decimal", large).await;
+    assert_eq!(decimal.unwrap(), json!({"a": [0], "b": [0, 128, 0, 0, 0, 0, 0, 0, 0]}));
+    platform.stop().await;
+}
