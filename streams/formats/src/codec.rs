@@ -14,6 +14,7 @@ use streams::{Codec, Fetch, Format, FormatError, Purpose, Serde, Type, Value};
 
 use crate::Language;
 use crate::from_connect::decode;
+use crate::logical::{Form, typed_json};
 use crate::writer::SchemaWriter;
 
 /// Negative cache lifetime. An unknown id may be assigned later.
@@ -50,6 +51,7 @@ struct CachedDecoder {
 #[derive(Debug)]
 pub(crate) struct RegistryCodec {
     language: Language,
+    form: Form,
     client: RegistryClient,
     decoders: Mutex<Cache<SchemaId, CachedDecoder>>,
     subject: Option<Subject>,
@@ -60,12 +62,13 @@ pub(crate) struct RegistryCodec {
 impl RegistryCodec {
     pub(crate) fn new(
         language: Language,
+        form: Form,
         client: RegistryClient,
         subject: Option<Subject>,
         cache_size: usize,
     ) -> RegistryCodec {
         let decoders = Mutex::new(Cache::new(cache_size));
-        RegistryCodec { language, client, decoders, subject, writer: OnceLock::new() }
+        RegistryCodec { language, form, client, decoders, subject, writer: OnceLock::new() }
     }
 
     fn cached_decoder(&self, id: SchemaId) -> Option<CachedDecoder> {
@@ -78,7 +81,7 @@ impl RegistryCodec {
     async fn fetch_schema(&self, id: SchemaId) -> Result<(), String> {
         let cached = match self.client.schema(id).await {
             Ok(schema) => {
-                let decoder = self.language.format().decoder(&schema.definition, None);
+                let decoder = self.language.format().lossless_decoder(&schema.definition);
                 CachedDecoder { decoder: decoder.map(Arc::from).map_err(Into::into), expires: None }
             }
             Err(error) if error.is_retriable() => return Err(error.to_string()),
@@ -139,7 +142,11 @@ impl Codec for RegistryCodec {
 
     fn fetch(&self, purpose: Purpose<'_>) -> Option<Fetch<'_>> {
         match purpose {
-            Purpose::Reading(_) if self.language == Language::JsonSchema => None,
+            Purpose::Reading(_)
+                if self.language == Language::JsonSchema && self.form == Form::Raw =>
+            {
+                None
+            }
             Purpose::Reading(bytes) => {
                 let (id, _) = split(bytes).ok()?;
                 let is_valid =
@@ -168,7 +175,7 @@ impl Codec for RegistryCodec {
             return Ok(Serde::Json.read(Some(&payload))?);
         }
         let decoder = self.cached_decoder(id).map_or(Err(DecodeError::NotFetched), |it| it.decoder);
-        let value = decoder.and_then(|decoder| Ok(decode(&*decoder, &payload)?));
+        let value = decoder.and_then(|decoder| Ok(decode(&*decoder, &payload, self.form)?));
         value.map_err(|reason| FormatError::Codec(format!("schema {id}: {reason}")))
     }
 
@@ -176,8 +183,11 @@ impl Codec for RegistryCodec {
         if self.language != Language::JsonSchema {
             return self.read(bytes);
         }
-        let (_, payload) = split(bytes)?;
-        Format::from(Serde::Json).with_exact_numbers().read(Some(&payload))
+        let (id, payload) = split(bytes)?;
+        let value = Format::from(Serde::Json).with_exact_numbers().read(Some(&payload))?;
+        // Logical types come from Connect, so a schema that it cannot represent has none.
+        let schema = self.cached_decoder(id).and_then(|cached| cached.decoder.ok()?.schema().ok());
+        Ok(schema.and_then(|schema| typed_json(&value, &schema)).unwrap_or(value))
     }
 
     fn write(&self, value: &Value) -> Result<Bytes, FormatError> {

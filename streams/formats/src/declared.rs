@@ -5,6 +5,7 @@ use connect_formats::format::Definition;
 use streams::app::{SchemaFormats, SchemaUse};
 use streams::{Codec, Format, FormatError, Serde, Type, Value};
 
+use crate::logical::Form;
 use crate::writer::SchemaWriter;
 use crate::{Language, SchemaRegistry};
 
@@ -21,15 +22,16 @@ impl SchemaFormats for AppFormats {
         let name = usage.language.name();
         let language = Language::ALL.into_iter().find(|language| language.name() == name);
         let language = language.ok_or_else(|| format!("{name} has no schemas"))?;
+        let form = if usage.is_key { Form::Raw } else { Form::Typed };
         let Some(url) = usage.url else {
             let writer =
                 usage.schema.map(|text| SchemaWriter::new(language, &Definition::new(text)));
             let writer = writer.transpose().map_err(|error| error.to_string())?;
-            return Ok(Format::new(TestCodec { language, writer }));
+            return Ok(Format::new(TestCodec { language, form, writer }));
         };
         let format = SchemaRegistry::new(url).and_then(|registry| match usage.subject {
             Some(subject) => registry.writer(language, subject, usage.schema),
-            None => registry.reader(language),
+            None => registry.with_form(form).reader(language),
         });
         format.map_err(|error| error.to_string())
     }
@@ -39,7 +41,15 @@ impl SchemaFormats for AppFormats {
 #[derive(Debug)]
 struct TestCodec {
     language: Language,
+    form: Form,
     writer: Option<SchemaWriter>,
+}
+
+impl TestCodec {
+    fn json(&self) -> Format {
+        let json = Format::from(Serde::Json);
+        if self.form == Form::Typed { json.with_exact_numbers() } else { json }
+    }
 }
 
 impl Codec for TestCodec {
@@ -57,11 +67,11 @@ impl Codec for TestCodec {
     }
 
     fn read(&self, bytes: &Bytes) -> Result<Value, FormatError> {
-        Ok(Serde::Json.read(Some(bytes))?)
+        self.json().read(Some(bytes))
     }
 
     fn write(&self, value: &Value) -> Result<Bytes, FormatError> {
         let read = self.writer.as_ref().map(|writer| writer.round_trip(value)).transpose()?;
-        Ok(Serde::Json.write(read.as_ref().unwrap_or(value))?.unwrap_or_default())
+        Ok(self.json().write(read.as_ref().unwrap_or(value))?.unwrap_or_default())
     }
 }

@@ -6,17 +6,23 @@ use bytes::Bytes;
 use connect_api::{Schema, Struct, Value as Data, base64, logical};
 use connect_formats::format::{Decoder, FormatError};
 use connect_formats::{avro, protobuf};
-use protocol::Str;
+use protocol::{Str, TextKind};
 use streams::{Map, Value};
 
-pub(crate) fn decode(decoder: &dyn Decoder, payload: &Bytes) -> Result<Value, FormatError> {
+use crate::logical::{Form, read_time, time_message, type_of};
+
+pub(crate) fn decode(
+    decoder: &dyn Decoder,
+    payload: &Bytes,
+    form: Form,
+) -> Result<Value, FormatError> {
     let data = decoder.decode(payload)?;
-    value(&data.value, data.schema.as_ref())
+    value(&data.value, data.schema.as_ref(), form)
 }
 
-fn value(data: &Data, schema: Option<&Schema>) -> Result<Value, FormatError> {
-    let item = |data| value(data, schema.and_then(Schema::value_schema));
-    Ok(match data {
+fn value(data: &Data, schema: Option<&Schema>, form: Form) -> Result<Value, FormatError> {
+    let item = |data| value(data, schema.and_then(Schema::value_schema), form);
+    let raw = match data {
         Data::Null => Value::Null,
         Data::Int8(number) => Value::Int((*number).into()),
         Data::Int16(number) => Value::Int((*number).into()),
@@ -39,21 +45,28 @@ fn value(data: &Data, schema: Option<&Schema>) -> Result<Value, FormatError> {
         Data::Map(pairs) => {
             let mut map = Map::new();
             for (key, data) in pairs {
-                let key = match value(key, schema.and_then(Schema::key_schema))? {
-                    Value::String(text) => text,
-                    other => other.to_string().into(),
-                };
+                let key =
+                    match value(key, schema.and_then(Schema::key_schema), form)?.raw().into_owned()
+                    {
+                        Value::String(text) => text.with_kind(TextKind::Text),
+                        other => other.to_string().into(),
+                    };
                 map.insert(key, item(data)?);
             }
             Value::Map(Arc::new(map))
         }
-        Data::Struct(record) => Value::Map(Arc::new(fields(record)?)),
-    })
+        Data::Struct(record) => match time_message(record.schema()) {
+            Some(ty) => return read_time(record, ty, form),
+            None => Value::Map(Arc::new(fields(record, form)?)),
+        },
+    };
+    let ty = schema.filter(|_| form == Form::Typed).and_then(type_of);
+    Ok(ty.and_then(|ty| ty.apply(&raw)).unwrap_or(raw))
 }
 
 /// An Avro union has only the member that is set. The members of a `oneof` are fields of their
 /// message.
-fn fields(record: &Struct) -> Result<Map, FormatError> {
+fn fields(record: &Struct, form: Form) -> Result<Map, FormatError> {
     let (mut map, is_union) = (Map::new(), avro::is_union(record.schema()));
     for (field, data) in record.schema().fields().iter().zip(record.values()) {
         match data {
@@ -62,9 +75,11 @@ fn fields(record: &Struct) -> Result<Map, FormatError> {
                 let members = field.schema.fields().iter();
                 map.extend(members.map(|member| (Str::copy(&member.name), Value::Null)));
             }
-            Data::Struct(oneof) if protobuf::is_union(&field.schema) => map.extend(fields(oneof)?),
+            Data::Struct(oneof) if protobuf::is_union(&field.schema) => {
+                map.extend(fields(oneof, form)?)
+            }
             _ => {
-                map.insert(Str::copy(&field.name), value(data, Some(&field.schema))?);
+                map.insert(Str::copy(&field.name), value(data, Some(&field.schema), form)?);
             }
         }
     }

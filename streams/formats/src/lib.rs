@@ -11,12 +11,14 @@
 //! * Reading and writing do no I/O. The worker fetches missing schemas first
 //!   ([`streams::Codec::fetch`]).
 //! * A registry response can fail a record, but an unavailable registry cannot.
+//! * Only the values of a `StreamsApp` have logical types. Keys keep their bytes in state.
 //! * Decoded values contain no raw bytes, so stores and repartition topics can hold them as JSON.
 
 mod codec;
 mod declared;
 mod from_connect;
 mod language;
+mod logical;
 mod registry;
 mod scalars;
 mod to_connect;

@@ -8,6 +8,7 @@ use streams::Format;
 
 use crate::Language;
 use crate::codec::{RegistryCodec, Subject};
+use crate::logical::Form;
 use crate::writer::SchemaWriter;
 
 /// One attempt per instance. The worker reports the failure and retries.
@@ -37,6 +38,7 @@ const DEFAULT_CACHE_SIZE: usize = 1_000;
 pub struct SchemaRegistry {
     endpoints: Vec<Endpoint>,
     cache_size: usize,
+    form: Form,
 }
 
 impl SchemaRegistry {
@@ -48,13 +50,17 @@ impl SchemaRegistry {
         if endpoints.is_empty() {
             return Err(RegistryError::Unusable("at least one URL is needed".to_owned()));
         }
-        Ok(SchemaRegistry { endpoints, cache_size: DEFAULT_CACHE_SIZE })
+        Ok(SchemaRegistry { endpoints, cache_size: DEFAULT_CACHE_SIZE, form: Form::Raw })
     }
 
     /// Sets the number of schemas that each reader caches. Default: 1,000.
     #[must_use]
     pub fn with_cache_size(self, cache_size: usize) -> SchemaRegistry {
         SchemaRegistry { cache_size, ..self }
+    }
+
+    pub(crate) fn with_form(self, form: Form) -> SchemaRegistry {
+        SchemaRegistry { form, ..self }
     }
 
     /// Returns a format for a source or table, which decodes each record with its writer schema.
@@ -86,6 +92,6 @@ impl SchemaRegistry {
     ) -> Result<Format, RegistryError> {
         let (endpoints, schema_type) = (self.endpoints.clone(), language.format().schema_type());
         let client = RegistryClient::new(endpoints, TrustStore::default(), TIMEOUT, schema_type)?;
-        Ok(Format::new(RegistryCodec::new(language, client, subject, self.cache_size)))
+        Ok(Format::new(RegistryCodec::new(language, self.form, client, subject, self.cache_size)))
     }
 }

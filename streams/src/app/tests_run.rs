@@ -1,7 +1,7 @@
 //! Runs an app's embedded tests with the [`TestDriver`].
 
 use super::compile::{Compiled, compile_with_topics};
-use super::literal::{round_trip, typed};
+use super::literal::{matches, round_trip, typed};
 use crate::compiler::Diagnostic;
 use crate::compiler::formats::{NO_SCHEMA_FORMATS, SchemaFormats, Schemas};
 use crate::driver::{DriverError, TestDriver};
@@ -172,6 +172,7 @@ fn written(
     topic: &str,
     (key, value): (&Format, &Format),
 ) -> Result<Vec<TestRecord>, DriverError> {
+    let [key, value] = [key, value].map(|format| format.clone().with_exact_numbers());
     let read = |output: &crate::Output| {
         let key = key.read(output.key.as_ref()).map_err(ProcessError::from)?;
         let value = value.read(output.value.as_ref()).map_err(ProcessError::from)?;
@@ -212,7 +213,7 @@ fn compare(
 }
 
 fn records_match(a: &TestRecord, b: &TestRecord) -> bool {
-    a.key.equals(&b.key) && a.value.equals(&b.value) && a.timestamp_ms == b.timestamp_ms
+    matches(&a.key, &b.key) && matches(&a.value, &b.value) && a.timestamp_ms == b.timestamp_ms
 }
 
 /// Formats a truncated invalid value for a message.

@@ -2,19 +2,18 @@
 //! checked statically, so a wrong type must fail the record and never panic.
 
 use super::budget::list_bytes;
+use super::lists::bounded_list;
 use super::op::{EvalError, Result};
 use super::pattern::Pattern;
 use super::times::Time;
 use super::types::Type;
 use super::{MAX_EVALUATION_BYTES, MAX_TEXT_BYTES};
 use crate::json::Numbers;
-use crate::value::{Decimal, Map, NumberText, integer};
+use crate::value::{Decimal, Logical, Map, NumberText, integer};
 use crate::{Value, json};
-use bigdecimal::RoundingMode;
 use bytes::Bytes;
 use protocol::{Str, TextKind};
 use std::borrow::Cow;
-use std::fmt::Write;
 use std::sync::Arc;
 
 pub(super) type Args<'a, 'b> = &'a [&'b Value];
@@ -126,15 +125,44 @@ pub(super) fn trim(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
 
 pub(super) fn split(args: Args<'_, '_>, regex: Option<&Pattern>) -> Result<Value> {
     let (text, pattern) = (text(args, 0)?, pattern(regex)?);
+    if pattern.as_str().is_empty() {
+        return parts(text, characters(text));
+    }
     match pattern.split_ascii(text) {
         Some(split) => parts(text, split),
-        None => parts(text, pattern.split(text)),
+        None => parts(text, pattern.split(text).skip(leading_empty_parts(text, pattern))),
     }
 }
 
+/// `text.split(separator, limit)`, which keeps trailing empty parts.
+pub(super) fn split_at_most(args: Args<'_, '_>, regex: Option<&Pattern>) -> Result<Value> {
+    let (text, pattern) = (text(args, 0)?, pattern(regex)?);
+    let skipped = leading_empty_parts(text, pattern);
+    let split = pattern.splitn(text, limit(args, 1)?.saturating_add(skipped)).skip(skipped);
+    let parts = split.filter(|part| !part.is_empty() || !pattern.as_str().is_empty());
+    bounded_list(parts.map(|part| slice(text, part)))
+}
+
+/// An empty match at the start separates nothing.
+fn leading_empty_parts(text: &str, pattern: &Pattern) -> usize {
+    pattern.find(text).is_some_and(|first| first.end() == 0).into()
+}
+
+fn characters(text: &str) -> impl Iterator<Item = &str> {
+    text.split_inclusive(|_: char| true)
+}
+
+/// Returns an optional limit. A negative one is unlimited.
+fn limit(args: Args<'_, '_>, i: usize) -> Result<usize> {
+    let limit = if i < args.len() { int(args, i)? } else { -1 };
+    Ok(usize::try_from(limit).unwrap_or(usize::MAX))
+}
+
 pub(super) fn split_text(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
-    let (text, separator) = (text(args, 0)?, text(args, 1)?);
-    parts(text, text.split(separator.as_str()))
+    match (text(args, 0)?, text(args, 1)?.as_str()) {
+        (text, "") => parts(text, characters(text)),
+        (text, separator) => parts(text, text.split(separator)),
+    }
 }
 
 /// Drops trailing empty parts, like Java's `String.split`.
@@ -155,35 +183,39 @@ fn parts<'t>(text: &Str, split: impl Iterator<Item = &'t str>) -> Result<Value> 
 
 pub(super) fn replace(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let (text, from, to) = (text(args, 0)?, text(args, 1)?, text(args, 2)?);
-    check_length(text.len().saturating_add((text.matches(from.as_str()).count()) * to.len()))?;
-    Ok(Value::from(text.replace(from.as_str(), to)))
+    let count = text.matches(from.as_str()).take(limit(args, 3)?).count();
+    check_length(text.len().saturating_add(count * to.len()))?;
+    Ok(Value::from(text.replacen(from.as_str(), to, count)))
+}
+
+/// Converts an optional position in the receiver from characters to bytes.
+pub(super) fn byte_position(args: Args<'_, '_>, i: usize) -> Result<Option<usize>> {
+    if i >= args.len() {
+        return Ok(None);
+    }
+    let (whole, position) = (text(args, 0)?, int(args, i)?);
+    let mut starts = whole.char_indices().map(|(i, _)| i).chain([whole.len()]);
+    let found = usize::try_from(position).ok().and_then(|position| starts.nth(position));
+    found.map(Some).ok_or_else(|| {
+        let length = whole.chars().count();
+        EvalError::new(format!("position {position} is out of a text of {length} characters"))
+    })
 }
 
 /// `s.substring(from)` and `s.substring(from, to)`, in characters.
 pub(super) fn substring(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let whole = text(args, 0)?;
-    let at = |position: i64| -> Result<usize> {
-        let error = || {
-            EvalError::new(format!(
-                "position {position} is out of a text of {} characters",
-                whole.chars().count()
-            ))
-        };
-        let position = usize::try_from(position).map_err(|_| error())?;
-        whole.char_indices().map(|(i, _)| i).chain([whole.len()]).nth(position).ok_or_else(error)
-    };
-    let from = at(int(args, 1)?)?;
-    let to = if args.len() > 2 { at(int(args, 2)?)? } else { whole.len() };
     whole
-        .get(from..to)
+        .get(byte_position(args, 1)?.unwrap_or(0)..byte_position(args, 2)?.unwrap_or(whole.len()))
         .map(|part| slice(whole, part))
         .ok_or_else(|| EvalError::new("substring() ends before it starts"))
 }
 
 /// Returns the character index, or -1 if not found.
 pub(super) fn index_of(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
-    let (whole, part) = (text(args, 0)?, text(args, 1)?);
-    let position = whole.find(part.as_str()).and_then(|byte| whole.get(..byte));
+    let (whole, part) = (text(args, 0)?.as_str(), text(args, 1)?);
+    let from = byte_position(args, 2)?.unwrap_or(0);
+    let position = whole[from..].find(part.as_str()).and_then(|byte| whole.get(..from + byte));
     Ok(Value::Int(
         position.map_or(-1, |before| i64::try_from(before.chars().count()).unwrap_or(i64::MAX)),
     ))
@@ -196,6 +228,7 @@ pub(super) fn join(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let separator = if args.len() > 1 { text(args, 1)?.clone() } else { Str::EMPTY };
     let mut out = String::new();
     for (i, element) in elements.iter().enumerate() {
+        let element = &*element.raw();
         let element = element.as_text().ok_or_else(|| type_error("join()", element))?;
         check_length(out.len() + element.len() + separator.len())?;
         if i > 0 {
@@ -207,7 +240,10 @@ pub(super) fn join(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
 }
 
 /// Formats strings verbatim and other values as JSON.
-fn to_plain_text(value: &Value) -> Result<Cow<'_, str>> {
+pub(super) fn to_plain_text(value: &Value) -> Result<Cow<'_, str>> {
+    if let Some(logical) = Logical::of(value) {
+        return Ok(to_plain_text(&logical.raw())?.into_owned().into());
+    }
     Ok(match value {
         Value::String(text) => match NumberText::of(value) {
             None => Cow::Borrowed(text.as_str()),
@@ -231,88 +267,8 @@ fn to_json_text(value: &Value) -> Result<String> {
     String::from_utf8(json).map_err(|e| EvalError::new(e.to_string()))
 }
 
-/// `'%s has %d, %.2f'.format([a, b, c])`.
-pub(super) fn format(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
-    let template = text(args, 0)?;
-    let Value::List(values) = arg(args, 1)? else {
-        return Err(type_error("format()", arg(args, 1)?));
-    };
-    let mut values = values.iter();
-    let mut out = String::new();
-    let mut rest = template.as_str();
-    while let Some((before, after)) = rest.split_once('%') {
-        out.push_str(before);
-        rest = format_verb(after, &mut values, &mut out)?;
-        check_length(out.len() + rest.len())?;
-    }
-    out.push_str(rest);
-    Ok(Value::from(out))
-}
-
-/// Formats one `%` verb and returns the rest of the template.
-fn format_verb<'t>(
-    after: &'t str,
-    values: &mut std::slice::Iter<'_, Value>,
-    out: &mut String,
-) -> Result<&'t str> {
-    if let Some(rest) = after.strip_prefix('%') {
-        out.push('%');
-        return Ok(rest);
-    }
-    let (precision, after) = precision(after)?;
-    let verb = after.chars().next();
-    let mut next =
-        || values.next().ok_or_else(|| EvalError::new("format() has fewer values than verbs"));
-    match (verb, precision) {
-        (Some('s'), _) => out.push_str(&to_plain_text(next()?)?),
-        (Some('d'), _) => match &*next()?.canonical() {
-            Value::Int(value) => write_to(out, format_args!("{value}")),
-            Value::String(digits) if digits.kind() == TextKind::Number => out.push_str(digits),
-            other => return Err(type_error("%d", other)),
-        },
-        (Some('x'), _) => match next()? {
-            Value::Int(value) => write_to(out, format_args!("{value:x}")),
-            other => return Err(type_error("%x", other)),
-        },
-        (Some('f'), precision) => {
-            let (value, places) = (next()?, precision.unwrap_or(6));
-            if value.is_decimal() {
-                let rounded = Decimal::of(value)
-                    .and_then(|exact| exact.round(places as i64, RoundingMode::HalfUp));
-                write_to(out, format_args!("{}", rounded.ok_or_else(|| type_error("%f", value))?));
-            } else {
-                let double = value.to_f64().ok_or_else(|| type_error("%f", value))?;
-                write_to(out, format_args!("{double:.places$}"));
-            }
-        }
-        (other, _) => {
-            let verb = other.map_or(String::new(), |c| c.to_string());
-            return Err(EvalError::new(format!(
-                "format() knows %s, %d, %f, %x and %%, not %{verb}"
-            )));
-        }
-    }
-    Ok(after.get(1..).unwrap_or_default())
-}
-
-fn precision(after: &str) -> Result<(Option<usize>, &str)> {
-    const MAX_PRECISION: usize = 100;
-    let Some(rest) = after.strip_prefix('.') else { return Ok((None, after)) };
-    let digits = rest.len() - rest.trim_start_matches(|c: char| c.is_ascii_digit()).len();
-    let (digits, rest) = rest.split_at(digits);
-    match digits.parse::<usize>() {
-        Ok(precision) if precision <= MAX_PRECISION => Ok((Some(precision), rest)),
-        _ => Err(EvalError::new(format!("format() takes a precision of 0 to {MAX_PRECISION}"))),
-    }
-}
-
-/// Writing to a `String` cannot fail.
-fn write_to(out: &mut String, args: std::fmt::Arguments<'_>) {
-    let _ = out.write_fmt(args);
-}
-
 pub(super) fn to_int(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
-    let value = arg(args, 0)?;
+    let value = &*arg(args, 0)?.as_number();
     let int = match value {
         Value::Int(value) => Some(*value),
         // The upper bound is exclusive, because 2^63 does not fit.

@@ -5,7 +5,7 @@ use super::op::{self, EvalError, Loop, LoopParts, Op, Result, Run, Size};
 use super::pattern::Pattern;
 use super::scope::{Bindings, Var};
 use super::types::Type;
-use super::{lists, times};
+use super::{lists, logical, times};
 use crate::{Map, Value, Window};
 use std::sync::Arc;
 
@@ -199,7 +199,7 @@ impl Evaluation<'_> {
         let truth = match op {
             Op::Not(inner) => self.truth(inner, frame).map(|truth| !truth),
             Op::Equal { negated, sides } => {
-                self.binary(sides, frame, |a, b| Ok(a.equals(b) != *negated))
+                self.binary(sides, frame, |a, b| Ok(logical::equals(a, b) != *negated))
             }
             Op::Compare(operator, sides) => {
                 self.binary(sides, frame, |a, b| op::compare(*operator, a, b))
@@ -241,7 +241,7 @@ impl Evaluation<'_> {
     fn map(&self, entries: &[(Op, Op)], frame: Locals<'_>) -> Result<Value> {
         let mut map = Map::new();
         for (key, value) in entries {
-            let Some(key) = self.owned(key, frame)?.as_text().cloned() else {
+            let Some(key) = self.owned(key, frame)?.raw().as_text().cloned() else {
                 return Err(EvalError::new("a map's key is not a string"));
             };
             let value = self.owned(value, frame)?;
@@ -253,7 +253,7 @@ impl Evaluation<'_> {
         self.charged(Value::Map(Arc::new(map)))
     }
 
-    /// Built-ins take at most three arguments, so no vector is allocated.
+    /// Built-ins take at most four arguments, so no vector is allocated.
     fn call(
         &self,
         (run, size): (Run, Size),
@@ -261,11 +261,13 @@ impl Evaluation<'_> {
         pattern: Option<&Pattern>,
         frame: Locals<'_>,
     ) -> Result<Value> {
-        let (mut slots, mut values) = ([None, None, None], [&Value::Null; 3]);
+        let (mut slots, mut values) = ([const { None }; 4], [&Value::Null; 4]);
         for ((arg, slot), value) in args.iter().zip(&mut slots).zip(&mut values) {
             *value = self.borrowed(arg, frame, slot)?;
         }
-        let value = run(values.get(..args.len()).unwrap_or_default(), pattern)?;
+        let args = values.get(..args.len()).unwrap_or_default();
+        let value =
+            run(args, pattern).or_else(|error| logical::retry_call(run, args, pattern, error))?;
         self.budget.charge(size(&value))?;
         Ok(value)
     }

@@ -6,7 +6,7 @@ use super::param::Param;
 use super::times::{self, Part};
 use super::type_names::type_of;
 use super::types::Type;
-use super::{encodings, lists, math, strings, time_text};
+use super::{encodings, format, lists, math, strings, time_text};
 use bigdecimal::RoundingMode::{Ceiling, Down, Floor, HalfEven, HalfUp};
 use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY as SHA1, SHA256, SHA512};
 
@@ -148,6 +148,13 @@ pub static FUNCTIONS: &[Function] = &[
     method("trim", "text.trim()", &[Param::String], string, run::trim),
     method("split", "text.split(', ')", &[Param::String, Param::Separator], strings, run::split),
     method(
+        "split",
+        "text.split(', ', limit)",
+        &[Param::String, Param::Separator, Param::Int],
+        strings,
+        run::split_at_most,
+    ),
+    method(
         "splitText",
         "text.splitText('text')",
         &[Param::String, Param::String],
@@ -169,6 +176,13 @@ pub static FUNCTIONS: &[Function] = &[
         run::replace,
     ),
     method(
+        "replace",
+        "text.replace('from', 'to', limit)",
+        &[Param::String, Param::String, Param::String, Param::Int],
+        string,
+        run::replace,
+    ),
+    method(
         "substring",
         "text.substring(from)",
         &[Param::String, Param::Int],
@@ -183,6 +197,13 @@ pub static FUNCTIONS: &[Function] = &[
         run::substring,
     ),
     method("indexOf", "text.indexOf('part')", &[Param::String, Param::String], int, run::index_of),
+    method(
+        "indexOf",
+        "text.indexOf('part', from)",
+        &[Param::String, Param::String, Param::Int],
+        int,
+        run::index_of,
+    ),
     method(
         "contains",
         "text.contains('part')",
@@ -217,7 +238,7 @@ pub static FUNCTIONS: &[Function] = &[
         "'%s has %d'.format([a, b])",
         &[Param::String, Param::List],
         string,
-        run::format,
+        format::format,
     ),
     method("join", "texts.join()", &[Param::Strings], string, run::join),
     method("join", "texts.join(', ')", &[Param::Strings, Param::String], string, run::join),
@@ -295,7 +316,7 @@ pub static FUNCTIONS: &[Function] = &[
     global("math.abs", "math.abs(x)", &[Param::Number], first, math::abs),
     global("math.sign", "math.sign(x)", &[Param::Number], first, math::sign),
     global("math.least", "math.least(a, b)", &[Param::Ordered, Param::Same], either, math::least),
-    global("math.least", "math.least(list)", &[Param::Sortable], element, math::least),
+    global("math.least", "math.least(list)", &[Param::SortableOrNumber], element, math::least),
     global(
         "math.greatest",
         "math.greatest(a, b)",
@@ -303,7 +324,13 @@ pub static FUNCTIONS: &[Function] = &[
         either,
         math::greatest,
     ),
-    global("math.greatest", "math.greatest(list)", &[Param::Sortable], element, math::greatest),
+    global(
+        "math.greatest",
+        "math.greatest(list)",
+        &[Param::SortableOrNumber],
+        element,
+        math::greatest,
+    ),
     global("math.sqrt", "math.sqrt(x)", &[Param::Number], double, |a, _| math::unary(a, f64::sqrt)),
     global("math.pow", "math.pow(x, y)", &[Param::Number, Param::Number], double, |a, _| {
         math::binary(a, f64::powf)
@@ -340,6 +367,13 @@ pub static FUNCTIONS: &[Function] = &[
         "lastIndexOf",
         "text.lastIndexOf('part')",
         &[Param::String, Param::String],
+        int,
+        strings::last_index_of,
+    ),
+    method(
+        "lastIndexOf",
+        "text.lastIndexOf('part', from)",
+        &[Param::String, Param::String, Param::Int],
         int,
         strings::last_index_of,
     ),

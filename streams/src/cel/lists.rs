@@ -3,6 +3,7 @@
 use super::MAX_EVALUATION_BYTES;
 use super::budget::list_bytes;
 use super::builtins::{Args, arg, int, list};
+use super::logical;
 use super::op::{Arithmetic, EvalError, Result, arithmetic, mismatch, order};
 use super::pattern::Pattern;
 use crate::Value;
@@ -27,6 +28,7 @@ pub(super) fn sort(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
 
 /// Sorts pairs of a key and an element, stably, and returns the elements.
 pub(super) fn sorted(mut keyed: Vec<(Value, Value)>) -> Result<Value> {
+    logical::unify_sort_keys(&mut keyed);
     let first = keyed.first().map(|(key, _)| key.clone()).unwrap_or_default();
     if let Some((key, _)) = keyed.iter().find(|(key, _)| order(&first, key).is_none()) {
         return Err(mismatch("<", &first, key));
@@ -67,7 +69,8 @@ pub(super) fn distinct(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value>
 
 /// Hashes consistently with [`Value::equals`].
 fn hash(value: &Value, hasher: &mut DefaultHasher) {
-    match (value, value.to_f64()) {
+    // A decimal of a schema equals its text.
+    match (value, value.to_f64().or_else(|| value.as_text()?.parse().ok())) {
         // Minus zero equals zero.
         (_, Some(number)) => number.abs().to_bits().hash(hasher),
         (Value::Bool(flag), _) => flag.hash(hasher),

@@ -1,16 +1,18 @@
 //! Decimal arithmetic and the `math` functions.
 
 use super::builtins::{Args, arg, int, list, type_error};
+use super::logical;
 use super::op::{Arithmetic, EvalError, Result, mismatch, negate, order};
 use super::pattern::Pattern;
 use crate::Value;
 use crate::value::decimal::MAX_DIGITS;
-use crate::value::{Decimal, SmallDecimal};
+use crate::value::{Decimal, Logical, SmallDecimal};
 use bigdecimal::RoundingMode;
+use protocol::TextKind;
 use std::cmp::Ordering;
 
 pub(super) fn to_decimal(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
-    let value = arg(args, 0)?;
+    let value = &*arg(args, 0)?.as_number();
     let small = value
         .as_text()
         .map_or_else(|| SmallDecimal::of(value), |text| SmallDecimal::parse(text.as_bytes()));
@@ -58,7 +60,8 @@ pub(super) fn decimal_arithmetic(operator: Arithmetic, a: &Value, b: &Value) -> 
 
 /// Rounds the digits with which a number is written, so 2.675 is a tie. Preserves the type.
 pub(super) fn round(args: Args<'_, '_>, mode: RoundingMode) -> Result<Value> {
-    let (value, places) = (arg(args, 0)?, if args.len() > 1 { int(args, 1)? } else { 0 });
+    let value = &*arg(args, 0)?.as_number();
+    let places = if args.len() > 1 { int(args, 1)? } else { 0 };
     if !value.is_decimal() && !double(args, 0)?.is_finite() {
         return Ok(value.clone());
     }
@@ -94,11 +97,16 @@ pub(super) fn binary(args: Args<'_, '_>, f: fn(f64, f64) -> f64) -> Result<Value
 
 pub(super) fn abs(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let value = arg(args, 0)?;
-    if double(args, 0)?.is_sign_negative() { negate(value) } else { Ok(value.clone()) }
+    if double(args, 0)?.is_sign_negative() { negate(value) } else { Ok(computed(value)) }
+}
+
+/// Converts a decimal of a schema, so that it is written as a number like other results.
+fn computed(value: &Value) -> Value {
+    if value.is_decimal() { value.as_number().into_owned() } else { value.clone() }
 }
 
 pub(super) fn sign(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
-    let value = arg(args, 0)?;
+    let value = &*arg(args, 0)?.as_number();
     match (value, order(value, &Value::Int(0)).map(|order| order as i64)) {
         (_, None) => unary(args, f64::signum),
         (Value::Int(_), Some(sign)) => Ok(Value::Int(sign)),
@@ -117,14 +125,28 @@ pub(super) fn greatest(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value>
     extreme(args, Ordering::Greater)
 }
 
-/// Picks from two arguments or one list. The first of equal values wins.
+/// Picks from the arguments, or from one list. The first of equal values wins.
 fn extreme<'a>(args: Args<'a, '_>, expected: Ordering) -> Result<Value> {
     let pick = |best: &'a Value, next: &'a Value| -> Result<&'a Value> {
-        let order = order(next, best).ok_or_else(|| mismatch("<", best, next))?;
+        let order = logical::order(next, best).ok_or_else(|| mismatch("<", best, next))?;
         Ok(if order == expected { next } else { best })
     };
     if let [a, b] = args {
-        return pick(a, b).cloned();
+        let is_number = |side: &Value| match side {
+            Value::String(text) => text.kind() == TextKind::Number && Logical::of(side).is_none(),
+            other => matches!(other, Value::Int(_) | Value::Double(_)),
+        };
+        let best = pick(a, b)?;
+        return Ok(if is_number(a) || is_number(b) {
+            computed(&best.unwrapped())
+        } else {
+            best.clone()
+        });
+    }
+    if let [only] = args
+        && only.to_f64().is_some()
+    {
+        return Ok((*only).clone());
     }
     let empty = || EvalError::new("an empty list has no least or greatest element");
     let (first, rest) = list(args, 0)?.split_first().ok_or_else(empty)?;

@@ -16,8 +16,10 @@ mod conformance;
 mod duration;
 mod encodings;
 mod eval;
+mod format;
 mod functions;
 mod lists;
+mod logical;
 mod math;
 mod op;
 mod optimize;
@@ -71,6 +73,7 @@ pub struct Expression {
     root: Arc<Op>,
     ty: Type,
     has_decimals: bool,
+    ambiguous_division: Option<Arc<Problem>>,
     input_fields: Fields,
 }
 
@@ -78,16 +81,25 @@ impl Expression {
     /// Compiles `source` with the variables of `scope`. Errors have a 1-based line and column, and
     /// suggest a fix.
     pub fn compile(source: &str, scope: &Scope) -> Result<Expression, Problem> {
-        let check::Root { mut op, ty, has_decimals } = parse::with_large_stack(|| {
-            let parsed = parse::parse(source)?;
-            check::check(&parsed, scope)
-        })?;
+        let check::Root { mut op, ty, has_decimals, ambiguous_division } =
+            parse::with_large_stack(|| {
+                let parsed = parse::parse(source)?;
+                check::check(&parsed, scope)
+            })?;
         optimize::simplify(&mut op);
         let input = scope.find("value").or_else(|| scope.find("left"));
         let input_fields = input
             .map_or_else(Fields::none, |(var, _)| optimize::fields_read(&mut op, var, Fields::All));
         let (root, ty) = (Arc::new(op), (&ty).into());
-        Ok(Expression { source: source.into(), root, ty, has_decimals, input_fields })
+        let ambiguous_division = ambiguous_division.map(Arc::new);
+        Ok(Expression {
+            source: source.into(),
+            root,
+            ty,
+            has_decimals,
+            ambiguous_division,
+            input_fields,
+        })
     }
 
     pub fn type_of(&self) -> &Type {
@@ -97,6 +109,11 @@ impl Expression {
     /// Returns whether the expression creates decimals, which [`Type`] describes as `dyn`.
     pub(crate) fn has_decimals(&self) -> bool {
         self.has_decimals
+    }
+
+    /// Returns the first division that truncates only if a record has whole numbers.
+    pub(crate) fn ambiguous_division(&self) -> Option<&Problem> {
+        self.ambiguous_division.as_deref()
     }
 
     /// Returns the fields that the expression reads of `value`, or of `left` in a join.

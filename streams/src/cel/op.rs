@@ -2,11 +2,12 @@
 
 use super::pattern::Pattern;
 use super::scope::Var;
-use super::times::{self, Time};
+use super::times::Time;
 use super::types::Type;
-use super::{MAX_EVALUATION_BYTES, MAX_TEXT_BYTES, budget, math};
+use super::{MAX_EVALUATION_BYTES, MAX_TEXT_BYTES, budget, logical, math};
 use crate::Value;
-use crate::value::{MapTemplate, integer, number};
+use crate::value::logical::TimeKind;
+use crate::value::{Logical, MapTemplate, Temporal, integer, number};
 use protocol::{Str, TextKind};
 use std::cmp::Ordering;
 
@@ -197,6 +198,7 @@ pub(super) fn has(value: &Value, name: &Str) -> Result<bool> {
 }
 
 pub(super) fn index(value: &Value, at: &Value) -> Result<Value> {
+    let at = &*at.raw();
     match (value, at) {
         (Value::List(elements), Value::Int(i)) => {
             usize::try_from(*i).ok().and_then(|i| elements.get(i)).cloned().ok_or_else(|| {
@@ -220,7 +222,7 @@ pub(super) fn index(value: &Value, at: &Value) -> Result<Value> {
 
 /// Like [`index`], but only a wrong type is an error.
 pub(super) fn optional_index(value: &Value, at: &Value) -> Result<Value> {
-    let found = match (value, at) {
+    let found = match (value, &*at.raw()) {
         (Value::Null, _) | (_, Value::Null) => None,
         (Value::Map(map), Value::String(name)) if name.kind() == TextKind::Text => map.get(name),
         (Value::List(list), Value::Int(i)) => usize::try_from(*i).ok().and_then(|i| list.get(i)),
@@ -231,16 +233,24 @@ pub(super) fn optional_index(value: &Value, at: &Value) -> Result<Value> {
 
 pub(super) fn is_in(element: &Value, range: &Value) -> Result<bool> {
     match (element, range) {
-        (element, Value::List(elements)) => Ok(elements.iter().any(|e| e.equals(element))),
+        (element, Value::List(elements)) => {
+            Ok(elements.iter().any(|e| logical::equals(e, element)))
+        }
         (key, Value::Map(map)) => {
-            Ok(key.as_text().is_some_and(|key| map.contains_key(key.as_str())))
+            Ok(key.raw().as_text().is_some_and(|key| map.contains_key(key.as_str())))
         }
         (_, other) => Err(EvalError::new(format!("{} has no elements", Type::of(other)))),
     }
 }
 
 pub(super) fn negate(value: &Value) -> Result<Value> {
-    if value.is_decimal() {
+    let value = &*value.unwrapped();
+    if let Some(time) = Temporal::of(value).filter(|time| time.kind == TimeKind::Duration)
+        && let Some(negated) = (Temporal { nanos: -time.nanos, ..time }).into_value()
+    {
+        return Ok(negated);
+    }
+    if value.is_decimal() || Logical::of(value).and_then(Logical::unsigned).is_some() {
         return math::decimal_arithmetic(Arithmetic::Subtract, &Value::Int(0), value);
     }
     match &*value.operand() {
@@ -262,15 +272,15 @@ pub(super) fn arithmetic(operator: Arithmetic, a: &Value, b: &Value) -> Result<V
         (Value::Double(a), Value::Double(b)) => double_arithmetic(operator, *a, *b),
         (Value::Int(a), Value::Double(b)) => double_arithmetic(operator, *a as f64, *b),
         (Value::Double(a), Value::Int(b)) => double_arithmetic(operator, *a, *b as f64),
+        _ if logical::applies_to(a) || logical::applies_to(b) => {
+            logical::arithmetic(operator, a, b)
+        }
         _ if a.is_decimal() || b.is_decimal() => math::decimal_arithmetic(operator, a, b),
         (Value::String(a), b) if a.kind() == TextKind::Number => {
             arithmetic(operator, &Value::Double(integer::to_f64(a)), b)
         }
         (a, Value::String(b)) if b.kind() == TextKind::Number => {
             arithmetic(operator, a, &Value::Double(integer::to_f64(b)))
-        }
-        (Value::String(text), _) if text.kind() != TextKind::Text => {
-            times::arithmetic(operator, a, b)
         }
         _ if operator == Arithmetic::Add => concatenate(a, b),
         _ => Err(mismatch(operator.symbol(), a, b)),
@@ -374,7 +384,7 @@ pub(super) fn compare(operator: Compare, a: &Value, b: &Value) -> Result<bool> {
     }
     let order = match (a, b) {
         (Value::Int(a), Value::Int(b)) => a.cmp(b),
-        _ => order(a, b).ok_or_else(|| mismatch("<", a, b))?,
+        _ => logical::order(a, b).ok_or_else(|| mismatch("<", a, b))?,
     };
     Ok(match operator {
         Compare::Less => order.is_lt(),

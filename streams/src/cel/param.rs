@@ -28,6 +28,8 @@ pub(super) enum Param {
     Ordered,
     /// A list of such values.
     Sortable,
+    /// Such a list, or a number.
+    SortableOrNumber,
     Numbers,
     TextOrList,
     List,
@@ -78,6 +80,7 @@ impl Param {
             Param::Sortable => {
                 matches!(ty, Type::List(element) if Param::Ordered.accepts(element, first))
             }
+            Param::SortableOrNumber => ty.is_number() || Param::Sortable.accepts(ty, first),
             Param::Numbers => {
                 matches!(ty, Type::List(element) if Param::Number.accepts(element, first))
             }
@@ -112,7 +115,9 @@ impl Param {
                 format!("{} or string", others.join(", "))
             }
             Param::Ordered => "a value with an order, such as a number".to_owned(),
-            Param::Sortable => "a list of values with an order, such as numbers".to_owned(),
+            Param::Sortable | Param::SortableOrNumber => {
+                "a list of values with an order, such as numbers".to_owned()
+            }
             Param::Numbers => "a list of numbers".to_owned(),
             Param::TextOrList => "a string or a list".to_owned(),
             Param::Number => "a number".to_owned(),

@@ -1,6 +1,6 @@
 //! Functions of CEL's `strings` and `regex` extensions.
 
-use super::builtins::{Args, check_length, int, pattern, slice, text};
+use super::builtins::{Args, byte_position, check_length, int, pattern, slice, text};
 use super::lists::bounded_list;
 use super::op::{EvalError, Result};
 use super::pattern::Pattern;
@@ -25,7 +25,9 @@ pub(super) fn char_at(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> 
 }
 
 pub(super) fn last_index_of(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
-    let parts = text(args, 0)?.rsplit_once(text(args, 1)?.as_str());
+    let (whole, part) = (text(args, 0)?.as_str(), text(args, 1)?.as_str());
+    let end = byte_position(args, 2)?.map_or(whole.len(), |start| start + part.len());
+    let parts = whole[..whole.floor_char_boundary(end)].rsplit_once(part);
     Ok(Value::Int(parts.map_or(-1, |(before, _)| before.chars().count() as i64)))
 }
 

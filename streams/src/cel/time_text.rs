@@ -24,6 +24,9 @@ pub(super) fn parse(text: &str, zone: Zone) -> Option<Timestamp> {
         Some((time, Zone::parse(name)?))
     });
     let (text, zone) = trailing.unwrap_or((text, zone));
+    // Debezium writes a date as `2025-03-01Z`.
+    let date = text.strip_suffix('Z').filter(|date| date.len() == "2025-03-01".len());
+    let (text, zone) = date.map_or((text, zone), |date| (date, Zone::UTC));
     let pieces = Pieces::parse(text).ok()?;
     let offset = pieces.to_numeric_offset();
     if offset.is_none() && pieces.time_zone_annotation().is_some() {
@@ -83,7 +86,7 @@ pub(super) fn format_time(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Val
     /// The widest padding of a directive.
     const MAX_DIRECTIVE_BYTES: usize = 255;
     let (value, pattern) = (arg(args, 0)?, text(args, 1)?);
-    let Some(Time::Timestamp(time)) = Time::of(value) else {
+    let Some(Time::Timestamp(time)) = Time::convert(value) else {
         return Err(type_error("formatTime()", value));
     };
     check_length(pattern.len() * MAX_DIRECTIVE_BYTES)?;

@@ -8,10 +8,13 @@ use super::time_text;
 use super::timestamp::{Timestamp, Zone};
 use super::types::Type;
 use crate::Value;
-use crate::value::Decimal;
+use crate::value::logical::{TimeKind, TimeUnit};
+use crate::value::{Decimal, Temporal};
 use jiff::SignedDuration;
 use protocol::{Str, TextKind};
 use std::cmp::Ordering;
+
+const NANOS_PER_SECOND: i128 = 1_000_000_000;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Time {
@@ -27,6 +30,35 @@ impl Time {
             TextKind::Duration => Duration::parse(text).map(Time::Duration),
             TextKind::Text | TextKind::Number => None,
         }
+    }
+
+    /// Returns whether [`Time::of`] applies, without parsing.
+    pub(super) fn is_computed(value: &Value) -> bool {
+        matches!(value, Value::String(text) if matches!(text.kind(), TextKind::Timestamp | TextKind::Duration))
+    }
+
+    /// Like [`Time::of`], and also converts a logical type, ISO 8601 text and a Protobuf duration.
+    pub(super) fn convert(value: &Value) -> Option<Time> {
+        if let Some(Temporal { kind, nanos, .. }) = Temporal::of(value) {
+            return Time::from_nanos(kind, nanos);
+        }
+        match (value.as_text(), value.get("seconds"), value.get("nanos")) {
+            (Some(text), ..) => time_text::parse(text, Zone::UTC).map(Time::Timestamp),
+            (_, Some(Value::Int(seconds)), Some(Value::Int(nanos))) => {
+                let nanos = i128::from(*seconds) * NANOS_PER_SECOND + i128::from(*nanos);
+                Time::from_nanos(TimeKind::Duration, nanos)
+            }
+            _ => Time::of(value),
+        }
+    }
+
+    fn from_nanos(kind: TimeKind, nanos: i128) -> Option<Time> {
+        if kind == TimeKind::Duration {
+            return Some(Time::Duration(Duration::from_nanos(nanos.try_into().ok()?)));
+        }
+        let seconds = (nanos / NANOS_PER_SECOND).try_into().ok()?;
+        let since = SignedDuration::new(seconds, (nanos % NANOS_PER_SECOND) as i32);
+        Timestamp::from_epoch(since).map(Time::Timestamp)
     }
 
     pub(super) fn value(self) -> Value {
@@ -47,9 +79,28 @@ impl Time {
     }
 }
 
-/// Converts an ISO 8601 string or seconds since the Unix epoch.
+/// Converts a logical type, an ISO 8601 string or seconds since the Unix epoch.
 pub(super) fn to_timestamp(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let value = arg(args, 0)?;
+    if let Some(Temporal { kind, unit, nanos }) = Temporal::of(value) {
+        let time = match Time::from_nanos(kind, nanos) {
+            // A date starts at midnight in the zone, as its text does.
+            Some(Time::Timestamp(date)) if unit == TimeUnit::Days => {
+                let zone = time_text::zone(args, 1)
+                    .map_err(|error| EvalError::arithmetic(error.to_string()))?;
+                date.local(None).and_then(|midnight| Timestamp::from_local(midnight, &zone))
+            }
+            Some(Time::Timestamp(time)) => Some(time),
+            _ => None,
+        };
+        // An input error would repeat the call with the raw int, which is not a number of seconds.
+        let invalid = || {
+            EvalError::arithmetic(
+                "timestamp() needs a point in time from the year 1 to 9999".to_owned(),
+            )
+        };
+        return time.map(|time| Time::Timestamp(time).value()).ok_or_else(invalid);
+    }
     let (time, hint) = match (value.as_text(), Time::of(value)) {
         (_, Some(Time::Timestamp(_))) => return Ok(value.clone()),
         (Some(text), _) => {
@@ -75,14 +126,17 @@ fn seconds(number: &Value) -> Option<SignedDuration> {
 }
 
 pub(super) fn from_millis(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
-    let millis = int(args, 0)?;
+    let logical = arg(args, 0)?.logical_millis();
+    let millis = logical.map_or_else(|| int(args, 0), Ok)?;
     let time = Timestamp::from_epoch(SignedDuration::from_millis(millis));
+    let error: fn(String) -> EvalError =
+        if logical.is_some() { EvalError::arithmetic } else { EvalError::new };
     time.map(|time| Time::Timestamp(time).value())
-        .ok_or_else(|| EvalError::new(format!("timestampMillis({millis}) is out of range")))
+        .ok_or_else(|| error(format!("timestampMillis({millis}) is out of range")))
 }
 
 pub(super) fn to_millis(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
-    match Time::of(arg(args, 0)?) {
+    match Time::convert(arg(args, 0)?) {
         Some(Time::Timestamp(time)) => Ok(Value::Int(time.millis())),
         Some(Time::Duration(duration)) => Ok(Value::Int(duration.nanos() / 1_000_000)),
         None => Err(type_error("toMillis()", arg(args, 0)?)),
@@ -91,8 +145,10 @@ pub(super) fn to_millis(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value
 
 pub(super) fn to_duration(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
     let value = arg(args, 0)?;
-    if let Some(Time::Duration(_)) = Time::of(value) {
-        return Ok(value.clone());
+    if value.as_text().is_none()
+        && let Some(duration @ Time::Duration(_)) = Time::convert(value)
+    {
+        return Ok(duration.value());
     }
     let duration = value.as_text().and_then(|text| Duration::parse(text));
     duration.map(|duration| Time::Duration(duration).value()).ok_or_else(|| {
@@ -127,7 +183,7 @@ pub(super) enum Part {
 pub(super) fn part(args: Args<'_, '_>, part: Part) -> Result<Value> {
     let value = arg(args, 0)?;
     let zone = args.get(1).copied().map(to_zone).transpose()?;
-    Ok(Value::Int(match Time::of(value) {
+    Ok(Value::Int(match Time::convert(value) {
         Some(Time::Timestamp(time)) => part_of(time, zone.as_ref(), part)?,
         Some(Time::Duration(duration)) => match part {
             _ if zone.is_some() => return Err(type_error("a time zone", value)),
@@ -186,7 +242,9 @@ pub(super) fn result(operator: Arithmetic, a: &Type, b: &Type) -> Option<Type> {
 
 pub(super) fn arithmetic(operator: Arithmetic, a: &Value, b: &Value) -> Result<Value> {
     let type_error = || mismatch(operator.symbol(), a, b);
-    let (Some(left), Some(right)) = (Time::of(a), Time::of(b)) else { return Err(type_error()) };
+    let (Some(left), Some(right)) = (Time::convert(a), Time::convert(b)) else {
+        return Err(type_error());
+    };
     let sum = |a: i64, b: i64| a.checked_add(b).map(Duration::from_nanos).map(Time::Duration);
     let found = match (operator, left, right) {
         (Arithmetic::Add, Time::Timestamp(time), Time::Duration(duration))

@@ -4,6 +4,7 @@ use super::builtins::{Args, arg};
 use super::op::Result;
 use super::pattern::Pattern;
 use crate::Value;
+use crate::value::Logical;
 use protocol::TextKind;
 
 const NAMES: [&str; 11] = [
@@ -32,6 +33,7 @@ pub(super) fn type_of(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> 
         Value::Int(_) => "int",
         Value::Double(_) => "double",
         value if value.is_decimal() => "decimal",
+        value if Logical::of(value).is_some() => "int",
         Value::String(text) => match text.kind() {
             TextKind::Text => "string",
             TextKind::Number => "double",

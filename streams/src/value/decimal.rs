@@ -1,7 +1,7 @@
 //! Exact decimal numbers.
 
 use super::{NumberText, Value};
-use bigdecimal::num_bigint::Sign;
+use bigdecimal::num_bigint::{BigInt, Sign};
 use bigdecimal::{BigDecimal, RoundingMode, ToPrimitive, Zero};
 use protocol::{Str, TextKind};
 use std::fmt;
@@ -42,7 +42,18 @@ impl Decimal {
         }
     }
 
-    fn places(&self) -> i64 {
+    /// Converts a big-endian two's complement integer, divided by ten to the power of `scale`.
+    pub(super) fn from_unscaled(bytes: &[u8], scale: i32) -> Option<Decimal> {
+        let is_in_range = (1..=MAX_DIGITS as usize).contains(&bytes.len());
+        let unscaled = is_in_range.then(|| BigInt::from_signed_bytes_be(bytes))?;
+        Decimal::new(BigDecimal::new(unscaled, scale.into()))
+    }
+
+    pub(super) fn unscaled(&self) -> Vec<u8> {
+        self.0.as_bigint_and_exponent().0.to_signed_bytes_be()
+    }
+
+    pub(super) fn places(&self) -> i64 {
         self.0.fractional_digit_count()
     }
 
@@ -83,6 +94,11 @@ impl Decimal {
     /// Truncates towards zero.
     pub(crate) fn to_i64(&self) -> Option<i64> {
         self.0.with_scale(0).to_i64()
+    }
+
+    /// Truncates towards zero.
+    pub(crate) fn to_u64(&self) -> Option<u64> {
+        self.0.with_scale(0).to_u64()
     }
 
     /// Returns bytes that sort as the numbers do. No result is a prefix of another.

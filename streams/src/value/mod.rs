@@ -5,6 +5,7 @@ pub(crate) mod decimal;
 mod fields;
 mod formats;
 pub(crate) mod integer;
+pub(crate) mod logical;
 pub(crate) mod map;
 pub(crate) mod names;
 pub(crate) mod number;
@@ -12,6 +13,8 @@ mod small_decimal;
 
 pub(crate) use decimal::Decimal;
 pub(crate) use fields::Fields;
+pub use logical::LogicalType;
+pub(crate) use logical::{Logical, Temporal};
 pub(crate) use map::MapTemplate;
 pub(crate) use number::NumberText;
 pub(crate) use small_decimal::SmallDecimal;
@@ -74,6 +77,7 @@ impl Value {
             Value::Bool(_) => Type::Bool,
             Value::Int(_) => Type::Int,
             Value::Double(_) => Type::Double,
+            Value::String(_) if Temporal::of(self).is_some() => Type::Int,
             Value::String(text) if text.kind() == TextKind::Number => Type::Double,
             Value::String(_) => Type::String,
             Value::Bytes(_) => Type::Bytes,
@@ -101,12 +105,14 @@ impl Value {
         }
     }
 
-    /// Returns the value for arithmetic, converting a [`NumberText`] to the nearest double.
+    /// Returns the value for arithmetic, converting a time to its raw int and any other
+    /// [`NumberText`] to the nearest double.
     #[inline]
     pub(crate) fn operand(&self) -> Cow<'_, Value> {
         match self {
             Value::String(text) if text.kind() == TextKind::Number => {
-                Cow::Owned(Value::Double(integer::to_f64(text)))
+                let count = Temporal::of(self).and_then(Temporal::count);
+                Cow::Owned(count.map_or_else(|| Value::Double(integer::to_f64(text)), Value::Int))
             }
             other => Cow::Borrowed(other),
         }
@@ -130,7 +136,7 @@ impl Value {
     pub(crate) fn canonical(&self) -> Cow<'_, Value> {
         let canonical = |part: &Value| match NumberText::of(part)?.as_str() {
             digits if integer::is_integer(digits) => Some(integer::read(digits)),
-            _ => part.to_f64().map(Value::Double),
+            _ => Some(part.operand().into_owned()),
         };
         self.replaced(&canonical).map_or(Cow::Borrowed(self), Cow::Owned)
     }
@@ -145,7 +151,8 @@ impl Value {
             let (whole, fraction) = digits.split_once('.')?;
             fraction.bytes().all(|digit| digit == b'0').then(|| integer::read(whole))
         };
-        self.replaced(&whole).unwrap_or(self).canonical().into_owned()
+        let raw = self.into_raw_key();
+        raw.replaced(&whole).unwrap_or(raw).canonical().into_owned()
     }
 
     /// Returns whether `test` holds for any scalar in the value.
@@ -160,10 +167,23 @@ impl Value {
     /// Recursively applies `change`. Returns `None` if nothing was replaced.
     pub(crate) fn replaced(&self, change: &dyn Fn(&Value) -> Option<Value>) -> Option<Value> {
         match self {
+            Value::List(_) | Value::Map(_) => self.with_parts(&mut |_, part| part.replaced(change)),
+            leaf => change(leaf),
+        }
+    }
+
+    /// Applies `change` to the elements of a list, or to the fields of a map with their names.
+    /// Returns `None` if nothing was replaced.
+    #[doc(hidden)]
+    pub fn with_parts(
+        &self,
+        change: &mut impl FnMut(Option<&str>, &Value) -> Option<Value>,
+    ) -> Option<Value> {
+        match self {
             Value::List(elements) => {
                 let mut changed = None;
                 for (i, element) in elements.iter().enumerate() {
-                    if let Some(new) = element.replaced(change) {
+                    if let Some(new) = change(None, element) {
                         changed.get_or_insert_with(|| elements.to_vec())[i] = new;
                     }
                 }
@@ -172,13 +192,13 @@ impl Value {
             Value::Map(map) => {
                 let mut changed = None;
                 for (name, field) in map.iter() {
-                    if let Some(new) = field.replaced(change) {
+                    if let Some(new) = change(Some(name.as_str()), field) {
                         changed.get_or_insert_with(|| Map::clone(map)).insert(name.clone(), new);
                     }
                 }
                 changed.map(|map| Value::Map(Arc::new(map)))
             }
-            leaf => change(leaf),
+            _ => None,
         }
     }
 
@@ -187,7 +207,10 @@ impl Value {
         match (self, other) {
             (Value::Int(a), Value::Int(b)) => a == b,
             (Value::String(a), _) | (_, Value::String(a)) if a.kind() == TextKind::Number => {
+                let is_raw_form = |a, b: &Value| Logical::of(a).is_some_and(|a| a.key() == *b);
                 number::order(self, other) == Some(Ordering::Equal)
+                    || is_raw_form(self, other)
+                    || is_raw_form(other, self)
             }
             (Value::Int(a), Value::Double(b)) | (Value::Double(b), Value::Int(a)) => {
                 *a as f64 == *b

@@ -4,13 +4,13 @@
 //! a valid JSON number.
 
 use super::decimal::{self, Decimal};
-use super::{SmallDecimal, Value, integer};
+use super::{Logical, SmallDecimal, Temporal, Value, integer};
 use protocol::TextKind;
 use std::cmp::Ordering;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum NumberText<'a> {
-    /// An integer beyond 64 bits.
+    /// An integer beyond 64 bits, or one with a logical type.
     Integer(&'a str),
     /// A double in the notation of its input, such as `12.50` or `1E3`.
     Double(&'a str),
@@ -24,6 +24,13 @@ impl<'a> NumberText<'a> {
         let text = match value {
             Value::String(text) if text.kind() == TextKind::Number => text.as_str(),
             _ => return None,
+        };
+        let text = match Logical::of(value) {
+            Some(logical) if logical.is_decimal() => {
+                return Some(NumberText::Decimal(logical.digits()));
+            }
+            Some(logical) => logical.digits(),
+            None => text,
         };
         Some(match text.strip_suffix(decimal::SUFFIX) {
             Some(digits) => NumberText::Decimal(digits),
@@ -42,6 +49,9 @@ impl<'a> NumberText<'a> {
 
 /// Compares two numbers of any type. Returns `None` for other values and NaN.
 pub(crate) fn order(a: &Value, b: &Value) -> Option<Ordering> {
+    if let Some((a, b)) = Temporal::of(a).zip(Temporal::of(b)).filter(|(a, b)| a.kind == b.kind) {
+        return Some(a.nanos.cmp(&b.nanos));
+    }
     if a.is_decimal() || b.is_decimal() {
         let small = SmallDecimal::of(a).and_then(|a| a.order(SmallDecimal::of(b)?));
         if let Some(order) = small.or_else(|| Some(Decimal::of(a)?.cmp(&Decimal::of(b)?))) {

@@ -68,6 +68,7 @@ fn values_round_trip_as_documented() {
         same(avro(equivalent_values()), json!({"string": "a"})),
         (avro(equivalent_values()), json!({}), f(Json::Null)),
         (avro(decimal()), f(json!(-12.5)), f(json!("-12.50"))),
+        (avro(time.clone()), f(json!({"@timestamp-micros": 2000})), f(json!(2))),
         (avro(time), f(json!("1970-01-01T00:00:01Z")), f(json!(1000))),
         (("avro", r#""string""#.to_owned()), json!("a"), json!("a")),
         same(protobuf("map<int32, E> f = 1;"), json!({"-1": "B"})),

@@ -10,7 +10,7 @@ use crate::cel::param::Param;
 use crate::cel::pattern::Pattern;
 use crate::cel::show::show;
 use crate::cel::types::Type;
-use cel::common::ast::{CallExpr, Expr, IdedExpr, LiteralValue};
+use cel::common::ast::{CallExpr, Expr, IdedExpr, ListExpr, LiteralValue};
 use regex::{Regex, RegexBuilder};
 
 /// Memory limit per compiled pattern.
@@ -35,6 +35,11 @@ impl Checker<'_> {
             return Err(self.unknown_function(expr, &name));
         }
         let args: Vec<&IdedExpr> = target.into_iter().chain(&call.args).collect();
+        // The arguments of a variadic call are those of the overload for a list.
+        if matches!(name.as_str(), "math.least" | "math.greatest") && args.len() > 2 {
+            let list = IdedExpr { id: expr.id, expr: Expr::List(ListExpr::new(call.args.clone())) };
+            return self.function(expr, &CallExpr { args: vec![list], ..call.clone() });
+        }
         let style = if target.is_some() { Style::Method } else { Style::Global };
         let found = overloads
             .iter()

@@ -2,6 +2,7 @@
 //! suggested fix.
 
 mod calls;
+mod division;
 mod optionals;
 
 use super::builtins::literal_bytes;
@@ -25,6 +26,7 @@ pub(super) struct Root {
     pub op: Op,
     pub ty: Type,
     pub has_decimals: bool,
+    pub ambiguous_division: Option<Problem>,
 }
 
 pub(super) fn check(parsed: &Parsed, scope: &Scope) -> Result<Root, Problem> {
@@ -36,10 +38,12 @@ pub(super) fn check(parsed: &Parsed, scope: &Scope) -> Result<Root, Problem> {
         depth: 0,
         has_times: false,
         has_decimals: false,
+        divisions: Vec::new(),
     };
     let (op, ty) = checker.check(&parsed.root)?;
     let op = if checker.has_times { Op::TimesAsText(Box::new(op)) } else { op };
-    Ok(Root { op, ty, has_decimals: checker.has_decimals })
+    let ambiguous_division = checker.divisions.into_iter().next().map(|(_, problem)| problem);
+    Ok(Root { op, ty, has_decimals: checker.has_decimals, ambiguous_division })
 }
 
 struct Checker<'a> {
@@ -52,6 +56,8 @@ struct Checker<'a> {
     /// Whether the expression produces timestamps or durations.
     has_times: bool,
     has_decimals: bool,
+    /// Ambiguous divisions, with the ids of their nodes.
+    divisions: Vec<(u64, Problem)>,
 }
 
 impl Checker<'_> {
@@ -89,7 +95,7 @@ impl Checker<'_> {
                 }
                 Ok((Op::Field(Box::new(op), names::intern_or_copy(&select.field)), result))
             }
-            Expr::Call(call) => self.call(expr, call),
+            Expr::Call(call) => self.call(expr, call).inspect(|_| self.accept_whole_quotient(call)),
             Expr::List(list) if !list.optional_indices.is_empty() => {
                 Err(self.problem(expr, NO_OPTIONAL_ENTRIES))
             }
@@ -375,6 +381,9 @@ impl Checker<'_> {
             && types.iter().all(|ty| ty.is_number() || **ty == Type::Dyn)
         {
             return Ok((Op::Arithmetic(operator, Box::new((a_op, b_op))), Type::Decimal));
+        }
+        if operator == Arithmetic::Divide {
+            self.note_division(expr, [(a, &a_type), (b, &b_type)]);
         }
         let is_addition = operator == Arithmetic::Add;
         for (side, ty) in [(a, &a_type), (b, &b_type)] {

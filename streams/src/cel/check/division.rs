@@ -1,0 +1,35 @@
+//! Finds divisions that truncate only some records: JSON may spell the amount 10.0 as `10`.
+
+use super::Checker;
+use crate::cel::show::show;
+use crate::cel::types::Type;
+use cel::common::ast::{CallExpr, IdedExpr};
+
+/// Calls that show that a whole quotient is intended as their first argument.
+const WHOLE_NUMBER_CALLS: [&str; 4] = ["int", "timestamp", "timestampMillis", "_%_"];
+
+impl Checker<'_> {
+    pub(super) fn note_division(&mut self, expr: &IdedExpr, sides: [(&IdedExpr, &Type); 2]) {
+        if !matches!(
+            sides.map(|(_, ty)| ty),
+            [Type::Dyn, Type::Dyn | Type::Int] | [Type::Int, Type::Dyn]
+        ) {
+            return;
+        }
+        let [a, b] = sides.map(|(side, _)| show(&side.expr));
+        let whole = show(&expr.expr);
+        let message = format!(
+            "`{whole}` drops the fraction whenever a record has two whole numbers: \
+             write double({a}) / double({b}), decimal({a}) / decimal({b}), or int({whole}) to always drop it"
+        );
+        self.divisions.push((expr.id, self.problem(expr, message)));
+    }
+
+    pub(super) fn accept_whole_quotient(&mut self, call: &CallExpr) {
+        if WHOLE_NUMBER_CALLS.contains(&call.func_name.as_str())
+            && let Some(first) = call.args.first()
+        {
+            self.divisions.retain(|(id, _)| *id != first.id);
+        }
+    }
+}
