@@ -138,5 +138,5 @@ pub use store::{
 pub use task::{Failure, RecordCounts, Task, TaskCounters};
 pub use topology::{ErrorHandler, ErrorHandlers, GroupProtocol, Guarantee, Topology};
 pub use types::Type;
-pub use value::{Map, Value};
+pub use value::{LogicalType, Map, Value};
 pub use window::{Window, Windowed};

@@ -1,7 +1,7 @@
 //! Serdes: how a key or value is written in a topic. Formats are those of Kafka's own serializers.
 
 use crate::json::Numbers;
-use crate::value::{NumberText, integer};
+use crate::value::{Logical, NumberText, integer};
 use crate::{Type, Value, json};
 use bytes::Bytes;
 use protocol::{Str, TextKind};
@@ -139,6 +139,9 @@ impl Serde {
     ) -> Result<Option<Bytes>, SerdeError> {
         let bytes = match (self, value) {
             (_, Value::Null) => return Ok(None),
+            (Serde::String | Serde::Long, _) if Logical::of(value).is_some() => {
+                return self.write(&value.raw());
+            }
             (Serde::String, Value::String(text)) => match NumberText::of(value) {
                 // Programs see long integers as strings.
                 None | Some(NumberText::Integer(_)) => text.clone().into_bytes(),

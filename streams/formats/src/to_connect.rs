@@ -6,6 +6,7 @@ use connect_formats::{avro, protobuf};
 use protocol::Str;
 use streams::{Map, Serde, Value};
 
+use crate::logical::for_schema;
 use crate::scalars::scalar;
 
 /// Memory limit for a converted value. Shared lists can expand greatly during conversion.
@@ -31,6 +32,7 @@ struct Converter {
 
 impl Converter {
     fn convert(&mut self, value: &Value, schema: &Schema) -> Converted {
+        let value = &*for_schema(value, schema);
         self.bytes += size_of::<Data>()
             + match value {
                 Value::String(text) => text.len(),

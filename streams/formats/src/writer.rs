@@ -7,6 +7,7 @@ use streams::{FormatError, Serde, Value};
 
 use crate::Language;
 use crate::from_connect::decode;
+use crate::logical::Form;
 use crate::to_connect::to_connect;
 
 #[derive(Debug, thiserror::Error)]
@@ -27,7 +28,7 @@ impl SchemaWriter {
         definition: &Definition,
     ) -> Result<SchemaWriter, UnusableSchema> {
         let format = language.format();
-        let decoder = format.decoder(definition, None)?;
+        let decoder = format.lossless_decoder(definition)?;
         if language == Language::JsonSchema {
             return Ok(SchemaWriter { decoder, encoder: None });
         }
@@ -58,7 +59,7 @@ impl SchemaWriter {
         if self.encoder.is_none() {
             return Ok(value.clone());
         }
-        decode(&*self.decoder, &Bytes::from(payload))
+        decode(&*self.decoder, &Bytes::from(payload), Form::Typed)
             .map_err(|error| FormatError::Codec(error.to_string()))
     }
 }

@@ -75,10 +75,7 @@ fn formats(
     let mut format = |ty: Option<ValueType>, field| {
         compiler.format(ty.unwrap_or(ValueType::String), None, &format!("{path}.{field}"))
     };
-    (
-        format(key, "key"),
-        csv.map_or_else(|| format(value, "value"), Format::new).with_exact_numbers(),
-    )
+    (format(key, "key"), csv.map_or_else(|| format(value, "value"), Format::new).for_app())
 }
 
 struct Input<'a> {
@@ -183,8 +180,8 @@ impl Input<'_> {
 const TIME_FORMS: &str = "a time is milliseconds since 1970 as an int, or text such as 2009-02-13 23:31:30; convert others with int(…), timestamp(seconds) or parseTime(text, pattern)";
 
 fn milliseconds(time: &Value) -> Result<i64, ProcessError> {
-    let milliseconds = match &*time.operand() {
-        Value::Int(milliseconds) => Some(*milliseconds),
+    let milliseconds = match &*time.unwrapped().operand() {
+        Value::Int(milliseconds) => time.logical_millis().or(Some(*milliseconds)),
         // A fraction suggests seconds.
         Value::Double(double) if double.fract() == 0.0 && *double < i64::MAX as f64 => {
             Some(*double as i64)

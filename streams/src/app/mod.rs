@@ -48,4 +48,6 @@ pub use tests_run::{TestOutcome, TestReport, test_app, test_app_with};
 #[cfg(test)]
 mod tests;
 #[cfg(test)]
+mod typed_tests;
+#[cfg(test)]
 mod value_tests;

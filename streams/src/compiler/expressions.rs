@@ -31,6 +31,13 @@ pub(crate) fn key(expression: Expression) -> ValueFn {
     })
 }
 
+/// Like [`key`], but numbers keep their notation.
+pub(crate) fn raw_key(expression: Expression) -> ValueFn {
+    Arc::new(move |record, origin| {
+        Ok(expression.eval(&bindings(record, &Value::Null, origin))?.into_raw_key())
+    })
+}
+
 pub(crate) fn predicate(expression: Expression) -> Predicate {
     Arc::new(move |record, origin| Ok(expression.holds(&bindings(record, &Value::Null, origin))?))
 }

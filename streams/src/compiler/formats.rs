@@ -18,6 +18,8 @@ pub trait SchemaFormats {
 #[non_exhaustive]
 pub struct SchemaUse<'a> {
     pub language: ValueType,
+    /// Keys are read without logical types.
+    pub is_key: bool,
     /// `None` in an app's tests, whose topics have JSON instead.
     pub url: Option<&'a str>,
     /// `None` for an input topic.
@@ -88,6 +90,7 @@ impl Compiler<'_> {
         let url = spec.schema_registry.as_ref().map(|registry| registry.url.as_str());
         let usage = SchemaUse {
             language: ty,
+            is_key: path.ends_with(".key"),
             // An invalid URL is reported at its own field.
             url: url.filter(|url| !for_tests && formats.check_url(url).is_ok()),
             subject: written.map(|written| written.subject),

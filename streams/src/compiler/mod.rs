@@ -4,6 +4,7 @@
 
 mod aggregate_type;
 mod diagnostic;
+mod division;
 mod duration;
 pub(crate) mod expressions;
 mod flow;
@@ -148,6 +149,9 @@ impl<'a> Compiler<'a> {
         scope: &Scope,
     ) -> Option<Expression> {
         let compiled = Expression::compile(source, scope);
+        if let Ok(expression) = &compiled {
+            self.check_division(expression, &path);
+        }
         compiled
             .map_err(|problem| self.diagnostics.push(Diagnostic::expression(path, problem)))
             .ok()

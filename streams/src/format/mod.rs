@@ -12,7 +12,7 @@ mod widened;
 mod windowed;
 
 use crate::json::{Decoding, Numbers};
-use crate::value::Fields;
+use crate::value::{Fields, logical};
 use crate::{Serde, SerdeError, Type, Value};
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
@@ -126,9 +126,20 @@ impl Format {
         Format(self.0, Decoding { numbers: Numbers::Exact, ..self.1 })
     }
 
+    /// Reads values as a `StreamsApp` does: with exact numbers, and the types of Connect envelopes.
+    pub(crate) fn for_app(self) -> Format {
+        Format(self.0, Decoding { has_envelopes: true, ..self.1 }).with_exact_numbers()
+    }
+
+    /// Completes a value that was read from JSON.
+    #[inline]
+    pub(crate) fn with_types(&self, value: Value) -> Value {
+        if self.1.has_envelopes { logical::with_payload_types(value) } else { value }
+    }
+
     /// Returns the format in which a `StreamsApp` stores values of type `ty`.
     pub(crate) fn for_values(ty: &Type) -> Format {
-        Format::from(Serde::for_type(ty)).with_exact_numbers()
+        Format::from(Serde::for_type(ty)).for_app()
     }
 
     pub(crate) fn decoding(&self) -> &Decoding {
@@ -137,7 +148,7 @@ impl Format {
 
     /// Selects the fields that a source builds. [`Format::read`] always builds all of them.
     pub(crate) fn select(&mut self, projection: Fields) {
-        self.1.projection = projection;
+        self.1.projection = logical::select_schema(projection);
     }
 
     /// The format that a `StreamsApp` calls `name`, unless it uses a registry.
@@ -217,7 +228,9 @@ impl Format {
     pub fn read(&self, bytes: Option<&Bytes>) -> Result<Value, FormatError> {
         match (&self.0, bytes) {
             (_, None) => Ok(Value::Null),
-            (Kind::Plain(serde), bytes) => Ok(serde.read_with(bytes, self.1.numbers)?),
+            (Kind::Plain(serde), bytes) => {
+                Ok(self.with_types(serde.read_with(bytes, self.1.numbers)?))
+            }
             (Kind::Codec(codec), Some(bytes)) if self.1.numbers == Numbers::Exact => {
                 codec.read_exact(bytes)
             }

@@ -25,6 +25,8 @@ pub(crate) enum Numbers {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Decoding {
     pub numbers: Numbers,
+    /// Whether the payload of a Connect envelope gets the logical types of its schema.
+    pub has_envelopes: bool,
     /// Other fields are validated, but omitted from the value.
     pub projection: Fields,
 }

@@ -2,7 +2,7 @@
 
 use super::{JsonError, MAX_DEPTH, Numbers};
 use crate::Value;
-use crate::value::NumberText;
+use crate::value::{Logical, NumberText};
 use json_tokens::end_of_plain_text;
 use std::cell::Cell;
 use std::fmt;
@@ -56,6 +56,7 @@ impl Writer {
             Value::String(text) => match (NumberText::of(value), self.numbers) {
                 (None, _) => self.string(text),
                 (Some(_), Numbers::Exact) => self.raw(text.as_bytes()),
+                _ if Logical::of(value).is_some() => self.value(&value.raw(), depth),
                 (Some(number), Numbers::Plain) => self.raw(number.as_str().as_bytes()),
             },
             Value::Bytes(_) => Err(JsonError::Bytes),

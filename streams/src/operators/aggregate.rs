@@ -160,6 +160,13 @@ pub(super) fn checked_update(update: Expression, ty: Type) -> AggregateFn {
                 json::check_scalars(&next).map_err(|e| ProcessError::Record(e.to_string()))?;
                 return Ok(next);
             }
+            // These stores cannot hold a logical type.
+            (Type::Int | Type::String, Value::String(_)) if next.raw().type_of() == ty => {
+                return Ok(next.raw().into_owned());
+            }
+            (Type::Double, Value::String(_)) if next.type_of() == Type::Int => {
+                return Ok(next.raw().into_owned());
+            }
             _ if next.is_decimal() => "decimal".to_owned(),
             (_, Value::Null) | (Type::Double, Value::Int(_)) => return Ok(next),
             _ if next.type_of() == ty => return Ok(next),

@@ -64,7 +64,7 @@ tests:
         let key = step.expression(key, "key", &flow.scope())?;
         let types = (key.type_of().clone(), flow.value);
         let (key, events) = (
-            expressions::value(key),
+            expressions::raw_key(key),
             Flow::new(flow.node, Shape::Stream { key_changed: true }, types),
         );
         let supplier = supply(move |context, record| {

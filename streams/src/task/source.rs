@@ -7,6 +7,7 @@ use crate::json::LayoutReader;
 use crate::raw_record::{Input, ORIGIN_HEADER};
 use crate::record::Record;
 use crate::topology::TimestampExtractor;
+use crate::value::Logical;
 use crate::watermark::WATERMARK_HEADER;
 use crate::{FormatError, ProcessError, Serde, SerdeError, Value};
 use protocol::Str;
@@ -65,7 +66,9 @@ impl Source {
             }
             Some(text) if self.has_json() => {
                 let value = self.json.borrow_mut().read(text, format.decoding());
-                value.map_err(|e| FormatError::from(SerdeError::Json(e.to_string())))?
+                format.with_types(
+                    value.map_err(|e| FormatError::from(SerdeError::Json(e.to_string())))?,
+                )
             }
             bytes => format.read(bytes.as_ref())?,
         };
@@ -75,8 +78,9 @@ impl Source {
     /// `value` must have been read from `input`.
     pub(super) fn json_text(&self, input: &Input, value: &Value) -> Option<JsonText> {
         let text = input.value.as_ref().filter(|_| self.has_json())?;
-        // The internal notation of decimals must not reach an output topic.
-        if self.format.internal && value.any(&Value::is_decimal) {
+        // The internal notation of decimals and logical types must not reach an output topic.
+        let is_marked = |part: &Value| part.is_decimal() || Logical::of(part).is_some();
+        if self.format.internal && value.any(&is_marked) {
             return None;
         }
         Some(JsonText { value: value.clone(), text: text.clone() })

@@ -3,7 +3,7 @@
 use super::{NodeKind, Topic, Topology};
 
 impl Topology {
-    /// Applies [`crate::Format::with_exact_numbers`] to all values that the app reads or stores.
+    /// Applies [`crate::Format::for_app`] to all values that the app reads or stores.
     /// Keys stay plain, because equal keys must have equal bytes.
     pub(crate) fn with_exact_numbers(mut self) -> Topology {
         let nodes = self.nodes.iter().zip(&mut self.details).filter(|(node, _)| {
@@ -11,7 +11,7 @@ impl Topology {
         });
         let stores = self.definitions.iter_mut().map(|store| &mut store.value);
         for format in nodes.map(|(_, details)| &mut details.value).chain(stores) {
-            *format = format.clone().with_exact_numbers();
+            *format = format.clone().for_app();
         }
         self
     }

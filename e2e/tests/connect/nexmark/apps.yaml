@@ -85,14 +85,14 @@ spec:
         init: "{'sum': 0, 'count': 0}"
         add: "{'sum': agg.sum + value, 'count': agg.count + 1}"
         subtract: "{'sum': agg.sum - value, 'count': agg.count - 1}"
-    - {name: category-average, mapValues: {value: "[key, value.sum / value.count]"}}
+    - {name: category-average, mapValues: {value: "[key, int(value.sum / value.count)]"}}
     to: {topic: q4, key: json, value: csv, csv: {separator: "|"}}
   - name: q6
     from: sales
     steps:
     - {name: by-seller, groupBy: {key: value.seller}}
     - {name: latest, topN: {limit: 10, by: value.expires}}
-    - {name: seller-average, mapValues: {value: "[key, value.map(s, s.price).sum() / size(value)]"}}
+    - {name: seller-average, mapValues: {value: "[key, int(value.map(s, s.price).sum() / size(value))]"}}
     to: {topic: q6, key: json, value: csv, csv: {separator: "|"}}
 ---
 # The auctions with the most bids in each hopping window.

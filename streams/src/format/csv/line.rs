@@ -76,6 +76,7 @@ impl Dialect {
         let (mut line, mut digits) =
             (String::with_capacity(INITIAL_LINE_BYTES), itoa::Buffer::new());
         for (i, cell) in cells.into_iter().enumerate() {
+            let cell = &*cell.raw();
             let text: Cow<'_, str> = match cell {
                 Value::Null => "".into(),
                 Value::String(text) => {

@@ -22,6 +22,7 @@ impl Ranking {
     pub(super) fn rank(&self, record: &Record, value: &Value) -> Result<Rank, ProcessError> {
         let origin = Origin::default();
         let by = self.by.eval(&Bindings { value, ..bindings(record, &Value::Null, &origin) })?;
+        let by = by.unwrapped();
         let mut rank = match (by.as_text(), Decimal::of(&by)) {
             (_, Some(number)) => number.sort_key(),
             // Strings follow numbers. UTF-8 has no byte 0xff, so shifting frees 0 for a terminator.
