@@ -2,6 +2,7 @@
 
 use std::borrow::Cow;
 
+use super::long_numbers;
 use super::node::{Node, Position, Value};
 
 /// Nesting limit, well above any realistic object.
@@ -27,6 +28,7 @@ pub(crate) fn documents(text: &str) -> Vec<Result<Document, SyntaxError>> {
         .into_iter()
         .filter_map(|(lines_before, part)| match read(part) {
             Ok(mut root) => {
+                long_numbers::preserve(&mut root, part);
                 root.shift_lines(lines_before);
                 (!matches!(root.value, Value::Null)).then_some(Ok(Document { root }))
             }

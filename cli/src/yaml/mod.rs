@@ -8,6 +8,7 @@
 
 mod de;
 mod documents;
+mod long_numbers;
 mod node;
 mod path;
 mod suggest;
