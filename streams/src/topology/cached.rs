@@ -33,7 +33,16 @@ impl Topology {
         let mut ancestors = std::iter::successors(Some(table), |node| self.only_parent(*node));
         ancestors
             .find(|node| !self.node(*node).stores.is_empty())
-            .is_some_and(|node| self.details(node).stores_rows && self.node(node).stores.len() == 1)
+            .is_some_and(|node| self.details(node).stores_rows && self.has_no_buffer(node))
+    }
+
+    /// Whether `table` stores only its rows and their accumulators.
+    fn has_no_buffer(&self, table: NodeId) -> bool {
+        match self.node(table).stores[..] {
+            [_] => true,
+            [rows, _] => self.definitions[rows].aggregates.is_some(),
+            _ => false,
+        }
     }
 
     fn leads_to_no_state(&self, id: NodeId) -> bool {
