@@ -6,7 +6,7 @@
 
 use crate::store::{GlobalStores, MemoryStores, StateEngine, StoreError};
 use crate::task::{Restoring, Task, TaskParts, changelog_output, store_specs};
-use crate::topology::{TaskId, Topology};
+use crate::topology::{KeyedInput, TaskId, Topology};
 use crate::{Failure, Input, Output, ProcessError, Serde, SerdeError, Value};
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -51,6 +51,8 @@ pub struct TestDriver {
     read: BTreeMap<Str, usize>,
     offsets: BTreeMap<Str, i64>,
     failures: Vec<Failure>,
+    /// The topics whose keys a worker would make canonical by rerouting them.
+    keyed_inputs: Vec<KeyedInput>,
 }
 
 impl TestDriver {
@@ -64,7 +66,9 @@ impl TestDriver {
             .zip(1_u128..)
             .map(|(name, i)| (name, Uuid((i << 64 | i).to_be_bytes())))
             .collect();
+        let groups = topology.key_groups(&application_id, &BTreeMap::new());
         let mut driver = TestDriver {
+            keyed_inputs: groups.into_iter().flat_map(|group| group.inputs).collect(),
             topology: Arc::new(topology),
             application_id,
             engine: MemoryStores::new(),
@@ -163,6 +167,9 @@ impl TestDriver {
             let next = self.offsets.entry(input.topic.clone()).or_default();
             input.offset = *next;
             *next += 1;
+            if let Some(keyed) = self.keyed_inputs.iter().find(|keyed| keyed.topic == input.topic) {
+                input.key = input.key.map(|key| keyed.encoding.canonical(&key));
+            }
             self.globals.apply(std::slice::from_ref(&input))?;
             let mut out = Vec::new();
             for (task, part) in self.tasks.iter_mut().zip(&self.topology.subtopologies) {

@@ -75,7 +75,7 @@
 //! - A row has the same key in the store and the changelog, and expires by a logged deletion, never
 //!   by the brokers' retention.
 //! - Codecs never wait: schemas are fetched before a task receives the record. Stores and
-//!   repartition topics never need a registry.
+//!   repartition topics never need a registry, except for the values of a rerouted input.
 //! - A spec serializes exactly as it was read, because the operator restarts workers when that text
 //!   changes.
 
@@ -88,6 +88,7 @@ pub mod dsl;
 mod format;
 mod json;
 mod operators;
+mod partitioning;
 mod platform;
 mod process_error;
 mod processor;

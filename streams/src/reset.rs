@@ -66,7 +66,9 @@ impl Reset {
         if members > 0 {
             return Err(ResetError::HasMembers { group: application_id.to_owned(), members });
         }
-        let internal = versions.iter().flat_map(|version| version.internal_topics(application_id));
+        let internal = versions
+            .iter()
+            .flat_map(|version| version.with_all_rerouted().internal_topics(application_id));
         let internal_names: BTreeSet<String> =
             internal.map(|topic| topic.name.to_string()).collect();
         let existing = admin.list_topics().await?.into_iter().map(|topic| topic.name);

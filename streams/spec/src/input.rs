@@ -19,6 +19,11 @@ pub struct Source {
     /// `avro`, `protobuf` or `jsonSchema`, with a schema registry. Default: `string`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<ValueType>,
+    /// Whether this topic, and those joined with it, are repartitioned by key before stateful steps
+    /// read them. `false` trusts their producers to partition equal keys alike. Default: they are
+    /// repartitioned once a key is found in an unexpected partition.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub repartition: Option<bool>,
     /// Type of the values, as for keys, or `csv`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value: Option<ValueType>,
@@ -46,6 +51,11 @@ pub struct Table {
     /// `avro`, `protobuf` or `jsonSchema`, with a schema registry. Default: `string`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key: Option<ValueType>,
+    /// Whether this topic, and those joined with it, are repartitioned by key before stateful steps
+    /// read them. `false` trusts their producers to partition equal keys alike. Default: they are
+    /// repartitioned once a key is found in an unexpected partition.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub repartition: Option<bool>,
     /// Type of the values, as for keys, or `csv`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub value: Option<ValueType>,

@@ -1,6 +1,6 @@
 //! Compiles a spec into a topology.
 
-use super::{aggregate_type, inputs, pipeline, processing, queries, tests_check};
+use super::{aggregate_type, inputs, pipeline, processing, queries, repartitioning, tests_check};
 use crate::compiler::formats::{NO_SCHEMA_FORMATS, SchemaFormats, Schemas};
 use crate::compiler::{Compiler, Diagnostic, Topics};
 use crate::topology::Topology;
@@ -61,6 +61,7 @@ pub(super) fn build(mut compiler: Compiler<'_>) -> Result<Compiled, Vec<Diagnost
     let mut topology = compiler.graph.build().map_err(|error| vec![error.into()])?;
     topology.warnings = compiler.warnings.iter().map(ToString::to_string).collect();
     let topology = queries::apply(topology, spec).map_err(|problem| vec![problem])?;
+    let topology = repartitioning::apply(topology, spec).map_err(|problem| vec![problem])?;
     Ok(Compiled {
         topology: processing::apply(topology, &processing).with_exact_numbers(),
         topics: compiler.topics,

@@ -23,6 +23,7 @@ mod pipeline;
 mod processing;
 mod queries;
 mod reference;
+mod repartitioning;
 mod sink;
 mod step;
 mod tests_check;

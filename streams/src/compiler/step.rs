@@ -119,7 +119,11 @@ impl<'a, 's> StepCompiler<'a, 's> {
     /// Requires a stream. Returns a node partitioned by key, repartitioning if the key changed.
     pub(crate) fn partitioned(&mut self, flow: &Flow) -> Option<NodeId> {
         let (key_changed, name) = (self.stream(flow)?, self.name);
-        Some(if key_changed { self.graph().repartition_stream(name, flow.node) } else { flow.node })
+        if key_changed {
+            return Some(self.graph().repartition_stream(name, flow.node));
+        }
+        self.graph().require_copartitioning(&[flow.node]);
+        Some(flow.node)
     }
 
     pub(super) fn path(&self, field: &str) -> String {

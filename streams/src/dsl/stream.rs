@@ -47,6 +47,7 @@ impl<K: Datum, V: Datum> KStream<K, V> {
         if self.key_changed {
             self.graph.lock().repartition_stream_with(name, self.node, K::format())
         } else {
+            self.graph.lock().require_copartitioning(&[self.node]);
             self.node
         }
     }

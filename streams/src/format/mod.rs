@@ -2,6 +2,7 @@
 //! [`Serde`]s, or any [`Codec`].
 
 pub(crate) mod csv;
+mod keys;
 mod list;
 mod numbers;
 #[cfg(test)]
@@ -10,6 +11,8 @@ mod uuid;
 mod void;
 mod widened;
 mod windowed;
+
+pub(crate) use keys::KeyEncoding;
 
 use crate::json::{Decoding, Numbers};
 use crate::value::Fields;

@@ -19,7 +19,8 @@ pub struct GlobalKTable<K, V> {
 impl GlobalRows {
     /// Returns the row, or null if there is none.
     fn get(&self, context: &Context<'_>, key: &Value) -> Result<Value, ProcessError> {
-        let Some((globals, key)) = context.stores.globals.as_ref().zip(self.key.write(key)?) else {
+        let key = self.key.write_canonical_key(key)?;
+        let Some((globals, key)) = context.stores.globals.as_ref().zip(key) else {
             return Ok(Value::Null);
         };
         self.value.read(globals.get(self.index, &key)?.as_ref()).map_err(|error| {

@@ -2,8 +2,8 @@
 
 use super::lookup::{Blob, Lookup, Selection};
 use super::{Cursor, DEFAULT_ROWS, MAX_ROWS, QueryError};
-use crate::Datum;
-use crate::store::StoreDefinition;
+use crate::topology::Queryable;
+use crate::{Datum, Format};
 use std::ops::{RangeBounds, RangeInclusive};
 
 /// A query for [`crate::WorkerHandle::query`] on a store with keys of type `K`.
@@ -70,7 +70,10 @@ impl<K: Datum> Query<K> {
         Query { partition: Some(partition), ..self }
     }
 
-    pub(super) fn into_lookup(self, store: &StoreDefinition) -> Result<Lookup, QueryError> {
+    pub(super) fn into_lookup(self, store: &Queryable) -> Result<Lookup, QueryError> {
+        let is_global = store.subtopology.is_none();
+        let write = if is_global { Format::write_canonical_key } else { Format::write };
+        let store = &store.definition;
         let Query { selection, descending, limit, after, .. } = self;
         if !(1..=MAX_ROWS).contains(&limit) {
             let message = format!("the limit is {limit}: it may be 1 to {MAX_ROWS}");
@@ -83,7 +86,7 @@ impl<K: Datum> Query<K> {
                 store.name
             ))
         };
-        let selection = selection.try_map(|key| match store.key.write(&key.into_value()) {
+        let selection = selection.try_map(|key| match write(&store.key, &key.into_value()) {
             Ok(Some(bytes)) => Ok(Blob(bytes)),
             Ok(None) => Err(invalid("it is null".to_owned())),
             Err(error) => Err(invalid(error.to_string())),

@@ -61,7 +61,7 @@ impl Queries {
         query: Query<K>,
     ) -> Result<Answer<K, V>, QueryError> {
         let (store, partition) = (self.store(store)?, query.partition);
-        let lookup = query.into_lookup(&store.definition)?;
+        let lookup = query.into_lookup(store)?;
         let _running = self.running.try_acquire().map_err(|_| QueryError::Busy)?;
         let page = tokio::time::timeout(TIMEOUT, self.find(store, partition, &lookup)).await;
         Answer::of(page.map_err(|_| QueryError::Timeout)??, store)
@@ -100,9 +100,10 @@ impl Queries {
             }
             return self.local.read(name, vec![GLOBAL_PARTITION], lookup).await;
         };
-        let input = input.full_name(&self.application_id);
+        let names = [&input.rerouted(), input].map(|topic| topic.full_name(&self.application_id));
+        let with_count = |name: Str| self.local.partitions_of(&name).map(|count| (name, count));
         let not_running = || QueryError::Unavailable("the worker is not running yet".to_owned());
-        let count = self.local.partitions_of(&input).ok_or_else(not_running)?;
+        let (input, count) = names.into_iter().find_map(with_count).ok_or_else(not_running)?;
         let partitions = partitions(store, count, partition, lookup)?;
         match self.gather(name, (&input, &partitions), lookup, None).await {
             Err(QueryError::Unavailable(_)) => {

@@ -1,13 +1,15 @@
 //! Session errors.
 
 use super::plan::PlanError;
+use crate::partitioning::KeyProblem;
 use crate::store::StoreError;
 use crate::task::{Failure, FinishError};
-use crate::topology::TaskId;
+use crate::topology::{NodeId, TaskId};
 use client::{
     ApiError, ClientError, CommitError, ConsumeError, GroupError, ProduceError, TransactionError,
 };
 use protocol::Str;
+use std::collections::BTreeSet;
 
 #[derive(Debug, thiserror::Error)]
 pub(super) enum SessionError {
@@ -45,6 +47,11 @@ pub(super) enum SessionError {
     RejectedInTransaction,
     #[error("{0}; the app stops")]
     Record(Box<Failure>),
+    /// Not a failure: the next session reads these sources through repartition topics.
+    #[error("an input is repartitioned")]
+    Rerouted(BTreeSet<NodeId>),
+    #[error("{0}; the app stops")]
+    Keys(#[from] KeyProblem),
     #[error("committing offsets: {0}")]
     Commit(#[from] CommitError),
     #[error(transparent)]
@@ -86,7 +93,13 @@ pub(super) enum SessionError {
 impl SessionError {
     /// Returns whether a new session would fail the same way.
     pub(super) fn is_final(&self) -> bool {
-        matches!(self, Self::ChangelogRejected(_) | Self::Record(_) | Self::ConflictingSchemas(_))
+        matches!(
+            self,
+            Self::ChangelogRejected(_)
+                | Self::Record(_)
+                | Self::Keys(_)
+                | Self::ConflictingSchemas(_)
+        )
     }
 
     /// Returns whether the producer was fenced or its transaction timed out.

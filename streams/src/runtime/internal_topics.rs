@@ -43,6 +43,18 @@ pub(super) async fn ensure(
     correct_configs(admin, &desired).await
 }
 
+/// Creates repartition topics with these partition counts.
+pub(super) async fn create_repartition(
+    admin: &Admin,
+    topology: &Topology,
+    topics: BTreeMap<Str, i32>,
+) -> Result<(), PlanError> {
+    let kind = InternalTopicKind::Repartition;
+    let desired =
+        topics.into_iter().map(|(name, partitions)| DesiredTopic { name, kind, partitions });
+    create(admin, desired.map(|topic| topic.create(topology.max_record_bytes)).collect()).await
+}
+
 /// Corrects the configs under which an existing internal topic would lose or alter records.
 async fn correct_configs(admin: &Admin, desired: &[DesiredTopic]) -> Result<(), PlanError> {
     let names: Vec<String> = desired.iter().map(|topic| topic.name.to_string()).collect();
@@ -148,7 +160,7 @@ fn internal_topics(
 }
 
 /// Adds the existing internal topics to the known ones.
-async fn describe_internal(
+pub(super) async fn describe_internal(
     admin: &Admin,
     topology: &Topology,
     application_id: &str,

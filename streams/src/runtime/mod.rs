@@ -11,6 +11,7 @@
 //! * `restoring`, `changelogs`, `background`: state restoration and standby tasks.
 //! * `plan`: required topics; `internal_topics`: topic creation; `partitions`: partition counts;
 //!   `partition_check`: their validation before startup.
+//! * `rerouting`, `key_sample`: repartitioning inputs whose keys are in unexpected partitions.
 //! * `purge`: deletes consumed records from repartition topics.
 //! * `results`, `sender`, `non_transactional`, `transactions`, `deliveries`: sending task output.
 //! * `rejections`, `dead_letters`, `dead_letter_record`, `limits`: rejected records and size limits.
@@ -40,6 +41,7 @@ mod globals;
 mod group_topology;
 mod guarantee;
 mod internal_topics;
+mod key_sample;
 mod lag;
 mod limits;
 mod metrics;
@@ -55,6 +57,7 @@ mod producer_init;
 mod purge;
 mod rebalance;
 mod rejections;
+mod rerouting;
 mod restoring;
 mod results;
 mod retention;

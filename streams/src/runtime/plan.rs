@@ -67,14 +67,14 @@ pub(super) enum PlanError {
     NotYetCreated(String),
 }
 
-/// Waits for or creates all required topics.
+/// Creates the internal topics. `known` is the result of [`wait_for_topics`].
 pub(super) async fn prepare(
     admin: &Admin,
     topology: &Topology,
     application_id: &str,
     shared_status: &SharedStatus,
+    mut known: KnownTopics,
 ) -> Result<Plan, PlanError> {
-    let mut known = wait_for_topics(admin, topology, shared_status).await?;
     shared_status.set_state(WorkerState::Created, Some("creating internal topics".to_owned()));
     internal_topics::ensure(admin, topology, application_id, &mut known).await?;
     let written: Vec<String> = topology.sink_topics().iter().map(ToString::to_string).collect();
@@ -104,7 +104,7 @@ pub(super) fn record_topic(known: &mut KnownTopics, topic: &TopicDescription) {
     known.insert(Str::copy(&topic.name), (topic.topic_id, partitions));
 }
 
-async fn wait_for_topics(
+pub(super) async fn wait_for_topics(
     admin: &Admin,
     topology: &Topology,
     shared_status: &SharedStatus,

@@ -186,6 +186,7 @@ impl StreamThread {
         session: &mut Session,
         assigned: &[TopicPartition],
     ) -> Result<(), SessionError> {
+        self.check_routes(session)?;
         self.cross_session.lock().new_topics.on_assignment(Instant::now());
         let mut desired = self.tasks_of(session, assigned)?;
         self.close_tasks(session, |id, inputs| desired.get(&id).is_none_or(|now| now != inputs))?;
@@ -261,6 +262,11 @@ impl StreamThread {
     /// the only complete state. A rejected member has none to keep. Best effort if the cluster is
     /// unreachable.
     pub(super) fn close_consumer(&self, consumer: &Consumer, outcome: &Result<(), SessionError>) {
+        if let Err(SessionError::Rerouted(_)) = outcome {
+            // The next session has another name, and would wait for this member to time out.
+            let _ = self.context.wait(consumer.close_permanently());
+            return;
+        }
         let should_stay_in_group = match outcome {
             Ok(()) | Err(SessionError::Stopped | SessionError::Consume(ConsumeError::Group(_))) => {
                 false

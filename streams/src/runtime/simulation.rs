@@ -59,13 +59,13 @@ impl Worker {
         shared_status.set_guarantee(topology.initial_guarantee());
         let client = Client::with_security(ClientConfig::new(""), ClientSecurity::default());
         let inputs: Vec<_> = topology.input_topics(APP).iter().map(ToString::to_string).collect();
-        let thread = StreamThread {
+        let mut thread = StreamThread {
             context: WorkerContext {
                 runtime: Handle::current(),
                 admin: client.admin(),
                 client,
                 volume: Arc::new(stores),
-                registry_formats: RegistryFormats::of(&topology),
+                registry_formats: RegistryFormats::of(&topology, APP),
                 topology,
                 application_id: APP.into(),
                 shared_status: shared_status.clone(),

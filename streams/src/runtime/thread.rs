@@ -24,6 +24,7 @@ use super::process::{check_member, check_topics};
 use super::producer_init::PendingInit;
 use super::purge::Purge;
 use super::rebalance::Restoration;
+use super::rerouting::KeyChecks;
 use super::restoring::Standbys;
 use super::sender::Sender;
 use super::status::WorkerState;
@@ -79,6 +80,7 @@ pub(super) struct Session {
     pub globals: Globals,
     pub dead_letters: DeadLetters,
     pub purge: Purge,
+    pub keys: KeyChecks,
     pub watermarks: Watermarks,
     pub last_commit: Instant,
     pub guarantee_checked: Instant,
@@ -92,9 +94,11 @@ pub(super) struct Session {
 }
 
 impl StreamThread {
-    pub(super) fn run(&self) {
-        let _entered = self.context.runtime.enter();
-        let shared_status = &self.context.shared_status;
+    pub(super) fn run(&mut self) {
+        let runtime = self.context.runtime.clone();
+        let _entered = runtime.enter();
+        let shared_status = self.context.shared_status.clone();
+        let (declared, mut rerouted) = (self.context.topology.clone(), BTreeSet::new());
         let app = &self.context.application_id;
         tracing::info!(%app, guarantee = %shared_status.guarantee(), "the worker starts");
         let mut backoff = BACKOFF;
@@ -102,6 +106,11 @@ impl StreamThread {
             let started = Instant::now();
             match self.session() {
                 Ok(()) | Err(SessionError::Stopped) => break,
+                Err(SessionError::Rerouted(sources)) => {
+                    rerouted.extend(sources);
+                    self.set_topology(declared.with_rerouted(&rerouted));
+                    continue;
+                }
                 Err(error) if error.is_final() => {
                     self.leave_group();
                     self.fail(&error);
@@ -159,8 +168,11 @@ impl StreamThread {
         let WorkerContext { runtime, admin, topology, application_id, shared_status, stop, .. } =
             &self.context;
         shared_status.set_state(WorkerState::Created, Some("looking for the cluster".to_owned()));
-        let plan =
-            stop.run_until_cancelled(plan::prepare(admin, topology, application_id, shared_status));
+        let known = stop.run_until_cancelled(plan::wait_for_topics(admin, topology, shared_status));
+        let known = runtime.block_on(known).ok_or(SessionError::Stopped)??;
+        self.context.check_initial_keys(&known)?;
+        let plan = plan::prepare(admin, topology, application_id, shared_status, known);
+        let plan = stop.run_until_cancelled(plan);
         let plan = runtime.block_on(plan).ok_or(SessionError::Stopped)??;
         self.context.await_written_schemas()?;
         let globals = self.context.open_globals(&plan)?;
@@ -173,6 +185,7 @@ impl StreamThread {
             consumer,
             sender,
             watermarks: Watermarks::new(&self.context, &plan),
+            keys: KeyChecks::new(&self.context, &plan),
             plan,
             globals,
             tasks: Tasks::default(),
@@ -269,6 +282,7 @@ impl StreamThread {
                 Ok(records) if !session.tasks.is_empty() => {
                     check_topics(&session.consumer, &session.plan, &records)?;
                     let records = self.context.with_schemas(session, records)?;
+                    session.keys.observe(&records);
                     session.tasks.enqueue(records, &session.consumer);
                     Ok(Vec::new())
                 }
@@ -280,7 +294,9 @@ impl StreamThread {
         let records = self.records_or_error(session, polled)?;
         let records = self.context.with_schemas(session, records)?;
         let is_idle = records.is_empty();
+        session.keys.observe(&records);
         session.tasks.enqueue(records, &session.consumer);
+        self.handle_key_faults(session)?;
         session.standbys.check()?;
         self.start_restored(session)?;
         self.context.update_globals(&session.plan, &mut session.globals)?;

@@ -3,6 +3,7 @@
 use super::config::{StartError, WorkerConfig};
 use super::context::WorkerContext;
 use super::guarantee::NAME_SUFFIX;
+use super::rerouting::{Routes, existing_routes};
 use super::shared_status::SharedStatus;
 use super::status::{StandbyStatus, WorkerState, WorkerStatus};
 use super::steps::{QueryPort, TopologyReport};
@@ -14,7 +15,7 @@ use crate::platform::{Admin, Client, Handle, sleep};
 use crate::query::{Answer, LocalStores, Peers, Queries, Query, QueryError, QueryListener};
 use crate::topology::{Guarantee, RegistryFormats, check_name};
 use crate::{Datum, FjallStores, RecordCounts, StoreError};
-use client::{ClientConfig, ClientSecurity};
+use client::{ClientConfig, ClientError, ClientSecurity};
 use parking_lot::Mutex;
 use protocol::{Str, Uuid};
 use std::io::ErrorKind;
@@ -46,6 +47,7 @@ pub struct WorkerHandle {
     admin: Admin,
     application_id: String,
     inputs: Vec<String>,
+    possible_routes: Routes,
     eager: Arc<AtomicBool>,
     end_of_input: Arc<EndOfInput>,
     admin_addr: Option<SocketAddr>,
@@ -121,6 +123,7 @@ impl Worker {
         tokio::spawn(lag::watch(admin.clone(), shared_status.clone(), stop.clone()));
         let inputs: Vec<String> =
             topology.input_topics(&application_id).iter().map(ToString::to_string).collect();
+        let possible_routes = topology.reroutable_sources(&application_id);
         let instance_id = instance_id(&application_id, &process_id, &inputs);
         let queried = Arc::new(LocalStores::default());
         let queries = Arc::new(Queries::new(
@@ -145,7 +148,7 @@ impl Worker {
                     engine,
                     member_file: state_dir.join(MEMBER_FILE),
                 }),
-                registry_formats: RegistryFormats::of(&topology),
+                registry_formats: RegistryFormats::of(&topology, &application_id),
                 topology,
                 application_id: Str::copy(&application_id),
                 shared_status: shared_status.clone(),
@@ -168,6 +171,7 @@ impl Worker {
             admin,
             application_id,
             inputs,
+            possible_routes,
             eager,
             end_of_input,
             admin_addr,
@@ -181,7 +185,7 @@ impl Worker {
 
 /// Starts the thread. The receiver turns `false` once it has exited and closed the state.
 fn spawn(
-    thread: StreamThread,
+    mut thread: StreamThread,
     shared_status: SharedStatus,
 ) -> Result<watch::Receiver<bool>, StartError> {
     /// Signals thread exit, including on panic.
@@ -327,7 +331,7 @@ impl WorkerHandle {
                 sleep(Duration::from_millis(20)).await;
             }
             loop {
-                match lag::caught_up(&self.admin, &self.application_id, &self.inputs).await {
+                match self.await_committed_inputs().await {
                     Ok(()) => return,
                     // For example, missing topics or a restarting broker.
                     Err(error) => tracing::debug!(%error, "waiting to catch up"),
@@ -341,6 +345,20 @@ impl WorkerHandle {
         };
         self.eager.store(false, Ordering::Relaxed);
         outcome
+    }
+
+    /// Repeats the wait if more inputs turn out to be rerouted.
+    async fn await_committed_inputs(&self) -> Result<(), ClientError> {
+        let (mut inputs, mut candidates) = (self.inputs.clone(), self.possible_routes.clone());
+        loop {
+            lag::caught_up(&self.admin, &self.application_id, &inputs).await?;
+            let routes = existing_routes(self.admin.clone(), candidates.clone()).await?;
+            if routes.is_empty() {
+                return Ok(());
+            }
+            candidates.retain(|topic, _| !routes.contains_key(topic));
+            inputs.extend(routes.keys().map(ToString::to_string));
+        }
     }
 
     /// Commits, closes the state and waits for the worker to exit.

@@ -35,6 +35,8 @@ pub(crate) struct TaskStores {
     /// Maximum size of a row's key and value, so that it fits in the changelog.
     max_row_bytes: usize,
     pub variables: Variables,
+    /// The task's partition.
+    pub partition: i32,
     /// The global tables, if the task reads any.
     pub globals: Option<GlobalStores>,
     /// One per store.
@@ -63,6 +65,7 @@ impl TaskStores {
             max_cache_bytes: DEFAULT_CACHE_BYTES,
             max_row_bytes,
             variables,
+            partition: 0,
             globals: None,
         }
     }

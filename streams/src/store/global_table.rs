@@ -41,7 +41,9 @@ impl GlobalTable {
             read.as_ref().map_or(String::new(), |read| format!("{read} as {stored}"))
         };
         let (key, value) = &self.topic_formats;
-        format!("{};{}", describe(key, &self.formats.0), describe(value, &self.formats.1))
+        // Release 0.2 stored `7.0` and `7` as different keys.
+        let version = if self.formats.0.serde() == Serde::Json { "canonical " } else { "" };
+        format!("{version}{};{}", describe(key, &self.formats.0), describe(value, &self.formats.1))
     }
 
     pub(crate) fn uses_registry(&self) -> bool {
@@ -50,21 +52,12 @@ impl GlobalTable {
     }
 
     pub(crate) fn stored_key(&self, key: Option<&Bytes>) -> Result<Option<Bytes>, FormatError> {
-        convert(key, self.topic_formats.0.as_ref(), &self.formats.0)
+        let Some(format) = &self.topic_formats.0 else { return Ok(key.cloned()) };
+        self.formats.0.write_canonical_key(&format.read(key)?)
     }
 
     pub(crate) fn stored_value(&self, value: Option<&Bytes>) -> Result<Option<Bytes>, FormatError> {
-        convert(value, self.topic_formats.1.as_ref(), &self.formats.1)
-    }
-}
-
-fn convert(
-    bytes: Option<&Bytes>,
-    from: Option<&Format>,
-    to: &Format,
-) -> Result<Option<Bytes>, FormatError> {
-    match from {
-        Some(from) => to.write(&from.read(bytes)?),
-        None => Ok(bytes.cloned()),
+        let Some(format) = &self.topic_formats.1 else { return Ok(value.cloned()) };
+        self.formats.1.write(&format.read(value)?)
     }
 }

@@ -3,6 +3,7 @@
 use super::cache::Cache;
 use super::process::Lineage;
 use super::{change, origin};
+use crate::format::KeyEncoding;
 use crate::processor::{ResultBudget, StepFailure, Timers};
 use crate::raw_record::{Input, ORIGIN_HEADER, Output};
 use crate::record::{Origin, Record};
@@ -52,11 +53,16 @@ pub(super) struct TopicFormat {
     pub changes: bool,
     pub partitioner: Option<Partitioner>,
     pub custom_partitioner: Option<CustomPartitioner>,
+    /// Set if the sink copies a rerouted topic with such keys.
+    pub reroutes: Option<KeyEncoding>,
 }
 
 impl Effects<'_> {
     /// Writes a record that has reached the sink `name`.
     pub(super) fn write(&mut self, name: &Str, sink: &TopicFormat, record: &Record) {
+        if let Some(encoding) = sink.reroutes {
+            return self.write_rerouted(name, sink, record, encoding);
+        }
         match &sink.custom_partitioner {
             Some(partitioner) => self.write_partitioned(name, sink, record, partitioner),
             None => self.write_to(name, sink, record, None),
@@ -122,7 +128,10 @@ fn serialize(
     json: Option<&JsonText>,
     arena: &mut Arena,
 ) -> Result<Option<KeyAndValue>, FormatError> {
-    let key = arena.write(&sink.key, &record.key)?;
+    let key = match arena.write(&sink.key, &record.key) {
+        Err(_) if sink.internal => sink.key.write_key(&record.key)?,
+        key => key?,
+    };
     let value = if sink.changes {
         let Some(change) = change::write(&sink.value, &record.old, &record.value, arena)? else {
             return Ok(None);

@@ -90,11 +90,14 @@ impl Graph {
                 changes,
                 partitioner: details.partitioner,
                 custom_partitioner: details.custom_partitioner.clone(),
+                reroutes: details.keys.reroutes,
             };
             let kind = match &node.kind {
                 NodeKind::Source(source) => {
                     let format = format(&source.topic, source.changes);
+                    let declared = details.keys.rerouted_from.as_ref();
                     sources.push(Source {
+                        rerouted_from: declared.map(|topic| topic.full_name(application_id)),
                         node_index,
                         format,
                         timestamp: details.timestamp.clone(),

@@ -23,6 +23,7 @@ pub(crate) mod position;
 mod process;
 mod queues;
 mod records;
+mod reroute;
 mod restore;
 mod rewrite;
 mod source;

@@ -57,6 +57,11 @@ pub(crate) fn is_reset(committed: &CommittedOffset) -> bool {
     }
 }
 
+/// Like [`is_reset`], but also after a worker has continued from that offset.
+pub(crate) fn was_ever_reset(committed: &CommittedOffset) -> bool {
+    is_reset(committed) || Receipt::of(committed).is_some_and(|receipt| receipt.reset != 0)
+}
+
 /// A restored task's view of one input partition.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct InputState {

@@ -373,7 +373,7 @@ impl Task {
             Some(input) if input.topic == self.origin.topic => {
                 (self.origin.partition, self.origin.offset) = (input.partition, input.offset);
             }
-            input => self.origin = origin_of(input),
+            input => self.origin = self.graph.declared_origin(input),
         }
         let (emitted_before, mut failed) = (out.len(), Vec::new());
         let mut effects = Effects {

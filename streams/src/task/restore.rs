@@ -61,6 +61,7 @@ impl Restoring {
             .collect();
         let mut stores =
             TaskStores::new(topology.definitions_of(&part), engine, topology.max_record_bytes);
+        stores.partition = id.partition;
         let LocalMetadata { stores: found, is_partial } = match read_metas(&mut stores, &ids)? {
             Ok(found) => found,
             Err(reason) => {

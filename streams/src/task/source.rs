@@ -3,6 +3,7 @@
 use super::change::{self, ChangeError};
 use super::effects::{JsonText, TopicFormat};
 use super::process::origin_of;
+use super::reroute::POSITION_HEADER;
 use crate::json::LayoutReader;
 use crate::raw_record::{Input, ORIGIN_HEADER};
 use crate::record::Record;
@@ -24,6 +25,8 @@ pub(super) enum SourceError {
 }
 
 pub(super) struct Source {
+    /// The declared topic, if the source is rerouted.
+    pub rerouted_from: Option<Str>,
     pub node_index: usize,
     pub format: TopicFormat,
     pub timestamp: Option<TimestampExtractor>,
@@ -42,7 +45,8 @@ impl Source {
         record.key = format.key.read(input.key.as_ref()).map_err(SourceError::Key)?;
         (record.old, record.value) = self.read_value(input).map_err(SourceError::Value)?;
         let is_user_header = |(name, _): &&(Str, _)| {
-            !format.internal || (*name != ORIGIN_HEADER && *name != WATERMARK_HEADER)
+            !format.internal
+                || (*name != ORIGIN_HEADER && *name != WATERMARK_HEADER && *name != POSITION_HEADER)
         };
         if input.headers.iter().any(|header| is_user_header(&header)) {
             record.headers = input.headers.iter().filter(is_user_header).cloned().collect();

@@ -11,7 +11,7 @@ use crate::processor::pass_through;
 use crate::record::Record;
 use crate::{Datum, Format};
 
-fn parents(nodes: &[Node], child: NodeId) -> impl Iterator<Item = NodeId> {
+pub(super) fn parents(nodes: &[Node], child: NodeId) -> impl Iterator<Item = NodeId> {
     let earlier = nodes.iter().take(child.0).enumerate();
     earlier.filter(move |(_, node)| node.children.contains(&child)).map(|(i, _)| NodeId(i))
 }

@@ -51,6 +51,7 @@ pub(crate) struct NodeDetails {
     pub custom_partitioner: Option<CustomPartitioner>,
     /// Format of the partitioning key, if it differs from the upstream topic's key.
     pub partition_key: Option<Format>,
+    pub keys: super::key_groups::KeyDetails,
     /// Set if the node forwards a table that supports lookups.
     pub view: Option<TableView>,
     /// Whether the node materializes that table.
@@ -72,6 +73,7 @@ impl NodeDetails {
             partitioner: None,
             custom_partitioner: None,
             partition_key: None,
+            keys: Default::default(),
             view: None,
             delay_ms: 0,
             has_added_store: false,

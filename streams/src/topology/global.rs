@@ -5,7 +5,7 @@ use crate::Format;
 use crate::store::GlobalTable;
 use protocol::Str;
 
-#[derive(Debug, Default)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct Globals {
     pub tables: Vec<GlobalTable>,
     /// The nodes that look rows up, each with the index of its table.

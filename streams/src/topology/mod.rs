@@ -16,11 +16,13 @@ mod details;
 mod exact_numbers;
 mod global;
 mod internal;
+mod key_groups;
 mod node;
 mod operations;
 mod ordering;
 mod projection;
 pub(crate) mod queryable;
+mod reroute;
 mod schemas;
 mod settings;
 mod split;
@@ -34,6 +36,8 @@ pub use details::TimestampExtractor;
 pub(crate) use details::{ChoosePartitions, CustomPartitioner, NodeDetails, Partitioner};
 pub(crate) use global::GlobalRows;
 pub use internal::{InternalTopic, InternalTopicKind};
+pub use key_groups::UnknownInput;
+pub(crate) use key_groups::{KeyGroup, KeyedInput};
 pub use node::{Node, NodeId, NodeKind, Sink, Source, Topic};
 pub(crate) use projection::ValueUse;
 pub(crate) use queryable::Queryable;
@@ -52,7 +56,7 @@ pub(crate) const DEFAULT_MAX_RECORD_BYTES: usize = 1024 * 1024;
 pub(crate) const MAX_RECORD_BYTES: std::ops::RangeInclusive<usize> = 1024..=8 * 1024 * 1024;
 
 /// A checked topology, ready to run.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Topology {
     pub(crate) nodes: Vec<Node>,
     /// One per node.

@@ -10,7 +10,7 @@ use std::fmt;
 pub struct NodeId(pub(crate) usize);
 
 /// A step of the topology.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Node {
     /// Unique in the topology.
     pub name: String,
@@ -24,6 +24,7 @@ pub struct Node {
 }
 
 /// The role of a node.
+#[derive(Clone)]
 pub enum NodeKind {
     Source(Source),
     Processor(Supplier),

@@ -9,7 +9,7 @@ use protocol::{Str, TopicPartition};
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A repartition topic and the subtopologies that it connects.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct Link {
     pub topic: Topic,
     pub writer: usize,
@@ -56,8 +56,11 @@ impl Topology {
                 .iter()
                 .any(|id| self.details(*id).timestamp.is_some())
         };
+        // The updates of one rerouted key can come from several partitions.
+        let is_rerouted = |id: &NodeId| self.details(*id).keys.rerouted_from.is_some();
         !part.stores.is_empty()
             && (part.sources.len() > 1
+                || part.nodes.iter().any(is_rerouted)
                 || part.stores.iter().any(is_timed)
                 || self.upstream(index, Topic::is_repartition).into_iter().any(extracts_time))
     }

@@ -1,6 +1,6 @@
 //! The formats of a topology whose schemas are in a registry.
 
-use super::{NodeKind, Topic, Topology};
+use super::{NodeKind, Topology};
 use crate::{Fetch, Format, Purpose};
 use bytes::Bytes;
 use protocol::Str;
@@ -16,15 +16,13 @@ pub(crate) struct RegistryFormats {
 }
 
 impl RegistryFormats {
-    pub(crate) fn of(topology: &Topology) -> RegistryFormats {
+    pub(crate) fn of(topology: &Topology, application_id: &str) -> RegistryFormats {
         let mut all = RegistryFormats::default();
         for (node, details) in topology.nodes.iter().zip(&topology.details) {
             let (key, value) = (&details.key, &details.value);
             match &node.kind {
                 NodeKind::Source(source) => {
-                    if let Topic::External(topic) = &source.topic {
-                        all.add_read(topic, Some(key), Some(value));
-                    }
+                    all.add_read(&source.topic.full_name(application_id), Some(key), Some(value));
                 }
                 NodeKind::Sink(_) => {
                     all.written

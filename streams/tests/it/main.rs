@@ -21,6 +21,7 @@ mod rejected;
 mod released_api;
 mod removed_member;
 mod repartition;
+mod rerouting;
 mod reset;
 mod restoring;
 mod stale_state;

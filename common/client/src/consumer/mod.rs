@@ -449,6 +449,14 @@ impl Consumer {
         member.map_or(Str::EMPTY, |m| m.member_id())
     }
 
+    /// Like [`Consumer::close`], but also removes a static member from its group immediately.
+    pub async fn close_permanently(&self) {
+        if let Some(member) = &self.shared.state.lock().member {
+            member.end_static_membership();
+        }
+        self.close().await;
+    }
+
     /// Revokes the partitions, notifying the listener and auto-committing if enabled, then leaves
     /// the group.
     pub async fn close(&self) {

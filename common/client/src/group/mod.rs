@@ -357,8 +357,13 @@ impl GroupMember {
 
     /// Like [`GroupMember::leave`], but also removes a static member immediately.
     pub async fn leave_for_good(&self) {
-        self.shared.is_leaving_permanently.store(true, Ordering::Relaxed);
+        self.end_static_membership();
         self.leave().await;
+    }
+
+    /// Makes [`GroupMember::leave`] remove a static member too.
+    pub(crate) fn end_static_membership(&self) {
+        self.shared.is_leaving_permanently.store(true, Ordering::Relaxed);
     }
 
     /// Leaves the group and waits until the request completes or fails.

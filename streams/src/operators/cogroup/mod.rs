@@ -89,6 +89,7 @@ impl Members {
             types = graph.types_of(node);
             nodes.push(node);
         }
+        graph.require_copartitioning(&nodes);
         let node = graph.processor_of(name, &nodes, pass_through(), &[], types);
         graph.set_stored_view(node, name);
         graph.set_timing(node, graph.timing(&nodes));

@@ -2,7 +2,7 @@
 //! their keys (`tables`) or by a foreign key (`foreign_key`). `declared` has them in YAML, and
 //! `global` the join with a global table.
 //!
-//! Both sides must be co-partitioned: their topics need the same partition count and partitioner. A
+//! The topics of both sides need the same partition count, and `partitioning` checks their keys. A
 //! stream whose keys were changed is repartitioned first. The step's name prefixes all its stores
 //! and topics.
 

@@ -36,6 +36,7 @@ pub(super) fn add(
 ) -> NodeId {
     let (rows, view) = table.ensure_view(graph, &Side::Right.name(name));
     let mut parent = stream.partitioned(graph, name, table, joiner.kind);
+    graph.require_copartitioning(&[parent, rows]);
     if let Some(grace_ms) = grace_ms {
         parent = grace::add(graph, &format!("{name}-buffer"), parent, stream, grace_ms);
     }

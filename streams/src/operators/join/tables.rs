@@ -128,6 +128,7 @@ pub(super) fn add(
     let (left_node, left) = left.ensure_view(graph, &Side::Left.name(name));
     let (right_node, right) = right.ensure_view(graph, &Side::Right.name(name));
     let (tables, parents) = (Tables { left, right, joiner }, [left_node, right_node]);
+    graph.require_copartitioning(&parents);
     let stores: Vec<&str> = tables.stores().collect();
     let (mut timing, is_buffered) = (graph.timing(&parents), is_buffered(graph, parents));
     let is_deferred = is_buffered || graph.can_change_together(parents, &stores);

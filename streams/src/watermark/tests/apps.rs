@@ -1,5 +1,7 @@
 //! Generates a declared app, its input and, step by step, its batch result.
 
+use super::producers::{Encoding, Producer};
+use crate::Output;
 use fastrand::Rng;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,6 +23,8 @@ pub(super) struct App {
     pub scattered: BTreeMap<&'static str, i32>,
     /// Records and their topics, in timestamp order.
     pub input: Vec<(&'static str, Event)>,
+    key: Encoding,
+    value: Encoding,
     /// Whether records are produced while the app runs.
     pub is_live: bool,
     pub expected: Vec<Event>,
@@ -43,9 +47,11 @@ impl App {
         };
         let input = (0..120).map(record).collect();
         let topics = TOPICS.into_iter();
-        let sources =
-            TOPICS.map(|t| format!("- {{name: {t}, topic: {t}, key: long, value: long}}\n"));
-        let tables = "tables: [{name: empty, topic: empty, key: long, value: long}]";
+        let key = rng.choice(Encoding::KEYS).unwrap();
+        let value = rng.choice(Encoding::VALUES).unwrap();
+        let formats = format!("key: {}, value: {}", key.format(), value.format());
+        let sources = TOPICS.map(|t| format!("- {{name: {t}, topic: {t}, {formats}}}\n"));
+        let tables = format!("tables: [{{name: empty, topic: empty, {formats}}}]");
         let mut app = App {
             yaml: format!("{tables}\nsources:\n{}pipelines:\n", sources.concat()),
             partitions: rng.i32(1..=8),
@@ -53,6 +59,8 @@ impl App {
                 .filter_map(|t| if rng.bool() { Some((t, rng.i32(1..=8))) } else { None })
                 .collect(),
             input,
+            key,
+            value,
             is_live: rng.bool(),
             expected: Vec::new(),
             from: "main-flow".into(),
@@ -68,9 +76,33 @@ impl App {
         }
         app.expected = app.events("main");
         app.add_steps(rng);
+        app.steps.push(format!("map: {{key: {}, value: int(value)}}", key.int_of_key()));
         app.expected.sort_unstable();
         app.yaml += &pipeline("result", &app.from, &app.steps);
         app
+    }
+
+    /// Returns the input as random producers write it.
+    pub(super) fn records(&self, rng: &mut Rng) -> Vec<Output> {
+        let producers = BTreeMap::from(TOPICS.map(|topic| (topic, Producer::of_topic(topic, rng))));
+        let record = |&(topic, (timestamp_ms, key, value)): &(&'static str, Event)| {
+            let producer = rng.choice(&producers[topic]).unwrap();
+            let key = self.key.write(key, producer.spelling);
+            let partition = match self.scattered.get(topic) {
+                // The minimum of two draws leaves the last partitions mostly idle.
+                Some(&count) => rng.i32(0..count).min(rng.i32(0..count)),
+                None => producer.partition(&key, self.partitions, rng),
+            };
+            Output {
+                topic: topic.into(),
+                partition: Some(partition),
+                timestamp_ms,
+                key: Some(key),
+                value: Some(self.value.write(value, 0)),
+                headers: vec![],
+            }
+        };
+        self.input.iter().map(record).collect()
     }
 
     fn events(&self, topic: &str) -> Vec<Event> {
@@ -118,7 +150,8 @@ impl App {
     }
 
     fn rekey(&mut self) {
-        self.steps.push(format!("selectKey: {{key: value % {KEYS}}}"));
+        let key = self.key.key_of(&format!("value % {KEYS}"));
+        self.steps.push(format!(r#"selectKey: {{key: "{key}"}}"#));
         self.expected.iter_mut().for_each(|event| event.1 = event.2 % KEYS);
     }
 

@@ -3,11 +3,12 @@
 use super::apps::{App, Event};
 use crate::app::compile_app;
 use crate::operators::testing::spec;
+use crate::partitioning::{Decision, KeyCheck, Sample};
 use crate::task::{InputQueues, Restoring, TaskParts, store_specs};
-use crate::topology::TaskId;
+use crate::topology::{NodeId, TaskId};
 use crate::watermark::{Monitor, Offsets};
 use crate::{Input, MemoryStores, Output, StateEngine, Task, Topology};
-use bytes::{Buf, Bytes};
+use bytes::Buf;
 use fastrand::Rng;
 use protocol::{Str, TopicPartition, Uuid};
 use std::collections::{BTreeMap, BTreeSet};
@@ -32,18 +33,49 @@ pub(super) struct Cluster<'a> {
     rng: Rng,
     topology: Topology,
     partitions: BTreeMap<Str, i32>,
+    input: Vec<Output>,
+    rerouted: BTreeSet<NodeId>,
+    checks: Vec<KeyCheck>,
     disk: MemoryStores,
     logs: BTreeMap<TopicPartition, Vec<Input>>,
     committed: BTreeMap<TopicPartition, i64>,
 }
 
 impl<'a> Cluster<'a> {
-    pub(super) fn new(app: &'a App, rng: Rng) -> Cluster<'a> {
-        let topology = compile_app(&spec(&app.yaml)).expect(&app.yaml);
+    pub(super) fn new(app: &'a App, mut rng: Rng) -> Cluster<'a> {
+        let input = app.records(&mut rng);
+        Cluster::with_rerouted(app, rng, input, BTreeSet::new())
+    }
+
+    fn with_rerouted(
+        app: &'a App,
+        rng: Rng,
+        input: Vec<Output>,
+        rerouted: BTreeSet<NodeId>,
+    ) -> Cluster<'a> {
+        let topology = compile_app(&spec(&app.yaml)).expect(&app.yaml).with_rerouted(&rerouted);
         let count = |topic: &str| app.scattered.get(topic).copied().unwrap_or(app.partitions);
         let partitions = topology.input_topics(APP).iter().map(|t| (t.clone(), count(t))).collect();
         let (logs, committed) = Default::default();
-        Cluster { app, rng, topology, partitions, disk: MemoryStores::new(), logs, committed }
+        let checks = topology.key_groups(APP, &partitions).into_iter().map(KeyCheck::new).collect();
+        let disk = MemoryStores::new();
+        Cluster { app, rng, topology, partitions, input, rerouted, checks, disk, logs, committed }
+    }
+
+    /// Decides like a worker whose sample has the whole input, at its start or after a fault.
+    fn sources_to_reroute(&mut self, is_starting: bool) -> Option<BTreeSet<NodeId>> {
+        self.checks.iter_mut().find_map(|check| {
+            let fault = check.take_fault();
+            let mut sample =
+                (is_starting || fault.is_some()).then(|| Sample::new(&check.group, fault))?;
+            for (index, input) in check.group.inputs.iter().enumerate() {
+                for record in self.input.iter().filter(|record| record.topic == input.topic) {
+                    sample.add(index, record.partition?, record.key.as_ref()?, false);
+                }
+            }
+            let Decision::Reroute(sources) = sample.decide() else { return None };
+            Some(sources)
+        })
     }
 
     pub(super) fn run(mut self) -> Result<Vec<Event>, &'static str> {
@@ -53,12 +85,16 @@ impl<'a> Cluster<'a> {
             tasks.extend(numbers.map(|partition| self.start(TaskId { subtopology, partition })));
         }
         let mut monitor = Monitor::new(&self.topology, APP, &self.partitions);
-        let mut input = self.app.input.iter();
+        let mut input = self.input.clone().into_iter();
         for round in 0..MAX_ROUNDS {
             let burst = if self.rng.u8(..12) == 0 { self.rng.usize(..30) } else { 0 };
             let count = if self.app.is_live { burst } else { usize::MAX };
-            input.by_ref().take(count).for_each(|(topic, event)| self.produce(topic, *event));
+            input.by_ref().take(count).for_each(|record| self.append(record));
             for running in &mut tasks {
+                if let Some(sources) = self.sources_to_reroute(round == 0) {
+                    let rerouted = &self.rerouted | &sources;
+                    return Cluster::with_rerouted(self.app, self.rng, self.input, rerouted).run();
+                }
                 if self.rng.u32(..running.slowness) == 0 {
                     self.step(running);
                 }
@@ -155,25 +191,11 @@ impl<'a> Cluster<'a> {
         }
     }
 
-    fn produce(&mut self, topic: &'static str, (timestamp_ms, key, value): Event) {
-        let [key, value] = [key, value].map(|n| Some(Bytes::copy_from_slice(&n.to_be_bytes())));
-        // The minimum of two draws leaves the last partitions mostly idle.
-        let scatter = |count: &i32| self.rng.i32(0..*count).min(self.rng.i32(0..*count));
-        let partition = self.app.scattered.get(topic).map(scatter);
-        self.append(Output {
-            topic: topic.into(),
-            partition,
-            timestamp_ms,
-            key,
-            value,
-            headers: vec![],
-        });
-    }
-
     fn append(&mut self, Output { topic, partition, timestamp_ms, key, value, headers }: Output) {
         let count = self.partitions.get(&topic).copied().unwrap_or(1);
         let partition =
             partition.unwrap_or_else(|| client::partition_for_key(key.as_ref().unwrap(), count));
+        self.checks.iter_mut().for_each(|check| check.observe(&topic, partition, &key));
         let log = self.logs.entry(TopicPartition::new(topic.clone(), partition)).or_default();
         log.push(Input {
             topic,

@@ -1,8 +1,10 @@
-//! Random apps on ordered input must equal a batch evaluation, at any speed and parallelism.
+//! Random apps on ordered input must equal a batch evaluation, at any speed and parallelism,
+//! and with any formats, key spellings and partitioners.
 
 mod apps;
 mod cluster;
 mod lanes;
+mod producers;
 
 use apps::App;
 use cluster::Cluster;

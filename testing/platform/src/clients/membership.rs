@@ -212,6 +212,13 @@ impl Consumer {
         }
     }
 
+    pub async fn close_permanently(&self) {
+        self.close_without_leaving().await;
+        if !is_offline() {
+            cluster(|cluster| cluster.group.remove(&self.0.lock().membership.name));
+        }
+    }
+
     pub async fn close(&self) {
         self.close_without_leaving().await;
         let member = &self.0.lock().membership;

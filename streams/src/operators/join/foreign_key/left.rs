@@ -1,10 +1,11 @@
 //! The tasks of the left table: they subscribe each row to its foreign key, and join the responses.
 
 use super::messages::{Instruction, Response, RightRow, Subscriber, Subscription, hash};
+use crate::format::KeyEncoding;
 use crate::operators::join::{Joiner, Kind};
 use crate::processor::{Context, Lookup, ProcessError, TableView, ValueFn, with_value};
 use crate::record::Record;
-use crate::{Format, Value};
+use crate::{Format, Serde, Value};
 use bytes::Bytes;
 
 /// Store indexes.
@@ -41,7 +42,7 @@ impl Left {
                 return Ok(None);
             }
             let key = (self.foreign_key)(&with_value(&change, value), context.origin())?;
-            Ok(self.right_key.write(&key)?)
+            Ok(self.right_key.write_key(&key)?)
         };
         // A foreign key that fails to compute is treated as absent. The old row's error was already
         // reported.
@@ -51,11 +52,13 @@ impl Left {
             context.drop_record();
         }
         let new = new.flatten();
+        // Two spellings of one key take different routes, so an unsubscription could arrive last.
+        let old = if self.is_respelled(old.as_ref(), new.as_ref()) { new.clone() } else { old };
         // This change invalidates any in-flight response that would delete the result.
         let needs_response = self.joiner.kind == Kind::Left
             || (old.is_none() && new.is_none() && context.get(RESULT, &change.key)?.is_some());
         let subscriber = Subscriber {
-            partition: context.origin().partition,
+            partition: context.stores.partition,
             hash: hash(&self.value, &change.value)?,
         };
         for (key, instruction) in instructions(old, new, needs_response) {
@@ -65,6 +68,14 @@ impl Left {
             context.forward(Record { key, value, old: Value::Null, ..change.clone() });
         }
         Ok(())
+    }
+
+    fn is_respelled(&self, old: Option<&Bytes>, new: Option<&Bytes>) -> bool {
+        let json = KeyEncoding::Json;
+        self.right_key.serde() == Serde::Json
+            && old
+                .zip(new)
+                .is_some_and(|(old, new)| old != new && json.canonical(old) == json.canonical(new))
     }
 
     /// Forwards the result of a response. Skips it if the left row has changed since it subscribed,

@@ -44,6 +44,7 @@ pub(super) fn add(
     let result = StoreDefinition::key_value(name, left.key.clone(), joiner.result.clone());
     let types = joiner.types(left);
     let (parent, view) = left.retained(graph, &Side::Left.name(name));
+    graph.require_copartitioning(&[parent]);
     graph.add_store(result);
     let stores: Vec<&str> = [name].into_iter().chain(view.stores()).collect();
     let ((key, value), (right_key, right_value)) =
@@ -71,6 +72,7 @@ pub(super) fn add(
     let node = graph.processor(name, node, table_store(), &[name], types);
     graph.set_stored_view(node, name);
     graph.set_partition_key(node, left.topic_key(graph));
+    graph.inherit_keys(node, parent);
     node
 }
 
@@ -95,6 +97,8 @@ fn respond(graph: &mut GraphBuilder, name: &str, subscriptions: NodeId, right: &
     graph.add_store(StoreDefinition::key_value(&store, Serde::Bytes, Serde::Bytes));
     let stores: Vec<&str> = [store.as_str()].into_iter().chain(view.stores()).collect();
     let (key, value) = (right.topic_key(graph), right.value.clone());
+    graph.set_opaque_key_format(subscriptions, key.clone());
+    graph.require_copartitioning(&[subscriptions, changes]);
     let receiver = Arc::new(Right { table: view.clone(), key, value });
     let notifier = receiver.clone();
     let receive = supply(move |context, record| receiver.on_subscription(context, record));

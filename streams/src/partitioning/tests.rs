@@ -1,0 +1,157 @@
+use super::sample::CONCLUSIVE_KEYS;
+use super::*;
+use crate::app::compile_app;
+use crate::operators::testing::{assert_passes, pipe, spec, written};
+use crate::topology::KeyGroup;
+use crate::{TestDriver, Topology};
+use bytes::Bytes;
+
+const JOIN: &str = "{name: j, join: {with: rows, value: right}}";
+const REKEYED_JOIN: &str =
+    "{name: k, selectKey: {key: key}}, {name: j, join: {with: rows, value: right}}";
+const COUNT: &str = "{name: g, groupByKey: {}}, {name: c, count: {}}";
+const PARTITIONS: i32 = 3;
+/// Indexes into [`PARTITIONERS`].
+const JAVA: usize = 0;
+const LIBRDKAFKA: usize = 1;
+
+/// `fields` apply to all inputs.
+fn app(fields: &str, steps: &str) -> Topology {
+    compile_app(&spec(&format!(
+        "
+sources: [{{name: in, topic: in, {fields}}}, {{name: more, topic: more, {fields}}}]
+tables: [{{name: rows, topic: rows, {fields}}}]
+pipelines: [{{name: p, from: in, steps: [{steps}], to: {{topic: out}}}}]"
+    )))
+    .unwrap()
+}
+
+fn groups(topology: &Topology) -> Vec<KeyGroup> {
+    let topics = topology.input_topics("app").into_iter();
+    topology.key_groups("app", &topics.map(|topic| (topic, PARTITIONS)).collect())
+}
+
+fn keys(partitioner: usize, count: usize) -> impl Iterator<Item = (i32, Bytes)> {
+    let keys = (0..count).map(|number| Bytes::from(number.to_string()));
+    keys.map(move |key| (PARTITIONERS[partitioner](&key, PARTITIONS), key))
+}
+
+#[test]
+fn example_in_the_manual_passes() {
+    let page = include_str!("../../../docs/concepts/streams-keys.md");
+    assert_passes(page.split("```").find_map(|block| block.strip_prefix("yaml")).unwrap());
+}
+
+#[test]
+fn groups_the_sources_whose_keys_meet() {
+    let merge = "{name: m, merge: {with: [more]}}";
+    let by_foreign_key =
+        "{name: t, toTable: {}}, {name: f, join: {with: rows, foreignKey: value, value: right}}";
+    let cogroup = "{name: g, groupByKey: {}}, \
+                   {name: c, cogroup: {init: '0', add: agg, with: [{from: more, add: agg}]}}";
+    for (fields, steps, expected) in [
+        ("", merge, ""),
+        ("", COUNT, "in"),
+        ("", &format!("{merge}, {COUNT}"), "in more"),
+        ("", cogroup, "in more"),
+        ("", "{name: j, join: {with: more, within: 1s, value: right}}", "in more"),
+        ("", JOIN, "in rows"),
+        ("", REKEYED_JOIN, "rows"),
+        ("", by_foreign_key, "in; rows"),
+        ("", &format!("{by_foreign_key}, {JOIN}"), "in rows"),
+        ("key: json", REKEYED_JOIN, "rows app-j-repartition"),
+        ("key: json", "{name: g, groupBy: {key: key}}, {name: c, count: {}}", ""),
+        ("repartition: false", JOIN, ""),
+        ("repartition: true", merge, "rows"),
+    ] {
+        let topics = |group: &KeyGroup| {
+            Vec::from_iter(group.inputs.iter().map(|input| input.topic.as_str())).join(" ")
+        };
+        let found = Vec::from_iter(groups(&app(fields, steps)).iter().map(topics));
+        assert_eq!(found.join("; "), expected, "{steps}");
+    }
+}
+
+#[test]
+fn single_input_may_use_any_one_partitioner() {
+    for (steps, partitioners, faults) in [
+        (JOIN, [JAVA, JAVA], 0),
+        (JOIN, [LIBRDKAFKA, LIBRDKAFKA], 1),
+        (COUNT, [LIBRDKAFKA, LIBRDKAFKA], 0),
+        (COUNT, [LIBRDKAFKA, JAVA], 1),
+    ] {
+        let mut check = KeyCheck::new(groups(&app("", steps)).remove(0));
+        let keys = partitioners.into_iter().flat_map(|partitioner| keys(partitioner, 20));
+        let found = keys.filter_map(|(partition, key)| {
+            check.observe("in", partition, [&key]);
+            check.take_fault()
+        });
+        assert_eq!(found.count(), faults, "{steps} {partitioners:?}");
+    }
+}
+
+#[test]
+fn reroutes_only_if_existing_rows_are_in_their_expected_partitions() {
+    let forced = "repartition: true";
+    for (fields, steps, (partitioner, processed), is_partial, expected) in [
+        ("", JOIN, (JAVA, 0), false, "Reroute"),
+        ("", JOIN, (JAVA, 5), false, "Reroute"),
+        ("", JOIN, (JAVA, CONCLUSIVE_KEYS), true, "Reroute"),
+        ("", JOIN, (JAVA, 5), true, "Warn"),
+        (forced, JOIN, (JAVA, 5), true, "Reroute"),
+        ("", JOIN, (LIBRDKAFKA, 20), false, "Warn"),
+        (forced, JOIN, (LIBRDKAFKA, 20), false, "Stop"),
+        ("", REKEYED_JOIN, (LIBRDKAFKA, 20), false, "Stop"),
+        ("", COUNT, (JAVA, 0), false, "Continue"),
+        ("", COUNT, (JAVA, 20), false, "Reroute"),
+        ("key: json", COUNT, (LIBRDKAFKA, 20), false, "Continue"),
+    ] {
+        let group = groups(&app(fields, steps)).remove(0);
+        let mut sample = Sample::new(&group, None);
+        keys(partitioner, processed).for_each(|(at, key)| sample.add(0, at, &key, true));
+        keys(LIBRDKAFKA, 20).for_each(|(at, key)| sample.add(0, at, &key, false));
+        if is_partial {
+            sample.mark_partial(0);
+        }
+        let decision = format!("{:?}", sample.decide());
+        assert!(decision.starts_with(expected), "{fields} {steps} {processed}: {decision}");
+    }
+}
+
+#[test]
+fn rerouting_keeps_tasks_and_hides_the_new_topic_from_expressions() {
+    let describe = "{name: d, mapValues: {value: topic + string(offset) + string(size(headers))}}";
+    let declared = app("", &format!("{JOIN}, {describe}"));
+    let rerouted = declared.with_all_rerouted();
+    for (old, new) in declared.subtopologies().iter().zip(rerouted.subtopologies()) {
+        assert_eq!((&old.nodes, &old.stores), (&new.nodes, &new.stores));
+    }
+    assert!(groups(&rerouted).is_empty() && rerouted.reroutable_sources("app").is_empty());
+    let mut driver = TestDriver::new(rerouted).unwrap();
+    pipe(&mut driver, &["rows:k=r@1", "-=a@2", "k=b@3", "rows:k=-@4", "k=c@5"]);
+    assert_eq!(written(&driver, "out"), ["k=in10@3"]);
+}
+
+#[test]
+fn joins_match_numbers_by_value() {
+    let lookup = "{name: j, join: {with: rows, foreignKey: key, value: right}}";
+    let by_foreign_key = format!("{{name: t, toTable: {{}}}}, {lookup}");
+    for (table, row, steps) in [
+        ("key: json", "7e0", JOIN),
+        ("key: json", "7", REKEYED_JOIN),
+        ("key: json", "7", &by_foreign_key),
+        ("key: json, global: true", "7.00", lookup),
+        ("key: short", "\0\x07", REKEYED_JOIN),
+        ("key: short, global: true", "\0\x07", lookup),
+    ] {
+        let app = spec(&format!(
+            "
+sources: [{{name: in, topic: in, key: json}}]
+tables: [{{name: rows, topic: rows, {table}}}]
+pipelines: [{{name: p, from: in, steps: [{steps}], to: {{topic: out}}}}]"
+        ));
+        let mut driver = TestDriver::new(compile_app(&app).unwrap()).unwrap();
+        pipe(&mut driver, &[&format!("rows:{row}=r@1"), "7=a@2", "7.0=b@3"]);
+        assert_eq!(written(&driver, "out").len(), 2, "{table} {steps}");
+    }
+}

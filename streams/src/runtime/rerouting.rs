@@ -1,0 +1,244 @@
+//! Connects [`crate::partitioning`] to the cluster: executes its decisions, and follows those of
+//! other workers. Either ends the session with [`SessionError::Rerouted`].
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use client::{ClientError, ConsumerRecord};
+use protocol::{ErrorCode, Str};
+
+use super::context::WorkerContext;
+use super::error::SessionError;
+use super::internal_topics;
+use super::plan::{KnownTopics, Plan};
+use super::polled::is_same_partition;
+use super::thread::{Session, StreamThread};
+use super::worker::instance_id;
+use crate::partitioning::{Decision, KeyCheck, Sample};
+use crate::platform::{Admin, Instant, JoinHandle};
+use crate::task::store_specs;
+use crate::topology::{Guarantee, KeyGroup, NodeId, RegistryFormats, TaskId, Topology};
+
+/// Interval between lookups of topics that other workers have created. A streams group accepts the
+/// new topology only after all members have left, and does not notify them.
+const LOOKUP_INTERVAL: Duration = Duration::from_secs(1);
+
+/// Sources, by the topic through which they are rerouted.
+pub(super) type Routes = BTreeMap<Str, NodeId>;
+
+/// Returns the `candidates` whose topics exist.
+pub(super) async fn existing_routes(
+    admin: Admin,
+    mut candidates: Routes,
+) -> Result<Routes, ClientError> {
+    // An app whose ACLs list its topics may lack access, and then has not created the topic.
+    const ABSENT: [ErrorCode; 2] =
+        [ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, ErrorCode::TOPIC_AUTHORIZATION_FAILED];
+    if candidates.is_empty() {
+        return Ok(candidates);
+    }
+    let names: Vec<String> = candidates.keys().map(ToString::to_string).collect();
+    for topic in admin.describe_topics(&names).await? {
+        match topic.error {
+            Some(error) if ABSENT.contains(&error.code) => _ = candidates.remove(&*topic.name),
+            Some(error) => return Err(ClientError::Api(error)),
+            None => {}
+        }
+    }
+    Ok(candidates)
+}
+
+fn follow(routes: Routes) -> Result<(), SessionError> {
+    if routes.is_empty() {
+        Ok(())
+    } else {
+        Err(SessionError::Rerouted(routes.into_values().collect()))
+    }
+}
+
+/// A session's checks of its input keys.
+#[derive(Debug)]
+pub(super) struct KeyChecks {
+    checks: Vec<KeyCheck>,
+    lookup: Option<JoinHandle<Result<Routes, ClientError>>>,
+    looked_up: Instant,
+}
+
+impl KeyChecks {
+    pub(super) fn new(context: &WorkerContext, plan: &Plan) -> KeyChecks {
+        let groups = context.topology.key_groups(&context.application_id, &plan.inputs);
+        let checks = groups.into_iter().map(KeyCheck::new).collect();
+        KeyChecks { checks, lookup: None, looked_up: Instant::now() }
+    }
+
+    /// [`StreamThread::handle_key_faults`] must follow before the records are processed.
+    pub(super) fn observe(&mut self, records: &[ConsumerRecord]) {
+        for check in &mut self.checks {
+            for chunk in records.chunk_by(is_same_partition) {
+                let keys = chunk.iter().filter_map(|record| record.key.as_ref());
+                check.observe(&chunk[0].topic, chunk[0].partition, keys);
+            }
+        }
+    }
+
+    /// Looks for new routes in the background. A failed lookup is repeated after the interval.
+    fn poll_routes(&mut self, context: &WorkerContext) -> Result<(), SessionError> {
+        if let Some(lookup) = self.lookup.take_if(|lookup| lookup.is_finished())
+            && let Ok(Ok(routes)) = context.wait(lookup)?
+        {
+            return follow(routes);
+        }
+        if self.lookup.is_none() && self.looked_up.elapsed() >= LOOKUP_INTERVAL {
+            let lookup = existing_routes(context.admin.clone(), context.possible_routes());
+            self.lookup = Some(context.runtime.spawn(lookup));
+            self.looked_up = Instant::now();
+        }
+        Ok(())
+    }
+}
+
+impl WorkerContext {
+    fn possible_routes(&self) -> Routes {
+        self.topology.reroutable_sources(&self.application_id)
+    }
+
+    fn follow_existing_routes(&self) -> Result<(), SessionError> {
+        follow(self.wait(existing_routes(self.admin.clone(), self.possible_routes()))??)
+    }
+
+    /// Checks the inputs of new and edited subtopologies, before their internal topics are created.
+    pub(super) fn check_initial_keys(&self, user_topics: &KnownTopics) -> Result<(), SessionError> {
+        self.follow_existing_routes()?;
+        let (topology, app) = (&self.topology, &self.application_id);
+        let groups = |known: &KnownTopics| {
+            let counts = known.iter().map(|(name, (_, count))| (name.clone(), *count));
+            topology.key_groups(app, &counts.collect())
+        };
+        if groups(user_topics).is_empty() {
+            return Ok(());
+        }
+        let mut known = user_topics.clone();
+        self.wait(internal_topics::describe_internal(&self.admin, topology, app, &mut known))??;
+        internal_topics::check(topology, app, &known)?;
+        for mut group in groups(&known) {
+            group.inputs.retain(|input| known.contains_key(&input.topic));
+            let stores = store_specs(topology, group.subtopology);
+            let changelogs = || stores.iter().map(|store| store.changelog(app));
+            let sources = topology.subtopologies()[group.subtopology].sources.iter();
+            let mut topics = sources.map(|topic| topic.full_name(app)).chain(changelogs());
+            let is_changed = topics.any(|topic| !known.contains_key(&topic));
+            if !group.inputs.is_empty() && (is_changed || group.is_forced) {
+                let has_state = changelogs().any(|topic| known.contains_key(&topic));
+                let mut sample = Sample::new(&group, None);
+                self.read_sample(&group, has_state.then(BTreeMap::new).as_ref(), &mut sample)?;
+                self.execute(&group, sample.decide())?;
+            }
+        }
+        Ok(())
+    }
+
+    fn check_polled_keys(&self, session: &mut Session) -> Result<(), SessionError> {
+        for check in &mut session.keys.checks {
+            let Some(fault) = check.take_fault() else { continue };
+            let group = &check.group;
+            // Producers move keys when a topic grows, which the next session reports.
+            let input = &group.inputs[fault.0];
+            let described = self.wait(self.admin.describe_topics(&[input.topic.to_string()]))??;
+            if described.iter().flat_map(|t| &t.partitions).any(|p| p.id >= input.partitions) {
+                let task = TaskId { subtopology: group.subtopology, partition: input.partitions };
+                return Err(SessionError::PartitionsChanged(task));
+            }
+            let mut sample = Sample::new(group, Some(fault));
+            self.read_sample(group, Some(&session.processed), &mut sample)?;
+            self.execute(group, sample.decide())?;
+        }
+        session.keys.poll_routes(self)
+    }
+
+    fn execute(&self, group: &KeyGroup, decision: Decision) -> Result<(), SessionError> {
+        // The sample is misleading if another worker has rerouted the input meanwhile.
+        self.follow_existing_routes()?;
+        match decision {
+            Decision::Continue => Ok(()),
+            Decision::Warn(problem) => {
+                tracing::warn!(app = %self.application_id, "{problem}");
+                self.shared_status.set_notice(problem.to_string());
+                Ok(())
+            }
+            Decision::Stop(problem) => Err(problem.into()),
+            Decision::Reroute(sources) => {
+                self.create_routes(group, &sources)?;
+                Err(SessionError::Rerouted(sources))
+            }
+        }
+    }
+
+    fn create_routes(
+        &self,
+        group: &KeyGroup,
+        sources: &BTreeSet<NodeId>,
+    ) -> Result<(), SessionError> {
+        let mut topics = BTreeMap::new();
+        for (through, source) in self.possible_routes() {
+            let input = group.inputs.iter().find(|input| input.source == source);
+            let Some(input) = input.filter(|_| sources.contains(&source)) else { continue };
+            tracing::info!(app = %self.application_id, topic = %input.topic, %through,
+                "repartitioning an input, so that results do not depend on its producers' \
+                 partitioner or key encoding");
+            topics.insert(through, input.partitions);
+        }
+        Ok(self.wait(internal_topics::create_repartition(
+            &self.admin,
+            &self.topology,
+            topics,
+        ))??)
+    }
+}
+
+impl StreamThread {
+    /// Acts on the faults in the polled records, which must be in the queues.
+    pub(super) fn handle_key_faults(&self, session: &mut Session) -> Result<(), SessionError> {
+        if session.keys.checks.is_empty() {
+            return Ok(());
+        }
+        let checked = self.context.check_polled_keys(session);
+        self.commit_if_rerouted(session, checked)
+    }
+
+    /// Prevents two workers from running one task with different inputs. Call on each assignment.
+    pub(super) fn check_routes(&self, session: &mut Session) -> Result<(), SessionError> {
+        if session.keys.checks.is_empty() {
+            return Ok(());
+        }
+        self.commit_if_rerouted(session, self.context.follow_existing_routes())
+    }
+
+    /// A transaction is left to abort, because its results may have missed a misplaced record.
+    /// Other output cannot be withdrawn, and would not be recognized if it were sent again.
+    fn commit_if_rerouted(
+        &self,
+        session: &mut Session,
+        checked: Result<(), SessionError>,
+    ) -> Result<(), SessionError> {
+        if matches!(checked, Err(SessionError::Rerouted(_)))
+            && session.sender.guarantee() == Guarantee::AtLeastOnce
+        {
+            self.commit(session)?;
+        }
+        checked
+    }
+
+    /// Replaces the topology between two sessions.
+    pub(super) fn set_topology(&mut self, topology: Topology) {
+        self.leave_group();
+        let context = &mut self.context;
+        let app = &context.application_id;
+        let inputs: Vec<_> = topology.input_topics(app).iter().map(ToString::to_string).collect();
+        self.instance_id = instance_id(app, &self.process_id, &inputs);
+        self.cross_session.get_mut().fallback_instance_id = None;
+        context.shared_status.remove_tasks();
+        context.registry_formats = RegistryFormats::of(&topology, app);
+        context.topology = Arc::new(topology);
+    }
+}

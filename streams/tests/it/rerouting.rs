@@ -1,0 +1,178 @@
+//! Inputs whose producers partition or encode keys in another way.
+
+use crate::support::{Cluster, wait_for};
+use bytes::Bytes;
+use client::{ProducerRecord, partition_for_key};
+use std::ops::Range;
+use std::sync::Arc;
+use streams::query::Query;
+use streams::{Reset, Topology, WorkerState};
+
+const PARTITIONS: i32 = 3;
+const ROUTE: &str = "app-users.input.keys-repartition";
+const REKEY: &str = "{name: k, selectKey: {key: key}},";
+
+fn compile(yaml: &str) -> Arc<Topology> {
+    let spec = serde_json::from_value(serde_saphyr::from_str(yaml).unwrap()).unwrap();
+    Arc::new(streams::app::compile_app(&spec).unwrap())
+}
+
+/// Counts the clicks of known users.
+fn app(table_fields: &str, first_step: &str, processing: &str) -> Arc<Topology> {
+    compile(&format!(
+        "
+sources: [{{name: clicks, topic: clicks}}]
+tables: [{{name: users, topic: users, {table_fields}}}]
+processing: {{{processing}}}
+pipelines:
+- name: p
+  from: clicks
+  steps: [{first_step} {{name: j, join: {{with: users, value: right}}}},
+    {{name: g, groupByKey: {{}}}}, {{name: c, count: {{}}}}]
+  to: {{topic: out}}"
+    ))
+}
+
+async fn start() -> Cluster {
+    let cluster = Cluster::start().await;
+    cluster.create(&[("users", PARTITIONS), ("clicks", PARTITIONS), ("out", 1)]).await;
+    cluster
+}
+
+/// Writes each key `shift` partitions after its default one.
+async fn produce(cluster: &Cluster, topic: &'static str, keys: Range<i32>, shift: i32) {
+    let record = |key: i32| {
+        let key = Bytes::from(key.to_string());
+        let partition = Some((partition_for_key(&key, PARTITIONS) + shift) % PARTITIONS);
+        ProducerRecord { key: Some(key), partition, ..ProducerRecord::new(topic, "v") }
+    };
+    cluster.produce(keys.map(record).collect()).await;
+}
+
+async fn counts(cluster: &Cluster) -> Vec<i64> {
+    cluster.latest("out").await.0.into_values().collect()
+}
+
+/// Processes all input on a worker without local state, and returns its status message.
+async fn run(cluster: &Cluster, topology: &Arc<Topology>) -> Option<String> {
+    let dir = tempfile::tempdir().unwrap();
+    let worker = cluster.worker("app", topology, dir.path()).await;
+    worker.caught_up().await.unwrap();
+    let message = worker.status().message;
+    worker.shutdown().await;
+    message
+}
+
+async fn is_rerouted(cluster: &Cluster) -> bool {
+    cluster.admin.list_topics().await.unwrap().iter().any(|topic| topic.name == ROUTE)
+}
+
+async fn running_workers_reroute_and_keep_their_state(processing: &str) {
+    let (cluster, topology) = (start().await, app("", "", processing));
+    let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let first = cluster.worker("app", &topology, dirs[0].path()).await;
+    let second = cluster.worker("app", &topology, dirs[1].path()).await;
+    for worker in [&first, &second] {
+        wait_for(worker, |status| !status.tasks.is_empty()).await;
+    }
+    // Only one worker reads the misplaced row.
+    for (users, shift) in [(0..5, 0), (5..6, 1)] {
+        produce(&cluster, "users", users.clone(), shift).await;
+        first.caught_up().await.unwrap();
+        produce(&cluster, "clicks", 0..users.end, 0).await;
+        first.caught_up().await.unwrap();
+        assert_eq!(is_rerouted(&cluster).await, shift > 0);
+    }
+    assert_eq!(counts(&cluster).await, [2, 2, 2, 2, 2, 1]);
+    first.shutdown().await;
+    second.shutdown().await;
+    cluster.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn classic_group_reroutes_while_running() {
+    running_workers_reroute_and_keep_their_state("").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn streams_group_reroutes_while_running_without_transactions() {
+    running_workers_reroute_and_keep_their_state(
+        "groupProtocol: streams, guarantee: at_least_once",
+    )
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn rerouting_outlasts_local_state_until_a_reset() {
+    let (cluster, topology) = (start().await, app("query: true", "", "groupProtocol: streams"));
+    produce(&cluster, "users", 0..6, 1).await;
+    produce(&cluster, "clicks", 0..6, 2).await;
+    assert_eq!(run(&cluster, &topology).await, None);
+    produce(&cluster, "clicks", 0..6, 0).await;
+    let dir = tempfile::tempdir().unwrap();
+    let worker = cluster.worker("app", &topology, dir.path()).await;
+    worker.caught_up().await.unwrap();
+    assert_eq!(counts(&cluster).await, [2; 6]);
+    let found = worker.query::<String, String>("users", Query::key("3".to_owned())).await;
+    assert_eq!(found.unwrap().rows.len(), 1);
+    worker.shutdown().await;
+    let reset = Reset::plan(&cluster.admin, "app", &[&topology]).await.unwrap();
+    assert!(reset.to_string().contains(&format!("delete {ROUTE}")), "{reset}");
+    cluster.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn state_of_another_partitioner_stays_in_place() {
+    let cluster = start().await;
+    let app = |fields, first_step| app(fields, first_step, "groupProtocol: streams");
+    produce(&cluster, "users", 0..6, 1).await;
+    produce(&cluster, "clicks", 0..6, 1).await;
+    assert_eq!(run(&cluster, &app("repartition: false", "")).await, None);
+    produce(&cluster, "clicks", 0..6, 1).await;
+    assert!(run(&cluster, &app("", "")).await.unwrap().contains("unexpected partitions"));
+    assert_eq!((counts(&cluster).await, is_rerouted(&cluster).await), (vec![2; 6], false));
+
+    // A rekeyed stream cannot find these rows.
+    produce(&cluster, "clicks", 0..6, 1).await;
+    let dir = tempfile::tempdir().unwrap();
+    let worker = cluster.worker("app", &app("", REKEY), dir.path()).await;
+    let status = wait_for(&worker, |status| status.state == WorkerState::Error).await;
+    assert!(status.message.unwrap().contains("`repartition: true` on the input and reset"));
+    worker.shutdown().await;
+    let repaired = app("repartition: true", REKEY);
+    let reset = Reset::plan(&cluster.admin, "app", &[&repaired]).await.unwrap();
+    reset.carry_out(&cluster.admin).await.unwrap();
+    run(&cluster, &repaired).await;
+    assert_eq!(counts(&cluster).await, [3; 6]);
+    cluster.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn foreign_key_join_ignores_the_spelling_of_composite_keys() {
+    let cluster = start().await;
+    let topology = compile(
+        "
+tables:
+- {name: users, topic: users, key: json, value: json}
+- {name: clicks, topic: clicks, key: json, value: json}
+pipelines:
+- name: p
+  from: clicks
+  steps: [{name: j, join: {with: users, foreignKey: value, value: int(right)}}]
+  to: {topic: out}",
+    );
+    let record = |topic: &'static str, key: String, value: String| ProducerRecord {
+        key: Some(key.into()),
+        ..ProducerRecord::new(topic, value)
+    };
+    let rows = |n| {
+        [
+            record("users", format!(r#"{{"zone": 1, "id": {n}}}"#), format!("{n}")),
+            record("clicks", format!("[ {n} ]"), format!(r#"{{"id":{n}.0,"zone":1}}"#)),
+        ]
+    };
+    cluster.produce((0..10).flat_map(rows).collect()).await;
+    assert_eq!(run(&cluster, &topology).await, None);
+    assert_eq!(counts(&cluster).await, Vec::from_iter(0..10));
+    cluster.shutdown().await;
+}
