@@ -1,11 +1,11 @@
 //! Compiles an app's sources and tables.
 
 use super::csv;
-use crate::cel::{Scope, epoch_millis};
+use crate::cel::Scope;
+use crate::compiler::event_time::{TIME_FORMS, milliseconds};
 use crate::compiler::{Compiler, Flow, Shape, expressions};
 use crate::format::csv::Csv;
 use crate::operators::millis;
-use crate::processor::ProcessError;
 use crate::store::{GlobalTable, StoreDefinition, StoreKind};
 use crate::topology::{GlobalRows, NodeId, TimestampExtractor, ValueUse};
 use crate::{Format, Serde, Type, Value};
@@ -178,27 +178,6 @@ impl Input<'_> {
         });
         Some((extractor, value_use))
     }
-}
-
-const TIME_FORMS: &str = "a time is milliseconds since 1970 as an int, or text such as 2009-02-13 23:31:30; convert others with int(…), timestamp(seconds) or parseTime(text, pattern)";
-
-fn milliseconds(time: &Value) -> Result<i64, ProcessError> {
-    let milliseconds = match &*time.operand() {
-        Value::Int(milliseconds) => Some(*milliseconds),
-        // A fraction suggests seconds.
-        Value::Double(double) if double.fract() == 0.0 && *double < i64::MAX as f64 => {
-            Some(*double as i64)
-        }
-        Value::String(text) => epoch_millis(text),
-        _ => None,
-    };
-    let non_negative = milliseconds.filter(|milliseconds| *milliseconds >= 0);
-    non_negative.ok_or_else(|| {
-        ProcessError::Record(format!(
-            "this {} is not a time from 1970 on: {TIME_FORMS}",
-            time.type_of()
-        ))
-    })
 }
 
 #[cfg(test)]

@@ -5,6 +5,7 @@
 mod aggregate_type;
 mod diagnostic;
 mod duration;
+pub(crate) mod event_time;
 pub(crate) mod expressions;
 mod flow;
 pub(crate) mod formats;
