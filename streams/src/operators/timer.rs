@@ -2,6 +2,7 @@
 
 use super::deadlines::{Deadlines, keyed, period};
 use super::parts;
+use super::sort::Sorting;
 use super::time_queue::Queued;
 use super::windows::event_time;
 use crate::compiler::{Flow, Operator, StepCompiler};
@@ -129,7 +130,12 @@ tests:
 "#;
 
     fn compile(&self, step: &mut StepCompiler<'_, '_>, flow: Flow) -> Option<Flow> {
-        let flow = keyed(step, flow, self.key.as_deref())?;
+        let mut flow = keyed(step, flow, self.key.as_deref())?;
+        if let Some(grace) = &self.grace {
+            let sorting = Sorting::of(&flow, step.duration(grace, "grace")?, Late::Timer);
+            let name = format!("{}-grace", step.name());
+            flow.node = sorting.add_node(step.graph(), &name, flow.node);
+        }
         let cancel_condition = match &self.cancel_when {
             Some(source) => Some(step.condition(source, "cancelWhen", &flow.scope())?),
             None => None,
@@ -153,7 +159,22 @@ tests:
 
 #[cfg(test)]
 mod tests {
-    use crate::operators::testing::{run_with_restarts, written};
+    use crate::operators::testing::{pipe, run_with_restarts, written};
+
+    #[test]
+    fn grace_accepts_cancellations_that_are_out_of_order() {
+        let timer = "timer: {after: 10ms, grace: 5ms, cancelWhen: value == 'paid'}";
+        let input =
+            ["a=paid@3", "a=new@1", "b=new@2", "c=new@4", "d=new@15", "b=paid@11", "x=paid@18"];
+        let mut driver = run_with_restarts(timer, &input);
+        assert!(driver.written("out").is_empty());
+        pipe(&mut driver, &["x=paid@19"]);
+        assert_eq!(written(&driver, "out"), ["c=new@14"]);
+        pipe(&mut driver, &["late=new@13", "x=paid@24"]);
+        assert_eq!(driver.take_late_records(), 1);
+        driver.flush().unwrap();
+        assert_eq!(written(&driver, "out"), ["c=new@14", "late=new@23"]);
+    }
 
     #[test]
     fn fires_once_in_time_order_even_if_the_releasing_record_fails() {

@@ -1,6 +1,8 @@
 //! The worker's status in Prometheus' text format.
 
 use super::status::{StandbysStatus, WorkerState, WorkerStatus};
+use crate::JoinCounts;
+use std::collections::BTreeMap;
 use std::fmt::Write;
 
 const STATES: [WorkerState; 7] = [
@@ -108,6 +110,23 @@ pub(super) fn add_late(out: &mut String, application_id: &str, late: u64) {
     let name = "vltava_streams_late_records_total";
     write_header(out, name, "counter", "Records that missed their window or period.");
     write_sample(out, name, &format!("app=\"{}\"", escape(application_id)), late);
+}
+
+pub(super) fn add_joins(
+    out: &mut String,
+    application_id: &str,
+    joins: &BTreeMap<String, JoinCounts>,
+) {
+    let mut add = |name, help, value: fn(&JoinCounts) -> u64| {
+        write_header(out, name, "counter", help);
+        for (step, counts) in joins {
+            let labels = format!("app=\"{}\",step=\"{}\"", escape(application_id), escape(step));
+            write_sample(out, name, &labels, value(counts));
+        }
+    };
+    add("vltava_streams_join_records_total", "Left records of a join.", |join| join.records);
+    add("vltava_streams_join_misses_total", "Left records without a match.", |join| join.misses);
+    add("vltava_streams_join_resolved_misses_total", "Misses that ended.", |join| join.resolved);
 }
 
 pub(super) fn add_standbys(out: &mut String, application_id: &str, standbys: &StandbysStatus) {

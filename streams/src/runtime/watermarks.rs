@@ -18,10 +18,12 @@ use crate::platform::{JoinHandle, now_ms};
 use crate::raw_record::Input;
 use crate::task::{InputQueues, Task};
 use crate::topology::TaskId;
-use crate::watermark::{Monitor, Offsets, Stalls};
+use crate::watermark::{CaughtUp, Monitor, Offsets, Stalls};
 
 /// Interval between offset snapshots while a task is waiting.
 const SNAPSHOT_INTERVAL_MS: i64 = 100;
+/// The interval while only the idle timeout needs them.
+const IDLE_SNAPSHOT_INTERVAL_MS: i64 = 500;
 
 /// Shared between the worker's thread and its handle.
 #[derive(Debug, Default)]
@@ -35,6 +37,7 @@ pub(super) struct EndOfInput {
 pub(super) struct Watermarks {
     monitor: Monitor,
     stalls: Stalls,
+    caught_up: Option<CaughtUp>,
     request: Option<JoinHandle<Result<Offsets, ClientError>>>,
     requested_ms: i64,
     is_failing: bool,
@@ -46,6 +49,7 @@ impl Watermarks {
         Watermarks {
             monitor,
             stalls: Stalls::default(),
+            caught_up: CaughtUp::new(&context.topology, &context.application_id, &plan.inputs),
             request: None,
             requested_ms: 0,
             is_failing: false,
@@ -57,6 +61,7 @@ impl Watermarks {
         &mut self,
         context: &WorkerContext,
         plan: &Plan,
+        interval_ms: i64,
     ) -> Result<Option<Offsets>, SessionError> {
         if let Some(request) = self.request.take_if(|request| request.is_finished()) {
             let Ok(offsets) = context.wait(request)? else { return Ok(None) };
@@ -67,9 +72,7 @@ impl Watermarks {
             return Ok(offsets.ok());
         }
         let now_ms = now_ms();
-        if self.request.is_none()
-            && !(0..SNAPSHOT_INTERVAL_MS).contains(&(now_ms - self.requested_ms))
-        {
+        if self.request.is_none() && !(0..interval_ms).contains(&(now_ms - self.requested_ms)) {
             let (admin, group) = (context.admin.clone(), context.application_id.clone());
             let topics: Vec<String> = plan.inputs.keys().map(ToString::to_string).collect();
             let request = async move { lag::offsets(&admin, &group, &topics).await };
@@ -97,14 +100,17 @@ impl StreamThread {
             consumer.seek(id, offset)?;
         }
         let is_bounded = self.end_of_input.is_declared.load(Ordering::Relaxed);
+        tasks.queues.values_mut().for_each(|queues| queues.is_bounded = is_bounded);
         let needs_offsets = match is_bounded {
             true => restoration.tasks.is_empty() && !tasks.is_empty(),
             false => tasks.queues.values().any(InputQueues::awaits_writers),
         };
-        if !needs_offsets {
+        if !needs_offsets && (is_bounded || watermarks.caught_up.is_none()) {
             return Ok(());
         }
-        let Some(offsets) = watermarks.poll(&self.context, plan)?.map(Arc::new) else {
+        let interval_ms =
+            if needs_offsets { SNAPSHOT_INTERVAL_MS } else { IDLE_SNAPSHOT_INTERVAL_MS };
+        let Some(offsets) = watermarks.poll(&self.context, plan, interval_ms)?.map(Arc::new) else {
             return Ok(());
         };
         let partitions = watermarks.stalls.check(&offsets, watermarks.requested_ms);
@@ -119,10 +125,36 @@ impl StreamThread {
         for idle in watermarks.monitor.idle_writers(&offsets, watermarks.requested_ms, &unflushed) {
             tasks.queues.values_mut().for_each(|queues| queues.set_idle(&idle));
         }
-        let is_reached = is_bounded && open.is_empty() && offsets.is_caught_up();
+        if !is_bounded {
+            return self.advance_idle_steps(session, &offsets);
+        }
+        let is_reached = open.is_empty() && offsets.is_caught_up();
         self.end_of_input.is_reached.store(is_reached, Ordering::Relaxed);
         open.retain(|id| watermarks.monitor.is_complete(id.subtopology, &offsets, &unflushed));
         open.into_iter().try_for_each(|id| self.flush_task(session, id))
+    }
+
+    fn advance_idle_steps(
+        &self,
+        session: &mut Session,
+        offsets: &Arc<Offsets>,
+    ) -> Result<(), SessionError> {
+        let Watermarks { caught_up: Some(caught_up), requested_ms, .. } = &mut session.watermarks
+        else {
+            return Ok(());
+        };
+        let elapsed = |id: &TaskId| Some((*id, caught_up.elapsed_ms(*id, offsets, *requested_ms)?));
+        let idle: Vec<_> = session.tasks.tasks.keys().filter_map(elapsed).collect();
+        for (id, elapsed_ms) in idle {
+            let Some(task) = session.tasks.tasks.get_mut(&id) else { continue };
+            let (mut out, mut results) = (Vec::new(), Results::default());
+            task.advance_idle_steps(elapsed_ms, &mut out, &mut results.failures)?;
+            check_stopped(task)?;
+            results.add(&mut out, Input::none());
+            self.send(session, &mut results)?;
+            self.send_remaining_results(session, id)?;
+        }
+        Ok(())
     }
 
     /// Commits after each chunk, so that the next snapshot includes the results.

@@ -1,5 +1,7 @@
 //! A task's part in event time: watermarks, late records and the end of input.
 
+use super::idle::IdleSteps;
+use super::initial_load::Loads;
 use super::process::{NO_INPUT, Trigger, fire_timers};
 use super::{Failure, InputQueues, RecordCounts, Task, origin};
 use crate::processor::{Clock, Late};
@@ -40,6 +42,8 @@ pub(super) struct EventTime {
     is_flushed: bool,
     has_input: bool,
     pub counts: RecordCounts,
+    pub loads: Loads,
+    pub idle: Option<IdleSteps>,
 }
 
 impl EventTime {
@@ -50,7 +54,7 @@ impl EventTime {
 }
 
 impl Task {
-    /// Enables watermarks for the topics in `partitions`, and the topic for late records.
+    /// Enables watermarks for the topics in `partitions`, and applies the other time settings.
     pub(crate) fn configure_event_time(
         &mut self,
         topology: &Topology,
@@ -83,6 +87,9 @@ impl Task {
                 time.ordered.push(OrderedInput { topic, writers, highest: None });
             }
         }
+        let idle_timeout_ms = topology.idle_timeout_ms().filter(|_| !part.stores.is_empty());
+        time.idle = idle_timeout_ms.map(|timeout_ms| IdleSteps::new(part.nodes.len(), timeout_ms));
+        self.configure_loads(topology, part, app);
     }
 
     /// Creates the task's queues. Each ordered input may buffer `max_lanes_bytes`.
@@ -157,6 +164,7 @@ impl Task {
         failures: &mut Vec<Failure>,
     ) -> Result<(), StoreError> {
         if is_tentative
+            || self.event_time.loads.is_ahead
             || (!is_marker && watermark_ms <= input.timestamp_ms)
             || !self.event_time.ordered.iter().any(|ordered| ordered.topic == input.topic)
         {
@@ -175,8 +183,7 @@ impl Task {
     /// Adds watermarks to new repartition records, and counts the other results.
     pub(super) fn stamp(&mut self, outputs: &mut [Output]) {
         // Without a limit, the task has no real wall clock.
-        let ahead_ms =
-            self.max_timestamp_ahead_ms.map_or([i64::MAX; 2], |ms| [MAX_CLOCK_SKEW_MS, ms]);
+        let ahead_ms = self.timers.max_ahead_ms.map_or([i64::MAX; 2], |ms| [MAX_CLOCK_SKEW_MS, ms]);
         let [present_ms, max_ms] = ahead_ms.map(|ms| self.timers.wall_clock_ms.saturating_add(ms));
         let time = &mut self.event_time;
         for output in outputs {

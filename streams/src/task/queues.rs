@@ -6,8 +6,11 @@
 //!
 //! A repartition topic with watermarks is queued in [`Lanes`], and the task waits for each writer.
 
+mod arrivals;
+
 use crate::raw_record::Input;
 use crate::watermark::{IdleWriter, Lanes};
+use arrivals::Arrivals;
 use protocol::{Str, TopicPartition};
 use std::collections::{BTreeMap, VecDeque};
 
@@ -34,6 +37,9 @@ struct Queue {
     lag: Option<i64>,
     /// When the queue became empty with zero lag.
     idle_since_ms: Option<i64>,
+    /// The offset after the highest one that was enqueued.
+    fetched_to: i64,
+    arrivals: Arrivals,
 }
 
 impl Queue {
@@ -52,13 +58,15 @@ impl Queue {
         }
     }
 
-    fn is_awaited(&mut self, max_idle_ms: i64, now_ms: i64) -> bool {
+    /// A partition that was quiet for long can still trail a new record of another, so that record
+    /// must also have waited.
+    fn is_awaited(&mut self, max_idle_ms: i64, has_next_waited: bool, now_ms: i64) -> bool {
         if !self.records.is_empty() || self.lag != Some(0) {
             self.idle_since_ms = None;
             return self.records.is_empty();
         }
         let since_ms = *self.idle_since_ms.get_or_insert(now_ms);
-        now_ms.saturating_sub(since_ms).max(0) < max_idle_ms
+        !has_next_waited || now_ms.saturating_sub(since_ms).max(0) < max_idle_ms
     }
 }
 
@@ -70,6 +78,8 @@ fn size(input: &Input) -> usize {
 pub(crate) struct InputQueues {
     queues: Vec<Queue>,
     max_idle_ms: i64,
+    /// Whether the source topics are complete, so that waiting for a producer is pointless.
+    pub is_bounded: bool,
 }
 
 impl InputQueues {
@@ -84,8 +94,14 @@ impl InputQueues {
             is_paused: false,
             lag: None,
             idle_since_ms: None,
+            fetched_to: 0,
+            arrivals: Arrivals::default(),
         };
-        InputQueues { queues: partitions.into_iter().map(queue).collect(), max_idle_ms }
+        InputQueues {
+            queues: partitions.into_iter().map(queue).collect(),
+            max_idle_ms,
+            is_bounded: false,
+        }
     }
 
     /// Orders records with the same timestamp by the rank of their topic.
@@ -161,7 +177,9 @@ impl InputQueues {
             return;
         };
         if let Some(lanes) = &mut queue.lanes {
-            return lanes.extend(inputs, leader_epoch);
+            lanes.extend(inputs, leader_epoch);
+            queue.fetched_to = lanes.frontier();
+            return;
         }
         queue.idle_since_ms = None;
         let first = queue.records.len();
@@ -170,6 +188,7 @@ impl InputQueues {
             for queued in queue.records.range_mut(first..) {
                 queued.timestamp_ms = timestamp_of(&queued.input);
                 queue.bytes += size(&queued.input);
+                queue.fetched_to = queue.fetched_to.max(queued.input.offset + 1);
             }
         }
     }
@@ -187,8 +206,28 @@ impl InputQueues {
     pub(crate) fn next(&mut self, now_ms: i64) -> Option<(Input, Option<i32>)> {
         let input = match self.queues[..] {
             [Queue { lanes: None, .. }] => 0,
-            _ => self.select(now_ms)?,
+            _ => self.select(now_ms, |_| false)?,
         };
+        self.pop(input)
+    }
+
+    /// Returns the next record of the queue with this index.
+    pub(super) fn head(&self, input: usize) -> Option<&Input> {
+        let queue = self.queues.get(input)?;
+        match &queue.lanes {
+            Some(lanes) => lanes.head(),
+            None => queue.records.front().map(|queued| &queued.input),
+        }
+    }
+
+    /// Returns the lowest time among the next records of `topics`.
+    pub(super) fn earliest_ms(&self, topics: &[Str]) -> Option<i64> {
+        let queues = self.queues.iter().filter(|queue| topics.contains(&queue.partition.topic));
+        queues.filter_map(Queue::peek).map(|(time_ms, _)| time_ms).min()
+    }
+
+    #[inline]
+    pub(super) fn pop(&mut self, input: usize) -> Option<(Input, Option<i32>)> {
         let (has_multiple_inputs, queue) = (self.has_multiple_inputs(), &mut self.queues[input]);
         if let Some(lanes) = &mut queue.lanes {
             return lanes.pop();
@@ -199,34 +238,51 @@ impl InputQueues {
         queue.records.pop_front().map(|queued| (queued.input, queued.leader_epoch))
     }
 
-    /// Returns the index of the queue with the next record.
-    fn select(&mut self, now_ms: i64) -> Option<usize> {
+    /// Returns the index of the queue with the next record. Topics that `goes_first` selects precede
+    /// the others, regardless of time.
+    pub(super) fn select(
+        &mut self,
+        now_ms: i64,
+        goes_first: impl Fn(&Str) -> bool,
+    ) -> Option<usize> {
         let (has_multiple_inputs, max_idle_ms) = (self.has_multiple_inputs(), self.max_idle_ms);
-        let (mut next, mut lowest) = (None, (i64::MAX, usize::MAX));
-        for (input, queue) in self.queues.iter().enumerate() {
-            if let Some((time_ms, offset)) = queue.peek()
-                && (next.is_none() || (time_ms, queue.tie_rank) < lowest)
-            {
-                (next, lowest) = (Some((input, offset)), (time_ms, queue.tie_rank));
-            }
-        }
+        let heads = self.queues.iter().enumerate().filter_map(|(input, queue)| {
+            let (time_ms, offset) = queue.peek()?;
+            Some(((!goes_first(&queue.partition.topic), time_ms, queue.tie_rank), (input, offset)))
+        });
+        let next = heads.min().map(|(_, next)| next);
+        let has_waited = max_idle_ms <= 0 || self.is_bounded || self.has_waited(next, now_ms);
         let mut must_wait = false;
         for queue in &mut self.queues {
             must_wait |= match &mut queue.lanes {
                 Some(lanes) => lanes.holds_back(next),
                 None => {
-                    has_multiple_inputs && max_idle_ms >= 0 && queue.is_awaited(max_idle_ms, now_ms)
+                    has_multiple_inputs
+                        && max_idle_ms >= 0
+                        && queue.is_awaited(max_idle_ms, has_waited, now_ms)
                 }
             };
         }
         next.filter(|_| !must_wait).map(|(input, _)| input)
     }
 
+    /// Returns whether `next`, a queue's index and an offset, arrived at least the idle time ago.
+    fn has_waited(&mut self, next: Option<(usize, i64)>, now_ms: i64) -> bool {
+        for queue in &mut self.queues {
+            let end_offset = queue.fetched_to + queue.lag.unwrap_or(0);
+            queue.arrivals.update(end_offset, self.max_idle_ms, now_ms);
+        }
+        next.is_some_and(|(input, offset)| self.queues[input].arrivals.has_waited(offset))
+    }
+
     /// The partitions that are to be paused (true) or resumed (false) now.
     pub(crate) fn take_pauses(&mut self) -> impl Iterator<Item = (&TopicPartition, bool)> {
-        self.queues.iter_mut().filter_map(|queue| {
+        let has_one_input = !self.has_multiple_inputs();
+        self.queues.iter_mut().filter_map(move |queue| {
             let limit = if queue.is_paused { MAX_QUEUED_BYTES / 2 } else { MAX_QUEUED_BYTES };
-            let is_full = queue.lanes.as_ref().map_or(queue.bytes > limit, Lanes::is_full);
+            // A single input is not measured. It keeps records only while a global table loads.
+            let is_full = queue.bytes > limit || (has_one_input && !queue.records.is_empty());
+            let is_full = queue.lanes.as_ref().map_or(is_full, Lanes::is_full);
             let was_paused = std::mem::replace(&mut queue.is_paused, is_full);
             (was_paused != is_full).then_some((&queue.partition, is_full))
         })

@@ -195,10 +195,23 @@ impl Lanes {
         self.heads = self.lanes.iter().filter_map(head).collect();
     }
 
+    /// Returns the highest position so far.
+    pub(crate) fn frontier(&self) -> i64 {
+        self.frontier
+    }
+
+    fn first(&self) -> Option<&Queued> {
+        let Reverse((_, writer)) = self.heads.peek()?;
+        self.lanes.get(writer)?.records.front()
+    }
+
+    pub(crate) fn head(&self) -> Option<&Input> {
+        self.first().map(|head| &head.input)
+    }
+
     /// Returns the watermark and offset of the next record.
     pub(crate) fn peek(&self) -> Option<(i64, i64)> {
-        let Reverse((_, writer)) = self.heads.peek()?;
-        self.lanes.get(writer)?.records.front().map(|head| (head.watermark_ms, head.input.offset))
+        self.first().map(|head| (head.watermark_ms, head.input.offset))
     }
 
     pub(crate) fn pop(&mut self) -> Option<(Input, Option<i32>)> {

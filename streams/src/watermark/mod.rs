@@ -7,10 +7,12 @@
 //! * `stamp`: the writer's side, and the record header.
 //! * `lanes`: the reader's queue for each writer.
 //! * `monitor`: detects idle writers and the end of input from the group's offsets.
+//! * `caught_up`: measures the time that counts towards the idle timeout.
 //! * `stalls`: finds the partitions to report when a wait is long.
 //!
 //! `topology::ordering` selects the topics, and `task::event_time` applies watermarks to a task.
 
+mod caught_up;
 mod lanes;
 mod monitor;
 mod stalls;
@@ -18,6 +20,7 @@ mod stamp;
 #[cfg(test)]
 mod tests;
 
+pub(crate) use caught_up::CaughtUp;
 pub(crate) use lanes::Lanes;
 pub(crate) use monitor::{IdleWriter, Monitor, Offsets};
 pub(crate) use stalls::Stalls;

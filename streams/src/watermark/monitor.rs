@@ -5,7 +5,7 @@
 //! repeats this for each repartition topic on the way to the writer. The writer has then sent the
 //! results of all records that existed when the probe began.
 
-use crate::topology::{Topic, Topology};
+use crate::topology::{TaskId, Topic, Topology};
 use protocol::{Str, TopicPartition};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -53,27 +53,61 @@ pub(crate) struct IdleWriter {
 }
 
 #[derive(Debug)]
-struct Round {
+pub(super) struct Round {
     started: Arc<Offsets>,
-    started_ms: i64,
+    pub started_ms: i64,
     stage: usize,
     /// The end offsets that the stage must commit. `None` until the idle time has passed.
     target: Option<Arc<Offsets>>,
 }
 
+/// Follows the records that exist at one time until a task has processed their results.
 #[derive(Debug)]
-struct Probe {
-    topic: Str,
-    writer: i32,
-    /// Groups of partitions in data flow order, ending with the writer's inputs.
+pub(super) struct Probe {
+    /// Groups of partitions in data flow order, ending with the task's inputs.
     stages: Vec<Vec<TopicPartition>>,
-    /// The subtopologies whose buffered results may still reach the topic at the end of input.
-    flushed_first: BTreeSet<usize>,
     round: Option<Round>,
 }
 
+#[derive(Debug)]
+struct WriterProbe {
+    topic: Str,
+    writer: i32,
+    /// The subtopologies whose buffered results may still reach the topic at the end of input.
+    flushed_first: BTreeSet<usize>,
+    probe: Probe,
+}
+
 impl Probe {
-    fn advance(&mut self, now: &Arc<Offsets>, now_ms: i64, idle_ms: i64) -> Option<IdleWriter> {
+    pub(super) fn new(
+        task: TaskId,
+        topology: &Topology,
+        app: &str,
+        partitions: &BTreeMap<Str, i32>,
+    ) -> Probe {
+        let feeding =
+            |parts: &BTreeSet<usize>| Some(topology.feeding(parts, Topic::is_repartition));
+        let inputs = |parts: BTreeSet<usize>| -> Vec<TopicPartition> {
+            parts
+                .iter()
+                .flat_map(|part| topology.input_partitions(*part, app, partitions))
+                .collect()
+        };
+        let layers = std::iter::successors(Some([task.subtopology].into()), feeding);
+        let mut stages: Vec<_> =
+            layers.take(topology.subtopologies().len() + 1).map(inputs).collect();
+        stages[0].retain(|input| input.partition == task.partition);
+        stages.reverse();
+        Probe { stages, round: None }
+    }
+
+    /// Returns the current round if it is complete, and starts the next.
+    pub(super) fn advance(
+        &mut self,
+        now: &Arc<Offsets>,
+        now_ms: i64,
+        idle_ms: i64,
+    ) -> Option<Round> {
         let new_round =
             || Round { started: now.clone(), started_ms: now_ms, stage: 0, target: None };
         let round = self.round.get_or_insert_with(new_round);
@@ -86,9 +120,7 @@ impl Probe {
             }
             (round.stage, round.target) = (round.stage + 1, None);
         }
-        let Round { started, .. } = std::mem::replace(round, new_round());
-        let (topic, writer) = (self.topic.clone(), self.writer);
-        Some(IdleWriter { topic, writer, started, finished: now.clone() })
+        Some(std::mem::replace(round, new_round()))
     }
 }
 
@@ -101,7 +133,7 @@ struct Completion {
 
 #[derive(Debug)]
 pub(crate) struct Monitor {
-    probes: Vec<Probe>,
+    probes: Vec<WriterProbe>,
     /// One per subtopology.
     completions: Vec<Completion>,
     idle_ms: i64,
@@ -124,16 +156,12 @@ impl Monitor {
         let completions: Vec<_> = (0..topology.subtopologies().len()).map(completion).collect();
         let mut probes = Vec::new();
         for link in topology.ordered_links() {
-            let feeding = |parts: &BTreeSet<usize>| topology.feeding(parts, Topic::is_repartition);
-            let layers = std::iter::successors(Some([link.writer].into()), |p| Some(feeding(p)));
-            let layers: Vec<_> = layers.take(completions.len() + 1).map(|p| inputs(&p)).collect();
             for writer in 0..topology.task_count(link.writer, app, partitions) {
-                let mut stages = layers.clone();
-                stages[0].retain(|input| input.partition == writer);
-                stages.reverse();
+                let task = TaskId { subtopology: link.writer, partition: writer };
+                let probe = Probe::new(task, topology, app, partitions);
                 let flushed_first = &upstream(link.writer) & &completions[link.reader].flushed;
                 let topic = link.topic.full_name(app);
-                probes.push(Probe { topic, writer, stages, flushed_first, round: None });
+                probes.push(WriterProbe { topic, writer, flushed_first, probe });
             }
         }
         Monitor { probes, completions, idle_ms: topology.max_task_idle_ms().max(MIN_IDLE_MS) }
@@ -148,7 +176,16 @@ impl Monitor {
         unflushed: &BTreeSet<usize>,
     ) -> Vec<IdleWriter> {
         let probes = self.probes.iter_mut().filter(|p| p.flushed_first.is_disjoint(unflushed));
-        probes.filter_map(|probe| probe.advance(offsets, now_ms, self.idle_ms)).collect()
+        let idle = |WriterProbe { topic, writer, probe, .. }: &mut WriterProbe| {
+            let Round { started, .. } = probe.advance(offsets, now_ms, self.idle_ms)?;
+            Some(IdleWriter {
+                topic: topic.clone(),
+                writer: *writer,
+                started,
+                finished: offsets.clone(),
+            })
+        };
+        probes.filter_map(idle).collect()
     }
 
     /// Returns whether `subtopology` has processed all of a bounded input.

@@ -24,6 +24,62 @@ fn at(topic: &'static str, timestamp_ms: i64, value: String) -> ProducerRecord {
     ProducerRecord { timestamp_ms: Some(timestamp_ms), ..record }
 }
 
+async fn get(worker: &streams::WorkerHandle, path: &str) -> String {
+    let mut socket = tokio::net::TcpStream::connect(worker.admin_addr().unwrap()).await.unwrap();
+    let request = format!("GET {path} HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n");
+    socket.write_all(request.as_bytes()).await.unwrap();
+    let mut response = String::new();
+    socket.read_to_string(&mut response).await.unwrap();
+    response
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn initial_load_is_not_repeated_after_restoration_and_misses_are_reported() {
+    let cluster = Cluster::start().await;
+    cluster.create(&[("prices", 1), ("orders", 1), ("priced", 1)]).await;
+    for (key, time_ms, misses) in [("tea", 1, 0), ("milk", 3, 1)] {
+        let record = |(topic, time_ms)| at(topic, time_ms, "7".into()).with_key(key);
+        cluster.produce([("orders", time_ms), ("prices", time_ms + 1)].map(record).into()).await;
+        let dir = tempfile::tempdir().unwrap();
+        let worker = cluster.worker("app", &priced(), dir.path()).await;
+        wait_for(&worker, |status| status.processed == 2).await;
+        let status = get(&worker, "/status").await;
+        assert!(
+            status.contains(&format!(r#""price":{{"records":1,"misses":{misses},"#)),
+            "{status}"
+        );
+        let sample =
+            format!(r#"vltava_streams_join_misses_total{{app="app",step="price"}} {misses}"#);
+        assert!(get(&worker, "/metrics").await.contains(&sample));
+        worker.shutdown().await;
+    }
+    cluster.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn idle_timeout_closes_the_last_window() {
+    let cluster = Cluster::start().await;
+    cluster.create(&[("orders", 2), ("counts", 1)]).await;
+    cluster.produce((0..5).map(|time_ms| at("orders", time_ms, "cup".into())).collect()).await;
+    let builder = StreamsBuilder::new();
+    builder
+        .stream::<String, String>("orders")
+        .group_by("by-size", |key: String, size: String| (size, key))
+        .windowed_by(streams::TimeWindows::tumbling(Duration::from_millis(100)).unwrap())
+        .emit_strategy(streams::EmitStrategy::OnWindowClose)
+        .count("windows")
+        .to_stream()
+        .map(|key, count| (key.key, count))
+        .to("counts");
+    let topology = Arc::new(builder.build().unwrap().with_idle_timeout_ms(100));
+    let dir = tempfile::tempdir().unwrap();
+    let worker = cluster.worker("app", &topology, dir.path()).await;
+    wait_for(&worker, |_| worker.record_counts().written == 1).await;
+    assert_eq!(cluster.latest("counts").await, ([("cup".to_owned(), 5)].into(), 1));
+    worker.shutdown().await;
+    cluster.shutdown().await;
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn keeps_timestamp_order_with_full_queue_and_aborted_records() {
     const STEPS: i64 = 60;
@@ -49,11 +105,7 @@ async fn keeps_timestamp_order_with_full_queue_and_aborted_records() {
     let found: Vec<_> = cluster.read("priced").await.into_iter().filter_map(|r| r.value).collect();
     assert_eq!(found, (0..STEPS).map(|i| i.to_string()).collect::<Vec<_>>());
 
-    let mut status = tokio::net::TcpStream::connect(worker.admin_addr().unwrap()).await.unwrap();
-    let request = b"GET /status HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
-    status.write_all(request).await.unwrap();
-    let mut response = String::new();
-    status.read_to_string(&mut response).await.unwrap();
+    let response = get(&worker, "/status").await;
     assert!(response.contains(r#""guarantee":"exactly_once_v2""#), "{response}");
     worker.shutdown().await;
     drop(producer);

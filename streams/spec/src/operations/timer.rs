@@ -7,7 +7,7 @@ use crate::{Cel, Duration};
 
 /// Holds one record per key and emits it when its timer expires, with that time as its timestamp.
 /// Detects timeouts and silence. Timers survive restarts. They run on event time, so they do not
-/// expire while no records arrive, or at the end of input.
+/// expire at the end of input, or while it is idle unless `processing.idleTimeoutMs` is set.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
@@ -25,4 +25,8 @@ pub struct Timer {
     /// the timer runs. Default: true.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restart: Option<bool>,
+    /// How far records may be out of order, such as `30s`. They are applied in timestamp order, and
+    /// results follow this much later. By default, records apply in order of arrival.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub grace: Option<Duration>,
 }

@@ -25,6 +25,10 @@ pub struct WindowedBy {
     /// Maximum inactivity gap within a session. A session spans from its first record to its last.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub session: Option<Duration>,
+    /// Calendar period of consecutive windows: `day`, `week` (from Monday), `month`, `quarter` or
+    /// `year`. The end is exclusive.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub calendar: Option<Calendar>,
     /// How long a window accepts records after its end, plus the gap for sessions. Later records
     /// are dropped. Default: `0s`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -33,12 +37,12 @@ pub struct WindowedBy {
     /// once, when a later record closes the window. Default: `onWindowUpdate`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub emit: Option<Emit>,
-    /// Shifts the start of tumbling and hopping windows. `6h` starts days at 06:00, and `4d` starts
-    /// weeks on Monday. Default: `0s`.
+    /// Shifts the start of tumbling, hopping and calendar windows. `6h` starts days at 06:00, and
+    /// `6d` starts calendar weeks on Sunday. Default: `0s`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub offset: Option<Duration>,
-    /// IANA time zone, such as `Europe/Prague`, whose local time aligns tumbling and hopping
-    /// windows. They follow daylight saving time and must be whole hours. Default: UTC.
+    /// IANA time zone, such as `Europe/Prague`, whose local time aligns tumbling, hopping and
+    /// calendar windows. They follow daylight saving time and must be whole hours. Default: UTC.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 64))]
     pub time_zone: Option<String>,
@@ -57,6 +61,18 @@ pub struct Hopping {
     pub size: Duration,
     /// Time between the starts of two windows, such as `1m`.
     pub advance: Duration,
+}
+
+/// A calendar period.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub enum Calendar {
+    Day,
+    Week,
+    Month,
+    Quarter,
+    Year,
 }
 
 /// When a window's result is forwarded.

@@ -57,6 +57,8 @@ impl Declared<'_> {
         }
         let joined = step.stateless(supplier, Flow { value, ..left });
         step.graph().globals.readers.push((joined.node, index));
+        let name = step.name();
+        step.graph().set_join(&[joined.node], name);
         Some(joined)
     }
 

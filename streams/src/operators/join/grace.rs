@@ -61,6 +61,10 @@ impl Processor for Delay {
         Ok(false)
     }
 
+    fn observed_time_ms(&self, context: &mut Context<'_>) -> Option<i64> {
+        self.buffer.and_then(|(_, stream_time)| context.load(stream_time))
+    }
+
     fn flush(&mut self, context: &mut Context<'_>) -> Result<bool, ProcessError> {
         self.release_until(context, i64::MAX)
     }

@@ -16,6 +16,7 @@ fn look_up(table: TableView, joiner: Joiner) -> Supplier {
         }
         let row = Lookup { first_store: 0, key: &record.key, as_of_ms: Some(record.timestamp_ms) };
         let row = if record.key.is_null() { None } else { table.get(context, row)? };
+        context.count_join(|join| join.add_event(row.is_some()));
         let row = row.map(|(value, _)| value).unwrap_or_default();
         let has_result = joiner.has_result(&record.value, &row);
         if has_result {
@@ -41,7 +42,9 @@ pub(super) fn add(
     }
     graph.add_lookup(parent, rows);
     let (stores, types) = (view.stores().collect::<Vec<_>>(), joiner.types(stream));
-    graph.processor(name, parent, look_up(view.clone(), joiner), &stores, types)
+    let node = graph.processor(name, parent, look_up(view.clone(), joiner), &stores, types);
+    graph.set_join(&[node], name);
+    node
 }
 
 impl<K: Datum, V: Datum> KStream<K, V> {

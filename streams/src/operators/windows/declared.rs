@@ -1,10 +1,11 @@
 //! Windows in a declared app.
 
 use super::{
-    EmitStrategy, SessionWindows, SlidingWindows, TimeWindows, WindowError, WindowedGroups, Windows,
+    CalendarUnit, EmitStrategy, SessionWindows, SlidingWindows, TimeWindows, WindowError,
+    WindowedGroups, Windows,
 };
 use crate::compiler::{Flow, Operator, Shape, StepCompiler};
-use app_spec::operations::{Emit, WindowedBy};
+use app_spec::operations::{Calendar, Emit, WindowedBy};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -57,29 +58,45 @@ tests:
 }
 
 fn windows(declared: &WindowedBy, step: &mut StepCompiler<'_, '_>) -> Option<Windows> {
-    let WindowedBy { tumbling, hopping, sliding, session, grace, .. } = declared;
+    let WindowedBy { tumbling, hopping, sliding, session, calendar, grace, .. } = declared;
     let grace =
         grace.as_ref().map_or(Some(Duration::ZERO), |grace| step.duration(grace, "grace"))?;
-    let (field, windows) = match (tumbling, hopping, sliding, session) {
-        (Some(size), None, None, None) => {
+    let (field, windows) = match (tumbling, hopping, sliding, session, calendar) {
+        (Some(size), None, None, None, None) => {
             let windows = TimeWindows::tumbling(step.duration(size, "tumbling")?);
             ("tumbling", windows.and_then(|windows| windows.with_grace(grace)).map(Windows::from))
         }
-        (None, Some(hopping), None, None) => {
+        (None, Some(hopping), None, None, None) => {
             let size = step.duration(&hopping.size, "hopping.size")?;
             let windows =
                 TimeWindows::hopping(size, step.duration(&hopping.advance, "hopping.advance")?);
             ("hopping", windows.and_then(|windows| windows.with_grace(grace)).map(Windows::from))
         }
-        (None, None, Some(size), None) => {
+        (None, None, Some(size), None, None) => {
             let windows = SlidingWindows::new(step.duration(size, "sliding")?);
             ("sliding", windows.and_then(|windows| windows.with_grace(grace)).map(Windows::from))
         }
-        (None, None, None, Some(gap)) => {
+        (None, None, None, Some(gap), None) => {
             let windows = SessionWindows::new(step.duration(gap, "session")?);
             ("session", windows.and_then(|windows| windows.with_grace(grace)).map(Windows::from))
         }
-        _ => return step.reject("", "give exactly one of tumbling, hopping, sliding and session"),
+        (None, None, None, None, Some(unit)) => {
+            let windows = TimeWindows::calendar(match unit {
+                Calendar::Day => CalendarUnit::Day,
+                Calendar::Week => CalendarUnit::Week,
+                Calendar::Month => CalendarUnit::Month,
+                Calendar::Quarter => CalendarUnit::Quarter,
+                Calendar::Year => CalendarUnit::Year,
+                _ => return step.reject("calendar", "this period is not supported"),
+            });
+            ("calendar", windows.with_grace(grace).map(Windows::from))
+        }
+        _ => {
+            return step.reject(
+                "",
+                "give exactly one of tumbling, hopping, sliding, session and calendar",
+            );
+        }
     };
     checked(windows, field, step)
 }
@@ -90,7 +107,8 @@ fn aligned(
     step: &mut StepCompiler<'_, '_>,
 ) -> Option<Windows> {
     let Windows::Time(mut windows) = windows else {
-        let message = "only tumbling and hopping windows can be aligned: remove this field";
+        let message =
+            "only tumbling, hopping and calendar windows can be aligned: remove this field";
         return match (&declared.offset, &declared.time_zone) {
             (None, None) => Some(windows),
             (Some(_), _) => step.reject("offset", message),

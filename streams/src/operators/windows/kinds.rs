@@ -1,6 +1,6 @@
 //! The kinds of windows, and their settings.
 
-use super::zoned;
+use super::{CalendarUnit, zoned};
 use crate::Window;
 use jiff::tz::TimeZone;
 use std::time::Duration;
@@ -52,12 +52,29 @@ pub struct TimeWindows {
     pub(super) grace_ms: i64,
     pub(super) offset_ms: i64,
     pub(super) zone: Option<&'static TimeZone>,
+    /// If set, so is `zone`. The size and advance are then the longest and shortest period.
+    pub(super) calendar: Option<CalendarUnit>,
 }
 
 impl TimeWindows {
     /// Creates consecutive, non-overlapping windows.
     pub fn tumbling(size: Duration) -> Result<TimeWindows, WindowError> {
         TimeWindows::hopping(size, size)
+    }
+
+    /// Creates a window for each calendar period, in UTC unless [`TimeWindows::with_time_zone`] is
+    /// used. Their keys have the same format as those of other windows in a time zone.
+    pub fn calendar(unit: CalendarUnit) -> TimeWindows {
+        static UTC: TimeZone = TimeZone::UTC;
+        let [advance_ms, size_ms] = unit.lengths_ms();
+        TimeWindows {
+            size_ms,
+            advance_ms,
+            grace_ms: 0,
+            offset_ms: 0,
+            zone: Some(&UTC),
+            calendar: Some(unit),
+        }
     }
 
     /// Creates overlapping windows that start every `advance`.
@@ -68,7 +85,14 @@ impl TimeWindows {
         }
         match size_ms.unsigned_abs().div_ceil(advance_ms.unsigned_abs()) {
             count if count > MAX_WINDOWS_PER_RECORD as u64 => Err(WindowError::TooMany(count)),
-            _ => Ok(TimeWindows { size_ms, advance_ms, grace_ms: 0, offset_ms: 0, zone: None }),
+            _ => Ok(TimeWindows {
+                size_ms,
+                advance_ms,
+                grace_ms: 0,
+                offset_ms: 0,
+                zone: None,
+                calendar: None,
+            }),
         }
     }
 
@@ -77,7 +101,7 @@ impl TimeWindows {
         Ok(TimeWindows { grace_ms: millis(grace)?, ..self })
     }
 
-    /// Starts the windows `offset` later. Weeks start on Thursday, or on Monday with four days.
+    /// Starts the windows `offset` later. Calendar weeks start on Sunday with six days.
     pub fn with_offset(self, offset: Duration) -> Result<TimeWindows, WindowError> {
         match millis(offset)? {
             offset_ms if offset_ms < self.advance_ms => Ok(TimeWindows { offset_ms, ..self }),

@@ -1,4 +1,4 @@
-//! Tumbling and hopping windows in local time.
+//! Tumbling, hopping and calendar windows in local time.
 //!
 //! Their length varies with daylight saving time, so they are stored with both bounds, as sessions
 //! are.
@@ -26,6 +26,9 @@ pub(super) fn find(name: &str) -> Option<&'static TimeZone> {
 /// Returns the windows that contain `time_ms`, earliest first, or `None` if it is out of range.
 fn containing(windows: TimeWindows, zone: &TimeZone, time_ms: i64) -> Option<Vec<Window>> {
     let TimeWindows { size_ms, advance_ms, offset_ms, .. } = windows;
+    if let Some(unit) = windows.calendar {
+        return Some(vec![unit.containing(zone, offset_ms, time_ms)?]);
+    }
     let instant_ms = |local_ms| {
         let local = Offset::UTC.to_datetime(Timestamp::from_millisecond(local_ms).ok()?);
         Some(zone.to_timestamp(local).ok()?.as_millisecond())

@@ -47,7 +47,7 @@ fn waits_for_empty_partition_until_lag_is_zero() {
 }
 
 #[test]
-fn idles_once_per_record_on_caught_up_partition() {
+fn each_record_waits_for_a_partition_that_has_been_quiet() {
     let mut queues = two(100);
     queues.set_lags(|_| Some(0));
     add(&mut queues, "a", &[1]);
@@ -55,11 +55,24 @@ fn idles_once_per_record_on_caught_up_partition() {
     assert_eq!(drain(&mut queues, 1_099), [0; 0]);
     assert_eq!(drain(&mut queues, 1_100), [1]);
     add(&mut queues, "a", &[2]);
-    assert_eq!(drain(&mut queues, 1_101), [2]);
+    assert_eq!(drain(&mut queues, 5_000), [0; 0]);
     add(&mut queues, "a", &[4]);
+    assert_eq!(drain(&mut queues, 5_090), [0; 0]);
+    assert_eq!(drain(&mut queues, 5_100), [2]);
     add(&mut queues, "b", &[3]);
-    assert_eq!(drain(&mut queues, 1_102), [3]);
-    assert_eq!(drain(&mut queues, 1_202), [4]);
+    assert_eq!(drain(&mut queues, 5_150), [3]);
+    assert_eq!(drain(&mut queues, 5_250), [4]);
+}
+
+#[test]
+fn backlog_waits_once_for_a_quiet_partition() {
+    let mut queues = two(100);
+    add(&mut queues, "a", &[1]);
+    queues.set_lags(|id| Some(if *id == partition("a") { 2 } else { 0 }));
+    assert_eq!(drain(&mut queues, 0), [0; 0]);
+    assert_eq!(drain(&mut queues, 100), [1]);
+    add(&mut queues, "a", &[2, 3, 4]);
+    assert_eq!(drain(&mut queues, 101), [2, 3]);
 }
 
 #[test]

@@ -29,6 +29,12 @@ fn aligns_windows_to_offset_and_local_time() {
         ("tumbling: 7d, offset: 4d", "03-03T00:00", "03-10T00:00"),
         (prague, "03-29T23:00", "03-30T22:00"),
         (prague, "10-25T22:00", "10-26T23:00"),
+        ("calendar: week", "03-03T00:00", "03-10T00:00"),
+        ("calendar: week, offset: 6d", "03-02T00:00", "03-09T00:00"),
+        ("calendar: month", "02-01T00:00", "03-01T00:00"),
+        ("calendar: month, timeZone: Europe/Prague", "09-30T22:00", "10-31T23:00"),
+        ("calendar: month, offset: 14d", "02-15T00:00", "03-15T00:00"),
+        ("calendar: quarter", "04-01T00:00", "07-01T00:00"),
         (shifts, "03-09T03:00", "03-09T10:00"),
         ("tumbling: 1h, timeZone: Asia/Kolkata", "01-01T00:30", "01-01T01:30"),
     ] {
@@ -68,7 +74,8 @@ fn routes_record_once_if_it_is_late_for_several_windows() {
 fn rejects_invalid_alignment_and_retention() {
     for (fields, message) in [
         ("tumbling: 1h, offset: 1h", "offset: the offset must be less"),
-        ("session: 1h, offset: 1m", "offset: only tumbling and hopping"),
+        ("session: 1h, offset: 1m", "offset: only tumbling, hopping and calendar"),
+        ("calendar: month, offset: 28d", "offset: the offset must be less"),
         ("tumbling: 1d, timeZone: Europe/Praha", "unknown time zone"),
         ("tumbling: 5m, timeZone: UTC", "whole hours"),
         ("tumbling: 1s, grace: 1s, retention: 1s", "at least 2000 ms"),
