@@ -141,6 +141,11 @@ impl TestDriver {
             let task = task.get_mut();
             task.advance_wall_clock(self.wall_clock_ms, &mut out, &mut self.failures)?;
             while task.next_results(&mut out, &mut self.failures)?.is_some() {}
+            // The first round notes the stream times that the piped records have left.
+            for elapsed_ms in [0, by_ms.max(0)] {
+                task.advance_idle_steps(elapsed_ms, &mut out, &mut self.failures)?;
+                while task.next_results(&mut out, &mut self.failures)?.is_some() {}
+            }
         }
         self.check_stopped()?;
         self.write(out, &mut queue);
@@ -280,6 +285,16 @@ impl TestDriver {
     #[cfg(test)]
     pub(crate) fn take_late_records(&mut self) -> u64 {
         self.tasks.iter_mut().map(|task| task.get_mut().take_record_counts().late).sum()
+    }
+
+    /// Returns the sum of all joins' counts since the last call or restart.
+    #[cfg(test)]
+    pub(crate) fn take_join_counts(&mut self) -> crate::JoinCounts {
+        let mut sum = crate::JoinCounts::default();
+        for task in &mut self.tasks {
+            task.get_mut().take_join_counts().for_each(|(_, counts)| sum += counts);
+        }
+        sum
     }
 
     /// Returns the records that failed since the last call.

@@ -112,12 +112,12 @@ pub use driver::{DriverError, TestDriver};
 pub use dsl::{KGroupedStream, KGroupedTable, KStream, KTable, StreamsBuilder};
 pub use format::{Codec, Fetch, Format, FormatError, Purpose};
 pub use operators::{
-    BranchedKStream, BufferLimits, CogroupedKStream, EmitStrategy, FixedWindows, GlobalKTable,
-    JoinError, JoinWindows, MAX_WINDOWS_PER_RECORD, SessionWindows, SlidingWindows, TimeWindows,
-    UnlimitedWindows, WhenFull, WindowError, WindowedKStream, Windows,
+    BranchedKStream, BufferLimits, CalendarUnit, CogroupedKStream, EmitStrategy, FixedWindows,
+    GlobalKTable, JoinError, JoinWindows, MAX_WINDOWS_PER_RECORD, SessionWindows, SlidingWindows,
+    TimeWindows, UnlimitedWindows, WhenFull, WindowError, WindowedKStream, Windows,
 };
 pub use process_error::ProcessError;
-pub use processor::{Clock, Context, Processor, Timer};
+pub use processor::{Clock, Context, JoinCounts, Processor, Timer};
 pub use raw_record::{Input, ORIGIN_HEADER, Output};
 pub use reset::{Reset, ResetError};
 #[cfg(feature = "simulation")]
@@ -136,7 +136,7 @@ pub use store::{
     StoreError, Write,
 };
 pub use task::{Failure, RecordCounts, Task, TaskCounters};
-pub use topology::{ErrorHandler, ErrorHandlers, GroupProtocol, Guarantee, Topology};
+pub use topology::{ErrorHandler, ErrorHandlers, GroupProtocol, Guarantee, InitialLoad, Topology};
 pub use types::Type;
 pub use value::{Map, Value};
 pub use window::{Window, Windowed};

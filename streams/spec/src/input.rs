@@ -30,6 +30,11 @@ pub struct Source {
     /// Default: the record's Kafka timestamp.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timestamp: Option<Cel>,
+    /// Records that a stream-table join applies before its first event, regardless of timestamps.
+    /// `detect` selects a snapshot or bulk load up to the first update, `all` every record that
+    /// exists when the join starts, and `none` no records. Default: `detect`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub initial_load: Option<InitialLoad>,
 }
 
 /// A topic that is read as a table: the latest value of each key.
@@ -69,4 +74,19 @@ pub struct Table {
     /// Default: the record's Kafka timestamp.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub timestamp: Option<Cel>,
+    /// Records that a stream-table join applies before its first event, regardless of timestamps.
+    /// `detect` selects a snapshot or bulk load up to the first update, `all` every record that
+    /// exists when the join starts, and `none` no records. Default: `detect`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub initial_load: Option<InitialLoad>,
+}
+
+/// The records that form a table's initial load.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub enum InitialLoad {
+    Detect,
+    All,
+    None,
 }

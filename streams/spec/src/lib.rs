@@ -26,7 +26,7 @@ mod text;
 pub use app::{AppSpec, MAX_PARTS};
 pub use describe::{Described, Description, Field};
 pub use format::{CsvOptions, SchemaRegistry, ValueType};
-pub use input::{Source, Table};
+pub use input::{InitialLoad, Source, Table};
 pub use operations::Operation;
 pub use pipeline::{Pipeline, Route, Sink, WindowedKeys};
 pub use processing::{ErrorHandler, Errors, GroupProtocol, Guarantee, Processing};

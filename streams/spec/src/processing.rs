@@ -42,6 +42,16 @@ pub struct Processing {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = -1))]
     pub max_task_idle_ms: Option<i64>,
+    /// How long the first event of a stream-table join waits for the table's initial load to start
+    /// or continue, in milliseconds. A longer pause between two rows ends the load. Default: 5000.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0))]
+    pub initial_load_timeout_ms: Option<i64>,
+    /// Time without input after which a step's stream time advances with the wall clock, in
+    /// milliseconds. Windows then close and timers expire. By default, only records advance it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 0))]
+    pub idle_timeout_ms: Option<i64>,
     /// How far a timestamp used by windows, versioned tables or `suppress` may be ahead of the
     /// worker's clock, in milliseconds. Exceeding it is handled as a deserialization error.
     /// Default: 86400000 (24 hours).

@@ -61,6 +61,7 @@ pub(super) fn build(mut compiler: Compiler<'_>) -> Result<Compiled, Vec<Diagnost
     let mut topology = compiler.graph.build().map_err(|error| vec![error.into()])?;
     topology.warnings = compiler.warnings.iter().map(ToString::to_string).collect();
     let topology = queries::apply(topology, spec).map_err(|problem| vec![problem])?;
+    let topology = processing::apply_initial_loads(topology, spec);
     Ok(Compiled {
         topology: processing::apply(topology, &processing).with_exact_numbers(),
         topics: compiler.topics,

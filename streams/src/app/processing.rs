@@ -2,9 +2,9 @@
 
 use crate::compiler::Compiler;
 use crate::topology::{
-    ErrorHandler, ErrorHandlers, GroupProtocol, Guarantee, MAX_RECORD_BYTES, Topology,
+    ErrorHandler, ErrorHandlers, GroupProtocol, Guarantee, InitialLoad, MAX_RECORD_BYTES, Topology,
 };
-use app_spec::Processing;
+use app_spec::{AppSpec, Processing};
 
 pub(super) fn check(compiler: &mut Compiler<'_>, processing: &Processing) {
     if let Some(topic) = processing.dead_letter_topic.as_deref()
@@ -31,6 +31,12 @@ pub(super) fn check(compiler: &mut Compiler<'_>, processing: &Processing) {
     }
     if processing.max_timestamp_ahead_ms.is_some_and(|ahead_ms| ahead_ms < 0) {
         compiler.report("processing.maxTimestampAheadMs", "it must be 0 or more");
+    }
+    if processing.initial_load_timeout_ms.is_some_and(|timeout_ms| timeout_ms < 0) {
+        compiler.report("processing.initialLoadTimeoutMs", "it must be 0 or more");
+    }
+    if processing.idle_timeout_ms.is_some_and(|timeout_ms| timeout_ms < 0) {
+        compiler.report("processing.idleTimeoutMs", "it must be 0 or more");
     }
     if processing.cache_max_bytes.is_some_and(|bytes| bytes < 0) {
         compiler.report("processing.cacheMaxBytes", "it must be 0 or more");
@@ -69,6 +75,12 @@ pub(super) fn apply(mut topology: Topology, processing: &Processing) -> Topology
     if let Some(idle_ms) = processing.max_task_idle_ms {
         topology = topology.with_max_task_idle_ms(idle_ms);
     }
+    if let Some(timeout_ms) = processing.initial_load_timeout_ms {
+        topology = topology.with_initial_load_timeout_ms(timeout_ms);
+    }
+    if let Some(timeout_ms) = processing.idle_timeout_ms {
+        topology = topology.with_idle_timeout_ms(timeout_ms);
+    }
     if let Some(ahead_ms) = processing.max_timestamp_ahead_ms {
         topology = topology.with_max_timestamp_ahead_ms(ahead_ms);
     }
@@ -96,6 +108,16 @@ pub(super) fn apply(mut topology: Topology, processing: &Processing) -> Topology
         handler(errors.processing),
         handler(errors.production),
     ))
+}
+
+pub(super) fn apply_initial_loads(topology: Topology, spec: &AppSpec) -> Topology {
+    let sources = spec.sources.iter().map(|source| (&source.topic, source.initial_load));
+    let tables = spec.tables.iter().map(|table| (&table.topic, table.initial_load));
+    sources.chain(tables).fold(topology, |topology, (topic, load)| match load {
+        Some(app_spec::InitialLoad::All) => topology.with_initial_load(topic, InitialLoad::All),
+        Some(app_spec::InitialLoad::None) => topology.with_initial_load(topic, InitialLoad::None),
+        _ => topology,
+    })
 }
 
 fn handler(declared: Option<app_spec::ErrorHandler>) -> ErrorHandler {

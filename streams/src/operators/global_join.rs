@@ -40,6 +40,7 @@ impl GlobalRows {
                 return Ok(());
             }
             let row = self.get(context, &key_of(&record, context.origin())?)?;
+            context.count_join(|join| join.add_event(!row.is_null()));
             if let Some(value) = join(&record, &row)? {
                 context.forward(Record { value, ..record });
             }
@@ -117,6 +118,8 @@ impl<K: Datum, V: Datum> KStream<K, V> {
         });
         let mut graph = self.graph.lock();
         let node = graph.stateless::<K, R>("join-global", self.node, supplier);
+        let name = graph.name_of(node).to_owned();
+        graph.set_join(&[node], &name);
         graph.globals.readers.push((node, table.rows.index));
         KStream::at(&self.graph, node, self.key_changed)
     }

@@ -51,6 +51,8 @@ mod process;
 mod reduce;
 mod repartition;
 mod select_key;
+mod set_timestamp;
+mod sort;
 mod split;
 mod suppress;
 #[cfg(test)]
@@ -73,6 +75,6 @@ pub use suppress::{BufferLimits, WhenFull};
 pub(crate) use to::write_routed;
 pub(crate) use windows::WindowedGroups;
 pub use windows::{
-    EmitStrategy, FixedWindows, MAX_WINDOWS_PER_RECORD, SessionWindows, SlidingWindows,
-    TimeWindows, UnlimitedWindows, WindowError, WindowedKStream, Windows,
+    CalendarUnit, EmitStrategy, FixedWindows, MAX_WINDOWS_PER_RECORD, SessionWindows,
+    SlidingWindows, TimeWindows, UnlimitedWindows, WindowError, WindowedKStream, Windows,
 };

@@ -26,6 +26,7 @@ pub struct Context<'a> {
     pub(crate) connected: &'a [usize],
     pub(crate) origin: &'a Origin,
     pub(crate) dropped: &'a mut u64,
+    pub(crate) join: Option<&'a mut super::JoinCounter>,
     pub(crate) failures: &'a mut Vec<StepFailure>,
     /// Result budget used before this call. A processor whose output grows with its store charges
     /// it while forwarding.

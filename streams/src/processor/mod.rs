@@ -2,6 +2,7 @@
 
 mod aggregate;
 mod context;
+mod join_counts;
 mod outcome;
 mod result_budget;
 mod rounded_keys;
@@ -13,6 +14,8 @@ mod timers;
 pub(crate) use crate::process_error::ProcessError;
 pub(crate) use aggregate::{stream_aggregate, table_aggregate};
 pub use context::Context;
+pub(crate) use join_counts::JoinCounter;
+pub use join_counts::JoinCounts;
 pub(crate) use outcome::{Forwarded, HeldRecord, Late, Resume, StepFailure};
 pub(crate) use result_budget::ResultBudget;
 pub(crate) use stateless::{PairFn, in_place, pass_through, supply, with_value};
@@ -70,6 +73,13 @@ pub trait Processor: Send {
         _watermark_ms: i64,
     ) -> Result<bool, ProcessError> {
         Ok(false)
+    }
+
+    /// Returns the step's own stream time, which [`Processor::on_watermark`] advances, if it has one.
+    #[doc(hidden)]
+    fn observed_time_ms(&self, context: &mut Context<'_>) -> Option<i64> {
+        let observed = context.node_variable("observed");
+        context.load(observed)
     }
 
     /// Returns whether the limit on one call's results has postponed some that are due.

@@ -48,11 +48,13 @@ pub(crate) struct HeldRecord {
     pub headers: Headers,
 }
 
-/// The time at which a processor has asked to be resumed.
+/// The work that a processor has requested for after its call.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Resume {
     AfterParents,
     AfterSending,
+    /// Passes this watermark to the node's children.
+    Watermark(i64),
 }
 
 /// The period that a late record has missed. Those that route the record sort first.
@@ -60,6 +62,7 @@ pub(crate) enum Resume {
 pub(crate) enum Late {
     Window,
     History,
+    Sort,
     Deduplicate,
     Timer,
     Retention,
@@ -69,7 +72,7 @@ impl Late {
     /// Returns whether the record goes to the topic for late records. One that the step processes
     /// nevertheless must not, because replaying that topic would duplicate it.
     pub(crate) fn is_routed(self) -> bool {
-        matches!(self, Late::Window | Late::History)
+        matches!(self, Late::Window | Late::History | Late::Sort)
     }
 
     /// Returns the effect on the results, and the setting that avoids it.
@@ -79,8 +82,9 @@ impl Late {
                 "its window has closed: increase the step's `grace` (or a later join's, if this side trails the other)"
             }
             Late::History => "it predates the table's history: increase the table's `versioned`",
+            Late::Sort => "later records were already emitted: increase the step's `grace`",
             Late::Deduplicate => "it and its duplicates are emitted: increase the step's `within`",
-            Late::Timer => "its timer cannot be cancelled: increase the step's `after`",
+            Late::Timer => "a timer can miss its cancellation: increase the step's `grace`",
             Late::Retention => {
                 "the window that it joins has expired, so a result can be missing: increase the \
                  other side's `retention`"
@@ -171,6 +175,11 @@ impl Context<'_> {
                     .push(StepFailure { held: Some((self.name.clone(), held)), ..failure });
             }
         }
+    }
+
+    /// Advances the following steps to `watermark_ms`, after the records forwarded in this call.
+    pub(crate) fn forward_watermark(&mut self, watermark_ms: i64) {
+        *self.resume = Some(Resume::Watermark(watermark_ms));
     }
 
     /// Requests a call to [`super::Processor::resume`] after pending results are sent, before the

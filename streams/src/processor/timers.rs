@@ -41,6 +41,8 @@ pub(crate) struct Timers {
     /// only what `init` sets.
     pub has_changed: bool,
     pub wall_clock_ms: i64,
+    /// How far a timestamp may be ahead of the wall clock. `None` if that is simulated.
+    pub max_ahead_ms: Option<i64>,
 }
 
 /// The first of `start_ms`, `start_ms + interval_ms`, … that is later than `now_ms`.
@@ -53,6 +55,17 @@ pub(crate) fn next_after(start_ms: i64, interval_ms: i64, now_ms: i64) -> i64 {
 }
 
 impl Timers {
+    /// Returns an error message if `timestamp_ms` is too far ahead of the wall clock.
+    #[inline]
+    pub(crate) fn check_ahead(&self, timestamp_ms: i64) -> Option<String> {
+        let ahead_ms = timestamp_ms.saturating_sub(self.wall_clock_ms);
+        let max_ms = self.max_ahead_ms.filter(|max_ms| ahead_ms > *max_ms)?;
+        Some(format!(
+            "its timestamp: {timestamp_ms} is further ahead of the worker's clock than the {max_ms} ms that \
+             processing.maxTimestampAheadMs allows, and would make all other records late"
+        ))
+    }
+
     /// `None` when the task has too many. `interval_ms` is positive.
     pub(crate) fn add(
         &mut self,

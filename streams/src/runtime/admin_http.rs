@@ -14,6 +14,7 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use http_server::Limits;
 use serde::Serialize;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpListener;
@@ -71,6 +72,7 @@ async fn render(State(admin): State<Arc<Admin>>) -> Response {
     let mut text =
         metrics::render(application_id, &shared_status.snapshot(), shared_status.unreadable());
     metrics::add_late(&mut text, application_id, shared_status.record_counts().late);
+    metrics::add_joins(&mut text, application_id, &shared_status.join_counts());
     metrics::add_standbys(&mut text, application_id, &shared_status.standbys());
     ([(CONTENT_TYPE, "text/plain; version=0.0.4")], text).into_response()
 }
@@ -87,6 +89,7 @@ struct StatusResponse {
     worker: WorkerStatus,
     #[serde(flatten)]
     records: crate::RecordCounts,
+    joins: BTreeMap<String, crate::JoinCounts>,
     dead_letter_topic: Option<String>,
     guarantee: &'static str,
     /// Reason the worker is waiting for its schema registry, if it is.
@@ -105,6 +108,7 @@ async fn status(State(admin): State<Arc<Admin>>) -> Response {
     Json(StatusResponse {
         worker,
         records,
+        joins: admin.shared_status.join_counts(),
         dead_letter_topic,
         guarantee,
         schema_registry_wait,

@@ -72,6 +72,7 @@ impl StreamThread {
     fn record_commit(&self, session: &mut Session) {
         for task in session.tasks.tasks.values_mut() {
             self.context.shared_status.add_record_counts(task.take_record_counts());
+            self.context.shared_status.add_join_counts(task.take_join_counts());
             self.context.shared_status.add_step_counts(task.take_step_counts());
             self.context.shared_status.task_running(task.id(), task.counters());
         }

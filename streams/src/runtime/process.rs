@@ -123,7 +123,7 @@ impl StreamThread {
             if can_enable_transactions && !task.is_repeatable() {
                 return Ok(PauseReason::Transactions);
             }
-            let Some((input, leader_epoch)) = queues.next(now_ms) else {
+            let Some((input, leader_epoch)) = task.next_input(queues, now_ms)? else {
                 return Ok(PauseReason::Idle);
             };
             self.context.await_schemas(&input)?;

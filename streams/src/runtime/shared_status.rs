@@ -6,9 +6,11 @@ use super::status::{
 };
 use super::steps::StepCounts;
 use crate::platform::now_ms;
+use crate::processor::JoinCounts;
 use crate::task::{Failure, RecordCounts, TaskCounters};
 use crate::topology::{Guarantee, NodeId, TaskId};
 use parking_lot::Mutex;
+use protocol::Str;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
@@ -47,6 +49,7 @@ pub(super) struct SharedState {
     closed_task_counters: TaskCounters,
     records: RecordCounts,
     steps: StepCounts,
+    joins: BTreeMap<Str, JoinCounts>,
 }
 
 #[derive(Debug, Default, Clone)]
@@ -207,6 +210,15 @@ impl SharedStatus {
 
     pub(super) fn record_counts(&self) -> RecordCounts {
         self.0.lock().records
+    }
+
+    pub(super) fn add_join_counts<'a>(&self, counts: impl Iterator<Item = (&'a Str, JoinCounts)>) {
+        let joins = &mut self.0.lock().joins;
+        counts.for_each(|(name, counts)| *joins.entry(name.clone()).or_default() += counts);
+    }
+
+    pub(super) fn join_counts(&self) -> BTreeMap<String, JoinCounts> {
+        self.0.lock().joins.iter().map(|(name, counts)| (name.to_string(), *counts)).collect()
     }
 
     pub(super) fn add_step_counts(&self, counts: impl Iterator<Item = (NodeId, u64)>) {

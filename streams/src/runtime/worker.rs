@@ -13,10 +13,11 @@ use super::{admin_http, lag};
 use crate::platform::{Admin, Client, Handle, sleep};
 use crate::query::{Answer, LocalStores, Peers, Queries, Query, QueryError, QueryListener};
 use crate::topology::{Guarantee, RegistryFormats, check_name};
-use crate::{Datum, FjallStores, RecordCounts, StoreError};
+use crate::{Datum, FjallStores, JoinCounts, RecordCounts, StoreError};
 use client::{ClientConfig, ClientSecurity};
 use parking_lot::Mutex;
 use protocol::{Str, Uuid};
+use std::collections::BTreeMap;
 use std::io::ErrorKind;
 use std::net::SocketAddr;
 use std::path::Path;
@@ -304,6 +305,11 @@ impl WorkerHandle {
     /// Returns the counts that this worker has committed since it started.
     pub fn record_counts(&self) -> RecordCounts {
         self.shared_status.record_counts()
+    }
+
+    /// Returns the counts of each join, by step name.
+    pub fn join_counts(&self) -> BTreeMap<String, JoinCounts> {
+        self.shared_status.join_counts()
     }
 
     /// Declares that the source topics are complete. After processing them, the worker emits the

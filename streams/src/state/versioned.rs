@@ -6,7 +6,7 @@
 //! the first row after the requested time. A row's timestamp is the version's start time. The first
 //! value byte flags a deletion.
 
-use super::{KeyParts, Retention, Scan, TaskStores, key_to_write, wrong_kind};
+use super::{KeyParts, Retention, Scan, TaskStores, Variable, key_to_write, wrong_kind};
 use crate::store::{KeyRange, StoreKind};
 use crate::{ProcessError, Value};
 use bytes::{Buf, BufMut, Bytes, BytesMut};
@@ -69,7 +69,29 @@ impl<'a> VersionedStore<'a> {
         if is_later && time_ms >= Retention::oldest_ms(self.stores, self.store) {
             version = self.first_ending_after(&key, time_ms)?.map(|(version, _)| version);
         }
-        self.read(version.filter(|version| version.from_ms <= time_ms))
+        match version.filter(|version| version.from_ms <= time_ms) {
+            None if is_later => self.get_loaded(&key),
+            version => self.read(version),
+        }
+    }
+
+    /// Returns the variable with the highest timestamp of the table's initial load.
+    pub(crate) fn loaded_until(&mut self) -> Variable {
+        let name = format!("{}/loaded-until", self.stores.name(self.store));
+        self.stores.variables.named(&name)
+    }
+
+    /// Returns the oldest retained version if it is from the initial load, which is also valid
+    /// before its timestamp.
+    fn get_loaded(&mut self, key: &[u8]) -> Result<Option<(Value, i64)>, ProcessError> {
+        let loaded_until = self.loaded_until();
+        let Some(until_ms) = self.stores.variables.get(loaded_until) else { return Ok(None) };
+        let oldest =
+            match self.first_ending_after(key, Retention::oldest_ms(self.stores, self.store))? {
+                Some((version, _)) => Some(version),
+                None => self.latest(key)?,
+            };
+        self.read(oldest.filter(|version| version.from_ms <= until_ms))
     }
 
     /// Whether `key` was changed or deleted after `time_ms`.

@@ -83,6 +83,12 @@ impl GlobalStores {
         table.map_or(Ok(None), |table| table.store.get(0, key))
     }
 
+    /// Returns the sum of a table's positions, which grows with each record.
+    pub(crate) fn offsets_read(&self, table: usize) -> i64 {
+        let sum = |table: &Table| table.progress.positions.values().map(|at| at.next).sum();
+        self.0.lock().get(table).map_or(0, sum)
+    }
+
     /// Returns the offset to resume from, or `None` for the beginning.
     pub(crate) fn position(&self, topic: &Str, partition: i32) -> Option<i64> {
         let (tables, id) = (self.0.lock(), (topic.clone(), partition));

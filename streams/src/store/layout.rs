@@ -10,6 +10,7 @@ pub(crate) struct Alignment {
     pub size_ms: i64,
     pub offset_ms: i64,
     pub zone: Option<&'static str>,
+    pub calendar: Option<&'static str>,
 }
 
 /// The parts of a [`StoreKind`] that affect row encoding. Excludes retention.
@@ -49,8 +50,9 @@ impl RowLayout {
             RowLayout::Sessions => Some(-2),
             RowLayout::JoinRecords => Some(-3),
             RowLayout::Windows { size_ms } => Some(size_ms.max(0)),
-            RowLayout::AlignedWindows(Alignment { size_ms, offset_ms, zone }) => {
-                let id = format!("{size_ms}/{offset_ms}/{}", zone.unwrap_or_default());
+            RowLayout::AlignedWindows(Alignment { size_ms, offset_ms, zone, calendar }) => {
+                let size = calendar.map_or_else(|| size_ms.to_string(), str::to_owned);
+                let id = format!("{size}/{offset_ms}/{}", zone.unwrap_or_default());
                 Some(xxh3_64(id.as_bytes()).cast_signed())
             }
         }
@@ -65,8 +67,10 @@ impl fmt::Display for RowLayout {
             RowLayout::Sessions => f.write_str("sessions"),
             RowLayout::JoinRecords => f.write_str("the records of a join"),
             RowLayout::Windows { size_ms } => write!(f, "windows of {size_ms} ms"),
-            RowLayout::AlignedWindows(Alignment { size_ms, offset_ms, zone }) => {
-                write!(f, "windows of {size_ms} ms with an offset of {offset_ms} ms")?;
+            RowLayout::AlignedWindows(Alignment { size_ms, offset_ms, zone, calendar }) => {
+                let size =
+                    calendar.map_or_else(|| format!("{size_ms} ms"), |unit| format!("a {unit}"));
+                write!(f, "windows of {size} with an offset of {offset_ms} ms")?;
                 zone.map_or(Ok(()), |zone| write!(f, " in {zone}"))
             }
         }

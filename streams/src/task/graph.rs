@@ -8,7 +8,7 @@ use protocol::Str;
 use super::effects::{Effects, TopicFormat};
 use super::source::Source;
 use crate::processor::{
-    Context, Forwarded, HeldRecord, ProcessError, Processor, Resume, StepFailure,
+    Context, Forwarded, HeldRecord, JoinCounter, ProcessError, Processor, Resume, StepFailure,
 };
 use crate::store::StoreError;
 use crate::topology::{NodeId, NodeKind, Subtopology, Topic, Topology};
@@ -29,6 +29,8 @@ struct TaskNode {
     /// Records that have entered the step since [`Graph::take_step_counts`].
     records: u64,
     kind: Kind,
+    /// Index into the graph's joins.
+    join: Option<usize>,
     children: Box<[usize]>,
     child_names: Box<[Str]>,
     /// Indexes into the task's stores.
@@ -42,6 +44,7 @@ struct TaskNode {
 pub(super) struct Graph {
     nodes: Vec<TaskNode>,
     pub(super) sources: Vec<Source>,
+    pub(super) joins: Vec<(Str, JoinCounter)>,
     windowed_keys: WindowedKeys,
     /// The nodes that have requested [`Resume::AfterParents`].
     deferred: BTreeSet<usize>,
@@ -79,6 +82,8 @@ impl Graph {
         let index: HashMap<NodeId, usize> = part.nodes.iter().copied().zip(0..).collect();
         let store_index: HashMap<usize, usize> = part.stores.iter().copied().zip(0..).collect();
         let mut sources = Vec::new();
+        let joins: BTreeSet<_> =
+            part.nodes.iter().flat_map(|id| &topology.details(*id).join).collect();
         let mut nodes = Vec::with_capacity(part.nodes.len());
         for (node_index, id) in part.nodes.iter().enumerate() {
             let (node, details) = (topology.node(*id), topology.details(*id));
@@ -110,6 +115,7 @@ impl Graph {
                 name: Str::copy(&node.name),
                 records: 0,
                 kind,
+                join: joins.iter().position(|name| Some(*name) == details.join.as_ref()),
                 children: node.children.iter().filter_map(|c| index.get(c).copied()).collect(),
                 child_names: node
                     .children
@@ -125,6 +131,7 @@ impl Graph {
         Graph {
             nodes,
             sources,
+            joins: joins.into_iter().map(|name| (name.clone(), JoinCounter::default())).collect(),
             windowed_keys: WindowedKeys::default(),
             deferred: BTreeSet::new(),
             unfinished: BTreeSet::new(),
@@ -303,6 +310,7 @@ impl Graph {
             connected: &task_node.stores,
             origin: effects.origin,
             dropped: effects.dropped,
+            join: task_node.join.map(|join| &mut self.joins[join].1),
             failures: effects.failures,
             result_budget: effects.result_budget,
             resume: &mut resume,
@@ -345,6 +353,11 @@ impl Graph {
         match resume {
             Some(Resume::AfterParents) => _ = self.deferred.insert(node_index),
             Some(Resume::AfterSending) => _ = self.unfinished.insert(node_index),
+            Some(Resume::Watermark(watermark_ms)) => {
+                for child in self.nodes[node_index].children.clone() {
+                    self.advance_watermark(child, watermark_ms, effects)?;
+                }
+            }
             None => {}
         }
         out.clear();

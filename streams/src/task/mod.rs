@@ -6,6 +6,7 @@
 //! * `queues`: selects the next input record; `origin`: identifies duplicates.
 //! * `source`, `process`, `graph`, `effects`, `cache`: record processing.
 //! * `event_time`: watermarks, late records and the end of input.
+//! * `initial_load`: applies a table's first rows early; `idle`: advances time without input.
 //! * `committer`: the steps of a worker's commit; `commit`: one task's part in them.
 //! * `restore`, `checkpoint`, `compare`, `rewrite`: restoring and standby tasks.
 
@@ -18,6 +19,8 @@ mod compare;
 mod effects;
 mod event_time;
 mod graph;
+mod idle;
+mod initial_load;
 mod origin;
 pub(crate) mod position;
 mod process;
@@ -35,7 +38,7 @@ pub use records::{Failure, RecordCounts, TaskCounters};
 pub(crate) use restore::Restoring;
 
 use crate::processor::ProcessError;
-use crate::processor::{Clock, Timers};
+use crate::processor::{Clock, JoinCounts, Timers};
 use crate::record::Origin;
 use crate::state::arena::Arena;
 use crate::state::{MAX_DIRTY_BYTES, TaskStores};
@@ -84,8 +87,6 @@ pub struct Task {
     /// The first failure whose handler requested a stop.
     stopped_by: Option<Failure>,
     max_result_bytes: usize,
-    /// `None` if the wall clock is simulated.
-    max_timestamp_ahead_ms: Option<i64>,
     unfinished: Option<process::Unfinished>,
     arena: Arena,
     cache: cache::Cache,
@@ -127,6 +128,11 @@ impl Task {
         self.graph.take_step_counts()
     }
 
+    /// Returns the counts of each join since the last call.
+    pub(crate) fn take_join_counts(&mut self) -> impl Iterator<Item = (&Str, JoinCounts)> {
+        self.graph.joins.iter_mut().map(|(name, join)| (&*name, std::mem::take(&mut join.counts)))
+    }
+
     pub fn has_state(&self) -> bool {
         !self.changelogs.is_empty()
     }
@@ -137,6 +143,7 @@ impl Task {
     pub(crate) fn is_repeatable(&self) -> bool {
         self.graph.has_one_source()
             && !self.event_time.reorders_origins()
+            && self.event_time.idle.is_none()
             && !self.graph.has_custom_repartitioner
             && self.stores.globals.is_none()
             && !self.timers.was_used(Clock::WallClock)

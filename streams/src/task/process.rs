@@ -190,7 +190,7 @@ impl Task {
             return Ok(());
         }
         let json = source.json_text(input, &record.value);
-        if record.timestamp_ms >= 0 {
+        if record.timestamp_ms >= 0 && !self.event_time.loads.is_ahead {
             self.stores.variables.raise(Variable::STREAM_TIME, record.timestamp_ms);
         }
         let now_ms = self.stream_time_ms();
@@ -258,28 +258,17 @@ impl Task {
             }
             None => input.timestamp_ms,
         };
-        if self.exceeded_limit_ms(timestamp_ms).is_some() { -1 } else { timestamp_ms }
+        if self.check_timestamp_ahead(timestamp_ms).is_some() { -1 } else { timestamp_ms }
     }
 
     /// Enables [`crate::Topology::with_max_timestamp_ahead_ms`]. Requires a real wall clock.
     pub(crate) fn limit_timestamps(&mut self, max_ahead_ms: i64) {
-        self.max_timestamp_ahead_ms = Some(max_ahead_ms);
-    }
-
-    /// Returns the limit if `timestamp_ms` is too far ahead of the wall clock.
-    fn exceeded_limit_ms(&self, timestamp_ms: i64) -> Option<i64> {
-        let ahead_ms = timestamp_ms.saturating_sub(self.timers.wall_clock_ms);
-        self.max_timestamp_ahead_ms
-            .filter(|max_ms| self.stores.expire_by_stream_time && ahead_ms > *max_ms)
+        self.timers.max_ahead_ms = Some(max_ahead_ms);
     }
 
     #[inline]
     fn check_timestamp_ahead(&self, timestamp_ms: i64) -> Option<String> {
-        let max_ms = self.exceeded_limit_ms(timestamp_ms)?;
-        Some(format!(
-            "its timestamp: {timestamp_ms} is further ahead of the worker's clock than the {max_ms} ms that \
-             processing.maxTimestampAheadMs allows, and would make all other records late"
-        ))
+        self.stores.expire_by_stream_time.then(|| self.timers.check_ahead(timestamp_ms))?
     }
 
     pub(super) fn init(

@@ -307,7 +307,6 @@ impl Restoring {
             redacts_causes: false,
             stopped_by: None,
             max_result_bytes: self.max_result_bytes,
-            max_timestamp_ahead_ms: None,
             unfinished: None,
             arena: Default::default(),
             cache: super::cache::Cache::default(),

@@ -346,6 +346,7 @@ impl GraphBuilder {
         self.declare_key_filters();
         let subtopologies = split(&self.nodes);
         let topology = Topology {
+            initial_loads: self.initial_loads(),
             nodes: self.nodes,
             details: self.details,
             stores: self.stores.iter().map(StoreDefinition::spec).collect(),
@@ -375,6 +376,7 @@ impl GraphBuilder {
         self.add_store(store);
         let node = self.processor(&name, parent, supplier, &[&name], types);
         self.set_stored_view(node, &name);
+        self.details[node.0].is_upsert = true;
         self.set_timing(node, self.timing(&[parent]));
         node
     }

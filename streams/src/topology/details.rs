@@ -55,6 +55,10 @@ pub(crate) struct NodeDetails {
     pub view: Option<TableView>,
     /// Whether the node materializes that table.
     pub stores_rows: bool,
+    /// Whether the node writes each record to its only store, replacing the key's row.
+    pub is_upsert: bool,
+    /// The join whose misses the node counts.
+    pub join: Option<protocol::Str>,
     /// Whether the node forwards changes only after its parents have handled the whole input.
     pub is_deferred: bool,
     /// For a source, the sources of the tables that its records are joined with.
@@ -76,6 +80,8 @@ impl NodeDetails {
             delay_ms: 0,
             has_added_store: false,
             stores_rows: false,
+            is_upsert: false,
+            join: None,
             is_deferred: false,
             windowing: None,
             timing: None,

@@ -15,6 +15,7 @@ mod describe;
 mod details;
 mod exact_numbers;
 mod global;
+mod initial_load;
 mod internal;
 mod node;
 mod operations;
@@ -33,6 +34,7 @@ pub use builder::{GraphBuilder, TopologyError, check_name};
 pub use details::TimestampExtractor;
 pub(crate) use details::{ChoosePartitions, CustomPartitioner, NodeDetails, Partitioner};
 pub(crate) use global::GlobalRows;
+pub use initial_load::InitialLoad;
 pub use internal::{InternalTopic, InternalTopicKind};
 pub use node::{Node, NodeId, NodeKind, Sink, Source, Topic};
 pub(crate) use projection::ValueUse;
@@ -64,6 +66,7 @@ pub struct Topology {
     /// The repartition topics that can be read in event-time order.
     links: Vec<ordering::Link>,
     late_records: Option<Str>,
+    initial_loads: initial_load::InitialLoads,
     pub(crate) logs_record_data: bool,
     /// Findings of the check that do not stop the app. A worker logs them at startup.
     pub(crate) warnings: Vec<String>,

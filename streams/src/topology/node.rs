@@ -23,6 +23,15 @@ pub struct Node {
     pub value: Type,
 }
 
+impl Node {
+    pub(crate) fn source_topic(&self) -> Option<&Topic> {
+        match &self.kind {
+            NodeKind::Source(source) => Some(&source.topic),
+            _ => None,
+        }
+    }
+}
+
 /// The role of a node.
 pub enum NodeKind {
     Source(Source),

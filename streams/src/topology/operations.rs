@@ -77,6 +77,13 @@ impl GraphBuilder {
         node
     }
 
+    /// Makes `nodes` count the misses of the join `name`.
+    pub(crate) fn set_join(&mut self, nodes: &[NodeId], name: &str) {
+        for node in nodes {
+            self.details[node.0].join = Some(Str::copy(name));
+        }
+    }
+
     pub(crate) fn write_topic(
         &mut self,
         name: &str,

@@ -85,6 +85,7 @@ pub(crate) struct Settings {
     pub cache_max_bytes: usize,
     pub guarantee: Option<Guarantee>,
     pub max_task_idle_ms: i64,
+    pub idle_timeout_ms: Option<i64>,
     pub error_handlers: ErrorHandlers,
     pub group_protocol: GroupProtocol,
     pub standby_replicas: Option<u16>,
@@ -167,6 +168,18 @@ impl Topology {
 
     pub fn max_task_idle_ms(&self) -> i64 {
         self.settings.max_task_idle_ms
+    }
+
+    /// Advances a step's stream time with the wall clock once it has stood still for `timeout_ms`
+    /// with no input pending. Windows then close without further records. Off by default.
+    #[must_use]
+    pub fn with_idle_timeout_ms(mut self, timeout_ms: i64) -> Topology {
+        self.settings.idle_timeout_ms = Some(timeout_ms.max(0));
+        self
+    }
+
+    pub(crate) fn idle_timeout_ms(&self) -> Option<i64> {
+        self.settings.idle_timeout_ms
     }
 
     /// Sets how far a timestamp may be ahead of the worker's clock in tasks with windows, versions

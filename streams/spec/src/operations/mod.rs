@@ -24,6 +24,8 @@ mod print;
 mod reduce;
 mod repartition;
 mod select_key;
+mod set_timestamp;
+mod sort;
 mod split;
 mod suppress;
 mod timer;
@@ -65,4 +67,6 @@ list::operations! {
     "deduplicate" => deduplicate::Deduplicate,
     "topN" => top_n::TopN,
     "timer" => timer::Timer,
+    "setTimestamp" => set_timestamp::SetTimestamp,
+    "sort" => sort::Sort,
 }

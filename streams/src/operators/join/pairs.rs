@@ -61,7 +61,16 @@ impl Processor for Pairs {
         if time_ms == stream_time_ms {
             self.forward_closed(context, time_ms, &record.headers)?;
         }
-        if self.forward_pairs(context, &record)? {
+        let key = self.key.write(&record.key)?.unwrap_or_default();
+        let is_matched = self.forward_pairs(context, &record, &key)?;
+        context.count_join(|join| match side {
+            Side::Left if is_matched => join.add_event(true),
+            Side::Left => {
+                join.await_match(&key, time_ms, self.windows.open_from_ms(side, stream_time_ms))
+            }
+            Side::Right => {}
+        });
+        if is_matched {
             return Ok(());
         }
         if time_ms < self.windows.late_before_ms(side, stream_time_ms) {
@@ -74,7 +83,6 @@ impl Processor for Pairs {
             Some(unmatched)
                 if *self.windows.matching_range_ms(side, time_ms).end() >= stream_time_ms =>
             {
-                let key = self.key.write(&record.key)?.unwrap_or_default();
                 let value = self.value(side).write(&record.value)?.unwrap_or_default();
                 let put = unmatched.put(context, side, Entry { time_ms, key, value });
                 context.or_fail(put)?;
@@ -92,6 +100,10 @@ impl Processor for Pairs {
         let stream_time_ms = context.raise(self.stream_time, watermark_ms);
         self.forward_closed(context, stream_time_ms, &Headers::default())?;
         Ok(self.kind == Kind::Inner)
+    }
+
+    fn observed_time_ms(&self, context: &mut Context<'_>) -> Option<i64> {
+        context.load(self.stream_time)
     }
 
     fn flush(&mut self, context: &mut Context<'_>) -> Result<bool, ProcessError> {
@@ -153,6 +165,7 @@ impl Pairs {
         &self,
         context: &mut Context<'_>,
         record: &Record,
+        key: &[u8],
     ) -> Result<bool, ProcessError> {
         let (other, times_ms) =
             (self.side.other(), self.windows.matching_range_ms(self.side, record.timestamp_ms));
@@ -170,8 +183,10 @@ impl Pairs {
             if let Some(unmatched) =
                 self.unmatched.filter(|_| is_new_time && self.kind.keeps(other))
             {
-                let key = self.key.write(&record.key)?.unwrap_or_default();
-                unmatched.of(other).remove(context, partner.timestamp_ms, &key)?;
+                unmatched.of(other).remove(context, partner.timestamp_ms, key)?;
+            }
+            if is_new_time && other == Side::Left {
+                context.count_join(|join| join.resolve(key, partner.timestamp_ms));
             }
             let timestamp_ms = record.timestamp_ms.max(partner.timestamp_ms);
             context.forward(pair(

@@ -49,6 +49,7 @@ pub(super) fn add(
             (operand.key.type_of(), Type::Dyn),
         )
     });
+    graph.set_join(&nodes, name);
     let types = joiner.types(left);
     let node = graph.processor_of(name, &nodes, join_pairs(joiner), &[], types);
     if kind != Kind::Inner {

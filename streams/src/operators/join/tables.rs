@@ -83,6 +83,10 @@ impl Tables {
         // A row of the other side that cannot be computed was forwarded as absent.
         let other = self.row(context, side.other(), Lookup::latest(0, &change.key));
         let (other, other_ms) = context.or_fail(other)?.unwrap_or((Value::Null, i64::MIN));
+        let rows = |this: &Value| side.pair(!this.is_null(), !other.is_null());
+        context.count_join(|join| {
+            join.change_rows(side == Side::Left, rows(&change.old), rows(&change.value))
+        });
         let is_empty = change.value.is_null() && change.old.is_null();
         if other.is_null() && (is_empty || !self.joiner.kind.keeps(side)) {
             return Ok(());
@@ -162,6 +166,7 @@ pub(super) fn add(
         graph.set_deferred(node);
     }
     graph.set_timing(node, timing);
+    graph.set_join(&[nodes[0], nodes[1], node], step);
     let stores = tables.stores().map(Str::copy).collect();
     graph.set_view(
         node,

@@ -57,11 +57,12 @@ impl WindowedGroups {
 
     pub(crate) fn store(self, name: &str, key: Format, value: Serde) -> StoreDefinition {
         let mut store = StoreDefinition::new(name, self.store_kind(), key, value);
-        if let Windows::Time(TimeWindows { size_ms, offset_ms, zone, .. }) = self.windows
+        if let Windows::Time(TimeWindows { size_ms, offset_ms, zone, calendar, .. }) = self.windows
             && (offset_ms != 0 || zone.is_some())
         {
             let zone = zone.and_then(jiff::tz::TimeZone::iana_name);
-            store.alignment = Some(Alignment { size_ms, offset_ms, zone });
+            let calendar = calendar.map(super::CalendarUnit::name);
+            store.alignment = Some(Alignment { size_ms, offset_ms, zone, calendar });
         }
         store
     }

@@ -21,6 +21,7 @@
 //! `time`, `zoned`, `sliding` and `session` decide which windows a record changes; `processor`
 //! stores and forwards the changes.
 
+mod calendar;
 mod declared;
 mod dsl;
 mod groups;
@@ -34,6 +35,7 @@ mod time;
 mod unlimited;
 mod zoned;
 
+pub use calendar::CalendarUnit;
 pub use dsl::WindowedKStream;
 pub(crate) use groups::WindowedGroups;
 pub use kinds::{

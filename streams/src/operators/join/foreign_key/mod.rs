@@ -103,7 +103,10 @@ fn respond(graph: &mut GraphBuilder, name: &str, subscriptions: NodeId, right: &
         graph.processor(&format!("{name}-receive"), subscriptions, receive, &stores, MESSAGE_TYPES),
         graph.processor(&format!("{name}-notify"), changes, notify, &stores, MESSAGE_TYPES),
     ];
-    graph.processor_of(&format!("{name}-respond"), &nodes, pass_through(), &[], MESSAGE_TYPES)
+    let node =
+        graph.processor_of(&format!("{name}-respond"), &nodes, pass_through(), &[], MESSAGE_TYPES);
+    graph.set_join(&[nodes[0], nodes[1], node], name);
+    node
 }
 
 impl<K: Datum, V: Datum> KTable<K, V> {

@@ -36,8 +36,13 @@ impl Right {
             let is_subscribed = matches!(subscription.instruction, Subscribe | SubscribeAndRespond);
             let stored = Value::Bytes(store_key(key, &subscription.left_key));
             let value = if is_subscribed { &record.value } else { &Value::Null };
+            let was_subscribed = context.get(SUBSCRIPTIONS, &stored)?.is_some();
             context.put(SUBSCRIPTIONS, &stored, value, record.timestamp_ms)?;
             row = self.table.get(context, Lookup::latest(TABLE, &self.key.read(Some(key))?))?;
+            let rows = |has_left| (has_left, row.is_some());
+            context.count_join(|join| {
+                join.change_rows(true, rows(was_subscribed), rows(is_subscribed))
+            });
         }
         let timestamp_ms = record.timestamp_ms.max(row.as_ref().map_or(i64::MIN, |row| row.1));
         let right = match (subscription.instruction, row) {
@@ -101,6 +106,9 @@ impl Processor for Notifier {
             let Some(subscription) = context.or_fail(Subscription::read(&found.value))? else {
                 continue;
             };
+            let rows = |right: &Value| (true, !right.is_null());
+            context
+                .count_join(|join| join.change_rows(false, rows(&change.old), rows(&change.value)));
             let response = response(subscription, row.clone(), change.clone());
             let parts = [&response.key, &response.value].into_iter().filter_map(bytes_of);
             if let Err(error) = context.result_budget.take(parts.map(Bytes::len).sum()) {

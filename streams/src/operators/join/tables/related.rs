@@ -52,6 +52,9 @@ impl Join {
         left: Record,
         right: &Record,
     ) -> Result<(), ProcessError> {
+        let before = (!left.old.is_null(), !right.old.is_null());
+        let after = (!left.value.is_null(), !right.value.is_null());
+        context.count_join(|join| join.change_rows(true, before, after));
         let value = self.tables.joiner.join(&left.key, (&left.value, &right.value));
         let old = self.tables.joiner.join(&left.key, (&left.old, &right.old));
         let (value, old) = context.derived_change(value, old)?.unwrap_or_default();

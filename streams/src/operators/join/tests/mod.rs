@@ -4,6 +4,7 @@
 mod declared;
 mod foreign_key;
 mod formats;
+mod misses;
 mod streams;
 mod tables;
 mod versioned;

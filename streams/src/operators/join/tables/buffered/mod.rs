@@ -150,8 +150,10 @@ impl Join {
             None => (Row::default(), 0),
         };
         row.previous.get_or_insert_with(|| row.current.clone());
+        let before = row.sides();
         *side.pick((&mut row.current.0, &mut row.current.1)) =
             self.settings.write(side, &change.value);
+        context.count_join(|join| join.change_rows(side == Side::Left, before, row.sides()));
         row.headers = change.headers;
         self.rows.put(
             context,

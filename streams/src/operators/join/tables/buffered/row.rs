@@ -41,6 +41,11 @@ pub(super) struct Row {
 }
 
 impl Row {
+    /// Returns whether the left and right values exist.
+    pub(super) fn sides(&self) -> (bool, bool) {
+        (self.current.0.bytes.is_some(), self.current.1.bytes.is_some())
+    }
+
     /// Returns `None` for a row without values, which need not be stored.
     pub(super) fn encode(&self) -> Option<Bytes> {
         let previous = self.previous.clone().unwrap_or_default();
