@@ -1,16 +1,20 @@
 //! Generates a declared app, its input and, step by step, its batch result.
 
+use crate::InitialLoad;
 use fastrand::Rng;
 use std::collections::{BTreeMap, BTreeSet};
 
 /// A timestamp, key and value.
 pub(super) type Event = (i64, i64, i64);
 
+/// Events and their topics.
+pub(super) type Records = Vec<(&'static str, Event)>;
+
 /// A timestamp and value for each key and window.
 type Table = BTreeMap<(i64, (i64, i64)), (i64, i64)>;
 
 const TOPICS: [&str; 4] = ["main", "other", "rows", "extra"];
-const KEYS: i64 = 5;
+pub(super) const KEYS: i64 = 5;
 const REKEY: &str = "selectKey: {key: key}";
 
 pub(super) struct App {
@@ -23,6 +27,7 @@ pub(super) struct App {
     pub input: Vec<(&'static str, Event)>,
     /// Whether records are produced while the app runs.
     pub is_live: bool,
+    pub initial_load: InitialLoad,
     pub expected: Vec<Event>,
     /// The input and the steps of the pipeline under construction.
     from: String,
@@ -32,6 +37,11 @@ pub(super) struct App {
 
 impl App {
     pub(super) fn random(rng: &mut Rng) -> App {
+        App::with_input(rng, |input| input)
+    }
+
+    /// Like [`App::random`], with the input that `edit` makes of a random one.
+    pub(super) fn with_input(rng: &mut Rng, edit: impl FnOnce(Records) -> Records) -> App {
         let mut time_ms = 1_000;
         let record = |_| {
             let topic = rng.choice(["main", "main", "other", "rows", "extra"]).unwrap();
@@ -41,7 +51,7 @@ impl App {
             time_ms += if rng.u8(..50) == 0 { 100 } else { 0 };
             (topic, (time_ms, rng.i64(0..KEYS), rng.i64(1..100)))
         };
-        let input = (0..120).map(record).collect();
+        let input = edit((0..120).map(record).collect());
         let topics = TOPICS.into_iter();
         let sources =
             TOPICS.map(|t| format!("- {{name: {t}, topic: {t}, key: long, value: long}}\n"));
@@ -54,6 +64,7 @@ impl App {
                 .collect(),
             input,
             is_live: rng.bool(),
+            initial_load: InitialLoad::None,
             expected: Vec::new(),
             from: "main-flow".into(),
             steps: Vec::new(),

@@ -40,6 +40,7 @@ pub(super) struct Cluster<'a> {
 impl<'a> Cluster<'a> {
     pub(super) fn new(app: &'a App, rng: Rng) -> Cluster<'a> {
         let topology = compile_app(&spec(&app.yaml)).expect(&app.yaml);
+        let topology = topology.with_initial_load("rows", app.initial_load);
         let count = |topic: &str| app.scattered.get(topic).copied().unwrap_or(app.partitions);
         let partitions = topology.input_topics(APP).iter().map(|t| (t.clone(), count(t))).collect();
         let (logs, committed) = Default::default();
@@ -130,7 +131,8 @@ impl<'a> Cluster<'a> {
         queues.set_lags(|id| Some(self.logs[id].len() as i64 - positions[id]));
         queues.set_positions(|id| Some(positions[id]));
         let mut failures = Vec::new();
-        while let Some((input, _)) = queues.next(0) {
+        queues.is_bounded = !self.app.is_live;
+        while let Some((input, _)) = task.next_input(queues, 0).unwrap() {
             task.process(&input, out, &mut failures).unwrap();
         }
         assert_eq!((failures, task.take_record_counts().late), (vec![], 0), "{}", self.app.yaml);

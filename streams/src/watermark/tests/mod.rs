@@ -3,6 +3,7 @@
 mod apps;
 mod cluster;
 mod lanes;
+mod load_order;
 
 use apps::App;
 use cluster::Cluster;
