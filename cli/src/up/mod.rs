@@ -30,6 +30,7 @@ mod engine;
 mod failures;
 pub(crate) mod files;
 mod inventory;
+mod join_misses;
 mod last_registry;
 mod load;
 mod lock;

@@ -172,6 +172,7 @@ fn app(running: &RunningApp) -> ActualApp {
         tasks: status.tasks.len(),
         lag: status.lag,
         late: running.worker.record_counts().late,
+        joins: running.worker.join_counts(),
         failed: dead_letter_topic.map(|topic| (status.failed, topic)),
         query_addr: running.worker.query_addr(),
         note: status.message,

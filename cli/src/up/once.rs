@@ -8,6 +8,7 @@ use connect::Idle;
 
 use super::action::Action;
 use super::desired::Desired;
+use super::join_misses;
 use super::object::{Kind, ObjectKey};
 use super::plan::Plan;
 use super::platform::Platform;
@@ -73,8 +74,13 @@ pub(crate) fn totals(platform: &Platform) -> Option<String> {
     }
     let (read, [written, late, failed]) =
         (count(counts.read, "record"), [counts.written, counts.late, failed].map(group_digits));
+    let misses: String = platform
+        .apps
+        .values()
+        .map(|app| join_misses::describe(&app.worker.join_counts()))
+        .collect();
     (!platform.apps.is_empty())
-        .then(|| format!("; {read} read, {written} written, {late} late, {failed} failed"))
+        .then(|| format!("; {read} read, {written} written, {late} late, {failed} failed{misses}"))
 }
 
 fn stages(desired: &Desired) -> Vec<Stage> {

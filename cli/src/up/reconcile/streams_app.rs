@@ -12,6 +12,7 @@ use streams::app::spec::AppSpec;
 use crate::up::action::{Action, Step};
 use crate::up::actual::{Actual, ActualApp, AppState};
 use crate::up::desired::Desired;
+use crate::up::join_misses;
 use crate::up::object::{Declared, Location, ValidationError};
 use crate::up::registry_credentials;
 use crate::up::status::{Status, count, group_digits};
@@ -206,5 +207,6 @@ fn status_details(current: &ActualApp) -> String {
     let note = current.note.as_ref().filter(|_| current.tasks > 0).map(|note| format!("; {note}"));
     let queries = current.query_addr.map(|addr| format!(", queries at http://{addr}/stores"));
     let late = (current.late > 0).then(|| format!(", {}", count(current.late, "late record")));
-    queries.into_iter().chain(late).chain(failed).chain(note).collect()
+    let misses = join_misses::describe(&current.joins);
+    queries.into_iter().chain(late).chain([misses]).chain(failed).chain(note).collect()
 }
