@@ -62,6 +62,7 @@ pub(super) fn build(mut compiler: Compiler<'_>) -> Result<Compiled, Vec<Diagnost
     topology.warnings = compiler.warnings.iter().map(ToString::to_string).collect();
     let topology = queries::apply(topology, spec).map_err(|problem| vec![problem])?;
     let topology = repartitioning::apply(topology, spec).map_err(|problem| vec![problem])?;
+    let topology = processing::apply_initial_loads(topology, spec);
     Ok(Compiled {
         topology: processing::apply(topology, &processing).with_exact_numbers(),
         topics: compiler.topics,

@@ -6,6 +6,7 @@ mod aggregate_type;
 mod diagnostic;
 mod division;
 mod duration;
+pub(crate) mod event_time;
 pub(crate) mod expressions;
 mod flow;
 pub(crate) mod formats;

@@ -101,7 +101,7 @@ impl Topology {
     ) -> Result<Topology, UnknownInput> {
         let external = Topic::External(Str::copy(topic));
         let mut ids = (0..self.nodes.len()).map(NodeId);
-        let id = ids.find(|id| self.source_topic(*id) == Some(&external));
+        let id = ids.find(|id| self.node(*id).source_topic() == Some(&external));
         let id = id.ok_or_else(|| UnknownInput(topic.to_owned()))?;
         let keys = &mut self.details[id.0].keys;
         keys.group.get_or_insert(id);
@@ -168,14 +168,8 @@ impl Topology {
     pub(super) fn stateful_sources(&self) -> impl Iterator<Item = (usize, NodeId, &Topic)> {
         let parts = self.subtopologies.iter().enumerate();
         parts.filter(|(_, part)| !part.stores.is_empty()).flat_map(move |(index, part)| {
-            part.nodes.iter().filter_map(move |id| Some((index, *id, self.source_topic(*id)?)))
+            part.nodes.iter().filter_map(move |id| Some((index, *id, self.node(*id).source_topic()?)))
         })
     }
 
-    fn source_topic(&self, id: NodeId) -> Option<&Topic> {
-        match &self.node(id).kind {
-            NodeKind::Source(source) => Some(&source.topic),
-            _ => None,
-        }
-    }
 }

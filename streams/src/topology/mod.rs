@@ -15,6 +15,7 @@ mod describe;
 mod details;
 mod exact_numbers;
 mod global;
+mod initial_load;
 mod internal;
 mod key_groups;
 mod node;
@@ -35,6 +36,7 @@ pub use builder::{GraphBuilder, TopologyError, check_name};
 pub use details::TimestampExtractor;
 pub(crate) use details::{ChoosePartitions, CustomPartitioner, NodeDetails, Partitioner};
 pub(crate) use global::GlobalRows;
+pub use initial_load::InitialLoad;
 pub use internal::{InternalTopic, InternalTopicKind};
 pub use key_groups::UnknownInput;
 pub(crate) use key_groups::{KeyGroup, KeyedInput};
@@ -68,6 +70,7 @@ pub struct Topology {
     /// The repartition topics that can be read in event-time order.
     links: Vec<ordering::Link>,
     late_records: Option<Str>,
+    initial_loads: initial_load::InitialLoads,
     pub(crate) logs_record_data: bool,
     /// Findings of the check that do not stop the app. A worker logs them at startup.
     pub(crate) warnings: Vec<String>,

@@ -50,6 +50,7 @@ pub(super) fn add(
         )
     });
     graph.require_copartitioning(&nodes);
+    graph.set_join(&nodes, name);
     let types = joiner.types(left);
     let node = graph.processor_of(name, &nodes, join_pairs(joiner), &[], types);
     if kind != Kind::Inner {

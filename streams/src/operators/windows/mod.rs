@@ -22,6 +22,7 @@
 //! stores and forwards the changes.
 
 mod accumulators;
+mod calendar;
 mod declared;
 mod dsl;
 mod groups;
@@ -36,6 +37,7 @@ mod unlimited;
 mod zoned;
 
 pub(super) use accumulators::WindowAccumulators;
+pub use calendar::CalendarUnit;
 pub use dsl::WindowedKStream;
 pub(crate) use groups::WindowedGroups;
 pub use kinds::{

@@ -5,6 +5,7 @@ mod apps;
 mod cluster;
 mod lanes;
 mod producers;
+mod load_order;
 
 use apps::App;
 use cluster::Cluster;
