@@ -1,0 +1,56 @@
+//! The queries of Streams' lookups.
+
+use std::time::Duration;
+
+use connect_jdbc::lookup::{Query, QueryError, SqlValue};
+
+use crate::database::Database;
+
+on_both!(binds_values_and_reads_typed_rows, recovers_from_missing_table_and_lost_connection);
+
+const MAX_BYTES: usize = 1_000;
+
+fn query(db: &Database, sql: &str) -> Query {
+    let url = db.url("127.0.0.1", "sslmode=disable");
+    let credentials = Some((db.either("admin", "root"), ""));
+    Query::new(&url, credentials, sql, &["id".to_owned()], Duration::from_secs(60)).unwrap()
+}
+
+fn text(text: &str) -> SqlValue {
+    SqlValue::Text(text.to_owned())
+}
+
+async fn binds_values_and_reads_typed_rows(db: Database) {
+    db.run("CREATE TABLE t (id VARCHAR(9), price DECIMAL(9,2), sold DATE, n INT)").await;
+    db.run("INSERT INTO t VALUES ('o''neil', 12.50, '2025-03-01', NULL)").await;
+    let query = query(&db, "SELECT * FROM t WHERE id = :id OR id = lower(:id) -- by name");
+    let row = [
+        ("id", text("o'neil")),
+        ("price", SqlValue::Decimal("12.50".to_owned())),
+        ("sold", text("2025-03-01")),
+        ("n", SqlValue::Null),
+    ];
+    let row = row.map(|(name, value)| (name.to_owned(), value));
+    assert!(matches!(query.rows(&[text("o'neil")], 9).await, Err(QueryError::Rejected(_))));
+    assert_eq!(query.rows(&[text("o'neil")], MAX_BYTES).await.unwrap(), [row]);
+    for value in [text("' OR ''='"), SqlValue::Null] {
+        assert_eq!(query.rows(&[value], MAX_BYTES).await, Ok(Vec::new()));
+    }
+}
+
+async fn recovers_from_missing_table_and_lost_connection(db: Database) {
+    let query = query(&db, "SELECT id FROM later WHERE id = :id");
+    let run = async || query.rows(&[SqlValue::Int(1)], MAX_BYTES).await;
+    assert!(matches!(run().await, Err(QueryError::Retriable(cause)) if cause.contains("later")));
+    db.run("CREATE TABLE later (id INT)").await;
+    assert_eq!(run().await, Ok(Vec::new()));
+    if db.is_postgres {
+        let rejected = query.rows(&[text("private")], MAX_BYTES).await;
+        assert!(matches!(rejected, Err(QueryError::Rejected(cause)) if !cause.contains("private")));
+    }
+    db.end_sessions().await;
+    if let Err(error) = run().await {
+        assert!(matches!(error, QueryError::Retriable(_)), "{error}");
+        assert_eq!(run().await, Ok(Vec::new()));
+    }
+}
