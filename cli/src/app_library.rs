@@ -5,8 +5,8 @@ use futures_util::future::BoxFuture;
 use operator::{AppLibrary, AppProblem, ResetFailure};
 use serde::Deserialize as _;
 use serde_json::Value;
+use streams::app::Diagnostic;
 use streams::app::spec::AppSpec;
-use streams::app::{Diagnostic, compile_app_with};
 use streams::{Reset, ResetError, Topology};
 
 pub(crate) struct Library;
@@ -15,7 +15,7 @@ pub(crate) struct Library;
 fn compile(spec: &Value) -> Result<(AppSpec, Topology), Vec<AppProblem>> {
     let spec = AppSpec::deserialize(spec)
         .map_err(|error| vec![AppProblem { path: String::new(), message: error.to_string() }])?;
-    let topology = compile_app_with(&spec, &crate::plugins::APP_FORMATS).map_err(problems)?;
+    let topology = crate::plugins::compile_app(&spec).map_err(problems)?;
     Ok((spec, topology))
 }
 

@@ -24,6 +24,8 @@ mod plugins;
 mod properties;
 mod rack;
 mod record_filter;
+#[cfg(feature = "jdbc")]
+mod sql_lookup;
 mod terminal;
 #[cfg(feature = "tools")]
 mod tools;

@@ -2,9 +2,14 @@
 //! features.
 
 use connect::plugins::Plugins;
+use streams::Topology;
+use streams::app::spec::AppSpec;
+use streams::app::{Diagnostic, compile_app_with, with_sql_driver};
+use streams::lookup::{Backend, SqlDriver, SqlUse};
 
 /// Builds the error message for a component whose feature is disabled.
 #[cfg(not(all(
+    feature = "jdbc",
     feature = "kubernetes",
     feature = "mirror",
     feature = "registry",
@@ -41,6 +46,27 @@ pub(crate) const APP_FORMATS: streams_formats::AppFormats = streams_formats::App
 #[cfg(not(feature = "registry"))]
 pub(crate) const APP_FORMATS: streams::app::NoSchemaFormats =
     streams::app::NoSchemaFormats(NO_REGISTRY);
+
+/// The drivers for the SQL lookups of StreamsApps.
+#[derive(Debug)]
+struct AppSqlDriver;
+
+impl SqlDriver for AppSqlDriver {
+    #[cfg(feature = "jdbc")]
+    fn backend(&self, usage: &SqlUse<'_>) -> Result<Box<dyn Backend>, String> {
+        crate::sql_lookup::backend(usage).map_err(|error| error.to_string())
+    }
+
+    #[cfg(not(feature = "jdbc"))]
+    fn backend(&self, _usage: &SqlUse<'_>) -> Result<Box<dyn Backend>, String> {
+        Err(not_built!("database drivers", "jdbc").to_owned())
+    }
+}
+
+/// Compiles a StreamsApp with the formats and drivers in this build.
+pub(crate) fn compile_app(spec: &AppSpec) -> Result<Topology, Vec<Diagnostic>> {
+    with_sql_driver(compile_app_with(spec, &APP_FORMATS)?, AppSqlDriver)
+}
 
 /// The classes that each feature adds.
 const OPTIONAL: [(&str, &[&str]); 8] = [

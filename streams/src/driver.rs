@@ -4,6 +4,7 @@
 //! Topics have one partition; a record is processed to the end, through all subtopologies, before
 //! the next.
 
+use crate::lookup::{Declared, Responses};
 use crate::store::{GlobalStores, MemoryStores, StateEngine, StoreError};
 use crate::task::{Restoring, Task, TaskParts, changelog_output, store_specs};
 use crate::topology::{TaskId, Topology};
@@ -103,6 +104,13 @@ impl TestDriver {
             self.tasks.push(Mutex::new(task));
         }
         Ok(())
+    }
+
+    /// Sets the responses of lookup steps.
+    pub(crate) fn declare_responses(&mut self, declared: &[Declared]) {
+        for task in self.tasks.iter_mut().filter(|_| !self.topology.lookups.steps.is_empty()) {
+            task.get_mut().set_responses(Responses::for_test(declared.to_vec()));
+        }
     }
 
     /// Writes a record to `topic` and processes it to completion.

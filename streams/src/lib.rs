@@ -10,6 +10,7 @@
 //! * [`TestDriver`]: runs a topology in a test, without a broker.
 //! * [`Worker`] (`runtime`): runs a topology against a cluster, as one of the app's workers.
 //! * [`program`]: the `main` of a program that is such a worker.
+//! * [`lookup`]: requests to HTTP services and databases.
 //! * [`query`]: reading an app's stores at any of its workers, in Rust and over HTTP.
 //! * [`Task`] (`task`): one subtopology for one partition. Its only I/O is to its state
 //!   ([`StateStore`], `store`).
@@ -87,6 +88,7 @@ mod driver;
 pub mod dsl;
 mod format;
 mod json;
+pub mod lookup;
 mod operators;
 mod platform;
 mod process_error;

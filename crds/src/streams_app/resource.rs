@@ -18,6 +18,8 @@ pub const RESET: &str = "vltava.dev/reset";
 pub const USER_INFO_KEY: &str = "basic.auth.user.info";
 /// The environment variable in which workers find the value of [`USER_INFO_KEY`].
 pub const USER_INFO_VARIABLE: &str = "VLTAVA_SCHEMA_REGISTRY_USER_INFO";
+/// The key read from a lookup's `credentialsSecret`. It is fixed, like [`USER_INFO_KEY`].
+pub const LOOKUP_CREDENTIALS_KEY: &str = "lookup.credentials";
 
 super::kind::streams_app! {
     /// Desired state of the application.

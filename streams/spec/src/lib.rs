@@ -31,5 +31,5 @@ pub use operations::Operation;
 pub use pipeline::{Pipeline, Route, Sink, WindowedKeys};
 pub use processing::{ErrorHandler, Errors, GroupProtocol, Guarantee, Processing};
 pub use step::Step;
-pub use test::{AppTest, TestInput, TestOutput};
+pub use test::{AppTest, TestInput, TestLookup, TestOutput};
 pub use text::{Cel, Duration, Name, TopicName};

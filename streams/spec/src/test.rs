@@ -19,6 +19,31 @@ pub struct AppTest {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 1024))]
     pub expect: Vec<TestOutput>,
+    /// Responses to the requests of lookup steps. A record fails if its request is not listed.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 1024))]
+    pub lookups: Vec<TestLookup>,
+}
+
+/// A response to a lookup in a test.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct TestLookup {
+    /// Name of the lookup step.
+    pub step: crate::Name,
+    /// Values of the step's `params` by name, and of `http.body` as `body`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "literal")]
+    pub params: Option<Value>,
+    /// The response body or the row. Default: null, which means that nothing is found.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(schema_with = "literal")]
+    pub result: Option<Value>,
+    /// Fails the request with this message, instead of returning a result.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(length(max = 1024))]
+    pub error: Option<String>,
 }
 
 /// An input record of a test.

@@ -1,6 +1,6 @@
 //! Compiles a spec into a topology.
 
-use super::{aggregate_type, inputs, pipeline, processing, queries, tests_check};
+use super::{aggregate_type, inputs, lookups, pipeline, processing, queries, tests_check};
 use crate::compiler::formats::{NO_SCHEMA_FORMATS, SchemaFormats, Schemas};
 use crate::compiler::{Compiler, Diagnostic, Topics};
 use crate::topology::Topology;
@@ -60,6 +60,7 @@ pub(super) fn build(mut compiler: Compiler<'_>) -> Result<Compiled, Vec<Diagnost
     }
     let mut topology = compiler.graph.build().map_err(|error| vec![error.into()])?;
     topology.warnings = compiler.warnings.iter().map(ToString::to_string).collect();
+    lookups::check_tests(&topology, spec)?;
     let topology = queries::apply(topology, spec).map_err(|problem| vec![problem])?;
     Ok(Compiled {
         topology: processing::apply(topology, &processing).with_exact_numbers(),

@@ -19,6 +19,7 @@ mod edit_check;
 mod graph;
 mod inputs;
 mod literal;
+mod lookups;
 mod pipeline;
 mod processing;
 mod queries;
@@ -42,6 +43,7 @@ pub use compile::{check_app, compile_app, compile_app_with};
 pub use edit::{Fate, StateChange, StateKind, state_changes};
 pub use edit_check::check_edit;
 pub use graph::graph_svg;
+pub use lookups::with_sql_driver;
 pub use reference::reference_page;
 pub use tests_run::{TestOutcome, TestReport, test_app, test_app_with};
 

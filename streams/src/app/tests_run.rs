@@ -114,6 +114,7 @@ fn run(
         |literal: &Option<_>, format: &Format| typed(literal.as_ref(), format).unwrap_or_default();
     // The driver reports only dead letters, so `skip` would hide failures.
     let mut driver = TestDriver::new(app.topology.with_error_handlers(ErrorHandlers::default()))?;
+    driver.declare_responses(&super::lookups::responses(driver.topology(), &test.lookups));
     for (i, input) in test.input.iter().enumerate() {
         let Some((topic, (key, value))) = app.topics.read.get(&input.from) else { continue };
         let key = key.write(&literal(&input.key, key)).map_err(ProcessError::from)?;

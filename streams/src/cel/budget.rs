@@ -87,7 +87,7 @@ pub(super) fn shallow_size(value: &Value) -> usize {
 }
 
 /// Returns a value's deep size.
-pub(super) fn deep_size(value: &Value) -> usize {
+pub(crate) fn deep_size(value: &Value) -> usize {
     let elements: usize = match value {
         Value::List(elements) => elements.iter().map(deep_size).sum(),
         Value::Map(map) => map.iter().map(|(key, value)| key.len() + deep_size(value)).sum(),

@@ -37,7 +37,7 @@ mod type_names;
 mod types;
 mod zone_text;
 
-pub(crate) use budget::Budget;
+pub(crate) use budget::{Budget, deep_size};
 pub(crate) use check::{closest, convert};
 pub(crate) use duration::parse_duration;
 pub use functions::{FUNCTIONS, Function};

@@ -12,6 +12,7 @@ pub(crate) const VARIABLES: &[(&str, &str)] = &[
     ("right", "that of the right side; either is null where it has no partner"),
     ("window", "`start` and `end` of the window, in milliseconds since 1970, where keys have one"),
     ("item", "an element of the list, in `flatMap`"),
+    ("result", "the response, in the `value` of a `lookup`; null if nothing was found"),
     ("timestamp", "the record's time, in milliseconds since 1970; not on a table"),
     ("headers", "the record's headers, a map of bytes; not on a table"),
     ("topic", "the topic that the record was read from; not on a table"),

@@ -122,7 +122,7 @@ impl<'a, 's> StepCompiler<'a, 's> {
         Some(if key_changed { self.graph().repartition_stream(name, flow.node) } else { flow.node })
     }
 
-    pub(super) fn path(&self, field: &str) -> String {
+    pub(crate) fn path(&self, field: &str) -> String {
         if field.is_empty() { self.path.clone() } else { format!("{}.{field}", self.path) }
     }
 

@@ -39,6 +39,7 @@ mod group_by;
 mod group_by_key;
 mod groups;
 mod join;
+mod lookup;
 mod map;
 mod map_values;
 mod materialize;

@@ -43,7 +43,9 @@ pub(super) fn log(step: &mut StepCompiler<'_, '_>, flow: Flow, message: &str) ->
     let message = expressions::value(step.expression(message, "message", &flow.scope())?);
     let supplier = supply(move |context, record| {
         let message = message(&record, context.origin())?;
-        tracing::info!(step = context.name(), "{message}");
+        if !context.stores.is_preview {
+            tracing::info!(step = context.name(), "{message}");
+        }
         context.forward(record);
         Ok(())
     });

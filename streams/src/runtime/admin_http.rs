@@ -72,6 +72,7 @@ async fn render(State(admin): State<Arc<Admin>>) -> Response {
         metrics::render(application_id, &shared_status.snapshot(), shared_status.unreadable());
     metrics::add_late(&mut text, application_id, shared_status.record_counts().late);
     metrics::add_standbys(&mut text, application_id, &shared_status.standbys());
+    metrics::add_lookups(&mut text, application_id, &shared_status.lookup_counters());
     ([(CONTENT_TYPE, "text/plain; version=0.0.4")], text).into_response()
 }
 
@@ -91,6 +92,8 @@ struct StatusResponse {
     guarantee: &'static str,
     /// Reason the worker is waiting for its schema registry, if it is.
     schema_registry_wait: Option<String>,
+    /// The failing lookup that a task is waiting for, if any.
+    lookup_wait: Option<String>,
     #[serde(flatten)]
     standbys: StandbysStatus,
 }
@@ -108,6 +111,7 @@ async fn status(State(admin): State<Arc<Admin>>) -> Response {
         dead_letter_topic,
         guarantee,
         schema_registry_wait,
+        lookup_wait: admin.shared_status.lookup_wait(),
         standbys,
     })
     .into_response()

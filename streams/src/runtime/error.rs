@@ -1,6 +1,7 @@
 //! Session errors.
 
 use super::plan::PlanError;
+use crate::lookup::SetupError;
 use crate::store::StoreError;
 use crate::task::{Failure, FinishError};
 use crate::topology::TaskId;
@@ -45,6 +46,11 @@ pub(super) enum SessionError {
     RejectedInTransaction,
     #[error("{0}; the app stops")]
     Record(Box<Failure>),
+    #[error("the lookup `{step}` cannot start: {source}")]
+    LookupSetup { step: String, source: SetupError },
+    /// For example, the record's schema was unknown during its preview.
+    #[error("a record of task {0} needs a lookup that was not fetched, and is read again")]
+    LookupNotFetched(TaskId),
     #[error("committing offsets: {0}")]
     Commit(#[from] CommitError),
     #[error(transparent)]
@@ -86,7 +92,13 @@ pub(super) enum SessionError {
 impl SessionError {
     /// Returns whether a new session would fail the same way.
     pub(super) fn is_final(&self) -> bool {
-        matches!(self, Self::ChangelogRejected(_) | Self::Record(_) | Self::ConflictingSchemas(_))
+        matches!(
+            self,
+            Self::ChangelogRejected(_)
+                | Self::Record(_)
+                | Self::ConflictingSchemas(_)
+                | Self::LookupSetup { .. }
+        )
     }
 
     /// Returns whether the producer was fenced or its transaction timed out.

@@ -1,7 +1,11 @@
 //! The worker's status in Prometheus' text format.
 
 use super::status::{StandbysStatus, WorkerState, WorkerStatus};
+use crate::lookup::Counters;
+use std::collections::BTreeMap;
 use std::fmt::Write;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 
 const STATES: [WorkerState; 7] = [
     WorkerState::Created,
@@ -123,6 +127,24 @@ pub(super) fn add_standbys(out: &mut String, application_id: &str, standbys: &St
     for (id, lag) in standbys.tasks.iter().filter_map(|task| Some((&task.id, task.lag?))) {
         write_sample(out, name, &format!("{app},task=\"{id}\""), lag);
     }
+}
+
+pub(super) fn add_lookups(
+    out: &mut String,
+    application_id: &str,
+    steps: &BTreeMap<String, Arc<Counters>>,
+) {
+    let mut add = |name, help, counter: fn(&Counters) -> &AtomicU64| {
+        write_header(out, name, "counter", help);
+        for (step, counters) in steps {
+            let labels = format!("app=\"{}\",step=\"{step}\"", escape(application_id));
+            write_sample(out, name, &labels, counter(counters).load(Ordering::Relaxed));
+        }
+    };
+    add("vltava_streams_lookup_requests_total", "Requests, including retries.", |c| &c.requests);
+    add("vltava_streams_lookup_errors_total", "Requests that failed.", |c| &c.errors);
+    add("vltava_streams_lookup_not_found_total", "Requests that found nothing.", |c| &c.not_found);
+    add("vltava_streams_lookup_cache_hits_total", "Requests avoided.", |c| &c.cache_hits);
 }
 
 /// Writing to a `String` cannot fail.

@@ -11,6 +11,7 @@
 //! * `restoring`, `changelogs`, `background`: state restoration and standby tasks.
 //! * `plan`: required topics; `internal_topics`: topic creation; `partitions`: partition counts;
 //!   `partition_check`: their validation before startup.
+//! * `lookups`: fetches the responses of lookup steps ahead of processing.
 //! * `purge`: deletes consumed records from repartition topics.
 //! * `results`, `sender`, `non_transactional`, `transactions`, `deliveries`: sending task output.
 //! * `rejections`, `dead_letters`, `dead_letter_record`, `limits`: rejected records and size limits.
@@ -42,6 +43,7 @@ mod guarantee;
 mod internal_topics;
 mod lag;
 mod limits;
+mod lookups;
 mod metrics;
 mod new_topics;
 mod non_transactional;

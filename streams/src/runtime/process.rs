@@ -27,6 +27,9 @@ enum PauseReason {
 }
 
 pub(super) fn check_stopped(task: &Task) -> Result<(), SessionError> {
+    if task.lacks_responses() {
+        return Err(SessionError::LookupNotFetched(task.id()));
+    }
     task.stopped_by().map_or(Ok(()), |failure| Err(SessionError::Record(Box::new(failure.clone()))))
 }
 
@@ -102,7 +105,7 @@ impl StreamThread {
         id: TaskId,
         results: &mut Results,
     ) -> Result<PauseReason, SessionError> {
-        let Session { tasks, sender, last_commit, .. } = session;
+        let Session { tasks, sender, lookups, last_commit, .. } = session;
         let Some((task, queues)) = tasks.tasks.get_mut(&id).zip(tasks.queues.get_mut(&id)) else {
             return Ok(PauseReason::Idle);
         };
@@ -123,7 +126,8 @@ impl StreamThread {
             if can_enable_transactions && !task.is_repeatable() {
                 return Ok(PauseReason::Transactions);
             }
-            let Some((input, leader_epoch)) = queues.next(now_ms) else {
+            let Some((input, leader_epoch)) = lookups.next(&self.context, task, queues, now_ms)?
+            else {
                 return Ok(PauseReason::Idle);
             };
             self.context.await_schemas(&input)?;

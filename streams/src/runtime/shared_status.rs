@@ -5,6 +5,7 @@ use super::status::{
     InputStatus, StandbyStatus, StandbysStatus, TaskStatus, WorkerState, WorkerStatus,
 };
 use super::steps::StepCounts;
+use crate::lookup::Counters;
 use crate::platform::now_ms;
 use crate::task::{Failure, RecordCounts, TaskCounters};
 use crate::topology::{Guarantee, NodeId, TaskId};
@@ -43,6 +44,10 @@ pub(super) struct SharedState {
     is_waiting_for_brokers: bool,
     /// Reason the worker is waiting for the schema registry.
     registry_wait: Option<String>,
+    /// The failing lookup that a task is waiting for.
+    lookup_wait: Option<String>,
+    /// By the name of the step.
+    lookup_counters: BTreeMap<String, Arc<Counters>>,
     /// Counters of tasks that are gone.
     closed_task_counters: TaskCounters,
     records: RecordCounts,
@@ -66,7 +71,7 @@ impl SharedState {
         if self.is_waiting_for_brokers {
             Some(WAITING_FOR_BROKERS.to_owned())
         } else {
-            notice.cloned()
+            self.lookup_wait.as_ref().or(notice).cloned()
         }
     }
 }
@@ -191,6 +196,27 @@ impl SharedStatus {
         self.0.lock().registry_wait.clone()
     }
 
+    pub(super) fn set_lookup_wait(&self, wait: Option<String>) {
+        let mut shared_status = self.0.lock();
+        if let (None, Some(wait)) = (&shared_status.lookup_wait, &wait) {
+            tracing::warn!("{wait}");
+        }
+        shared_status.lookup_wait = wait;
+    }
+
+    pub(super) fn lookup_wait(&self) -> Option<String> {
+        self.0.lock().lookup_wait.clone()
+    }
+
+    /// Returns the counters of a lookup step, which outlive a session.
+    pub(super) fn register_lookup(&self, step: &str) -> Arc<Counters> {
+        self.0.lock().lookup_counters.entry(step.to_owned()).or_default().clone()
+    }
+
+    pub(super) fn lookup_counters(&self) -> BTreeMap<String, Arc<Counters>> {
+        self.0.lock().lookup_counters.clone()
+    }
+
     pub(super) fn on_commit(&self) {
         self.0.lock().commits += 1;
     }
@@ -281,6 +307,7 @@ impl SharedStatus {
     pub(super) fn remove_tasks(&self) {
         let mut shared_status = self.0.lock();
         shared_status.registry_wait = None;
+        shared_status.lookup_wait = None;
         for (_, entry) in std::mem::take(&mut shared_status.tasks) {
             shared_status.closed_task_counters =
                 sum(shared_status.closed_task_counters, entry.counters);

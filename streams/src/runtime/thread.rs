@@ -18,6 +18,7 @@ use super::context::WorkerContext;
 use super::dead_letters::DeadLetters;
 use super::error::SessionError;
 use super::globals::Globals;
+use super::lookups::Lookups;
 use super::new_topics::NewTopics;
 use super::plan::{self, Plan};
 use super::process::{check_member, check_topics};
@@ -77,6 +78,7 @@ pub(super) struct Session {
     pub restoration: Restoration,
     pub standbys: Standbys,
     pub globals: Globals,
+    pub lookups: Lookups,
     pub dead_letters: DeadLetters,
     pub purge: Purge,
     pub watermarks: Watermarks,
@@ -162,6 +164,7 @@ impl StreamThread {
         let plan =
             stop.run_until_cancelled(plan::prepare(admin, topology, application_id, shared_status));
         let plan = runtime.block_on(plan).ok_or(SessionError::Stopped)??;
+        let lookups = Lookups::new(&self.context)?;
         self.context.await_written_schemas()?;
         let globals = self.context.open_globals(&plan)?;
         let _query_guard = self.context.serve_queries(&plan)?;
@@ -175,6 +178,7 @@ impl StreamThread {
             watermarks: Watermarks::new(&self.context, &plan),
             plan,
             globals,
+            lookups,
             tasks: Tasks::default(),
             restoration: Restoration::default(),
             standbys: Standbys::default(),
@@ -284,6 +288,7 @@ impl StreamThread {
         session.standbys.check()?;
         self.start_restored(session)?;
         self.context.update_globals(&session.plan, &mut session.globals)?;
+        session.lookups.maintain(&self.context, &session.tasks);
         let processed = self.process(session).and_then(|()| self.advance_watermarks(session));
         session.ignore_if_partitions_lost(processed)?;
         session.tasks.pause_full_queues(&session.consumer);

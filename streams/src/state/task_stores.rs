@@ -8,6 +8,7 @@ use super::Retention;
 use super::row_cache::RowCache;
 use super::variables::Variables;
 use crate::ProcessError;
+use crate::lookup::Responses;
 use crate::store::changelog::Change;
 use crate::store::{
     GlobalStores, KeyRange, StateStore, StoreDefinition, StoreError, StoreKind, StoreSpec,
@@ -37,6 +38,10 @@ pub(crate) struct TaskStores {
     pub variables: Variables,
     /// The global tables, if the task reads any.
     pub globals: Option<GlobalStores>,
+    /// The responses for the current record, if the task has lookup steps.
+    pub responses: Option<Responses>,
+    /// Whether the steps run only to find lookup requests, and must have no side effects.
+    pub is_preview: bool,
     /// One per store.
     pub retentions: Vec<Retention>,
     /// Whether any store has windows, versions or buffered records that stream time irreversibly
@@ -64,6 +69,8 @@ impl TaskStores {
             max_row_bytes,
             variables,
             globals: None,
+            responses: None,
+            is_preview: false,
         }
     }
 

@@ -114,6 +114,7 @@ impl Graph {
                 child_names: node
                     .children
                     .iter()
+                    .filter(|c| index.contains_key(c))
                     .map(|c| Str::copy(&topology.node(*c).name))
                     .collect(),
                 stores: node.stores.iter().filter_map(|s| store_index.get(s).copied()).collect(),

@@ -4,6 +4,7 @@
 //!
 //! * `position`: decides where each input starts.
 //! * `queues`: selects the next input record; `origin`: identifies duplicates.
+//! * `preview`: finds the lookup requests of queued records.
 //! * `source`, `process`, `graph`, `effects`, `cache`: record processing.
 //! * `event_time`: watermarks, late records and the end of input.
 //! * `committer`: the steps of a worker's commit; `commit`: one task's part in them.
@@ -20,6 +21,7 @@ mod event_time;
 mod graph;
 mod origin;
 pub(crate) mod position;
+mod preview;
 mod process;
 mod queues;
 mod records;
@@ -29,6 +31,7 @@ mod source;
 
 pub(crate) use commit::{Commit, FinishError, changelog_output};
 pub(crate) use committer::{Committer, Step};
+pub(crate) use preview::Preview;
 pub(crate) use process::MAX_LOGGED;
 pub(crate) use queues::InputQueues;
 pub use records::{Failure, RecordCounts, TaskCounters};
@@ -139,6 +142,7 @@ impl Task {
             && !self.event_time.reorders_origins()
             && !self.graph.has_custom_repartitioner
             && self.stores.globals.is_none()
+            && self.stores.responses.is_none()
             && !self.timers.was_used(Clock::WallClock)
             && !self.timers.has_changed
             && (self.has_state() || !self.timers.was_used(Clock::StreamTime))

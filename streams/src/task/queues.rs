@@ -6,6 +6,7 @@
 //!
 //! A repartition topic with watermarks is queued in [`Lanes`], and the task waits for each writer.
 
+use crate::lookup::Staged;
 use crate::raw_record::Input;
 use crate::watermark::{IdleWriter, Lanes};
 use protocol::{Str, TopicPartition};
@@ -69,6 +70,8 @@ fn size(input: &Input) -> usize {
 #[derive(Debug)]
 pub(crate) struct InputQueues {
     queues: Vec<Queue>,
+    /// Records that [`InputQueues::next`] has returned, but that wait for lookups.
+    pub staged: Staged,
     max_idle_ms: i64,
 }
 
@@ -85,7 +88,11 @@ impl InputQueues {
             lag: None,
             idle_since_ms: None,
         };
-        InputQueues { queues: partitions.into_iter().map(queue).collect(), max_idle_ms }
+        InputQueues {
+            queues: partitions.into_iter().map(queue).collect(),
+            staged: Staged::default(),
+            max_idle_ms,
+        }
     }
 
     /// Orders records with the same timestamp by the rank of their topic.
@@ -140,12 +147,13 @@ impl InputQueues {
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.queues.iter().all(|queue| queue.first_offset().is_none())
+        self.staged.is_empty() && self.queues.iter().all(|queue| queue.first_offset().is_none())
     }
 
     /// The offset of the partition's first record that is not processed, if one is queued.
     pub(crate) fn first_offset(&self, partition: &TopicPartition) -> Option<i64> {
-        self.queues.iter().find(|queue| queue.partition == *partition)?.first_offset()
+        let queued = self.queues.iter().find(|queue| queue.partition == *partition)?.first_offset();
+        queued.into_iter().chain(self.staged.first_offset(partition)).min()
     }
 
     /// Enqueues records of one partition. Calls `timestamp_of` only if the task has several inputs.
@@ -224,9 +232,12 @@ impl InputQueues {
 
     /// The partitions that are to be paused (true) or resumed (false) now.
     pub(crate) fn take_pauses(&mut self) -> impl Iterator<Item = (&TopicPartition, bool)> {
-        self.queues.iter_mut().filter_map(|queue| {
+        // A single input does not count its bytes, because only lookups leave records in its queue.
+        let is_blocked = !self.has_multiple_inputs() && !self.staged.is_empty();
+        self.queues.iter_mut().filter_map(move |queue| {
             let limit = if queue.is_paused { MAX_QUEUED_BYTES / 2 } else { MAX_QUEUED_BYTES };
-            let is_full = queue.lanes.as_ref().map_or(queue.bytes > limit, Lanes::is_full);
+            let is_full = queue.lanes.as_ref().map_or(queue.bytes > limit, Lanes::is_full)
+                || (is_blocked && !queue.records.is_empty());
             let was_paused = std::mem::replace(&mut queue.is_paused, is_full);
             (was_paused != is_full).then_some((&queue.partition, is_full))
         })

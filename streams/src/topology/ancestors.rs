@@ -112,7 +112,7 @@ impl GraphBuilder {
     }
 
     /// Like [`GraphBuilder::ancestors`], without crossing repartition topics.
-    fn ancestors_in_task(&self, node: NodeId) -> BTreeSet<NodeId> {
+    pub(super) fn ancestors_in_task(&self, node: NodeId) -> BTreeSet<NodeId> {
         let mut found = BTreeSet::from([node]);
         for (index, earlier) in self.nodes.iter().enumerate().take(node.0).rev() {
             if earlier.children.iter().any(|child| found.contains(child)) {

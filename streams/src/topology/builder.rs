@@ -61,6 +61,7 @@ pub struct GraphBuilder {
     pub(super) key_filters: Vec<NodeId>,
     stores_by_name: BTreeMap<Str, usize>,
     pub(crate) globals: super::global::Globals,
+    pub(crate) lookups: super::lookups::Lookups,
     /// The first error, deferred to [`GraphBuilder::build`] so that DSL calls can be chained.
     error: Option<TopologyError>,
 }
@@ -352,6 +353,7 @@ impl GraphBuilder {
             definitions: self.stores,
             subtopologies,
             globals: self.globals,
+            lookups: self.lookups,
             queryable: Default::default(),
             dead_letters: None,
             max_record_bytes: DEFAULT_MAX_RECORD_BYTES,

@@ -16,6 +16,7 @@ mod details;
 mod exact_numbers;
 mod global;
 mod internal;
+mod lookups;
 mod node;
 mod operations;
 mod ordering;
@@ -74,6 +75,7 @@ pub struct Topology {
     settings: settings::Settings,
     engine: Option<std::sync::Arc<dyn crate::StateEngine>>,
     pub(crate) globals: global::Globals,
+    pub(crate) lookups: lookups::Lookups,
     pub(crate) queryable: BTreeMap<Str, Queryable>,
 }
 

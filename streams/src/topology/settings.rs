@@ -129,7 +129,9 @@ impl Topology {
         let requires_transactions =
             |part| needs_transactions(part) || self.has_custom_repartitioner(part);
         let needs_transactions = || {
-            !self.globals.readers.is_empty() || self.subtopologies.iter().any(requires_transactions)
+            !self.globals.readers.is_empty()
+                || !self.lookups.steps.is_empty()
+                || self.subtopologies.iter().any(requires_transactions)
         };
         match self.settings.guarantee {
             Some(chosen) => chosen,

@@ -11,6 +11,7 @@ mod fencing;
 mod global;
 mod guarantee;
 mod handlers;
+mod lookup;
 mod lost_logs;
 mod partitions;
 mod positions;

@@ -107,7 +107,7 @@ pub(crate) fn compile(declared: Declared<StreamsAppSpec>) -> Result<DesiredApp, 
         registry_credentials::add(&spec, user_info.as_deref()).map_err(|error| {
             declared.reject(&["schemaRegistry", "credentialsSecret"], error.to_string())
         })?;
-    match streams::app::compile_app_with(&with_credentials, &crate::plugins::APP_FORMATS) {
+    match crate::plugins::compile_app(&with_credentials) {
         Ok(topology) => Ok(DesiredApp {
             topology: Arc::new(topology.with_record_data_in_logs()),
             fingerprint: hasher.finish(),

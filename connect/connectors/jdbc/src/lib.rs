@@ -5,6 +5,7 @@
 //!
 //! * `source`: tables or a query become records.
 //! * `sink`: records become rows.
+//! * [`lookup`]: the queries of Streams' lookups.
 //! * `dialect`: all that differs between databases; nothing else knows a driver.
 //! * `database`, `url`, `keys`: addresses and credentials.
 //! * `cell`, `semantic`, `table`, `time`, `error`: shared types.
@@ -21,6 +22,7 @@ mod database;
 mod dialect;
 mod error;
 mod keys;
+pub mod lookup;
 mod semantic;
 mod sink;
 mod source;

@@ -24,6 +24,9 @@ pub(crate) struct WorkerReport {
     /// Set while the worker waits for its schema registry.
     #[serde(default)]
     pub(crate) schema_registry_wait: Option<String>,
+    /// Set while a task waits for a failing lookup.
+    #[serde(default)]
+    pub(crate) lookup_wait: Option<String>,
     #[serde(default)]
     pub(crate) tasks: Vec<IgnoredAny>,
     /// Total lag of the worker's tasks.

@@ -105,6 +105,7 @@ fn waits_for_registry(pods: &[String], reports: &[ProbeResult]) -> Option<Health
 fn running(pods: &[String], reports: &[ProbeResult]) -> Health {
     let total = pods.len();
     let wait_reason = pods.iter().zip(reports).find_map(|(pod, report)| match report {
+        Ok(WorkerReport { lookup_wait: Some(wait), .. }) => Some(format!("worker {pod} is {wait}")),
         Ok(r) if r.state == "RUNNING" => None,
         Ok(WorkerReport { state, message: Some(cause), .. }) => {
             Some(format!("worker {pod} is {state}: {cause}"))

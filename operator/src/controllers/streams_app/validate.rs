@@ -1,5 +1,7 @@
 //! Step 2 (pure): validates the spec and computes the desired state.
 
+use std::collections::BTreeMap;
+
 use std::sync::Arc;
 
 use crds::streams_app::resource::StreamsApp;
@@ -52,6 +54,8 @@ pub(crate) struct Desired {
     pub(crate) is_queryable: bool,
     /// Name of the Secret with the user and the password for the schema registry.
     pub(crate) registry_secret: Option<String>,
+    /// Names of the Secrets that lookups use, by environment variable.
+    pub(crate) lookup_secrets: BTreeMap<String, String>,
     pub(crate) storage: Storage,
     pub(crate) resources: Option<Resources>,
     pub(crate) pod: PodExtras,
@@ -124,6 +128,7 @@ pub(crate) fn validate(
         has_own_topology,
         is_queryable: has_own_topology || spec.app().queryable_stores().next().is_some(),
         registry_secret: spec.schema_registry.as_ref().and_then(|r| r.credentials_secret.clone()),
+        lookup_secrets: spec.app().lookup_secrets(),
         storage: spec.storage.clone(),
         resources: spec.resources.clone(),
         pod: PodExtras::of(spec.pod.as_ref())?,

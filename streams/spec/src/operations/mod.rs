@@ -16,6 +16,7 @@ mod foreach;
 mod group_by;
 mod group_by_key;
 mod join;
+mod lookup;
 mod map;
 mod map_values;
 mod merge;
@@ -54,6 +55,7 @@ list::operations! {
     "join" => join::Join,
     "leftJoin" => join::LeftJoin,
     "outerJoin" => join::OuterJoin,
+    "lookup" => lookup::Lookup,
     "toStream" => to_stream::ToStream,
     "toTable" => to_table::ToTable,
     "merge" => merge::Merge,

@@ -114,6 +114,9 @@ pub(crate) trait Dialect: Send + Sync + std::fmt::Debug {
     /// `VIEW` and so on.
     fn list_tables_query(&self) -> &'static str;
 
+    /// Returns a statement that limits the duration of the session's queries.
+    fn set_query_timeout(&self, timeout: Duration) -> String;
+
     /// A query for the time: an instant, or the server's wall clock.
     fn current_time_query(&self) -> &'static str;
 

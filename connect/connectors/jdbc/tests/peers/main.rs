@@ -27,6 +27,7 @@ mod debezium;
 mod example;
 mod keys;
 mod late_commits;
+mod lookup;
 mod offsets;
 mod outages;
 mod server;

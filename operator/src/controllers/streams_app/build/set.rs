@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crds::streams_app::resource::{USER_INFO_KEY, USER_INFO_VARIABLE};
+use crds::streams_app::resource::{LOOKUP_CREDENTIALS_KEY, USER_INFO_KEY, USER_INFO_VARIABLE};
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{EnvVar, EnvVarSource, SecretKeySelector};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
@@ -42,7 +42,7 @@ pub(super) fn stateful_set(desired: &Desired) -> StatefulSet {
         container: "streams",
         image: desired.image.name.clone(),
         args: args(desired),
-        env: desired.registry_secret.as_deref().map(user_info).into_iter().collect(),
+        env: credentials(desired),
         ports,
         probes: Probes { port: ADMIN_PORT, live: "/livez", ready: "/readyz" },
         resources: workload::resources(desired.resources.as_ref(), ["100m", "128Mi"], "1Gi"),
@@ -85,14 +85,22 @@ pub(super) fn stateful_set(desired: &Desired) -> StatefulSet {
 }
 
 /// The kubelet reads the Secret, so workers need no permission for it.
-fn user_info(secret: &str) -> EnvVar {
-    let key = SecretKeySelector {
-        name: secret.to_owned(),
-        key: USER_INFO_KEY.to_owned(),
-        optional: None,
-    };
+fn credentials(desired: &Desired) -> Vec<EnvVar> {
+    let registry = desired
+        .registry_secret
+        .iter()
+        .map(|secret| from_secret(USER_INFO_VARIABLE, secret, USER_INFO_KEY));
+    let lookups = desired
+        .lookup_secrets
+        .iter()
+        .map(|(variable, secret)| from_secret(variable, secret, LOOKUP_CREDENTIALS_KEY));
+    registry.chain(lookups).collect()
+}
+
+fn from_secret(variable: &str, secret: &str, key: &str) -> EnvVar {
+    let key = SecretKeySelector { name: secret.to_owned(), key: key.to_owned(), optional: None };
     let source = EnvVarSource { secret_key_ref: Some(key), ..Default::default() };
-    EnvVar { name: USER_INFO_VARIABLE.to_owned(), value: None, value_from: Some(source) }
+    EnvVar { name: variable.to_owned(), value: None, value_from: Some(source) }
 }
 
 fn args(desired: &Desired) -> Vec<String> {

@@ -70,6 +70,17 @@ fn workers_get_one_key_of_registry_secret() {
 }
 
 #[test]
+fn workers_get_one_key_of_lookup_secret() {
+    let lookup = serde_json::json!({"value": "result", "credentialsSecret": "shop-db"});
+    let step = serde_json::json!({"name": "customer", "lookup": lookup});
+    let set = children(&app(|o| o["spec"]["pipelines"][0]["steps"][0] = step)).set;
+    let env = set.spec.unwrap().template.spec.unwrap().containers.remove(0).env.unwrap();
+    let expected = serde_json::json!({"name": "VLTAVA_LOOKUP_SHOP_DB",
+        "valueFrom": {"secretKeyRef": {"name": "shop-db", "key": "lookup.credentials"}}});
+    assert_eq!(serde_json::json!(env.last()), expected);
+}
+
+#[test]
 fn only_edited_app_gets_new_default_image() {
     let running = Live { set: Some(children(&app(|_| ())).set), ..live(Topics::Present) };
     let image = |app| validate(&app, &running, "vltava:2", |_| Vec::new()).unwrap().image.name;

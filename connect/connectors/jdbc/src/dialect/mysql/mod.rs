@@ -4,6 +4,8 @@ mod activity;
 mod session;
 mod wire;
 
+use std::time::Duration;
+
 use super::{AccessMode, DbFuture, Dialect, Session};
 use crate::cell::SqlType;
 use crate::semantic::Semantic;
@@ -102,6 +104,11 @@ impl Dialect for MySql {
         "SELECT TABLE_SCHEMA, TABLE_SCHEMA, TABLE_NAME, IF(TABLE_TYPE = 'VIEW', 'VIEW', 'TABLE') FROM information_schema.TABLES
          WHERE TABLE_TYPE IN ('BASE TABLE', 'SYSTEM VERSIONED', 'VIEW')
            AND TABLE_SCHEMA NOT IN ('mysql', 'sys', 'performance_schema', 'information_schema')"
+    }
+
+    fn set_query_timeout(&self, timeout: Duration) -> String {
+        let (ms, seconds) = (timeout.as_millis(), timeout.as_secs_f64());
+        format!("SET /*!50708 max_execution_time = {ms} */ /*M! max_statement_time = {seconds} */")
     }
 
     fn current_time_query(&self) -> &'static str {

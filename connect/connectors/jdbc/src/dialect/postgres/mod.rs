@@ -7,6 +7,8 @@ mod tls;
 mod unnamed;
 mod wire;
 
+use std::time::Duration;
+
 use super::{AccessMode, DbFuture, Dialect, Session};
 use crate::cell::SqlType;
 use crate::semantic::Semantic;
@@ -99,6 +101,10 @@ impl Dialect for Postgres {
                                WHEN 'm' THEN 'MATERIALIZED VIEW' ELSE 'FOREIGN TABLE' END
          FROM pg_class c JOIN pg_namespace n ON n.oid = c.relnamespace
          WHERE c.relkind IN ('r', 'p', 'v', 'm', 'f') AND n.nspname !~ '^pg_' AND n.nspname <> 'information_schema'"
+    }
+
+    fn set_query_timeout(&self, timeout: Duration) -> String {
+        format!("SET statement_timeout = {}", timeout.as_millis())
     }
 
     fn current_time_query(&self) -> &'static str {
