@@ -42,14 +42,14 @@ pub struct Sink {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub csv: Option<CsvOptions>,
     /// For keys in `avro`, `protobuf` or `jsonSchema`: the text of their schema, which is
-    /// registered under the subject `<topic>-key`. Default: the latest version of that subject when
-    /// the worker starts.
+    /// registered under the subject `<topic>-key`. For `avro`, `infer` derives it from the steps.
+    /// Default: the latest version of that subject when the worker starts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 262_144))]
     pub key_schema: Option<String>,
     /// For values in `avro`, `protobuf` or `jsonSchema`: the text of their schema, which is
-    /// registered under the subject `<topic>-value`. Default: the latest version of that subject
-    /// when the worker starts.
+    /// registered under the subject `<topic>-value`. For `avro`, `infer` derives it from the steps.
+    /// Default: the latest version of that subject when the worker starts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(min = 1, max = 262_144))]
     pub value_schema: Option<String>,

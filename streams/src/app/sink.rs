@@ -1,5 +1,6 @@
 //! Compiles a pipeline's sink.
 
+use super::result_schema;
 use crate::cel::convert;
 use crate::compiler::formats::Written;
 use crate::compiler::{Compiler, Flow, expressions};
@@ -29,6 +30,7 @@ pub(super) fn compile(
     };
     let path = format!("{path}.to");
     let error_count = compiler.diagnostics.len();
+    let to = &result_schema::resolve(compiler, flow, to, &path);
     let topics: Vec<&str> = to.topics().map(|(_, topic)| topic).collect();
     let keys = keys(compiler, flow, to, &topics, &path);
     let values =
@@ -59,7 +61,7 @@ pub(super) fn compile(
             != schemas
         {
             let message = format!(
-                "another pipeline writes `{topic}` with other schemas: give both the same keySchema and valueSchema"
+                "another pipeline writes `{topic}` with other schemas: give both the same keySchema and valueSchema, or merge the pipelines"
             );
             compiler.report(&path, message);
         }
