@@ -24,6 +24,7 @@ mod pipeline;
 mod processing;
 mod queries;
 mod reference;
+mod result_schema;
 mod sink;
 mod step;
 mod tests_check;

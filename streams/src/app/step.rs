@@ -1,6 +1,6 @@
 //! Passes a step to its operator.
 
-use super::value_use;
+use super::{result_schema, value_use};
 use crate::compiler::{Compiler, Ending, Flow, Operator, StepCompiler};
 use crate::value::Fields;
 use app_spec::Step;
@@ -17,8 +17,9 @@ pub(super) fn compile(
     let path = format!("{path}.{operation}");
     let mut reads = Fields::none();
     let context = StepCompiler::new(compiler, &step.name, operation, path, &mut reads);
-    let compiled = step.operation.accept(Call(context, flow)).filter(|_| is_reserved)?;
+    let compiled = step.operation.accept(Call(context, flow.clone())).filter(|_| is_reserved)?;
     value_use::declare(compiler, step, reads);
+    result_schema::add_step(compiler, &step.operation, &flow, &compiled.0);
     Some(compiled)
 }
 

@@ -19,6 +19,7 @@ pub(crate) use step::{Ending, Operator, StepCompiler};
 use crate::Format;
 use crate::cel::{Expression, Scope, closest};
 use crate::topology::{GlobalRows, GraphBuilder, NodeId, TopologyError, check_name};
+use crate::types::ResultType;
 use app_spec::AppSpec;
 use formats::Schemas;
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -36,6 +37,8 @@ pub(crate) struct Compiler<'a> {
     /// Pipelines that end in a terminal step.
     pub endings: HashMap<String, Ending>,
     pub topics: Topics,
+    /// The key and value types of each flow, if the app infers a schema. See `app::result_schema`.
+    pub result_types: HashMap<NodeId, (ResultType, ResultType)>,
     /// See `app::aggregate_type`.
     pub types_aggregates_by_init: bool,
     /// Names and paths of the aggregates whose type is wider than that of their initial value.
@@ -71,6 +74,7 @@ impl<'a> Compiler<'a> {
             used: HashSet::new(),
             endings: HashMap::new(),
             topics: Topics::default(),
+            result_types: HashMap::new(),
             types_aggregates_by_init: false,
             widened_aggregates: Vec::new(),
             warnings: Vec::new(),

@@ -3,6 +3,9 @@
 //! Every type also admits null: a record's key or value may be absent on the wire.
 
 pub(crate) mod expression;
+mod result;
+
+pub(crate) use result::ResultType;
 
 use std::fmt;
 

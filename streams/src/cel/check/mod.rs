@@ -2,7 +2,10 @@
 //! suggested fix.
 
 mod calls;
+mod infer;
 mod optionals;
+
+pub(crate) use infer::infer;
 
 use super::builtins::literal_bytes;
 use super::functions::FUNCTIONS;
@@ -28,15 +31,7 @@ pub(super) struct Root {
 }
 
 pub(super) fn check(parsed: &Parsed, scope: &Scope) -> Result<Root, Problem> {
-    let mut checker = Checker {
-        info: &parsed.info,
-        source: &parsed.source,
-        scope,
-        locals: Vec::new(),
-        depth: 0,
-        has_times: false,
-        has_decimals: false,
-    };
+    let mut checker = Checker::new(parsed, scope);
     let (op, ty) = checker.check(&parsed.root)?;
     let op = if checker.has_times { Op::TimesAsText(Box::new(op)) } else { op };
     Ok(Root { op, ty, has_decimals: checker.has_decimals })
@@ -54,7 +49,19 @@ struct Checker<'a> {
     has_decimals: bool,
 }
 
-impl Checker<'_> {
+impl<'a> Checker<'a> {
+    fn new(parsed: &'a Parsed, scope: &'a Scope) -> Checker<'a> {
+        Checker {
+            info: &parsed.info,
+            source: &parsed.source,
+            scope,
+            locals: Vec::new(),
+            depth: 0,
+            has_times: false,
+            has_decimals: false,
+        }
+    }
+
     fn problem(&self, at: &IdedExpr, message: impl Into<String>) -> Problem {
         let offset = start_of(self.info, at);
         Problem::at(offset, self.source, message)
