@@ -126,7 +126,7 @@ impl<'a, 's> StepCompiler<'a, 's> {
         Some(flow.node)
     }
 
-    pub(super) fn path(&self, field: &str) -> String {
+    pub(crate) fn path(&self, field: &str) -> String {
         if field.is_empty() { self.path.clone() } else { format!("{}.{field}", self.path) }
     }
 

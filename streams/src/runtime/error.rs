@@ -1,6 +1,7 @@
 //! Session errors.
 
 use super::plan::PlanError;
+use crate::lookup::SetupError;
 use crate::partitioning::KeyProblem;
 use crate::store::StoreError;
 use crate::task::{Failure, FinishError};
@@ -52,6 +53,11 @@ pub(super) enum SessionError {
     Rerouted(BTreeSet<NodeId>),
     #[error("{0}; the app stops")]
     Keys(#[from] KeyProblem),
+    #[error("the lookup `{step}` cannot start: {source}")]
+    LookupSetup { step: String, source: SetupError },
+    /// For example, the record's schema was unknown during its preview.
+    #[error("a record of task {0} needs a lookup that was not fetched, and is read again")]
+    LookupNotFetched(TaskId),
     #[error("committing offsets: {0}")]
     Commit(#[from] CommitError),
     #[error(transparent)]
@@ -97,8 +103,7 @@ impl SessionError {
             self,
             Self::ChangelogRejected(_)
                 | Self::Record(_)
-                | Self::Keys(_)
-                | Self::ConflictingSchemas(_)
+| Self::Keys(_) | Self::ConflictingSchemas(_) | Self::LookupSetup { .. }
         )
     }
 

@@ -12,6 +12,7 @@
 //! * `plan`: required topics; `internal_topics`: topic creation; `partitions`: partition counts;
 //!   `partition_check`: their validation before startup.
 //! * `rerouting`, `key_sample`: repartitioning inputs whose keys are in unexpected partitions.
+//! * `lookups`: fetches the responses of lookup steps ahead of processing.
 //! * `purge`: deletes consumed records from repartition topics.
 //! * `results`, `sender`, `non_transactional`, `transactions`, `deliveries`: sending task output.
 //! * `rejections`, `dead_letters`, `dead_letter_record`, `limits`: rejected records and size limits.
@@ -44,6 +45,7 @@ mod internal_topics;
 mod key_sample;
 mod lag;
 mod limits;
+mod lookups;
 mod metrics;
 mod new_topics;
 mod non_transactional;

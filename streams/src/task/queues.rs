@@ -8,6 +8,7 @@
 
 mod arrivals;
 
+use crate::lookup::Staged;
 use crate::raw_record::Input;
 use crate::watermark::{IdleWriter, Lanes};
 use arrivals::Arrivals;
@@ -77,6 +78,8 @@ fn size(input: &Input) -> usize {
 #[derive(Debug)]
 pub(crate) struct InputQueues {
     queues: Vec<Queue>,
+    /// Records that [`InputQueues::next`] has returned, but that wait for lookups.
+    pub staged: Staged,
     max_idle_ms: i64,
     /// Whether the source topics are complete, so that waiting for a producer is pointless.
     pub is_bounded: bool,
@@ -99,8 +102,7 @@ impl InputQueues {
         };
         InputQueues {
             queues: partitions.into_iter().map(queue).collect(),
-            max_idle_ms,
-            is_bounded: false,
+staged: Staged::default(), max_idle_ms, is_bounded: false,
         }
     }
 
@@ -156,12 +158,13 @@ impl InputQueues {
     }
 
     pub(crate) fn is_empty(&self) -> bool {
-        self.queues.iter().all(|queue| queue.first_offset().is_none())
+        self.staged.is_empty() && self.queues.iter().all(|queue| queue.first_offset().is_none())
     }
 
     /// The offset of the partition's first record that is not processed, if one is queued.
     pub(crate) fn first_offset(&self, partition: &TopicPartition) -> Option<i64> {
-        self.queues.iter().find(|queue| queue.partition == *partition)?.first_offset()
+        let queued = self.queues.iter().find(|queue| queue.partition == *partition)?.first_offset();
+        queued.into_iter().chain(self.staged.first_offset(partition)).min()
     }
 
     /// Enqueues records of one partition. Calls `timestamp_of` only if the task has several inputs.
@@ -280,7 +283,7 @@ impl InputQueues {
         let has_one_input = !self.has_multiple_inputs();
         self.queues.iter_mut().filter_map(move |queue| {
             let limit = if queue.is_paused { MAX_QUEUED_BYTES / 2 } else { MAX_QUEUED_BYTES };
-            // A single input is not measured. It keeps records only while a global table loads.
+            // A single input is not measured. Only a lookup or a global table holds it back.
             let is_full = queue.bytes > limit || (has_one_input && !queue.records.is_empty());
             let is_full = queue.lanes.as_ref().map_or(is_full, Lanes::is_full);
             let was_paused = std::mem::replace(&mut queue.is_paused, is_full);

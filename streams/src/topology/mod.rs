@@ -18,6 +18,7 @@ mod global;
 mod initial_load;
 mod internal;
 mod key_groups;
+mod lookups;
 mod node;
 mod operations;
 mod ordering;
@@ -81,6 +82,7 @@ pub struct Topology {
     settings: settings::Settings,
     engine: Option<std::sync::Arc<dyn crate::StateEngine>>,
     pub(crate) globals: global::Globals,
+    pub(crate) lookups: lookups::Lookups,
     pub(crate) queryable: BTreeMap<Str, Queryable>,
 }
 

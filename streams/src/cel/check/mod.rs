@@ -3,7 +3,10 @@
 
 mod calls;
 mod division;
+mod infer;
 mod optionals;
+
+pub(crate) use infer::infer;
 
 use super::builtins::literal_bytes;
 use super::functions::FUNCTIONS;
@@ -30,16 +33,7 @@ pub(super) struct Root {
 }
 
 pub(super) fn check(parsed: &Parsed, scope: &Scope) -> Result<Root, Problem> {
-    let mut checker = Checker {
-        info: &parsed.info,
-        source: &parsed.source,
-        scope,
-        locals: Vec::new(),
-        depth: 0,
-        has_times: false,
-        has_decimals: false,
-        divisions: Vec::new(),
-    };
+    let mut checker = Checker::new(parsed, scope);
     let (op, ty) = checker.check(&parsed.root)?;
     let op = if checker.has_times { Op::TimesAsText(Box::new(op)) } else { op };
     let ambiguous_division = checker.divisions.into_iter().next().map(|(_, problem)| problem);
@@ -60,7 +54,20 @@ struct Checker<'a> {
     divisions: Vec<(u64, Problem)>,
 }
 
-impl Checker<'_> {
+impl<'a> Checker<'a> {
+    fn new(parsed: &'a Parsed, scope: &'a Scope) -> Checker<'a> {
+        Checker {
+            info: &parsed.info,
+            source: &parsed.source,
+            scope,
+            locals: Vec::new(),
+            depth: 0,
+            has_times: false,
+            has_decimals: false,
+divisions: Vec::new(),
+        }
+    }
+
     fn problem(&self, at: &IdedExpr, message: impl Into<String>) -> Problem {
         let offset = start_of(self.info, at);
         Problem::at(offset, self.source, message)
