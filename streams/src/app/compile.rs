@@ -1,6 +1,8 @@
 //! Compiles a spec into a topology.
 
-use super::{aggregate_type, inputs, lookups, pipeline, processing, queries, repartitioning, tests_check};
+use super::{
+    aggregate_type, inputs, lookups, pipeline, processing, queries, repartitioning, tests_check,
+};
 use crate::compiler::formats::{NO_SCHEMA_FORMATS, SchemaFormats, Schemas};
 use crate::compiler::{Compiler, Diagnostic, Topics};
 use crate::topology::Topology;

@@ -103,7 +103,9 @@ impl SessionError {
             self,
             Self::ChangelogRejected(_)
                 | Self::Record(_)
-| Self::Keys(_) | Self::ConflictingSchemas(_) | Self::LookupSetup { .. }
+                | Self::Keys(_)
+                | Self::ConflictingSchemas(_)
+                | Self::LookupSetup { .. }
         )
     }
 

@@ -97,7 +97,7 @@ fn stage(
     }
     while usage.has_capacity(concurrency)
         && (queues.staged.is_empty() || !task.is_loading())
-&& let Some((input, leader_epoch)) = task.next_input(queues, now_ms)?
+        && let Some((input, leader_epoch)) = task.next_input(queues, now_ms)?
     {
         let mut record = StagedRecord::new(input, leader_epoch, steps);
         record.advance(clients, &mut find_requests)?;

@@ -6,7 +6,6 @@
 use super::Task;
 use super::effects::Effects;
 use super::graph::Graph;
-use super::process::origin_of;
 use crate::lookup::Responses;
 use crate::processor::{Forwarded, ResultBudget, Timers};
 use crate::raw_record::Input;

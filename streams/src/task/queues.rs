@@ -102,7 +102,9 @@ impl InputQueues {
         };
         InputQueues {
             queues: partitions.into_iter().map(queue).collect(),
-staged: Staged::default(), max_idle_ms, is_bounded: false,
+            staged: Staged::default(),
+            max_idle_ms,
+            is_bounded: false,
         }
     }
 

@@ -168,8 +168,9 @@ impl Topology {
     pub(super) fn stateful_sources(&self) -> impl Iterator<Item = (usize, NodeId, &Topic)> {
         let parts = self.subtopologies.iter().enumerate();
         parts.filter(|(_, part)| !part.stores.is_empty()).flat_map(move |(index, part)| {
-            part.nodes.iter().filter_map(move |id| Some((index, *id, self.node(*id).source_topic()?)))
+            part.nodes
+                .iter()
+                .filter_map(move |id| Some((index, *id, self.node(*id).source_topic()?)))
         })
     }
-
 }

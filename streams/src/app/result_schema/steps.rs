@@ -56,7 +56,7 @@ impl Step<'_, '_> {
             | Operation::Peek(_)
             | Operation::Repartition(_)
             | Operation::SetTimestamp(_)
-| Operation::Split(_)
+            | Operation::Split(_)
             | Operation::Suppress(_)
             | Operation::ToTable(_)
             | Operation::WindowedBy(_) => (key, value),
@@ -64,7 +64,7 @@ impl Step<'_, '_> {
             Operation::ToStream(ToStream { key: new, .. })
             | Operation::Deduplicate(Deduplicate { key: new, .. })
             | Operation::Sort(Sort { key: new, .. })
-| Operation::Timer(Timer { key: new, .. }) => (new.as_ref().map_or(key, infer), value),
+            | Operation::Timer(Timer { key: new, .. }) => (new.as_ref().map_or(key, infer), value),
             Operation::GroupBy(GroupBy { key, value: new, .. }) => {
                 (infer(key), new.as_ref().map_or(value, infer))
             }
@@ -87,11 +87,12 @@ impl Step<'_, '_> {
                 (key.union(self.named(with).0), self.joined(with, value))
             }
             Operation::Count(_) => (key, ResultType::Int),
-Operation::Summarize(step) => {
-let fields = step.fields.iter().map(|field| (field.name.clone(), self.summary(field)));
-(key, ResultType::Record(fields.collect()))
-}
-Operation::TopN(_) => (key, ResultType::List(value.into())),
+            Operation::Summarize(step) => {
+                let fields =
+                    step.fields.iter().map(|field| (field.name.clone(), self.summary(field)));
+                (key, ResultType::Record(fields.collect()))
+            }
+            Operation::TopN(_) => (key, ResultType::List(value.into())),
             Operation::Reduce(step) => {
                 let updates = step.subtract.iter().chain([&step.add]).map(|it| (it, value.clone()));
                 (key, self.aggregate(value.clone(), updates, None))

@@ -114,3 +114,14 @@ fn types_that_keep_growing_are_unknown() {
     assert!(inferred(&["groupByKey: {}", nested]).contains("is unknown"));
     assert!(inferred(&[&*map("{'a': value, 'b': value}"); 40]).contains("is unknown"));
 }
+
+#[test]
+fn built_in_aggregates_follow_the_types_of_their_arguments() {
+    let summarize = "summarize: {fields: [{name: a, count: '*'}, {name: b, sum: value.price}, \
+        {name: c, avg: value.n}, {name: d, max: value.at}, {name: e, collect: value.n, limit: 2}, \
+        {name: f, median: value.n, discrete: true}]}";
+    let steps =
+        ["setTimestamp: {timestamp: value.at}", "sort: {grace: 1s}", "groupByKey: {}", summarize];
+    let expected = "{a: long, b: decimal(2), c: double, d: timestamp, e: [long], f: long}";
+    assert_eq!(inferred(&steps), expected);
+}

@@ -64,7 +64,7 @@ impl<'a> Checker<'a> {
             depth: 0,
             has_times: false,
             has_decimals: false,
-divisions: Vec::new(),
+            divisions: Vec::new(),
         }
     }
 

@@ -4,8 +4,8 @@
 mod apps;
 mod cluster;
 mod lanes;
-mod producers;
 mod load_order;
+mod producers;
 
 use apps::App;
 use cluster::Cluster;
