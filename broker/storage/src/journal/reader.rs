@@ -74,6 +74,14 @@ impl Reader {
             visit(Commit { sequence: header.sequence, entries })?;
             position += header.size.next_multiple_of(BLOCK_BYTES) as u64;
         }
+        if let Some(position) = end
+            && Header::parse(self.read(position, format::HEADER_BYTES)?)
+                .is_some_and(|header| header.salt == salt)
+        {
+            tracing::warn!(file = %self.path.display(), position,
+                "dropping the journal's incomplete last commit; \
+                 unless a crash or a full disk interrupted it, the disk has damaged it");
+        }
         Ok(())
     }
 
