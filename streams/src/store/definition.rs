@@ -18,6 +18,8 @@ pub struct StoreDefinition {
     pub(crate) is_time_queue: bool,
     /// Set for windows with an offset or a time zone, which `kind` does not describe.
     pub(crate) alignment: Option<Alignment>,
+    /// Identifies the built-in aggregates whose results the rows are.
+    pub(crate) aggregates: Option<Str>,
 }
 
 /// The kind of a store.
@@ -62,6 +64,7 @@ impl StoreDefinition {
             value: value.into(),
             is_time_queue: false,
             alignment: None,
+            aggregates: None,
         }
     }
 

@@ -1,6 +1,7 @@
 //! Store row layouts. Rows written with one layout cannot be read with another.
 
 use super::{StoreDefinition, StoreKind};
+use protocol::Str;
 use std::fmt;
 use xxhash_rust::xxh3::xxh3_64;
 
@@ -13,7 +14,7 @@ pub(crate) struct Alignment {
 }
 
 /// The parts of a [`StoreKind`] that affect row encoding. Excludes retention.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum RowLayout {
     KeyValue,
     Versions,
@@ -24,10 +25,16 @@ pub(crate) enum RowLayout {
         size_ms: i64,
     },
     AlignedWindows(Alignment),
+    /// See [`StoreDefinition::aggregates`].
+    Aggregates(Box<RowLayout>, Str),
 }
 
 impl RowLayout {
     pub(crate) fn of(store: &StoreDefinition) -> RowLayout {
+        if let Some(aggregates) = &store.aggregates {
+            let rows = RowLayout::of(&StoreDefinition { aggregates: None, ..store.clone() });
+            return RowLayout::Aggregates(Box::new(rows), aggregates.clone());
+        }
         if let Some(alignment) = store.alignment {
             return RowLayout::AlignedWindows(alignment);
         }
@@ -45,6 +52,10 @@ impl RowLayout {
     pub(crate) fn number(self) -> Option<i64> {
         match self {
             RowLayout::KeyValue => None,
+            RowLayout::Aggregates(rows, aggregates) => {
+                let id = format!("{}/{aggregates}", rows.number().unwrap_or_default());
+                Some(xxh3_64(id.as_bytes()).cast_signed())
+            }
             RowLayout::Versions => Some(-1),
             RowLayout::Sessions => Some(-2),
             RowLayout::JoinRecords => Some(-3),
@@ -61,6 +72,9 @@ impl fmt::Display for RowLayout {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             RowLayout::KeyValue => f.write_str("one row a key"),
+            RowLayout::Aggregates(rows, aggregates) => {
+                write!(f, "{rows} with the aggregates {aggregates}")
+            }
             RowLayout::Versions => f.write_str("versions of each row"),
             RowLayout::Sessions => f.write_str("sessions"),
             RowLayout::JoinRecords => f.write_str("the records of a join"),

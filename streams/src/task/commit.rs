@@ -303,7 +303,7 @@ impl Task {
             let is_empty = self.stores.check_empty(store)?;
             if is_known && !is_empty && self.stores.variables.get(variable) != layout {
                 let message = format!(
-                    "the store `{name}` has rows of another kind of store, or of other windows: undo the edit, or give the step \
+                    "the store `{name}` has rows of another kind of store, or of other windows or aggregates: undo the edit, or give the step \
                      another name"
                 );
                 self.stopped_by = Some(Failure { step: name, message, input: Input::none() });

@@ -33,7 +33,16 @@ impl Topology {
         let mut ancestors = std::iter::successors(Some(table), |node| self.only_parent(*node));
         ancestors
             .find(|node| !self.node(*node).stores.is_empty())
-            .is_some_and(|node| self.details(node).stores_rows && self.node(node).stores.len() == 1)
+            .is_some_and(|node| self.details(node).stores_rows && self.has_no_buffer(node))
+    }
+
+    /// Whether `table` stores only its rows and their accumulators.
+    fn has_no_buffer(&self, table: NodeId) -> bool {
+        match self.node(table).stores[..] {
+            [_] => true,
+            [rows, _] => self.definitions[rows].aggregates.is_some(),
+            _ => false,
+        }
     }
 
     fn leads_to_no_state(&self, id: NodeId) -> bool {
@@ -83,6 +92,14 @@ pipelines: [{{name: p, from: in, steps: [{{name: g, groupByKey: {{}}}}, {steps}]
         assert_eq!(cached(&format!("{count}, {again}")), [1, 2]);
         assert_eq!(cached(&format!("{count}, {{name: s, toStream: {{}}}}, {again}")), [1, 2]);
         assert_eq!(cached(&format!("{{name: w, windowedBy: {{tumbling: 1m}}}}, {count}")), [1, 1]);
+    }
+
+    #[test]
+    fn accumulators_do_not_prevent_caching() {
+        let summary = "{name: s, summarize: {fields: [{name: total, count: '*'}]}}";
+        assert_eq!(cached(summary), [1, 1]);
+        let windows = "{name: w, windowedBy: {tumbling: 1m, emit: onWindowClose}}";
+        assert_eq!(cached(&format!("{windows}, {summary}")), [0, 0]);
     }
 
     #[test]

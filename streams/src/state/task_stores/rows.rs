@@ -112,7 +112,12 @@ impl TaskStores {
     }
 
     #[inline]
-    fn check_size(&self, store: usize, key: usize, value: usize) -> Result<(), ProcessError> {
+    pub(crate) fn check_size(
+        &self,
+        store: usize,
+        key: usize,
+        value: usize,
+    ) -> Result<(), ProcessError> {
         match key + value > self.max_row_bytes || key > MAX_KEY_BYTES {
             true => Err(self.too_large(store, key, key + value)),
             false => Ok(()),
