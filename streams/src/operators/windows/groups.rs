@@ -113,6 +113,16 @@ impl WindowedGroups {
         let supplier: Supplier =
             Arc::new(move || Box::new(WindowAggregate::new(self, aggregation.clone())));
         let node = graph.processor(name, parent, supplier, stores, types);
+        self.declare_table(graph, node, name)
+    }
+
+    /// Declares that `node` produces these windows, and keeps their results in the store `name`.
+    pub(super) fn declare_table(
+        self,
+        graph: &mut GraphBuilder,
+        node: NodeId,
+        name: &str,
+    ) -> NodeId {
         graph.set_windowing(node, Some(self.windows.windowing()));
         graph.set_stored_view(node, name);
         let emission = match self.emit {

@@ -21,6 +21,7 @@
 //! `time`, `zoned`, `sliding` and `session` decide which windows a record changes; `processor`
 //! stores and forwards the changes.
 
+mod accumulators;
 mod declared;
 mod dsl;
 mod groups;
@@ -34,11 +35,12 @@ mod time;
 mod unlimited;
 mod zoned;
 
+pub(super) use accumulators::WindowAccumulators;
 pub use dsl::WindowedKStream;
 pub(crate) use groups::WindowedGroups;
 pub use kinds::{
     EmitStrategy, FixedWindows, MAX_WINDOWS_PER_RECORD, SessionWindows, SlidingWindows,
     TimeWindows, WindowError, Windows,
 };
-pub(super) use processor::event_time;
+pub(super) use processor::{Update, event_time};
 pub use unlimited::UnlimitedWindows;

@@ -1,5 +1,6 @@
 //! Logic shared by windowed aggregations: stream time, late records and emit strategies.
 
+use super::accumulators::WindowAccumulators;
 use super::{EmitStrategy, TimeWindows, WindowedGroups, Windows, session, sliding, time, zoned};
 use crate::compiler::Aggregation;
 use crate::operators::time_queue::{Queued, TimeQueue};
@@ -14,8 +15,10 @@ pub(super) const AGGREGATES: usize = 0;
 const RESULTS: usize = 1;
 
 /// A change of one window's aggregate.
-pub(super) struct Update {
+pub(crate) struct Update {
     pub window: Window,
+    /// The sliding window whose records a new one starts with.
+    pub copied_from: Option<Window>,
     pub old: Value,
     pub value: Value,
     pub timestamp_ms: i64,
@@ -48,7 +51,13 @@ impl Arrival<'_> {
         let (old, latest_ms) = current.unwrap_or_default();
         let value =
             self.added_to(if old.is_null() { &self.aggregation.init } else { &old }, context)?;
-        Ok(Update { window, old, value, timestamp_ms: latest_ms.max(self.record.timestamp_ms) })
+        Ok(Update {
+            window,
+            copied_from: None,
+            old,
+            value,
+            timestamp_ms: latest_ms.max(self.record.timestamp_ms),
+        })
     }
 }
 
@@ -78,13 +87,22 @@ pub(super) struct WindowAggregate {
     results: Option<TimeQueue>,
     /// Reused across records to avoid allocation.
     updates: Vec<Update>,
+    /// If set, computes the values of the updates instead of `aggregation`.
+    pub accumulators: Option<Box<dyn WindowAccumulators>>,
 }
 
 impl WindowAggregate {
     pub(super) fn new(groups: WindowedGroups, aggregation: Aggregation) -> WindowAggregate {
         let results = (groups.emit == EmitStrategy::OnWindowClose).then(|| TimeQueue::new(RESULTS));
         let windows = groups.windows;
-        WindowAggregate { windows, aggregation, observed: None, results, updates: Vec::new() }
+        WindowAggregate {
+            windows,
+            aggregation,
+            observed: None,
+            results,
+            updates: Vec::new(),
+            accumulators: None,
+        }
     }
 
     /// Advances the node's stream time to the record's, and returns the earliest end of a window
@@ -157,7 +175,7 @@ impl WindowAggregate {
         let is_session = matches!(self.windows, Windows::Session(_));
         let headers = if is_session { Headers::default() } else { record.headers };
         context.out.extend(self.updates.drain(..).map(
-            |Update { window, old, value, timestamp_ms }| {
+            |Update { window, old, value, timestamp_ms, .. }| {
                 let (key, headers) = (record.key.clone(), headers.clone());
                 let record = Some(Record { key, value, old, timestamp_ms, headers });
                 Forwarded { record, window: Some(window), child: None, held: None }
@@ -174,7 +192,10 @@ impl Processor for WindowAggregate {
             context.drop_record();
             return Ok(());
         }
-        let first_open_end_ms = self.observe(context, &record)?;
+        let mut first_open_end_ms = self.observe(context, &record)?;
+        if let Some(accumulators) = &mut self.accumulators {
+            first_open_end_ms = accumulators.close_before(context, first_open_end_ms)?;
+        }
         let arrival =
             Arrival { record: &record, aggregation: &self.aggregation, first_open_end_ms };
         // Compute all aggregates before storing any, so that a failed record affects no window.
@@ -205,6 +226,9 @@ impl Processor for WindowAggregate {
                 session::aggregate(windows, &arrival, context, &mut self.updates)
             }
         }?;
+        if let Some(accumulators) = &mut self.accumulators {
+            accumulators.apply(context, &record, &mut self.updates)?;
+        }
         self.store(context, &record.key)?;
         if self.results.is_some() {
             self.release(context, first_open_end_ms, &record.headers)?;

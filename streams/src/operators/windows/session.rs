@@ -28,8 +28,13 @@ pub(super) fn aggregate(
         context.drop_late_record();
         return Ok(());
     }
-    let change =
-        |window: Window, old, value| Update { window, old, value, timestamp_ms: window.end_ms };
+    let change = |window: Window, old, value| Update {
+        window,
+        copied_from: None,
+        old,
+        value,
+        timestamp_ms: window.end_ms,
+    };
     // A session of a single instant is updated in place.
     let old = adjacent.pop_if(|_| window == record_window).map(|(_, old)| old).unwrap_or_default();
     updates

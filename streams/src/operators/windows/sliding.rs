@@ -50,13 +50,15 @@ pub(super) fn aggregate(
                 let row = current.map(|stored| (stored.value.clone(), stored.latest_ms));
                 let mut update = arrival.update(window(start_ms), row, context)?;
                 // A new window starts from the aggregate of another, but does not replace it.
-                if current.is_some_and(|stored| stored.start_ms != start_ms) {
+                if let Some(source) = current.filter(|stored| stored.start_ms != start_ms) {
+                    update.copied_from = Some(window(source.start_ms));
                     update.old = Value::Null;
                 }
                 updates.push(update);
             }
             Step::Copy(start_ms, source) => updates.push(Update {
                 window: window(start_ms),
+                copied_from: Some(window(source.start_ms)),
                 old: Value::Null,
                 value: source.value.clone(),
                 timestamp_ms: source.latest_ms,
