@@ -31,9 +31,10 @@ spec:
             timeZone: Europe/Prague
             emit: onWindowClose
         - name: totals
-          aggregate:
-            init: "{'sales': 0, 'total': decimal('0.00')}"
-            add: "{'sales': agg.sales + 1, 'total': agg.total + value}"
+          summarize:
+            fields:
+              - {name: sales, count: '*'}
+              - {name: total, sum: value}
         - name: results
           toStream: {}
         - name: rows

@@ -5,7 +5,8 @@ use serde::{Deserialize, Serialize};
 
 use crate::Cel;
 
-/// Aggregates the records of each group into a value of any type, producing a table.
+/// Aggregates the records of each group into a value of any type, producing a table. For sums,
+/// averages and other common aggregates, `summarize` is simpler.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]
