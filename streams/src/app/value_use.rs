@@ -31,6 +31,7 @@ pub(super) fn declare(compiler: &mut Compiler<'_>, step: &Step, reads: Fields) {
         | Operation::FlatMap(_)
         | Operation::FlatMapValues(_)
         | Operation::Count(_)
+        | Operation::Summarize(_)
         | Operation::Aggregate(_) => false,
         Operation::Join(Join { with, .. }) | Operation::LeftJoin(LeftJoin { with, .. })
             if is_table(with) =>

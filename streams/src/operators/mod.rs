@@ -52,6 +52,7 @@ mod reduce;
 mod repartition;
 mod select_key;
 mod split;
+mod summarize;
 mod suppress;
 #[cfg(test)]
 pub(crate) mod testing;

@@ -26,6 +26,7 @@ mod restoring;
 mod stale_state;
 mod standby;
 mod streams_group;
+mod summarize;
 mod support;
 mod time;
 mod topics;

@@ -25,6 +25,7 @@ mod reduce;
 mod repartition;
 mod select_key;
 mod split;
+mod summarize;
 mod suppress;
 mod timer;
 mod to_stream;
@@ -47,6 +48,7 @@ list::operations! {
     "groupByKey" => group_by_key::GroupByKey,
     "windowedBy" => windowed_by::WindowedBy,
     "count" => count::Count,
+    "summarize" => summarize::Summarize,
     "aggregate" => aggregate::Aggregate,
     "reduce" => reduce::Reduce,
     "cogroup" => cogroup::Cogroup,
