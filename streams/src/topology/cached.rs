@@ -95,6 +95,14 @@ pipelines: [{{name: p, from: in, steps: [{{name: g, groupByKey: {{}}}}, {steps}]
     }
 
     #[test]
+    fn accumulators_do_not_prevent_caching() {
+        let summary = "{name: s, summarize: {fields: [{name: total, count: '*'}]}}";
+        assert_eq!(cached(summary), [1, 1]);
+        let windows = "{name: w, windowedBy: {tumbling: 1m, emit: onWindowClose}}";
+        assert_eq!(cached(&format!("{windows}, {summary}")), [0, 0]);
+    }
+
+    #[test]
     fn final_results_are_not_cached() {
         let windows = "{name: w, windowedBy: {tumbling: 1m}}, {name: c, count: {}}";
         assert_eq!(

@@ -3,7 +3,6 @@
 use super::*;
 use crate::app::check_edit;
 use crate::operators::testing::{assert_passes, assert_rejected};
-use crate::topology::NodeId;
 
 #[test]
 fn documented_apps_pass_their_tests() {
@@ -69,18 +68,6 @@ fn edit_may_only_reorder_the_fields() {
             let error = check(fields).unwrap_err()[0].to_string();
             assert!(error.contains("with the aggregates [a, b]"), "{error}");
         }
-    }
-}
-
-#[test]
-fn record_cache_merges_updates_but_not_final_results() {
-    for (grouping, expected) in [
-        (Grouping::Stream, true),
-        (Grouping::Windows("tumbling: 1m"), true),
-        (Grouping::Windows("tumbling: 1m, emit: onWindowClose"), false),
-    ] {
-        let topology = compile_app(&app(grouping, "{name: a, count: '*'}")).unwrap();
-        assert_eq!((0..topology.nodes().len()).any(|id| topology.is_cached(NodeId(id))), expected);
     }
 }
 
