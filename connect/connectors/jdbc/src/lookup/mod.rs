@@ -19,7 +19,7 @@ pub use value::SqlValue;
 /// The columns of a row, with their names.
 pub type Row = Vec<(String, SqlValue)>;
 
-/// An error whose message contains neither a password nor the value of a parameter.
+/// An error whose message contains neither credentials nor the value of a parameter.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum QueryError {
@@ -97,7 +97,7 @@ impl Query {
         let idle = self.idle.lock().pop();
         let mut connection = match idle {
             Some(connection) => connection,
-            None => self.connect().await.map_err(|e| QueryError::Retriable(e.to_string()))?,
+            None => self.connect().await.map_err(|error| self.connect_error(&error))?,
         };
         let result = match connection.rows(&self.template.bind(values), max_bytes).await {
             Ok(Some(rows)) => Ok(rows),
@@ -111,12 +111,21 @@ impl Query {
             // reports any cause that is independent of the parameters.
             Err(_) => {
                 self.idle.lock().clear();
-                let message = "the query failed or lost its connection: see the database's log";
+                let message =
+                    "the query failed, timed out or lost its connection: see the database's log";
                 return Err(QueryError::Retriable(message.to_owned()));
             }
         };
         self.idle.lock().push(connection);
         result
+    }
+
+    /// Omits the user, which servers quote, because it is part of the credentials.
+    fn connect_error(&self, error: &DbError) -> QueryError {
+        let user = self.url.user.as_deref().unwrap_or_default();
+        let redact =
+            |text: String, quote: char| text.replace(&format!("{quote}{user}{quote}"), "[hidden]");
+        QueryError::Retriable(['"', '\''].into_iter().fold(error.to_string(), redact))
     }
 
     /// Connects and validates the query with null parameters, so errors contain no record data.

@@ -54,3 +54,11 @@ async fn recovers_from_missing_table_and_lost_connection(db: Database) {
         assert_eq!(run().await, Ok(Vec::new()));
     }
 }
+
+#[tokio::test]
+async fn failed_login_omits_the_credentials() {
+    let url = Database::postgres().await.url("127.0.0.1", "sslmode=disable");
+    let query = Query::new(&url, Some(("private", "private")), "SELECT 1", &[], Duration::ZERO);
+    let error = query.unwrap().rows(&[], MAX_BYTES).await.unwrap_err().to_string();
+    assert!(error.contains("[hidden]") && !error.contains("private"), "{error}");
+}
