@@ -107,6 +107,22 @@ fn rejects_state_incompatible_edit_until_step_is_renamed() {
 }
 
 #[test]
+fn rejects_edit_between_runs_until_it_is_undone() {
+    let example = Example::copy("wordcount");
+    example.write("lines.txt", "quicksilver\n");
+    let data = example.data();
+    assert!(Up::start(["-f", example.dir(), "--data-dir", &data, "--once"]).end().0.success());
+    let app = example.read("app.yaml");
+    let halves = "aggregate: {init: '0.0', add: agg + 0.5}\n        - {name: whole, mapValues: {value: int(value)}}";
+    example.write("app.yaml", &app.replace("count: {}", halves));
+    example.append("lines.txt", "quicksilver\n");
+    let up = Up::start(["-f", example.dir(), "--data-dir", &data]);
+    up.wait_for("could not read the store `counts`: its value was long");
+    example.write("app.yaml", &app);
+    example.wait_for_line(&up, "counts.txt", "quicksilver\t2");
+}
+
+#[test]
 fn rejects_join_with_mismatched_partitions_and_keeps_app_running() {
     let example = Example::copy("wordcount");
     example.write("lines.txt", "quicksilver\n");

@@ -1,10 +1,9 @@
 //! State compatibility between two versions of an app.
 //!
-//! Stores and repartition topics are matched by name. Expressions are not compared, so a store
-//! keeps its rows when its step's logic changes.
+//! Stores and repartition topics are matched by name.
 
-use crate::store::{RowLayout, StoreDefinition};
-use crate::topology::{NodeId, NodeKind, Topic, Topology};
+use crate::Topology;
+use crate::manifest::{Manifest, StateKind};
 use std::collections::BTreeMap;
 use std::fmt;
 
@@ -17,13 +16,6 @@ pub struct StateChange {
     pub fate: Fate,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-#[non_exhaustive]
-pub enum StateKind {
-    Store,
-    RepartitionTopic,
-}
-
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Fate {
@@ -32,17 +24,8 @@ pub enum Fate {
     New,
     /// No longer used. Pending records in a dropped repartition topic are never processed.
     Dropped,
-    /// The edited app would misread the existing data. The string describes the change.
+    /// The edited app would misread or corrupt the existing data. The string describes the change.
     Incompatible(String),
-}
-
-impl fmt::Display for StateKind {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.write_str(match self {
-            StateKind::Store => "store",
-            StateKind::RepartitionTopic => "repartition topic",
-        })
-    }
 }
 
 impl fmt::Display for StateChange {
@@ -59,73 +42,19 @@ impl fmt::Display for StateChange {
 
 /// Every store and repartition topic of either version, by kind and name.
 pub fn state_changes(running: &Topology, edited: &Topology) -> Vec<StateChange> {
-    let (old, new) = (layouts(running), layouts(edited));
-    let mut fates: BTreeMap<_, _> = old.keys().map(|state| (state, Fate::Dropped)).collect();
-    for (state, layout) in &new {
-        fates.insert(state, old.get(state).map_or(Fate::New, |before| fate(before, layout)));
+    let [old, new] = [running, edited].map(Manifest::of);
+    let mut fates = BTreeMap::new();
+    for entry in &old.entries {
+        fates.insert((entry.kind, entry.name.clone()), Fate::Dropped);
     }
-    let change = |((kind, name), fate): (&(_, String), _)| StateChange {
-        kind: *kind,
-        name: name.clone(),
-        fate,
-    };
-    fates.into_iter().map(change).collect()
-}
-
-/// Named properties that determine how state is read. An edit may only omit them.
-type Layout = BTreeMap<&'static str, String>;
-
-fn fate(old: &Layout, new: &Layout) -> Fate {
-    let changed = |(property, new_value): (&&str, &String)| {
-        let old_value = old.get(property).map_or("not chosen", String::as_str);
-        (old_value != new_value)
-            .then(|| format!("its {property} was {old_value} and is {new_value}"))
-    };
-    let changes: Vec<String> = new.iter().filter_map(changed).collect();
-    if changes.is_empty() { Fate::Kept } else { Fate::Incompatible(changes.join(", ")) }
-}
-
-fn layouts(topology: &Topology) -> BTreeMap<(StateKind, String), Layout> {
-    let stores = topology.store_definitions().iter().enumerate();
-    let mut all: BTreeMap<_, _> = stores
-        .map(|(i, store)| {
-            ((StateKind::Store, store.name.to_string()), store_properties(topology, i, store))
-        })
-        .collect();
-    for (i, node) in topology.nodes().iter().enumerate() {
-        if let NodeKind::Source(source) = &node.kind
-            && let Topic::Repartition(name) = &source.topic
-        {
-            let details = topology.details(NodeId(i));
-            let content = if source.changes { "changes of a table" } else { "events" };
-            let mut layout = Layout::from([
-                ("content", content.to_owned()),
-                ("key", details.key.to_string()),
-                ("value", details.value.to_string()),
-            ]);
-            layout.extend(
-                details.partitions.map(|count| ("number of partitions", count.to_string())),
-            );
-            all.insert((StateKind::RepartitionTopic, name.to_string()), layout);
-        }
+    for entry in &new.entries {
+        let fate = if old.find(entry).is_some() { Fate::Kept } else { Fate::New };
+        fates.insert((entry.kind, entry.name.clone()), fate);
     }
-    all
-}
-
-fn store_properties(topology: &Topology, index: usize, store: &StoreDefinition) -> Layout {
-    // A different key format would route keys away from the tasks that hold their rows.
-    let (store_key, partition_key) =
-        (&store.key, topology.store_partition_key(index, store.key.clone()));
-    let key = if partition_key == *store_key {
-        store_key.to_string()
-    } else {
-        format!("{store_key} (partitioned as {partition_key})")
-    };
-    Layout::from([
-        ("content", RowLayout::of(store).to_string()),
-        ("key", key),
-        ("value", store.value.to_string()),
-    ])
+    for conflict in old.conflicts(&new) {
+        fates.insert((conflict.kind, conflict.name), Fate::Incompatible(conflict.reason));
+    }
+    fates.into_iter().map(|((kind, name), fate)| StateChange { kind, name, fate }).collect()
 }
 
 #[cfg(test)]
@@ -134,7 +63,7 @@ mod tests {
     use crate::Serde;
     use crate::app::compile_app;
     use crate::operators::testing::spec;
-    use crate::store::StoreKind;
+    use crate::store::{StoreDefinition, StoreKind};
     use crate::topology::GraphBuilder;
 
     fn changes(running: &Topology, edited: &Topology) -> Vec<String> {

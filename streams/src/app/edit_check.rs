@@ -3,35 +3,33 @@
 use super::{Fate, StateChange, StateKind, state_changes};
 use crate::Topology;
 use crate::compiler::Diagnostic;
+use crate::manifest::{Conflict, Manifest};
 use app_spec::AppSpec;
 
 /// Compares the edited app, compiled from `spec`, with the running version. Returns a message for
 /// each piece of state that the edit drops or creates.
 ///
 /// # Errors
-/// If tables or steps of `spec` would misread their existing state.
+/// If tables or steps of `spec` would misread or corrupt their existing state.
 pub fn check_edit(
     running: &Topology,
     edited: &Topology,
     spec: &AppSpec,
 ) -> Result<Vec<String>, Vec<Diagnostic>> {
-    let changes = state_changes(running, edited);
-    let rejections: Vec<_> = changes.iter().filter_map(|change| rejection(spec, change)).collect();
+    let [old, new] = [running, edited].map(Manifest::of);
+    let rejections: Vec<_> =
+        old.conflicts(&new).map(|conflict| rejection(spec, &conflict)).collect();
     if rejections.is_empty() {
-        Ok(changes.iter().filter_map(note).collect())
+        Ok(state_changes(running, edited).iter().filter_map(note).collect())
     } else {
         Err(rejections)
     }
 }
 
-fn rejection(edited: &AppSpec, change: &StateChange) -> Option<Diagnostic> {
-    let StateChange { kind, name, fate: Fate::Incompatible(reason) } = change else { return None };
+fn rejection(edited: &AppSpec, conflict: &Conflict) -> Diagnostic {
+    let name = &conflict.name;
     let (path, step) = owner(edited, name).unwrap_or(("pipelines".to_owned(), name));
-    let message = format!(
-        "after this edit `{step}` could not read the {kind} `{name}`: {reason}; undo the edit, give `{step}` another name to begin with \
-         empty state, or reset the app"
-    );
-    Some(Diagnostic::new(path, message))
+    Diagnostic::new(path, conflict.describe(&format!("`{step}`")))
 }
 
 fn note(change: &StateChange) -> Option<String> {

@@ -179,7 +179,9 @@ pub(crate) fn plan(
 /// version keeps running.
 fn start(app: &DesiredApp, actual: &Actual, notes: &mut Vec<String>) -> Step {
     let (name, id) = (&app.declared.name, app.application_id());
-    let running = actual.apps.get(name).map(|current| &current.version);
+    // A failed version may itself be a rejected edit. The worker validates against the state.
+    let current = actual.apps.get(name).filter(|app| !matches!(app.state, AppState::Failed(_)));
+    let running = current.map(|current| &current.version);
     let checked = running.filter(|running| running.application_id() == id).map_or_else(
         || Ok(Vec::new()),
         |running| streams::app::check_edit(&running.topology, &app.topology, &app.spec),
