@@ -1,8 +1,9 @@
 //! Compiles an app's sources and tables.
 
 use super::csv;
+use super::tombstones::{self, UNTIMED_MS};
 use crate::cel::{Scope, epoch_millis};
-use crate::compiler::{Compiler, Flow, Shape, expressions};
+use crate::compiler::{Compiler, Flow, Shape, TimeUnitCheck, expressions};
 use crate::format::csv::Csv;
 use crate::operators::millis;
 use crate::processor::ProcessError;
@@ -11,6 +12,8 @@ use crate::topology::{GlobalRows, NodeId, TimestampExtractor, ValueUse};
 use crate::{Format, Serde, Type, Value};
 use app_spec::{Table, ValueType};
 use std::sync::Arc;
+
+const TOMBSTONE_ADVICE: &str = "the record is a tombstone: list its topic in `tables`, or give it a time with `value == null ? timestamp : …`";
 
 pub(super) fn compile(compiler: &mut Compiler<'_>) {
     let spec = compiler.spec;
@@ -21,8 +24,15 @@ pub(super) fn compile(compiler: &mut Compiler<'_>) {
         let formats = formats(compiler, (source.key, source.value), csv.clone(), &path);
         let shape = Shape::Stream { key_changed: !formats.0.keeps_partitions() };
         let timestamp = source.timestamp.as_deref();
-        let input =
-            Input { path, name, topic: &source.topic, formats, is_csv: csv.is_some(), timestamp };
+        let input = Input {
+            path,
+            name,
+            topic: &source.topic,
+            formats,
+            is_csv: csv.is_some(),
+            timestamp,
+            is_table: false,
+        };
         let node = input.read(compiler, name).map(|node| match csv {
             Some(csv) => csv::skip_non_rows(&mut compiler.graph, name, node, csv),
             None => node,
@@ -35,8 +45,15 @@ pub(super) fn compile(compiler: &mut Compiler<'_>) {
         let csv = compiler.csv(table.value, table.csv.as_ref(), &path);
         let formats = formats(compiler, (table.key, table.value), csv.clone(), &path);
         let timestamp = table.timestamp.as_deref();
-        let input =
-            Input { path, name, topic: &table.topic, formats, is_csv: csv.is_some(), timestamp };
+        let input = Input {
+            path,
+            name,
+            topic: &table.topic,
+            formats,
+            is_csv: csv.is_some(),
+            timestamp,
+            is_table: true,
+        };
         if table.global == Some(true) {
             input.read_global_table(compiler, table);
             continue;
@@ -45,6 +62,9 @@ pub(super) fn compile(compiler: &mut Compiler<'_>) {
         let store = StoreDefinition::new(name, store_kind(compiler, table, i), key, value);
         let flow = input.read(compiler, &format!("{name}-source")).map(|source| {
             let node = compiler.graph.materialize_source(store, source);
+            if timestamp.is_some() {
+                compiler.graph.wrap_processor(node, tombstones::with_times);
+            }
             Flow::new(node, Shape::Table, input.types())
         });
         compiler.flows.insert(name.to_owned(), flow);
@@ -88,6 +108,7 @@ struct Input<'a> {
     formats: (Format, Format),
     is_csv: bool,
     timestamp: Option<&'a str>,
+    is_table: bool,
 }
 
 impl Input<'_> {
@@ -171,10 +192,18 @@ impl Input<'_> {
         }
         let value_use = ValueUse::forwarding(expression.input_fields().clone());
         let (time, is_csv) = (expressions::value(expression), self.is_csv);
-        let extractor: TimestampExtractor = Arc::new(move |record, origin| match &record.value {
-            // A header or an empty row has no time, and must not advance stream time.
-            Value::String(_) if is_csv => Ok(0),
-            _ => milliseconds(&time(record, origin)?),
+        let is_table = self.is_table;
+        let unit = TimeUnitCheck::new(path);
+        let extractor: TimestampExtractor = Arc::new(move |record, origin| {
+            let evaluate = || milliseconds(&time(record, origin)?).inspect(|ms| unit.check(*ms));
+            match &record.value {
+                // A header or an empty row.
+                Value::String(_) if is_csv => Ok(UNTIMED_MS),
+                Value::Null if is_table => Ok(evaluate().unwrap_or(UNTIMED_MS)),
+                Value::Null => evaluate()
+                    .map_err(|error| ProcessError::Record(format!("{error}; {TOMBSTONE_ADVICE}"))),
+                _ => evaluate(),
+            }
         });
         Some((extractor, value_use))
     }
