@@ -26,7 +26,7 @@ With --once, an app starts when its sources have been read, and emits its open w
 
 Ctrl-C stops cleanly. Without --ephemeral, the next start resumes where this one stopped.
 
-Exit codes: 0 stopped by a signal, or finished (--once); 1 something failed, or an object was rejected (--once); 2 usage error.";
+Exit codes: 0 stopped by a signal, or finished (--once); 1 something failed, or with --once, an object was rejected or most of an app's records failed or were late; 2 usage error.";
 
 /// Run a whole platform on this machine from YAML files
 #[derive(Debug, Args)]

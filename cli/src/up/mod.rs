@@ -58,6 +58,7 @@ mod status;
 mod tests;
 mod topics;
 mod topological_sort;
+mod totals;
 mod voters;
 pub(crate) mod web_console;
 
@@ -204,6 +205,11 @@ fn report_exit(engine: &mut Engine, end: Option<&ExitReason>, is_ephemeral: bool
             ExitCode::SUCCESS
         }
         Some(ExitReason::Drained { stalled: 0 }) => {
+            let errors = platform.as_ref().map(once::errors).unwrap_or_default();
+            if !errors.is_empty() {
+                display.finish(&errors.join("\n"));
+                return ExitCode::FAILURE;
+            }
             let totals = platform.as_ref().and_then(once::totals).unwrap_or_default();
             display.finish(&format!("done: all input is processed{totals}"));
             ExitCode::SUCCESS

@@ -12,8 +12,9 @@ use super::object::{Kind, ObjectKey};
 use super::plan::Plan;
 use super::platform::Platform;
 use super::reconcile::connector;
-use super::status::{State, Status, count, group_digits};
+use super::status::{State, Status};
 use super::topological_sort::{Stage, sort_upstream_first};
+use super::totals::Totals;
 
 /// Maximum wait for an app before the next pass.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -66,15 +67,17 @@ pub(crate) async fn delay_apps(
 
 /// Returns the record counts of all apps as the end of the final message, if there are apps.
 pub(crate) fn totals(platform: &Platform) -> Option<String> {
-    let (mut counts, mut failed) = (streams::RecordCounts::default(), 0);
-    for app in platform.apps.values() {
-        counts += app.worker.record_counts();
-        failed += app.worker.status().failed;
-    }
-    let (read, [written, late, failed]) =
-        (count(counts.read, "record"), [counts.written, counts.late, failed].map(group_digits));
-    (!platform.apps.is_empty())
-        .then(|| format!("; {read} read, {written} written, {late} late, {failed} failed"))
+    let totals = Totals::of(platform.apps.values().map(|app| &app.worker));
+    (!platform.apps.is_empty()).then(|| format!("; {totals}"))
+}
+
+/// Returns an error message for each app that has lost most of its input.
+pub(crate) fn errors(platform: &Platform) -> Vec<String> {
+    let errors = platform.apps.iter().filter_map(|(name, app)| {
+        let totals = Totals::of([&app.worker]);
+        Some(format!("error: StreamsApp/{name}: {totals}: {}", totals.problem()?))
+    });
+    errors.collect()
 }
 
 fn stages(desired: &Desired) -> Vec<Stage> {

@@ -39,6 +39,23 @@ fn once_emits_open_windows_and_reports_counts() {
 }
 
 #[test]
+fn once_reports_lost_input_and_wrong_unit() {
+    for (lines, code, message) in [
+        ("noon\nnight\n", 1, "2 failed: too many records failed"),
+        ("8000\n4\n8\n", 1, "2 late, 0 failed: too many records were late"),
+        ("4\nnoon\n", 0, "done: all input is processed"),
+        ("1740787200\n", 0, "if it is in seconds"),
+    ] {
+        let example = Example::copy("wordcount");
+        example.write("app.yaml", APP);
+        example.write("lines.txt", lines);
+        let args = ["-f", example.dir(), "--ephemeral", "--once", "--query-port=0"];
+        let (status, stderr) = Up::start(args).end();
+        assert!(status.code() == Some(code) && stderr.contains(message), "{status}: {stderr}");
+    }
+}
+
+#[test]
 fn ephemeral_run_does_not_promise_to_resume() {
     let up = Up::start(["--ephemeral"]);
     up.kafka();
