@@ -258,6 +258,13 @@ impl TestDriver {
         self.advance_wall_clock(0)
     }
 
+    /// Restarts with an edited topology that has the same topics.
+    #[cfg(test)]
+    pub(crate) fn restart_with(&mut self, edited: Topology) -> Result<(), DriverError> {
+        self.topology = Arc::new(edited);
+        self.restart()
+    }
+
     /// Emits the results that wait for stream time, as at the end of a bounded input.
     #[cfg(test)]
     pub(crate) fn flush(&mut self) -> Result<(), DriverError> {

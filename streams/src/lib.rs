@@ -87,6 +87,7 @@ mod driver;
 pub mod dsl;
 mod format;
 mod json;
+mod manifest;
 mod operators;
 mod platform;
 mod process_error;

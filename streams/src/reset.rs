@@ -3,7 +3,7 @@
 //! Workers need no cleanup. Local state is tied to its changelog's topic id and is cleared when
 //! that changes.
 
-use crate::Topology;
+use crate::{Topology, manifest};
 use client::{Admin, ApiError, ClientError};
 use protocol::ErrorCode;
 use std::collections::BTreeSet;
@@ -72,7 +72,9 @@ impl Reset {
         let existing = admin.list_topics().await?.into_iter().map(|topic| topic.name);
         let (deleted, mut kept): (Vec<_>, Vec<_>) =
             existing.partition(|name| internal_names.contains(name));
-        kept.retain(|name| looks_internal(name, application_id));
+        // The manifest still describes the kept topics. Its entries for deleted ones become void.
+        let manifest = manifest::topic_name(application_id);
+        kept.retain(|name| *name != manifest && looks_internal(name, application_id));
         let inputs = versions.iter().flat_map(|version| version.source_topics());
         let inputs = inputs.map(|topic| topic.to_string()).collect();
         Ok(Reset { application_id: application_id.to_owned(), deleted, kept, inputs })

@@ -1,5 +1,6 @@
 //! Compiles a spec into a topology.
 
+use super::logic::LogicTracker;
 use super::{aggregate_type, inputs, pipeline, processing, queries, tests_check};
 use crate::compiler::formats::{NO_SCHEMA_FORMATS, SchemaFormats, Schemas};
 use crate::compiler::{Compiler, Diagnostic, Topics};
@@ -48,7 +49,8 @@ pub(super) fn build(mut compiler: Compiler<'_>) -> Result<Compiled, Vec<Diagnost
     compiler.check_registry();
     check_sizes(&mut compiler);
     inputs::compile(&mut compiler);
-    pipeline::compile_all(&mut compiler);
+    let mut logic = LogicTracker::new(spec, &compiler.graph);
+    pipeline::compile_all(&mut compiler, &mut logic);
     tests_check::check(&mut compiler);
     let processing = spec.processing.clone().unwrap_or_default();
     processing::check(&mut compiler, &processing);
@@ -59,6 +61,7 @@ pub(super) fn build(mut compiler: Compiler<'_>) -> Result<Compiled, Vec<Diagnost
         compiler.warnings.extend(compiler.graph.has_upstream_cycle(sides).then_some(warning));
     }
     let mut topology = compiler.graph.build().map_err(|error| vec![error.into()])?;
+    topology.store_logic = Some(logic.finish());
     topology.warnings = compiler.warnings.iter().map(ToString::to_string).collect();
     let topology = queries::apply(topology, spec).map_err(|problem| vec![problem])?;
     Ok(Compiled {

@@ -19,6 +19,7 @@ mod edit_check;
 mod graph;
 mod inputs;
 mod literal;
+mod logic;
 mod pipeline;
 mod processing;
 mod queries;
@@ -27,10 +28,12 @@ mod sink;
 mod step;
 mod tests_check;
 mod tests_run;
+mod tombstones;
 mod value_use;
 
 pub use crate::compiler::Diagnostic;
 pub use crate::compiler::formats::{NoSchemaFormats, SchemaFormats, SchemaUse};
+pub use crate::manifest::StateKind;
 pub use app_spec as spec;
 #[allow(deprecated)]
 pub use compat::{
@@ -39,12 +42,14 @@ pub use compat::{
     compile, run_tests,
 };
 pub use compile::{check_app, compile_app, compile_app_with};
-pub use edit::{Fate, StateChange, StateKind, state_changes};
+pub use edit::{Fate, StateChange, state_changes};
 pub use edit_check::check_edit;
 pub use graph::graph_svg;
 pub use reference::reference_page;
 pub use tests_run::{TestOutcome, TestReport, test_app, test_app_with};
 
+#[cfg(test)]
+mod edit_tests;
 #[cfg(test)]
 mod tests;
 #[cfg(test)]

@@ -1,10 +1,11 @@
 //! Compiles pipelines, checking each step against its input.
 
+use super::logic::LogicTracker;
 use super::{queries, sink, step};
 use crate::compiler::{Compiler, Ending, Flow, Shape};
 use app_spec::Pipeline;
 
-pub(super) fn compile_all(compiler: &mut Compiler<'_>) {
+pub(super) fn compile_all(compiler: &mut Compiler<'_>, logic: &mut LogicTracker) {
     let pipelines = &compiler.spec.pipelines;
     if pipelines.is_empty() {
         compiler.report("pipelines", "the app does nothing: write a pipeline");
@@ -13,7 +14,7 @@ pub(super) fn compile_all(compiler: &mut Compiler<'_>) {
     for (i, pipeline) in pipelines.iter().enumerate() {
         let path = format!("pipelines[{i}]");
         compiler.reserve_name(&pipeline.name, &path);
-        let result = compile_steps(compiler, pipeline, &path);
+        let result = compile_steps(compiler, logic, pipeline, &path);
         all_compiled &= result.is_some();
         if let Some(to) = &pipeline.to {
             sink::compile(compiler, result.as_ref(), to, &pipeline.name, &path);
@@ -29,12 +30,20 @@ pub(super) fn compile_all(compiler: &mut Compiler<'_>) {
 }
 
 /// Returns `None` after the first error, to avoid cascading diagnostics.
-fn compile_steps(compiler: &mut Compiler<'_>, pipeline: &Pipeline, path: &str) -> Option<Flow> {
+fn compile_steps(
+    compiler: &mut Compiler<'_>,
+    logic: &mut LogicTracker,
+    pipeline: &Pipeline,
+    path: &str,
+) -> Option<Flow> {
     let mut flow = compiler.flow(&pipeline.from, format!("{path}.from"))?;
+    let mut lineage = logic.lineage(&pipeline.from);
     for (i, declared) in pipeline.steps.iter().enumerate() {
         let path = format!("{path}.steps[{i}]");
+        let input_value = flow.value.clone();
         let ending;
         (flow, ending) = step::compile(compiler, flow, declared, &path)?;
+        lineage = logic.add_step(&compiler.graph, declared, lineage, &input_value, &flow);
         queries::check(compiler, declared, &flow, &path);
         let is_last = i + 1 == pipeline.steps.len();
         if ending == Ending::Always && (!is_last || pipeline.to.is_some()) {
@@ -54,6 +63,7 @@ fn compile_steps(compiler: &mut Compiler<'_>, pipeline: &Pipeline, path: &str) -
         compiler.report(format!("{path}.steps"), message);
         return None;
     }
+    logic.add_pipeline(&pipeline.name, lineage);
     Some(flow)
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 const SECONDS_PER_DAY: u64 = 24 * 60 * 60;
 
 /// Parses a CEL duration in whole milliseconds, optionally preceded by days.
-fn parse(text: &str) -> Option<Duration> {
+pub(crate) fn parse(text: &str) -> Option<Duration> {
     let (days, rest) = match text.trim().split_once('d') {
         Some((days, "")) => (days, "0"),
         Some(parts) => parts,

@@ -10,11 +10,14 @@ mod flow;
 pub(crate) mod formats;
 mod groups;
 mod step;
+mod time_unit;
 
 pub use diagnostic::Diagnostic;
+pub(crate) use duration::parse as parse_duration;
 pub(crate) use flow::{Flow, Shape};
 pub(crate) use groups::{Aggregation, Groups};
 pub(crate) use step::{Ending, Operator, StepCompiler};
+pub(crate) use time_unit::TimeUnitCheck;
 
 use crate::Format;
 use crate::cel::{Expression, Scope, closest};

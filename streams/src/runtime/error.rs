@@ -1,6 +1,7 @@
 //! Session errors.
 
 use super::plan::PlanError;
+use crate::manifest::Conflict;
 use crate::store::StoreError;
 use crate::task::{Failure, FinishError};
 use crate::topology::TaskId;
@@ -17,6 +18,15 @@ pub(super) enum SessionError {
     Plan(#[from] PlanError),
     #[error(transparent)]
     Client(#[from] ClientError),
+    #[error("{0} (a new applicationId also rebuilds the state)")]
+    Edit(#[from] Conflict),
+    #[error(
+        "the last record of the topic `{0}` is not a manifest that this release can read: delete \
+         the topic to accept the app's state without validation"
+    )]
+    InvalidManifest(String),
+    #[error("timed out reading the app's manifest from the topic `{0}`")]
+    ManifestTimeout(String),
     #[error("reading: {0}")]
     Consume(ConsumeError),
     #[error(
@@ -86,7 +96,14 @@ pub(super) enum SessionError {
 impl SessionError {
     /// Returns whether a new session would fail the same way.
     pub(super) fn is_final(&self) -> bool {
-        matches!(self, Self::ChangelogRejected(_) | Self::Record(_) | Self::ConflictingSchemas(_))
+        matches!(
+            self,
+            Self::ChangelogRejected(_)
+                | Self::Record(_)
+                | Self::ConflictingSchemas(_)
+                | Self::Edit(_)
+                | Self::InvalidManifest(_)
+        )
     }
 
     /// Returns whether the producer was fenced or its transaction timed out.

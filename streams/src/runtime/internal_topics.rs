@@ -166,7 +166,7 @@ async fn describe_internal(
     Ok(())
 }
 
-async fn create(admin: &Admin, topics: Vec<NewTopic>) -> Result<(), PlanError> {
+pub(super) async fn create(admin: &Admin, topics: Vec<NewTopic>) -> Result<(), PlanError> {
     if topics.is_empty() {
         return Ok(());
     }
@@ -182,7 +182,7 @@ async fn create(admin: &Admin, topics: Vec<NewTopic>) -> Result<(), PlanError> {
 }
 
 /// Polls for new topics, since metadata lags the creation response.
-async fn describe_created(
+pub(super) async fn describe_created(
     admin: &Admin,
     names: &[String],
     known: &mut KnownTopics,

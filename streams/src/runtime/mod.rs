@@ -42,6 +42,7 @@ mod guarantee;
 mod internal_topics;
 mod lag;
 mod limits;
+mod manifest_topic;
 mod metrics;
 mod new_topics;
 mod non_transactional;

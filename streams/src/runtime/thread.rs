@@ -162,6 +162,7 @@ impl StreamThread {
         let plan =
             stop.run_until_cancelled(plan::prepare(admin, topology, application_id, shared_status));
         let plan = runtime.block_on(plan).ok_or(SessionError::Stopped)??;
+        self.context.validate_edit(&plan)?;
         self.context.await_written_schemas()?;
         let globals = self.context.open_globals(&plan)?;
         let _query_guard = self.context.serve_queries(&plan)?;

@@ -72,6 +72,11 @@ impl<'a> VersionedStore<'a> {
         self.read(version.filter(|version| version.from_ms <= time_ms))
     }
 
+    /// Returns the time of the latest version of any key.
+    pub(crate) fn newest_ms(&self) -> Option<i64> {
+        Retention::newest_ms(self.stores, self.store)
+    }
+
     /// Whether `key` was changed or deleted after `time_ms`.
     pub(crate) fn changed_after(&self, key: &Value, time_ms: i64) -> Result<bool, ProcessError> {
         let Some(key) = self.key_bytes(key)? else { return Ok(false) };

@@ -350,6 +350,7 @@ impl GraphBuilder {
             details: self.details,
             stores: self.stores.iter().map(StoreDefinition::spec).collect(),
             definitions: self.stores,
+            store_logic: None,
             subtopologies,
             globals: self.globals,
             queryable: Default::default(),

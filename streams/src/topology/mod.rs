@@ -16,6 +16,7 @@ mod details;
 mod exact_numbers;
 mod global;
 mod internal;
+mod logic;
 mod node;
 mod operations;
 mod ordering;
@@ -34,6 +35,7 @@ pub use details::TimestampExtractor;
 pub(crate) use details::{ChoosePartitions, CustomPartitioner, NodeDetails, Partitioner};
 pub(crate) use global::GlobalRows;
 pub use internal::{InternalTopic, InternalTopicKind};
+pub(crate) use logic::{Derivation, Hashes, StoreLogic};
 pub use node::{Node, NodeId, NodeKind, Sink, Source, Topic};
 pub(crate) use projection::ValueUse;
 pub(crate) use queryable::Queryable;
@@ -60,6 +62,8 @@ pub struct Topology {
     pub(crate) stores: Vec<StoreSpec>,
     /// One per store.
     definitions: Vec<StoreDefinition>,
+    /// By store name. `None` for a topology that is written in Rust, whose logic is opaque.
+    pub(crate) store_logic: Option<BTreeMap<String, StoreLogic>>,
     pub(crate) subtopologies: Vec<Subtopology>,
     /// The repartition topics that can be read in event-time order.
     links: Vec<ordering::Link>,

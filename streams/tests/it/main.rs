@@ -5,6 +5,7 @@ mod cache;
 mod commit_steps;
 mod commits;
 mod crash;
+mod edits;
 mod engine;
 mod exactly_once;
 mod fencing;

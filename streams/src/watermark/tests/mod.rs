@@ -2,6 +2,7 @@
 
 mod apps;
 mod cluster;
+mod edits;
 mod lanes;
 
 use apps::App;
