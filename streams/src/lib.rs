@@ -89,6 +89,7 @@ pub mod dsl;
 mod format;
 mod json;
 pub mod lookup;
+mod manifest;
 mod operators;
 mod partitioning;
 mod platform;

@@ -1,5 +1,6 @@
 //! Compiles a spec into a topology.
 
+use super::logic::LogicTracker;
 use super::{
     aggregate_type, inputs, lookups, pipeline, processing, queries, repartitioning, tests_check,
 };
@@ -50,7 +51,8 @@ pub(super) fn build(mut compiler: Compiler<'_>) -> Result<Compiled, Vec<Diagnost
     compiler.check_registry();
     check_sizes(&mut compiler);
     inputs::compile(&mut compiler);
-    pipeline::compile_all(&mut compiler);
+    let mut logic = LogicTracker::new(spec, &compiler.graph);
+    pipeline::compile_all(&mut compiler, &mut logic);
     tests_check::check(&mut compiler);
     let processing = spec.processing.clone().unwrap_or_default();
     processing::check(&mut compiler, &processing);
@@ -61,6 +63,7 @@ pub(super) fn build(mut compiler: Compiler<'_>) -> Result<Compiled, Vec<Diagnost
         compiler.warnings.extend(compiler.graph.has_upstream_cycle(sides).then_some(warning));
     }
     let mut topology = compiler.graph.build().map_err(|error| vec![error.into()])?;
+    topology.store_logic = Some(logic.finish());
     topology.warnings = compiler.warnings.iter().map(ToString::to_string).collect();
     lookups::check_tests(&topology, spec)?;
     let topology = queries::apply(topology, spec).map_err(|problem| vec![problem])?;

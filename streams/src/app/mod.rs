@@ -19,6 +19,7 @@ mod edit_check;
 mod graph;
 mod inputs;
 mod literal;
+mod logic;
 mod lookups;
 mod pipeline;
 mod processing;
@@ -30,10 +31,12 @@ mod sink;
 mod step;
 mod tests_check;
 mod tests_run;
+mod tombstones;
 mod value_use;
 
 pub use crate::compiler::Diagnostic;
 pub use crate::compiler::formats::{NoSchemaFormats, SchemaFormats, SchemaUse};
+pub use crate::manifest::StateKind;
 pub use app_spec as spec;
 #[allow(deprecated)]
 pub use compat::{
@@ -42,13 +45,15 @@ pub use compat::{
     compile, run_tests,
 };
 pub use compile::{check_app, compile_app, compile_app_with};
-pub use edit::{Fate, StateChange, StateKind, state_changes};
+pub use edit::{Fate, StateChange, state_changes};
 pub use edit_check::check_edit;
 pub use graph::graph_svg;
 pub use lookups::with_sql_driver;
 pub use reference::reference_page;
 pub use tests_run::{TestOutcome, TestReport, test_app, test_app_with};
 
+#[cfg(test)]
+mod edit_tests;
 #[cfg(test)]
 mod tests;
 #[cfg(test)]

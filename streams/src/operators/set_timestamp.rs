@@ -1,6 +1,6 @@
 //! `setTimestamp`: sets the event time of each record.
 
-use crate::compiler::{Flow, Operator, StepCompiler, event_time, expressions};
+use crate::compiler::{Flow, Operator, StepCompiler, TimeUnitCheck, event_time, expressions};
 use crate::processor::Supplier;
 use crate::record::Record;
 use crate::topology::TimestampExtractor;
@@ -79,8 +79,10 @@ tests:
                 .reject("timestamp", format!("`{source}` is {ty}: {}", event_time::TIME_FORMS));
         }
         let time = expressions::value(expression);
-        let extractor: TimestampExtractor =
-            Arc::new(move |record, origin| event_time::milliseconds(&time(record, origin)?));
+        let unit = TimeUnitCheck::new(step.path("timestamp"));
+        let extractor: TimestampExtractor = Arc::new(move |record, origin| {
+            event_time::milliseconds(&time(record, origin)?).inspect(|ms| unit.check(*ms))
+        });
         let flow = step.stateless(supplier(extractor.clone()), flow);
         // This enables watermarks in the repartition topics that follow.
         step.graph().set_timestamp_extractor(flow.node, extractor);

@@ -2,6 +2,7 @@
 
 use super::plan::PlanError;
 use crate::lookup::SetupError;
+use crate::manifest::Conflict;
 use crate::partitioning::KeyProblem;
 use crate::store::StoreError;
 use crate::task::{Failure, FinishError};
@@ -20,6 +21,15 @@ pub(super) enum SessionError {
     Plan(#[from] PlanError),
     #[error(transparent)]
     Client(#[from] ClientError),
+    #[error("{0} (a new applicationId also rebuilds the state)")]
+    Edit(#[from] Conflict),
+    #[error(
+        "the last record of the topic `{0}` is not a manifest that this release can read: delete \
+         the topic to accept the app's state without validation"
+    )]
+    InvalidManifest(String),
+    #[error("timed out reading the app's manifest from the topic `{0}`")]
+    ManifestTimeout(String),
     #[error("reading: {0}")]
     Consume(ConsumeError),
     #[error(
@@ -106,6 +116,8 @@ impl SessionError {
                 | Self::Keys(_)
                 | Self::ConflictingSchemas(_)
                 | Self::LookupSetup { .. }
+                | Self::Edit(_)
+                | Self::InvalidManifest(_)
         )
     }
 

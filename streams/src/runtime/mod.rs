@@ -46,6 +46,7 @@ mod key_sample;
 mod lag;
 mod limits;
 mod lookups;
+mod manifest_topic;
 mod metrics;
 mod new_topics;
 mod non_transactional;

@@ -176,6 +176,7 @@ impl StreamThread {
         let plan = plan::prepare(admin, topology, application_id, shared_status, known);
         let plan = stop.run_until_cancelled(plan);
         let plan = runtime.block_on(plan).ok_or(SessionError::Stopped)??;
+        self.context.validate_edit(&plan)?;
         let lookups = Lookups::new(&self.context)?;
         self.context.await_written_schemas()?;
         let globals = self.context.open_globals(&plan)?;

@@ -18,6 +18,7 @@ mod global;
 mod initial_load;
 mod internal;
 mod key_groups;
+mod logic;
 mod lookups;
 mod node;
 mod operations;
@@ -41,6 +42,7 @@ pub use initial_load::InitialLoad;
 pub use internal::{InternalTopic, InternalTopicKind};
 pub use key_groups::UnknownInput;
 pub(crate) use key_groups::{KeyGroup, KeyedInput};
+pub(crate) use logic::{Derivation, Hashes, StoreLogic};
 pub use node::{Node, NodeId, NodeKind, Sink, Source, Topic};
 pub(crate) use projection::ValueUse;
 pub(crate) use queryable::Queryable;
@@ -67,6 +69,8 @@ pub struct Topology {
     pub(crate) stores: Vec<StoreSpec>,
     /// One per store.
     definitions: Vec<StoreDefinition>,
+    /// By store name. `None` for a topology that is written in Rust, whose logic is opaque.
+    pub(crate) store_logic: Option<BTreeMap<String, StoreLogic>>,
     pub(crate) subtopologies: Vec<Subtopology>,
     /// The repartition topics that can be read in event-time order.
     links: Vec<ordering::Link>,

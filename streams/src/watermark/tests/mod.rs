@@ -3,6 +3,7 @@
 
 mod apps;
 mod cluster;
+mod edits;
 mod lanes;
 mod load_order;
 mod producers;
