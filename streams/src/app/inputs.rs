@@ -9,7 +9,7 @@ use crate::format::csv::Csv;
 use crate::operators::millis;
 use crate::store::{GlobalTable, StoreDefinition, StoreKind};
 use crate::topology::{GlobalRows, NodeId, TimestampExtractor, ValueUse};
-use crate::{Format, Serde, Type, Value};
+use crate::{Format, ProcessError, Serde, Type, Value};
 use app_spec::{Table, ValueType};
 use std::sync::Arc;
 
