@@ -188,7 +188,7 @@ spec:
                           aggregate:
                             description: >-
                               Aggregates the records of each group into a value of any type, producing a
-                              table.
+                              table. For sums, averages and other common aggregates, `summarize` is simpler.
                             properties:
                               add:
                                 description: CEL expression that adds a record to the current aggregate, `agg`.
@@ -498,6 +498,119 @@ spec:
                             - value
                             - with
                             type: object
+                          lookup:
+                            description: >-
+                              Enriches each record of a stream with the result of an HTTP request or a SQL
+                              query. Requests run concurrently, and records keep their order. Records wait while
+                              the server is unavailable.
+                            properties:
+                              cache:
+                                description: "Reuses results for equal parameters. Default: each record sends its own request."
+                                properties:
+                                  maxBytes:
+                                    description: "Memory limit in each worker. The least recently used results are evicted. Default: 32 MiB."
+                                    format: int64
+                                    minimum: 1
+                                    type: integer
+                                  ttl:
+                                    description: >-
+                                      How long a result is reused, such as `5m`. This includes the result that
+                                      nothing was found.
+                                    maxLength: 64
+                                    minLength: 1
+                                    type: string
+                                required:
+                                - ttl
+                                type: object
+                              concurrency:
+                                description: "Maximum concurrent requests of this step in each worker. Default: 8."
+                                format: int32
+                                maximum: 256
+                                minimum: 1
+                                type: integer
+                              credentialsSecret:
+                                description: "Name of a Secret whose key `lookup.credentials` has `USER:PASSWORD` for `sql`, or a header value such as `Bearer TOKEN` for `http`. Outside Kubernetes, set an environment variable: `VLTAVA_LOOKUP_SHOP_DB` for the name `shop-db`."
+                                maxLength: 63
+                                minLength: 1
+                                pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                                type: string
+                              http:
+                                description: An HTTP endpoint that returns JSON. Set either `http` or `sql`.
+                                properties:
+                                  body:
+                                    description: "CEL expression for a JSON body, which makes the request a POST. Default: a GET."
+                                    maxLength: 4096
+                                    minLength: 1
+                                    type: string
+                                  credentialsHeader:
+                                    description: "Name of the header that carries the credentials. Default: `Authorization`."
+                                    maxLength: 256
+                                    minLength: 1
+                                    type: string
+                                  headers:
+                                    additionalProperties:
+                                      type: string
+                                    description: Constant headers. Use `credentialsSecret` for a confidential one.
+                                    maxProperties: 64
+                                    type: object
+                                  url:
+                                    description: >-
+                                      URL, with `{name}` for each parameter in its path or query. Values are
+                                      percent-encoded.
+                                    maxLength: 2048
+                                    minLength: 1
+                                    type: string
+                                required:
+                                - url
+                                type: object
+                              params:
+                                additionalProperties:
+                                  maxLength: 4096
+                                  minLength: 1
+                                  type: string
+                                description: CEL expressions for the parameters of the URL or the query, by name.
+                                maxProperties: 64
+                                type: object
+                              retries:
+                                description: "Number of retries after which the record goes to the error handler. Default: unlimited."
+                                format: int32
+                                minimum: 0
+                                type: integer
+                              sql:
+                                description: A query of PostgreSQL, MySQL or MariaDB.
+                                properties:
+                                  allRows:
+                                    description: "Makes `result` a list of rows. Default: `result` is one row, and a second fails the record."
+                                    type: boolean
+                                  query:
+                                    description: A `SELECT` statement, with `:name` for each parameter.
+                                    maxLength: 16384
+                                    minLength: 1
+                                    type: string
+                                  url:
+                                    description: JDBC URL without a password, such as `jdbc:postgresql://db:5432/shop`.
+                                    maxLength: 2048
+                                    minLength: 1
+                                    type: string
+                                required:
+                                - query
+                                - url
+                                type: object
+                              timeout:
+                                description: "Time limit of one attempt, including connecting. Default: `10s`."
+                                maxLength: 64
+                                minLength: 1
+                                type: string
+                              value:
+                                description: >-
+                                  CEL expression for the new value, over `key`, `value` and `result`. `result` is
+                                  null if nothing was found.
+                                maxLength: 4096
+                                minLength: 1
+                                type: string
+                            required:
+                            - value
+                            type: object
                           map:
                             description: Transforms the key and value of each record of a stream.
                             properties:
@@ -668,6 +781,42 @@ spec:
                             required:
                             - key
                             type: object
+                          setTimestamp:
+                            description: >-
+                              Sets the event time of each record of a stream. Use it where a source's
+                              `timestamp` cannot, such as after `flatMapValues` or a window.
+                            properties:
+                              timestamp:
+                                description: >-
+                                  CEL expression for the new time, in any form that a source's `timestamp`
+                                  accepts.
+                                maxLength: 4096
+                                minLength: 1
+                                type: string
+                            required:
+                            - timestamp
+                            type: object
+                          sort:
+                            description: >-
+                              Emits the records of each partition in timestamp order. Records with equal
+                              timestamps keep their order. Held records survive restarts, and are emitted at the
+                              end of input.
+                            properties:
+                              grace:
+                                description: >-
+                                  How long a record waits for earlier ones, in stream time, such as `30s`. A
+                                  record that is further out of order is dropped as late.
+                                maxLength: 64
+                                minLength: 1
+                                type: string
+                              key:
+                                description: "CEL expression for a new key, as with `selectKey`. A constant sorts the whole stream in one partition. Default: the record's key."
+                                maxLength: 4096
+                                minLength: 1
+                                type: string
+                            required:
+                            - grace
+                            type: object
                           split:
                             description: >-
                               Routes each record of a stream to the first matching branch. Later pipelines
@@ -699,6 +848,127 @@ spec:
                                 type: array
                             required:
                             - branches
+                            type: object
+                          summarize:
+                            description: >-
+                              Computes built-in aggregates, such as sums and percentiles, for each group or
+                              window, producing a table of maps. Every aggregate ignores nulls. If you change
+                              the fields, rename the step.
+                            properties:
+                              fields:
+                                description: The fields of the result. Each has a name and exactly one function.
+                                items:
+                                  description: One aggregate of a `summarize` step.
+                                  properties:
+                                    approxCountDistinct:
+                                      description: >-
+                                        Estimates the number of distinct values of this CEL expression, with a standard
+                                        error of 0.8%. Not available on a grouped table.
+                                      maxLength: 4096
+                                      minLength: 1
+                                      type: string
+                                    avg:
+                                      description: Arithmetic mean of this CEL expression.
+                                      maxLength: 4096
+                                      minLength: 1
+                                      type: string
+                                    collect:
+                                      description: >-
+                                        Lists the first `limit` values of this CEL expression, in the order of
+                                        `orderBy`.
+                                      maxLength: 4096
+                                      minLength: 1
+                                      type: string
+                                    collectDistinct:
+                                      description: >-
+                                        Lists the lowest `limit` distinct values of this CEL expression, in ascending
+                                        order.
+                                      maxLength: 4096
+                                      minLength: 1
+                                      type: string
+                                    count:
+                                      description: Counts the values of this CEL expression, or with `'*'` all records.
+                                      maxLength: 4096
+                                      minLength: 1
+                                      type: string
+                                    countDistinct:
+                                      description: Counts the distinct values of this CEL expression.
+                                      maxLength: 4096
+                                      minLength: 1
+                                      type: string
+                                    discrete:
+                                      description: "Makes `median` or `percentile` return one of the values instead of interpolating between two. Default: false."
+                                      type: boolean
+                                    first:
+                                      description: First value of this CEL expression, in the order of `orderBy`.
+                                      maxLength: 4096
+                                      minLength: 1
+                                      type: string
+                                    fraction:
+                                      description: Position of a `percentile`, from 0 to 1, such as `0.95`.
+                                      format: double
+                                      maximum: 1
+                                      minimum: 0
+                                      type: number
+                                    last:
+                                      description: Last value of this CEL expression, in the order of `orderBy`.
+                                      maxLength: 4096
+                                      minLength: 1
+                                      type: string
+                                    limit:
+                                      description: Maximum length of the list. Required for `collect` and `collectDistinct`.
+                                      format: int32
+                                      maximum: 10000
+                                      minimum: 1
+                                      type: integer
+                                    max:
+                                      description: Highest value of this CEL expression.
+                                      maxLength: 4096
+                                      minLength: 1
+                                      type: string
+                                    median:
+                                      description: Exact median of this CEL expression.
+                                      maxLength: 4096
+                                      minLength: 1
+                                      type: string
+                                    min:
+                                      description: Lowest value of this CEL expression.
+                                      maxLength: 4096
+                                      minLength: 1
+                                      type: string
+                                    name:
+                                      description: Name of the field in the result.
+                                      maxLength: 255
+                                      minLength: 1
+                                      type: string
+                                    orderBy:
+                                      description: "CEL expression that orders the records of `first`, `last` and `collect`. Required on a grouped table. Default: `timestamp`."
+                                      maxLength: 4096
+                                      minLength: 1
+                                      type: string
+                                    percentile:
+                                      description: Exact percentile of this CEL expression. Requires `fraction`.
+                                      maxLength: 4096
+                                      minLength: 1
+                                      type: string
+                                    sum:
+                                      description: Sum of this CEL expression.
+                                      maxLength: 4096
+                                      minLength: 1
+                                      type: string
+                                    where:
+                                      description: "CEL condition that selects the records of this aggregate. Default: all records."
+                                      maxLength: 4096
+                                      minLength: 1
+                                      type: string
+                                  required:
+                                  - name
+                                  type: object
+                                maxItems: 64
+                                minItems: 1
+                                type: array
+                            required:
+                            - fields
                             type: object
                           suppress:
                             description: >-
@@ -737,8 +1007,8 @@ spec:
                             description: >-
                               Holds one record per key and emits it when its timer expires, with that time as
                               its timestamp. Detects timeouts and silence. Timers survive restarts. They run
-                              on event time, so they do not expire while no records arrive, or at the end of
-                              input.
+                              on event time, so they do not expire at the end of input, or while it is idle
+                              unless `processing.idleTimeoutMs` is set.
                             properties:
                               after:
                                 description: Time from a record to the expiry of its timer, such as `15m`.
@@ -748,6 +1018,14 @@ spec:
                               cancelWhen:
                                 description: CEL condition for records that cancel their key's timer instead of starting one.
                                 maxLength: 4096
+                                minLength: 1
+                                type: string
+                              grace:
+                                description: >-
+                                  How far records may be out of order, such as `30s`. They are applied in
+                                  timestamp order, and results follow this much later. By default, records apply in order
+                                  of arrival.
+                                maxLength: 64
                                 minLength: 1
                                 type: string
                               key:
@@ -804,6 +1082,15 @@ spec:
                               `reduce` or `cogroup`. Set exactly one window type. After the aggregation,
                               expressions can use `window.start` and `window.end`, in milliseconds since the Unix epoch.
                             properties:
+                              calendar:
+                                description: "Calendar period of consecutive windows: `day`, `week` (from Monday), `month`, `quarter` or `year`. The end is exclusive."
+                                enum:
+                                - day
+                                - week
+                                - month
+                                - quarter
+                                - year
+                                type: string
                               emit:
                                 description: "When to emit a window's result. `onWindowUpdate` emits every change. `onWindowClose` emits once, when a later record closes the window. Default: `onWindowUpdate`."
                                 enum:
@@ -833,7 +1120,7 @@ spec:
                                 - size
                                 type: object
                               offset:
-                                description: "Shifts the start of tumbling and hopping windows. `6h` starts days at 06:00, and `4d` starts weeks on Monday. Default: `0s`."
+                                description: "Shifts the start of tumbling, hopping and calendar windows. `6h` starts days at 06:00, and `6d` starts calendar weeks on Sunday. Default: `0s`."
                                 maxLength: 64
                                 minLength: 1
                                 type: string
@@ -857,7 +1144,7 @@ spec:
                                 minLength: 1
                                 type: string
                               timeZone:
-                                description: "IANA time zone, such as `Europe/Prague`, whose local time aligns tumbling and hopping windows. They follow daylight saving time and must be whole hours. Default: UTC."
+                                description: "IANA time zone, such as `Europe/Prague`, whose local time aligns tumbling, hopping and calendar windows. They follow daylight saving time and must be whole hours. Default: UTC."
                                 maxLength: 64
                                 minLength: 1
                                 type: string
@@ -873,8 +1160,8 @@ spec:
                         - name
                         type: object
                         x-kubernetes-validations:
-                        - message: "a step has exactly one operation in addition to its name: mapValues, map, selectKey, flatMapValues, flatMap, filter, filterNot, groupBy, groupByKey, windowedBy, count, aggregate, reduce, cogroup, suppress, join, leftJoin, outerJoin, toStream, toTable, merge, split, repartition, peek, foreach, print, deduplicate, topN or timer"
-                          rule: "[has(self.mapValues), has(self.map), has(self.selectKey), has(self.flatMapValues), has(self.flatMap), has(self.filter), has(self.filterNot), has(self.groupBy), has(self.groupByKey), has(self.windowedBy), has(self.count), has(self.aggregate), has(self.reduce), has(self.cogroup), has(self.suppress), has(self.join), has(self.leftJoin), has(self.outerJoin), has(self.toStream), has(self.toTable), has(self.merge), has(self.split), has(self.repartition), has(self.peek), has(self.foreach), has(self.print), has(self.deduplicate), has(self.topN), has(self.timer)].exists_one(x, x)"
+                        - message: "a step has exactly one operation in addition to its name: mapValues, map, selectKey, flatMapValues, flatMap, filter, filterNot, groupBy, groupByKey, windowedBy, count, summarize, aggregate, reduce, cogroup, suppress, join, leftJoin, outerJoin, lookup, toStream, toTable, merge, split, repartition, peek, foreach, print, deduplicate, topN, timer, setTimestamp or sort"
+                          rule: "[has(self.mapValues), has(self.map), has(self.selectKey), has(self.flatMapValues), has(self.flatMap), has(self.filter), has(self.filterNot), has(self.groupBy), has(self.groupByKey), has(self.windowedBy), has(self.count), has(self.summarize), has(self.aggregate), has(self.reduce), has(self.cogroup), has(self.suppress), has(self.join), has(self.leftJoin), has(self.outerJoin), has(self.lookup), has(self.toStream), has(self.toTable), has(self.merge), has(self.split), has(self.repartition), has(self.peek), has(self.foreach), has(self.print), has(self.deduplicate), has(self.topN), has(self.timer), has(self.setTimestamp), has(self.sort)].exists_one(x, x)"
                       maxItems: 64
                       type: array
                       x-kubernetes-list-map-keys:
@@ -938,7 +1225,7 @@ spec:
                           - csv
                           type: string
                         keySchema:
-                          description: "For keys in `avro`, `protobuf` or `jsonSchema`: the text of their schema, which is registered under the subject `<topic>-key`. Default: the latest version of that subject when the worker starts."
+                          description: "For keys in `avro`, `protobuf` or `jsonSchema`: the text of their schema, which is registered under the subject `<topic>-key`. For `avro`, `infer` derives it from the steps. Default: the latest version of that subject when the worker starts."
                           maxLength: 262144
                           minLength: 1
                           type: string
@@ -1002,7 +1289,7 @@ spec:
                           - csv
                           type: string
                         valueSchema:
-                          description: "For values in `avro`, `protobuf` or `jsonSchema`: the text of their schema, which is registered under the subject `<topic>-value`. Default: the latest version of that subject when the worker starts."
+                          description: "For values in `avro`, `protobuf` or `jsonSchema`: the text of their schema, which is registered under the subject `<topic>-value`. For `avro`, `infer` derives it from the steps. Default: the latest version of that subject when the worker starts."
                           maxLength: 262144
                           minLength: 1
                           type: string
@@ -1247,6 +1534,19 @@ spec:
                     - exactly_once_v2
                     - at_least_once
                     type: string
+                  idleTimeoutMs:
+                    description: >-
+                      Time without input after which a step's stream time advances with the wall
+                      clock, in milliseconds. Windows then close and timers expire. By default, only
+                      records advance it.
+                    format: int64
+                    minimum: 0
+                    type: integer
+                  initialLoadTimeoutMs:
+                    description: "How long the first event of a stream-table join waits for the table's initial load to start or continue, in milliseconds. A longer pause between two rows ends the load. Default: 5000."
+                    format: int64
+                    minimum: 0
+                    type: integer
                   lateRecordTopic:
                     description: >-
                       Topic for records that arrive after their window has closed, with the step in a
@@ -1365,6 +1665,13 @@ spec:
                           description: "Removes whitespace around unquoted cells when reading. Default: false."
                           type: boolean
                       type: object
+                    initialLoad:
+                      description: "Records that a stream-table join applies before its first event, regardless of timestamps. `detect` selects a snapshot or bulk load up to the first update, `all` every record that exists when the join starts, and `none` no records. Default: `detect`."
+                      enum:
+                      - detect
+                      - all
+                      - none
+                      type: string
                     key:
                       description: "Type of the keys: `string`, `long`, `int`, `short`, `double`, `float`, `boolean`, `uuid`, `bytes`, `void` or a list such as `list(int)`, as Kafka's serializers write them; `json`; or `avro`, `protobuf` or `jsonSchema`, with a schema registry. Default: `string`."
                       enum:
@@ -1400,6 +1707,9 @@ spec:
                       minLength: 1
                       pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
                       type: string
+                    repartition:
+                      description: "Whether this topic, and those joined with it, are repartitioned by key before stateful steps read them. `false` trusts their producers to partition equal keys alike. Default: they are repartitioned once a key is found in an unexpected partition."
+                      type: boolean
                     timestamp:
                       description: "CEL expression for a record's event time: milliseconds since the Unix epoch, a `timestamp(…)`, a `parseTime(…)` or an ISO 8601 string, which is in UTC if it has no zone. Default: the record's Kafka timestamp."
                       maxLength: 4096
@@ -1502,6 +1812,13 @@ spec:
                     global:
                       description: "Replicates all rows to every worker, so that a stream can join on any key without repartitioning. Pipelines can use a global table only in such joins. Default: false."
                       type: boolean
+                    initialLoad:
+                      description: "Records that a stream-table join applies before its first event, regardless of timestamps. `detect` selects a snapshot or bulk load up to the first update, `all` every record that exists when the join starts, and `none` no records. Default: `detect`."
+                      enum:
+                      - detect
+                      - all
+                      - none
+                      type: string
                     key:
                       description: "Type of the keys: `string`, `long`, `int`, `short`, `double`, `float`, `boolean`, `uuid`, `bytes`, `void` or a list such as `list(int)`, as Kafka's serializers write them; `json`; or `avro`, `protobuf` or `jsonSchema`, with a schema registry. Default: `string`."
                       enum:
@@ -1539,6 +1856,9 @@ spec:
                       type: string
                     query:
                       description: "Makes the table queryable over HTTP on every worker. Default: false."
+                      type: boolean
+                    repartition:
+                      description: "Whether this topic, and those joined with it, are repartitioned by key before stateful steps read them. `false` trusts their producers to partition equal keys alike. Default: they are repartitioned once a key is found in an unexpected partition."
                       type: boolean
                     timestamp:
                       description: "CEL expression for a record's event time: milliseconds since the Unix epoch, a `timestamp(…)`, a `parseTime(…)` or an ISO 8601 string, which is in UTC if it has no zone. Default: the record's Kafka timestamp."
@@ -1657,6 +1977,34 @@ spec:
                         type: object
                       maxItems: 1024
                       minItems: 1
+                      type: array
+                    lookups:
+                      description: >-
+                        Responses to the requests of lookup steps. A record fails if its request is not
+                        listed.
+                      items:
+                        description: A response to a lookup in a test.
+                        properties:
+                          error:
+                            description: Fails the request with this message, instead of returning a result.
+                            maxLength: 1024
+                            type: string
+                          params:
+                            description: Values of the step's `params` by name, and of `http.body` as `body`.
+                            x-kubernetes-preserve-unknown-fields: true
+                          result:
+                            description: "The response body or the row. Default: null, which means that nothing is found."
+                            x-kubernetes-preserve-unknown-fields: true
+                          step:
+                            description: Name of the lookup step.
+                            maxLength: 63
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                            type: string
+                        required:
+                        - step
+                        type: object
+                      maxItems: 1024
                       type: array
                     name:
                       description: Name of the test.
