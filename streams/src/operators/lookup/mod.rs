@@ -1,5 +1,6 @@
 //! `lookup`: enriches records with the responses that [`crate::lookup`] has fetched.
 
+mod parameter;
 mod settings;
 #[cfg(test)]
 mod tests;
@@ -29,7 +30,12 @@ impl Enrich {
         let bindings = expressions::bindings(&record, &Value::Null, context.origin);
         let mut params = Map::new();
         for (name, expression) in &self.params {
-            params.insert(name.clone(), expression.eval(&bindings)?);
+            let value = expression.eval(&bindings)?;
+            // A body such as `{"value": 1}` only resembles a wrapper.
+            let is_body =
+                name.as_str() == BODY && matches!(self.definition.endpoint, Endpoint::Http(_));
+            let value = if is_body { value } else { parameter::without_wrappers(&value) };
+            params.insert(name.clone(), parameter::without_logical_types(value));
         }
         let result = self.result(context, Value::Map(params.into()))?;
         let value = self.value.eval_with(&bindings, &[&result])?;

@@ -83,3 +83,25 @@ fn rejects_invalid_settings() {
     }
     assert_rejected("rows", "[{name: l, lookup: {value: result}}]", "needs a stream");
 }
+
+#[test]
+fn unwraps_unions_in_parameters_but_not_in_the_body() {
+    assert_passes(
+        "sources: [{name: in, topic: in, value: json}]
+pipelines:
+- name: p
+  from: in
+  steps:
+  - name: l
+    lookup:
+      http: {url: 'http://a.test/{id}/{at}', body: value.id}
+      params: {id: value.id, at: timestamp(0)}
+      value: result
+  to: {topic: out}
+tests:
+- name: t
+  lookups: [{step: l, params: {id: 7, at: '1970-01-01T00:00:00Z', body: {long: 7}}, result: 1}]
+  input: [{from: in, value: {id: {long: 7}}}]
+  expect: [{to: out, value: 1}]",
+    );
+}
