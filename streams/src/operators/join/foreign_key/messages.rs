@@ -20,9 +20,11 @@ pub(super) struct Subscriber {
     pub hash: u128,
 }
 
-/// Returns 0 for a deleted row.
+/// Returns 0 for a deleted row. Logical types are ignored, because a row that subscribed without
+/// them can have them when it is read again.
 pub(super) fn hash(format: &Format, value: &Value) -> Result<u128, ProcessError> {
-    Ok(format.write(value)?.map_or(0, |bytes| xxhash_rust::xxh3::xxh3_128(&bytes)))
+    let raw = value.clone().into_raw_key();
+    Ok(format.write(&raw)?.map_or(0, |bytes| xxhash_rust::xxh3::xxh3_128(&bytes)))
 }
 
 /// Instruction for the task that owns the foreign key.
@@ -122,4 +124,21 @@ fn read(message: &Value) -> Option<(Subscriber, u8, Bytes)> {
 
 fn unreadable() -> ProcessError {
     ProcessError::Record("it is not a foreign-key join message of this release".to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Serde, Type};
+
+    #[test]
+    fn row_keeps_its_hash_when_it_gains_logical_types() {
+        let row = Bytes::from_static(
+            br#"{"payload":1,"schema":{"name":"io.debezium.time.Date","type":"int32"}}"#,
+        );
+        let format = Format::for_values(&Type::Dyn);
+        let typed = format.read(Some(&row)).unwrap();
+        assert_ne!(typed, Serde::Json.read(Some(&row)).unwrap());
+        assert_eq!(hash(&format, &typed).unwrap(), xxhash_rust::xxh3::xxh3_128(&row));
+    }
 }
