@@ -104,8 +104,12 @@ fn choose(relation: &Relation, details: &mut TableDetails, stored: &StoredKey) -
         return details.primary_key.clone();
     }
     let stored_names: Vec<String> = stored.iter().map(|(name, _)| name.clone()).collect();
+    let is_required =
+        |name: &String| details.constraints.get(name).is_some_and(|column| column.is_required);
+    let is_still_unique = stored_names.iter().all(is_required)
+        && details.unique_indexes.iter().any(|index| index.columns == stored_names);
     let is_key_dropped = details.primary_key.is_empty()
-        && !details.unique_indexes.iter().any(|index| index.columns == stored_names)
+        && !is_still_unique
         && stored_names.iter().all(|name| details.constraints.contains_key(name));
     let matches_identity =
         relation.has_full_identity || identity.is_empty() || stored_names.len() == identity.len();

@@ -16,6 +16,13 @@ use super::wire::Connection;
 use crate::error::CdcError;
 use crate::incremental::Keyset;
 
+/// The location of the comparison operators of a type's default operator class.
+enum Operators {
+    BuiltIn,
+    OnSearchPath,
+    Inaccessible,
+}
+
 /// Returns a keyset that is valid until the transaction ends.
 pub(super) async fn keyset(
     session: &mut Connection,
@@ -26,14 +33,18 @@ pub(super) async fn keyset(
     let mut full_scan_reason = None;
     for column in key {
         let name = escape_identifier(&column.name);
-        if expose_operators(session, column.type_id, types).await? {
-            columns.push(name);
-        } else {
-            columns.push(format!("ARRAY[{name}]"));
-            full_scan_reason = Some(format!(
-                "the operators that sort {name} are not accessible; grant USAGE on their schema, \
-                 or name another column in surrogate-key"
-            ));
+        match expose_operators(session, column.type_id, types).await? {
+            Operators::BuiltIn => columns.push(name),
+            // Release 0.2 may have compared its stored bounds in another order. A different
+            // expression restarts the table instead of resuming from them.
+            Operators::OnSearchPath => columns.push(format!("({name})")),
+            Operators::Inaccessible => {
+                columns.push(format!("ARRAY[{name}]"));
+                full_scan_reason = Some(format!(
+                    "the operators that sort {name} are not accessible; grant USAGE on their \
+                     schema, or name another column in surrogate-key"
+                ));
+            }
         }
     }
     let literals =
@@ -41,12 +52,12 @@ pub(super) async fn keyset(
     Ok(Keyset { columns, literals, compares_rows: true, sorts_by_prefix: false, full_scan_reason })
 }
 
-/// Makes `>` and `<=` resolve to the type's default operator class. Returns `false` if it cannot.
+/// Makes `>` and `<=` resolve to the type's default operator class, if possible.
 async fn expose_operators(
     session: &mut Connection,
     type_id: u32,
     types: &HashMap<u32, TypeEntry>,
-) -> Result<bool, CdcError> {
+) -> Result<Operators, CdcError> {
     let mut base_id = type_id;
     while let Some(TypeEntry::Domain { base, .. }) = types.get(&base_id) {
         base_id = *base;
@@ -62,21 +73,24 @@ async fn expose_operators(
     let operators = session.rows::<2>(&sql).await?;
     if operators.is_empty() {
         // These use built-in operators that are polymorphic or belong to a compatible type.
-        return Ok(match types.get(&base_id) {
+        let is_built_in = match types.get(&base_id) {
             Some(TypeEntry::Base(name)) => matches!(&**name, "varchar" | "cidr"),
             Some(TypeEntry::Enum(_)) => base_id == type_id,
             Some(TypeEntry::Array(_) | TypeEntry::Range) => true,
             _ => false,
-        });
+        };
+        return Ok(if is_built_in { Operators::BuiltIn } else { Operators::Inaccessible });
     }
     if operators.len() != 2 || operators.iter().any(|[_, is_usable]| is_usable != "t") {
-        return Ok(false);
+        return Ok(Operators::Inaccessible);
     }
+    let mut location = Operators::BuiltIn;
     // Naming `pg_catalog` would move it from the start of the path to the end.
     for [schema, _] in &operators {
         if schema != "pg_catalog" {
             extend_user_search_path(session, schema).await?;
+            location = Operators::OnSearchPath;
         }
     }
-    Ok(true)
+    Ok(location)
 }

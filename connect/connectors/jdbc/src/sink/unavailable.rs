@@ -29,10 +29,11 @@ pub(super) fn fields(
     };
     let is_unavailable = |field: &Field| {
         let FieldSource::InValue(index) = field.source else { return false };
-        match row.values().get(index) {
-            Some(Value::Null) => is_named_in_header(&row.schema().fields()[index].name),
-            value => value.is_some_and(|value| placeholder.matches(value)),
-        }
+        let Some(value) = row.values().get(index) else { return false };
+        let member = &row.schema().fields()[index];
+        // Converters and transformations can replace null with the field's default.
+        let may_be_null = value.is_null() || member.schema.default_value() == Some(value);
+        (may_be_null && is_named_in_header(&member.name)) || placeholder.matches(value)
     };
     let indexes: Vec<usize> =
         (0..layout.fields.len()).filter(|index| is_unavailable(&layout.fields[*index])).collect();

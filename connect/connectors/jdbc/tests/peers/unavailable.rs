@@ -1,7 +1,9 @@
 //! Placeholders for unchanged large values, in both sink classes.
 
-use connect_api::{ConnectRecord, Header, Schema, Value};
-use connect_databases::placeholder::{DEFAULT, OLD_KEY_HEADER};
+use connect_api::{
+    ConnectRecord, Header, Schema, SchemaAndValue, SchemaBuilder, Struct, Type, Value,
+};
+use connect_databases::placeholder::{DEFAULT, NULL_FIELD_HEADER, OLD_KEY_HEADER};
 
 use crate::database::Database;
 use crate::debezium::debezium_sink;
@@ -9,6 +11,7 @@ use crate::worker::{Sink, build_struct, item};
 
 on_both!(
     keeps_stored_value_of_required_column,
+    keeps_stored_value_if_default_replaced_null,
     inserts_missing_row_unless_its_key_changed,
     placeholder_is_configurable
 );
@@ -43,6 +46,22 @@ async fn keeps_stored_value_of_required_column(db: Database) {
         let rejected = sink.put(records).await;
         assert!(matches!(rejected[..], [(2, _)]), "{rejected:?}");
         assert_eq!(take_rows(&db).await, ["1|d|c"]);
+    }
+}
+
+async fn keeps_stored_value_if_default_replaced_null(db: Database) {
+    db.run("CREATE TABLE items (id int PRIMARY KEY, n int)").await;
+    let number = SchemaBuilder::new(Type::Int32).optional().default_value(Value::Int32(0)).build();
+    let schema = SchemaBuilder::structure().field("n", number).build();
+    let record = |n, headers| {
+        let fields = Struct::new(schema.clone(), vec![Value::Int32(n)]).unwrap();
+        let value = SchemaAndValue::new(schema.clone(), Value::Struct(fields));
+        ConnectRecord { value, headers, ..item(1, None) }
+    };
+    for mut sink in both_sinks(&db, "").await {
+        let header = Header::new(NULL_FIELD_HEADER, Schema::string(), Value::string("n"));
+        assert_eq!(sink.put([record(7, Vec::new()), record(0, vec![header])]).await, []);
+        assert_eq!(take_rows(&db).await, ["1|7"]);
     }
 }
 

@@ -1,5 +1,7 @@
 //! Incremental snapshots of keys that a plain comparison orders differently than `ORDER BY`.
 
+use serde_json::json;
+
 use super::database::{Database, Engine, shared};
 use super::incremental::{request, with_signals};
 use super::task::{Task, field, show};
@@ -82,6 +84,25 @@ fn reads_postgres_keys_with_and_without_access_to_their_operators() {
     db.run("GRANT USAGE ON SCHEMA ext TO sorter");
     request(&db, "");
     assert_reads(&mut task, &labels);
+}
+
+#[test]
+fn restarts_table_whose_stored_bounds_were_compared_as_text() {
+    let (db, _turn) = shared(Engine::Postgres);
+    db.run("CREATE SCHEMA ext; CREATE EXTENSION citext SCHEMA ext");
+    let labels = create_tables(&db, "k, n", &[("ext.citext", NAMES)]);
+    let pairs = with_signals(&db);
+    let (mut task, _) = Task::from_now(&db, &pairs);
+    request(&db, "");
+    let mut offset = task.take(3).remove(2).source_offset;
+    drop(task);
+    // Release 0.2 reaches these bounds without reading `ant`.
+    let mut progress: serde_json::Value =
+        serde_json::from_str(offset["incremental"].as_str().unwrap()).unwrap();
+    progress["cursor"]["remaining"]["range"] =
+        json!({"columns": ["\"k\"", "\"n\""], "after": "'Bee','4'", "last": "'Yak','17'"});
+    offset.insert("incremental".to_owned(), progress.to_string().into());
+    assert_reads(&mut Task::start(&db, &pairs, Some(&offset)), &labels);
 }
 
 fn reads_mysql_keys(engine: Engine) {

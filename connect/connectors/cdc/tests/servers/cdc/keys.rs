@@ -39,6 +39,16 @@ fn skips_unique_indexes_that_cannot_be_keys() {
     assert_eq!(Task::start(&db, pairs, None).summaries(1), ["5 r 1,*,5"]);
 }
 
+#[test]
+fn replaces_unique_key_whose_column_becomes_nullable() {
+    let (db, _turn) = shared(Engine::Postgres);
+    db.run("CREATE TABLE t (a int NOT NULL UNIQUE, b int NOT NULL UNIQUE); INSERT INTO t VALUES (1, 2)");
+    let mut task = Task::start(&db, "", None);
+    assert_eq!(task.summaries(1), ["1 r 1,2"]);
+    db.run("ALTER TABLE t ALTER a DROP NOT NULL; INSERT INTO t VALUES (NULL, 3), (NULL, 4)");
+    assert_eq!(task.summaries(2), ["3 c -,3", "4 c -,4"]);
+}
+
 fn create_deferrable(db: &Database, constraint: &str) {
     db.run(&format!(
         "CREATE TABLE t (id int NOT NULL {constraint} INITIALLY DEFERRED, item text);
