@@ -218,6 +218,9 @@ fn inspects_a_pipeline_and_resets_its_app() -> Result<()> {
     let [dry_run, reset] = commands("docs/guides/process/kubernetes.md")?;
     expect(&shell, &dry_run, "changelog")?;
     shell.run(&reset)?;
-    ensure!(!shell.run("vltava topic list")?.contains("changelog"));
+    let topics = shell.run("vltava topic list")?;
+    let changelogs: Vec<_> =
+        topics.split_whitespace().filter(|word| word.contains("changelog")).collect();
+    ensure!(changelogs == ["word-count-vltava-manifest-changelog"], "{topics}");
     Ok(())
 }

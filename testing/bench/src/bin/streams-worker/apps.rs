@@ -4,7 +4,9 @@ use std::time::Duration;
 
 use anyhow::Result;
 use protocol::Str;
-use streams::{Datum, JoinWindows, KStream, StreamsBuilder, TimeWindows, Topology, Value};
+use streams::{
+    Datum, InitialLoad, JoinWindows, KStream, StreamsBuilder, TimeWindows, Topology, Value,
+};
 
 use crate::json::{int, kept, object};
 use crate::nexmark;
@@ -27,7 +29,10 @@ pub(crate) fn topology(name: &str, input: &str, output: &str) -> Result<Topology
         "lookup" => app.lookup(),
         query => nexmark::add(&app, query)?,
     }
-    Ok(app.builder.build()?)
+    // The table of `lookup` exists only in its changelog. Waiting for its empty topic to be loaded
+    // would count as restoration time.
+    let restored_topic = app.topic("rows");
+    Ok(app.builder.build()?.with_initial_load(&restored_topic, InitialLoad::None))
 }
 
 impl App<'_> {
