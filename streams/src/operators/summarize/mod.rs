@@ -24,6 +24,7 @@ mod sort_key;
 mod sum;
 #[cfg(test)]
 mod tests;
+mod times;
 mod transaction;
 mod unwindowed;
 mod windowed;

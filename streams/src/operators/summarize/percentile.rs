@@ -1,7 +1,8 @@
 //! SQL's `PERCENTILE_CONT` and `PERCENTILE_DISC`.
 
 use super::sum::too_many_digits;
-use crate::value::Decimal;
+use super::times;
+use crate::value::{Decimal, Temporal};
 use crate::{ProcessError, Value};
 
 /// The denominator of fractions. Ranks need exact arithmetic: as doubles, `0.07 * 100` exceeds 7.
@@ -31,7 +32,7 @@ impl Percentile {
         let (rank, weight) = self.fraction_of(count - 1);
         let low = at(rank)?;
         let high = if weight == 0 { low.clone() } else { at(rank + 1)? };
-        interpolate(&low, &high, weight).ok_or_else(too_many_digits)
+        interpolate(&low.unwrapped(), &high.unwrapped(), weight).ok_or_else(too_many_digits)
     }
 
     /// Returns the whole part of the product, and the numerator of its fraction.
@@ -43,6 +44,9 @@ impl Percentile {
 
 fn interpolate(low: &Value, high: &Value, weight: i64) -> Option<Value> {
     let weight = weight as f64 / ONE as f64;
+    if let Some((low, high)) = Temporal::of(low).zip(Temporal::of(high)) {
+        return times::interpolate(low, high, weight);
+    }
     if !low.is_decimal() && !high.is_decimal() {
         let (low, high) = (low.to_f64()?, high.to_f64()?);
         let between = match high - low {

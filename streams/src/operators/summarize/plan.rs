@@ -109,7 +109,7 @@ impl Column {
             return Ok(None);
         }
         if self.outputs.iter().any(|output| output.function.needs_numbers())
-            && !sum::is_finite_number(&value)
+            && !sum::is_finite_number(&value.unwrapped())
         {
             return Err(wrong_type(argument, &value, "a finite number"));
         }

@@ -4,10 +4,13 @@
 //! can be concatenated. They are stored, so the encoding must not change.
 
 use crate::Value;
-use crate::value::{Decimal, NumberText, SmallDecimal};
+use crate::value::logical::TimeUnit;
+use crate::value::{Decimal, NumberText, SmallDecimal, Temporal};
 use bytes::Bytes;
 use ring::digest::{SHA256, SHA256_OUTPUT_LEN, digest};
 use std::cmp::Ordering;
+
+const NANOS_PER_SECOND: i128 = 1_000_000_000;
 
 /// The first byte of a key, which orders values of different types.
 #[repr(u8)]
@@ -36,6 +39,9 @@ pub(super) fn identity(value: &Value) -> Bytes {
 
 /// Appends the key of `value` to `out`.
 pub(super) fn write(value: &Value, out: &mut Vec<u8>) {
+    let value = &*value.unwrapped();
+    let millis = time_nanos(value).and_then(exact_millis);
+    let value = millis.as_ref().unwrap_or(value);
     match value {
         Value::Null => out.push(Tag::Null as u8),
         Value::Bool(bool) => out.extend([Tag::Bool as u8, u8::from(*bool)]),
@@ -55,6 +61,26 @@ pub(super) fn write(value: &Value, out: &mut Vec<u8>) {
             }
             out.push(Tag::End as u8);
         }
+    }
+}
+
+/// Converts a time that has a logical type, or a Protobuf duration.
+fn time_nanos(value: &Value) -> Option<i128> {
+    let Value::Map(map) = value else { return Temporal::of(value).map(|time| time.nanos) };
+    match (map.len(), value.get("seconds")?, value.get("nanos")?) {
+        (2, Value::Int(seconds), Value::Int(nanos)) => {
+            Some(i128::from(*seconds) * NANOS_PER_SECOND + i128::from(*nanos))
+        }
+        _ => None,
+    }
+}
+
+/// Times of all units sort as milliseconds, so they also compare with a record's `timestamp`.
+fn exact_millis(nanos: i128) -> Option<Value> {
+    let one = TimeUnit::Millis.nanos();
+    match i64::try_from(nanos / one) {
+        Ok(millis) if nanos % one == 0 => Some(Value::Int(millis)),
+        _ => Decimal::parse(&format!("{nanos}e-6")).map(Decimal::into_value),
     }
 }
 

@@ -4,10 +4,12 @@
 //! therefore does not depend on the order of its terms, and a retraction leaves no residue.
 
 use super::sort_key::is_double;
-use crate::value::{Decimal, SmallDecimal, integer};
+use super::times::{TimeSum, mean};
+use crate::value::logical::TimeKind;
+use crate::value::{Decimal, SmallDecimal, Temporal, integer};
 use crate::{ProcessError, Value};
 use bigdecimal::RoundingMode;
-use protocol::{DecodeError, Decoder, EncodeError, Encoder, TextKind};
+use protocol::{DecodeError, Decoder, EncodeError, Encoder, Str, TextKind};
 
 /// Returns whether `value` is a number in the range of a double. No sum of those overflows.
 pub(super) fn is_finite_number(value: &Value) -> bool {
@@ -22,8 +24,9 @@ pub(super) fn too_many_digits() -> ProcessError {
 }
 
 pub(super) struct Sum {
-    /// An `Int` or a decimal.
+    /// An `Int` or a decimal. Excludes `times`.
     total: Value,
+    times: TimeSum,
     terms: i64,
     /// The numbers of terms by type, which determine the type of the result.
     doubles: i64,
@@ -32,11 +35,16 @@ pub(super) struct Sum {
 
 impl Sum {
     pub(super) fn new() -> Sum {
-        Sum { total: Value::Int(0), terms: 0, doubles: 0, decimals: 0 }
+        Sum { total: Value::Int(0), times: TimeSum::default(), terms: 0, doubles: 0, decimals: 0 }
     }
 
     /// Adds `copies` of a number, or retracts them if that is negative.
     pub(super) fn add(&mut self, number: &Value, copies: i64) -> Result<(), ProcessError> {
+        let number = &*number.unwrapped();
+        self.terms += copies;
+        if let Some(time) = Temporal::of(number) {
+            return self.times.add(time, copies).ok_or_else(too_many_digits);
+        }
         let total = if is_double(number) {
             self.doubles += copies;
             multiply_add(&number.operand(), copies, &self.total)
@@ -45,12 +53,12 @@ impl Sum {
             multiply_add(number, copies, &self.total)
         };
         self.total = total.ok_or_else(too_many_digits)?;
-        self.terms += copies;
         Ok(())
     }
 
     pub(super) fn merge(&mut self, other: &Sum) -> Result<(), ProcessError> {
         self.total = multiply_add(&other.total, 1, &self.total).ok_or_else(too_many_digits)?;
+        self.times.merge(&other.times).ok_or_else(too_many_digits)?;
         self.terms += other.terms;
         self.doubles += other.doubles;
         self.decimals += other.decimals;
@@ -60,6 +68,10 @@ impl Sum {
     pub(super) fn total(&self) -> Option<Value> {
         if self.terms == 0 {
             Some(Value::Null)
+        } else if let Some(times) = self.times.total() {
+            let total = Temporal { kind: TimeKind::Duration, ..self.with_numbers(times)? };
+            let count = || integer::read(&(total.nanos / total.unit.nanos()).to_string());
+            Some(total.into_value().unwrap_or_else(count))
         } else if self.decimals > 0 || matches!(self.total, Value::Int(_)) {
             Some(self.total.clone())
         } else if let Some(double) = self.to_f64().filter(|_| self.doubles > 0) {
@@ -74,6 +86,8 @@ impl Sum {
     pub(super) fn average(&self) -> Option<Value> {
         if self.terms == 0 {
             Some(Value::Null)
+        } else if let Some(times) = self.times.total() {
+            mean(self.with_numbers(times)?, self.terms)
         } else if let Some(double) = self.to_f64().filter(|_| self.decimals == 0) {
             Some((double / self.terms as f64).into())
         } else {
@@ -83,6 +97,16 @@ impl Sum {
                     .into_value(),
             )
         }
+    }
+
+    /// Adds the terms that are plain numbers to `times`, in its unit.
+    fn with_numbers(&self, times: Temporal) -> Option<Temporal> {
+        let one = times.unit.nanos();
+        let nanos = match &self.total {
+            Value::Int(count) => i128::from(*count) * one,
+            other => (other.to_f64()? * one as f64).round() as i128,
+        };
+        Some(Temporal { nanos: times.nanos.checked_add(nanos)?, ..times })
     }
 
     fn to_f64(&self) -> Option<f64> {
@@ -95,6 +119,11 @@ impl Sum {
             Value::Int(int) => (None, *int),
             _ => unreachable!("a total is an integer or a decimal"),
         };
+        // Few sums have times, so they are an optional prefix that starts with an empty string.
+        if self.times != TimeSum::default() {
+            out.nullable_str(Some(&Str::from_static("")), true)?;
+            self.times.encode(out);
+        }
         out.nullable_str(decimal, true)?;
         for number in [int, self.terms, self.doubles, self.decimals] {
             out.varlong(number);
@@ -103,10 +132,16 @@ impl Sum {
     }
 
     pub(super) fn decode(input: &mut Decoder) -> Result<Sum, DecodeError> {
-        let decimal = input.nullable_str(true)?.map(|text| text.with_kind(TextKind::Number));
+        let (times, decimal) = match input.nullable_str(true)? {
+            Some(text) if text.is_empty() => (TimeSum::decode(input)?, input.nullable_str(true)?),
+            decimal => (TimeSum::default(), decimal),
+        };
+        let decimal =
+            decimal.filter(|text| !text.is_empty()).map(|text| text.with_kind(TextKind::Number));
         let total = decimal.map_or(Value::Int(input.varlong()?), Value::String);
         Ok(Sum {
             total,
+            times,
             terms: input.varlong()?,
             doubles: input.varlong()?,
             decimals: input.varlong()?,

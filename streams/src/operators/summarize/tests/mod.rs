@@ -4,6 +4,7 @@ mod declared;
 mod model;
 mod numbers;
 mod state;
+mod typed;
 
 use crate::app::compile_app;
 use crate::operators::testing::spec;
