@@ -43,7 +43,7 @@ pub(super) struct Boundary {
     first_row_ms: Option<i64>,
     /// The highest timestamp in the load.
     pub last_row_ms: Option<i64>,
-    /// The wall-clock time at which the last row was written.
+    /// The wall-clock time at which the load last made progress.
     active_ms: Option<i64>,
     event: Option<Event>,
 }
@@ -77,6 +77,15 @@ impl Boundary {
         self.event.is_some_and(|event| written_ms.saturating_sub(event.arrived_ms) > max_delay_ms)
     }
 
+    /// Returns whether the pause after `row` starts now instead of at its timestamp. A transaction,
+    /// a mirror or a repartition topic can delay the rows of a load that is still running.
+    fn counts_from_arrival(&self, row: Row, now_ms: i64) -> bool {
+        let is_awaited = self.overtakes(row.time_ms)
+            && self.event.is_some_and(|event| event.arrived_ms < now_ms)
+            && !self.is_overdue(now_ms);
+        self.rules.has_event_time || row.is_snapshot == Some(true) || is_awaited
+    }
+
     /// Adds `row` to the load, or returns `false` if the load ends before it.
     pub(super) fn admit(&mut self, row: Row, now_ms: i64) -> bool {
         let Rules { includes_updates, has_event_time, timeout_ms } = self.rules;
@@ -93,7 +102,12 @@ impl Boundary {
         if is_initial {
             self.first_row_ms.get_or_insert(row.time_ms);
             self.last_row_ms = self.last_row_ms.max(Some(row.time_ms));
-            self.active_ms = Some(if has_event_time { now_ms } else { row.time_ms.min(now_ms) });
+            let progress_ms = if self.counts_from_arrival(row, now_ms) {
+                now_ms
+            } else {
+                row.time_ms.min(now_ms)
+            };
+            self.active_ms = Some(progress_ms);
         }
         is_initial
     }

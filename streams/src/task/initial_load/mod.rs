@@ -16,6 +16,7 @@ mod tests;
 
 use super::{InputQueues, Task};
 use crate::Input;
+use crate::record::Record;
 use crate::state::VersionedStore;
 use crate::store::StoreError;
 use crate::topology::{InitialLoad, Subtopology, Topology};
@@ -30,6 +31,28 @@ pub(super) struct Loads {
     globals: Vec<GlobalLoad>,
     /// Whether the current input overtakes an event. It must then not advance stream time.
     pub is_ahead: bool,
+    /// The tables that have had no record since an event stopped waiting for them.
+    timed_out: Vec<Str>,
+}
+
+impl Loads {
+    /// Logs a warning if `input`, which was read as `record`, shows that a load ended too early.
+    #[inline]
+    pub(super) fn warn_if_late(&mut self, input: &Input, record: &Record) {
+        if self.is_late_snapshot(&input.topic, record) {
+            tracing::warn!(topic = %input.topic, partition = input.partition, offset = input.offset,
+                "the table's snapshot arrived after its join had stopped waiting, so earlier events \
+                 missed these rows; reset the app after the snapshot to join them again, and raise \
+                 processing.initialLoadTimeoutMs");
+        }
+    }
+
+    #[inline]
+    fn is_late_snapshot(&mut self, topic: &Str, record: &Record) -> bool {
+        let Some(at) = self.timed_out.iter().position(|other| other == topic) else { return false };
+        self.timed_out.swap_remove(at);
+        table::is_snapshot(record) == Some(true)
+    }
 }
 
 /// A global table has no order to change, but the first event waits if it is empty.
@@ -142,7 +165,7 @@ impl Task {
         queues: &mut InputQueues,
         now_ms: i64,
     ) -> Result<Option<usize>, StoreError> {
-        let Loads { tables, is_ahead, .. } = &mut self.event_time.loads;
+        let Loads { tables, is_ahead, timed_out, .. } = &mut self.event_time.loads;
         *is_ahead = false;
         for load in tables.iter_mut() {
             if let Some(time_ms) = queues.earliest_ms(&load.readers) {
@@ -163,6 +186,7 @@ impl Task {
                 }
                 for load in tables.extract_if(.., |load| is_read(load)) {
                     self.stores.variables.set(load.has_ended, Some(1));
+                    timed_out.push(load.topic);
                 }
                 return Ok(Some(index));
             };

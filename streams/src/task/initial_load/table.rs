@@ -99,7 +99,7 @@ fn columns(value: &Value) -> &Value {
 }
 
 /// Reads Debezium's operation code from an envelope, or from an unwrapped row that has kept it.
-fn is_snapshot(Record { value, headers, .. }: &Record) -> Option<bool> {
+pub(super) fn is_snapshot(Record { value, headers, .. }: &Record) -> Option<bool> {
     let field = value.get(if is_envelope(value) { "op" } else { "__op" });
     let field = field.and_then(Value::as_text).map(|code| code.as_str().as_bytes());
     let header = || headers.iter().find(|(name, _)| *name == "__op")?.1.as_deref();

@@ -1,5 +1,6 @@
 use crate::app::compile_app;
 use crate::operators::testing::spec;
+use crate::record::Record;
 use crate::store::GlobalStores;
 use crate::task::{InputQueues, Restoring, TaskParts, store_specs};
 use crate::topology::TaskId;
@@ -198,4 +199,37 @@ fn pauses_input_while_a_global_table_is_empty() {
     let results = [4_000, 8_999, 9_000].map(|now_ms| step(&mut task, &mut queues, now_ms));
     assert_eq!(results, [None, None, Some("1".into())]);
     assert!(queues.take_pauses().any(|(_, is_paused)| !is_paused));
+}
+
+#[test]
+fn delayed_rows_extend_the_wait_from_their_arrival() {
+    for fields in ["", r#""__op":"r","#] {
+        let mut join = Join::new("");
+        join.append("events", "b=0@1", "");
+        let (mut task, mut queues) = join.start();
+        assert_eq!(step(&mut task, &mut queues, 20_000), None);
+        join.append("rows", "a=1@10 b=2@11", fields);
+        for (row, now_ms) in join.log[1..].iter().zip([24_000, 28_000]) {
+            enqueue(&task, &mut queues, row);
+            assert_eq!(step(&mut task, &mut queues, now_ms), Some(String::new()));
+            assert_eq!(step(&mut task, &mut queues, now_ms), None);
+        }
+        assert_eq!(step(&mut task, &mut queues, 33_000), Some("2".into()));
+    }
+}
+
+#[test]
+fn reports_snapshot_that_follows_the_first_event_once() {
+    for (code, is_late) in [("r", true), ("c", false)] {
+        let mut join = Join::new("");
+        join.append("events", "a=0@1", "");
+        let (mut task, mut queues) = join.start();
+        let results = [0, 5_000].map(|now_ms| step(&mut task, &mut queues, now_ms));
+        assert_eq!(results, [None, Some("0".into())]);
+        let headers = [(Str::from_static("__op"), Some(bytes::Bytes::from(code)))];
+        let row = Record { headers: headers.into_iter().collect(), ..Record::default() };
+        let topic = Str::from_static("rows");
+        assert_eq!(task.event_time.loads.is_late_snapshot(&topic, &row), is_late);
+        assert!(!task.event_time.loads.is_late_snapshot(&topic, &row));
+    }
 }
