@@ -27,10 +27,12 @@ pub(super) fn layouts(topology: &Topology) -> BTreeMap<(StateKind, String), Layo
         })
         .collect();
     for (i, node) in topology.nodes().iter().enumerate() {
+        let details = topology.details(NodeId(i));
+        // A rerouted source reads a copy of its declared topic, which has no separate layout.
         if let NodeKind::Source(source) = &node.kind
             && let Topic::Repartition(name) = &source.topic
+            && details.keys.rerouted_from.is_none()
         {
-            let details = topology.details(NodeId(i));
             let content = if source.changes { "changes of a table" } else { "events" };
             let mut layout = Layout::from([
                 ("content".into(), content.to_owned()),

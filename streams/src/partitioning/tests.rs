@@ -1,6 +1,7 @@
 use super::sample::CONCLUSIVE_KEYS;
 use super::*;
 use crate::app::compile_app;
+use crate::manifest::Manifest;
 use crate::operators::testing::{assert_passes, pipe, spec, written};
 use crate::topology::KeyGroup;
 use crate::{TestDriver, Topology};
@@ -130,6 +131,19 @@ fn rerouting_keeps_tasks_and_hides_the_new_topic_from_expressions() {
     let mut driver = TestDriver::new(rerouted).unwrap();
     pipe(&mut driver, &["rows:k=r@1", "-=a@2", "k=b@3", "rows:k=-@4", "k=c@5"]);
     assert_eq!(written(&driver, "out"), ["k=in10@3"]);
+}
+
+#[test]
+fn rerouting_does_not_restrict_edits() {
+    let [old, new] = ["string", "json"].map(|format| {
+        let app = spec(&format!(
+            "
+sources: [{{name: in, topic: in, value: {format}}}]
+pipelines: [{{name: p, from: in, steps: [{COUNT}], to: {{topic: out}}}}]"
+        ));
+        Manifest::of(&compile_app(&app).unwrap().with_all_rerouted())
+    });
+    assert_eq!(old.apply(new).err(), None);
 }
 
 #[test]

@@ -2,7 +2,8 @@
 
 use crate::platform::now_ms;
 use crate::raw_record::{Input, Output};
-use crate::task::Failure;
+use crate::record::Origin;
+use crate::task::{Failure, POSITION_HEADER, original_position};
 use bytes::Bytes;
 use client::ProduceError;
 use protocol::{ErrorCode, Str};
@@ -27,6 +28,7 @@ enum LetterForm {
 pub(super) struct DeadLetter {
     topic: Str,
     input: Input,
+    origin: Origin,
     /// Headers with the record's origin and error.
     reasons: Headers,
     form: LetterForm,
@@ -39,13 +41,19 @@ fn header(name: &'static str, value: String) -> (Str, Option<Bytes>) {
 }
 
 impl DeadLetter {
-    pub(super) fn new(topic: Str, failure: Failure) -> DeadLetter {
+    /// `declared` is the topic that the record was rerouted from, if any. The dead letter refers to
+    /// that one, because a purged internal record can be neither inspected nor replayed.
+    pub(super) fn new(topic: Str, failure: Failure, declared: Option<&Str>) -> DeadLetter {
         let Failure { step, message, input } = failure;
+        let (source, (partition, offset)) = declared
+            .zip(original_position(&input))
+            .unwrap_or((&input.topic, (input.partition, input.offset)));
+        let origin = Origin { topic: source.clone(), partition, offset };
         let mut reasons = vec![
             header("__streams.errors.message", message),
-            header("__streams.errors.topic", input.topic.to_string()),
-            header("__streams.errors.partition", input.partition.to_string()),
-            header("__streams.errors.offset", input.offset.to_string()),
+            header("__streams.errors.topic", source.to_string()),
+            header("__streams.errors.partition", partition.to_string()),
+            header("__streams.errors.offset", offset.to_string()),
             header("__streams.errors.step", step.to_string()),
         ];
         let mut form = LetterForm::Full;
@@ -53,7 +61,7 @@ impl DeadLetter {
             reasons.push(header("__streams.errors.timestamp", input.timestamp_ms.to_string()));
             form = LetterForm::WithoutTimestamp;
         }
-        DeadLetter { topic, input, reasons, form, needs_key: false }
+        DeadLetter { topic, input, origin, reasons, form, needs_key: false }
     }
 
     pub(super) fn input(&self) -> &Input {
@@ -61,10 +69,11 @@ impl DeadLetter {
     }
 
     pub(super) fn record(&self) -> Output {
-        let DeadLetter { topic, input, reasons, form, needs_key } = self;
+        let DeadLetter { topic, input, origin, reasons, form, needs_key } = self;
         let is_minimal = *form == LetterForm::Minimal;
-        let location = || format!("{}-{}@{}", input.topic, input.partition, input.offset).into();
+        let location = || format!("{}-{}@{}", origin.topic, origin.partition, origin.offset).into();
         let mut headers = if is_minimal { Headers::new() } else { input.headers.clone() };
+        headers.retain(|(name, _)| *name != POSITION_HEADER);
         headers.extend(reasons.iter().cloned());
         Output {
             topic: topic.clone(),
@@ -124,6 +133,7 @@ mod tests {
             DeadLetter::new(
                 "letters".into(),
                 Failure { step: "s".into(), message: String::new(), input },
+                None,
             )
             .record()
         };
@@ -136,7 +146,7 @@ mod tests {
     fn empty_dead_letter_is_not_a_tombstone_in_compacted_topic() {
         let input = Input { topic: "lines".into(), ..Input::default() };
         let failure = Failure { step: "reading".into(), message: "no value".to_owned(), input };
-        let letter = DeadLetter::new("letters".into(), failure);
+        let letter = DeadLetter::new("letters".into(), failure, None);
         assert_eq!((letter.record().key, letter.record().value), (None, None));
         let error = ProduceError::Refused {
             partition: client::TopicPartition::new("letters", 0),

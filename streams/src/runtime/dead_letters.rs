@@ -9,6 +9,7 @@ use crate::task::{Failure, MAX_LOGGED};
 use crate::topology::Topology;
 use client::{ApiError, ClientError, NewTopic};
 use protocol::{ErrorCode, Str};
+use std::collections::BTreeMap;
 
 /// Appended to the application id to form the default topic name.
 const DEFAULT_SUFFIX: &str = "-dead-letters";
@@ -20,6 +21,8 @@ pub(super) struct DeadLetters {
     topic_exists: bool,
     logged: usize,
     logs_causes: bool,
+    /// See [`Topology::declared_topics`].
+    declared_topics: BTreeMap<Str, Str>,
 }
 
 impl DeadLetters {
@@ -33,6 +36,7 @@ impl DeadLetters {
             topic_exists: configured.is_some(),
             logged: 0,
             logs_causes: topology.logs_record_data,
+            declared_topics: topology.declared_topics(application_id),
         }
     }
 
@@ -71,7 +75,10 @@ impl DeadLetters {
                 .map_err(|error| write_error(&self.topic, error.to_string()))?;
             self.topic_exists = true;
         }
-        let letter = |failure| DeadLetter::new(self.topic.clone(), failure);
+        let letter = |failure: Failure| {
+            let declared = self.declared_topics.get(&failure.input.topic);
+            DeadLetter::new(self.topic.clone(), failure, declared)
+        };
         let letters = failures.into_iter().map(letter).collect();
         write(sender, letters).await.map_err(|error| match error {
             SessionError::Produce(error) => write_error(&self.topic, error.to_string()),

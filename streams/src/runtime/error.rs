@@ -10,7 +10,7 @@ use crate::topology::{NodeId, TaskId};
 use client::{
     ApiError, ClientError, CommitError, ConsumeError, GroupError, ProduceError, TransactionError,
 };
-use protocol::Str;
+use protocol::{ErrorCode, Str};
 use std::collections::BTreeSet;
 
 #[derive(Debug, thiserror::Error)]
@@ -61,6 +61,11 @@ pub(super) enum SessionError {
     /// Not a failure: the next session reads these sources through repartition topics.
     #[error("an input is repartitioned")]
     Rerouted(BTreeSet<NodeId>),
+    #[error(
+        "an input cannot be repartitioned by key: {0}. Allow the app to create the topic, or set \
+         `repartition: false` on the input if all producers partition equal keys alike"
+    )]
+    RouteNotCreated(PlanError),
     #[error("{0}; the app stops")]
     Keys(#[from] KeyProblem),
     #[error("the lookup `{step}` cannot start: {source}")]
@@ -121,6 +126,27 @@ impl SessionError {
         )
     }
 
+    /// Returns whether an ACL or a quota has denied a request.
+    pub(super) fn is_forbidden(&self) -> bool {
+        let code = match self {
+            Self::Plan(PlanError::Create { error, .. })
+            | Self::Consume(ConsumeError::Refused { error, .. })
+            | Self::Produce(ProduceError::Refused { error, .. }) => Some(error.code),
+            Self::Client(error)
+            | Self::Consume(ConsumeError::Client(error))
+            | Self::Produce(ProduceError::Metadata(error)) => error.code(),
+            _ => None,
+        };
+        matches!(
+            code,
+            Some(
+                ErrorCode::TOPIC_AUTHORIZATION_FAILED
+                    | ErrorCode::CLUSTER_AUTHORIZATION_FAILED
+                    | ErrorCode::POLICY_VIOLATION
+            )
+        )
+    }
+
     /// Returns whether the producer was fenced or its transaction timed out.
     pub(super) fn is_fenced(&self) -> bool {
         matches!(self, Self::Transaction(TransactionError::Fenced(_)))
@@ -138,5 +164,18 @@ impl From<ConsumeError> for SessionError {
             ConsumeError::Group(error) if error.is_replaced() => Self::Replaced(error),
             error => Self::Consume(error),
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn denied_request_is_forbidden_but_unavailable_leader_is_not() {
+        let is_forbidden =
+            |code| SessionError::Client(ClientError::Api(ApiError::new(code))).is_forbidden();
+        assert!(is_forbidden(ErrorCode::TOPIC_AUTHORIZATION_FAILED));
+        assert!(!is_forbidden(ErrorCode::LEADER_NOT_AVAILABLE));
     }
 }

@@ -178,6 +178,31 @@ pub(super) async fn describe_internal(
     Ok(())
 }
 
+/// Returns the ids of those optional topics that exist, by name.
+pub(super) async fn existing(
+    admin: &Admin,
+    names: &[String],
+) -> Result<BTreeMap<String, Uuid>, ClientError> {
+    // The app cannot use a topic that its ACLs do not list, or whose name is too long.
+    const ABSENT: [ErrorCode; 3] = [
+        ErrorCode::UNKNOWN_TOPIC_OR_PARTITION,
+        ErrorCode::TOPIC_AUTHORIZATION_FAILED,
+        ErrorCode::INVALID_TOPIC_EXCEPTION,
+    ];
+    let mut ids = BTreeMap::new();
+    if names.is_empty() {
+        return Ok(ids);
+    }
+    for topic in admin.describe_topics(names).await? {
+        match topic.error {
+            Some(error) if ABSENT.contains(&error.code) => {}
+            Some(error) => return Err(ClientError::Api(error)),
+            None => _ = ids.insert(topic.name, topic.topic_id),
+        }
+    }
+    Ok(ids)
+}
+
 pub(super) async fn create(admin: &Admin, topics: Vec<NewTopic>) -> Result<(), PlanError> {
     if topics.is_empty() {
         return Ok(());

@@ -1,7 +1,7 @@
 //! Validates a declared app against the manifest of its existing state, and stores the new one.
 //!
-//! This happens before the worker joins its group. A check in each task would be too late: other
-//! tasks could already have written to repartition topics, and the edit could not be undone.
+//! Validation precedes the creation of any topic, so that a rejected edit can be undone. A topic
+//! that reroutes an input, for example, would also apply to the earlier version.
 //!
 //! The manifest is the last record of a compacted topic with one partition. Workers of the same
 //! version write the same record, so they need no coordination. State without a manifest, such as
@@ -25,40 +25,68 @@ const POLL_MS: u32 = 20;
 /// Empty polls after which the session is restarted.
 const MAX_POLLS: u32 = 1_500;
 
+/// The result of a successful validation.
+pub(super) struct ManifestUpdate {
+    stored: Manifest,
+    /// The entries of this version have no topic ids yet.
+    next: Manifest,
+}
+
 impl WorkerContext {
-    /// Fails if this version of the app would misread or corrupt the existing state.
-    pub(super) fn validate_edit(&self, plan: &Plan) -> Result<(), SessionError> {
-        let mut edited = Manifest::of(&self.topology);
+    /// Fails if this version of the app would misread or corrupt the existing state. Changes
+    /// nothing, and returns `None` if the app keeps no manifest.
+    pub(super) fn validate_edit(&self) -> Result<Option<ManifestUpdate>, SessionError> {
+        let edited = Manifest::of(&self.topology);
         if self.topology.store_logic.is_none() || edited.entries.is_empty() {
-            return Ok(());
+            return Ok(None);
         }
+        let topic = manifest::topic_name(&self.application_id);
+        let read = self.wait(self.read_manifest(&topic))?;
+        let Some(stored) = self.skip_if_forbidden(&topic, read)? else { return Ok(None) };
+        let existing = self.wait(self.without_deleted_state(stored.clone()))??;
+        Ok(Some(ManifestUpdate { stored, next: existing.apply(edited)? }))
+    }
+
+    /// Stores the manifest of a validated version, whose topics are in `plan`.
+    pub(super) fn store_manifest(
+        &self,
+        update: ManifestUpdate,
+        plan: &Plan,
+    ) -> Result<(), SessionError> {
+        let ManifestUpdate { stored, mut next } = update;
         let app = &self.application_id;
-        for entry in &mut edited.entries {
+        for entry in next.entries.iter_mut().filter(|entry| entry.topic_id.is_none()) {
             entry.topic_id = Some(plan.topic_id(&entry.topic(app).into()).to_string());
         }
-        let topic = manifest::topic_name(app);
-        match self.wait(self.ensure_manifest_topic(&topic))? {
-            // The ACLs or the quota of an existing app may not allow another topic.
-            Err(PlanError::Create { error, .. }) if is_forbidden(error.code) => {
-                tracing::warn!(%app, topic, %error,
-                    "edits are not validated against the state: allow the app to create, read and \
-                     write this topic");
-                return Ok(());
-            }
-            ensured => ensured?,
-        }
-        let stored = self.wait(self.read_manifest(&topic))??;
-        let existing = self.wait(self.without_deleted_state(stored.clone(), plan))??;
-        let next = existing.apply(edited)?;
         if next == stored {
             return Ok(());
         }
         for store in next.entries.iter().filter(|entry| entry.kind == StateKind::Store) {
-            if !existing.entries.is_empty() && existing.find(store).is_none() {
+            if !stored.entries.is_empty() && stored.find(store).is_none() {
                 tracing::info!(%app, store = store.name, "an edit has added a store");
             }
         }
-        self.wait(self.write_manifest(topic, &next))?
+        let topic = manifest::topic_name(app);
+        let written = self.wait(self.write_manifest(topic.clone(), &next))?;
+        self.skip_if_forbidden(&topic, written)?;
+        Ok(())
+    }
+
+    /// The ACLs or the quota of an existing app may not allow another topic.
+    fn skip_if_forbidden<T>(
+        &self,
+        topic: &str,
+        result: Result<T, SessionError>,
+    ) -> Result<Option<T>, SessionError> {
+        match result {
+            Err(error) if error.is_forbidden() => {
+                tracing::warn!(app = %self.application_id, topic, %error,
+                    "edits are not validated against the state: allow the app to create, read and \
+                     write this topic");
+                Ok(None)
+            }
+            result => result.map(Some),
+        }
     }
 
     async fn ensure_manifest_topic(&self, topic: &str) -> Result<(), PlanError> {
@@ -72,6 +100,14 @@ impl WorkerContext {
     }
 
     async fn read_manifest(&self, topic: &str) -> Result<Manifest, SessionError> {
+        let described = self.admin.describe_topics(&[topic.to_owned()]).await?;
+        match described.into_iter().find_map(|topic| topic.error) {
+            Some(error) if error.code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION => {
+                return Ok(Manifest::default());
+            }
+            Some(error) => return Err(ClientError::Api(error).into()),
+            None => {}
+        }
         let id = TopicPartition::new(Str::copy(topic), 0);
         let end = self.list_offset(&id, OffsetSpec::Latest).await?;
         if end <= self.list_offset(&id, OffsetSpec::Earliest).await? {
@@ -92,19 +128,10 @@ impl WorkerContext {
     }
 
     /// Removes the entries whose topics were deleted or recreated, as by a reset.
-    async fn without_deleted_state(
-        &self,
-        mut manifest: Manifest,
-        plan: &Plan,
-    ) -> Result<Manifest, ClientError> {
+    async fn without_deleted_state(&self, mut manifest: Manifest) -> Result<Manifest, ClientError> {
         let app = &self.application_id;
-        let mut ids = (*plan.topic_ids).clone();
-        let topics = manifest.entries.iter().map(|entry| entry.topic(app));
-        let unused: Vec<String> = topics.filter(|name| !ids.contains_key(name.as_str())).collect();
-        if !unused.is_empty() {
-            let described = self.admin.describe_topics(&unused).await?;
-            ids.extend(described.into_iter().map(|topic| (topic.name.into(), topic.topic_id)));
-        }
+        let names: Vec<String> = manifest.entries.iter().map(|entry| entry.topic(app)).collect();
+        let ids = internal_topics::existing(&self.admin, &names).await?;
         manifest.entries.retain(|entry| {
             ids.get(entry.topic(app).as_str()).map(ToString::to_string) == entry.topic_id
         });
@@ -112,6 +139,7 @@ impl WorkerContext {
     }
 
     async fn write_manifest(&self, topic: String, manifest: &Manifest) -> Result<(), SessionError> {
+        self.ensure_manifest_topic(&topic).await?;
         let mut record =
             ProducerRecord::new(topic, serde_json::json!(manifest).to_string()).with_key(KEY);
         record.partition = Some(0);
@@ -119,15 +147,6 @@ impl WorkerContext {
         producer.send(record).await?.await?;
         Ok(())
     }
-}
-
-fn is_forbidden(code: ErrorCode) -> bool {
-    matches!(
-        code,
-        ErrorCode::TOPIC_AUTHORIZATION_FAILED
-            | ErrorCode::CLUSTER_AUTHORIZATION_FAILED
-            | ErrorCode::POLICY_VIOLATION
-    )
 }
 
 /// Returns the record before `end` or a later one, or `None` on a timeout.

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use client::{ClientError, ConsumerRecord};
-use protocol::{ErrorCode, Str};
+use protocol::Str;
 
 use super::context::WorkerContext;
 use super::error::SessionError;
@@ -32,20 +32,9 @@ pub(super) async fn existing_routes(
     admin: Admin,
     mut candidates: Routes,
 ) -> Result<Routes, ClientError> {
-    // An app whose ACLs list its topics may lack access, and then has not created the topic.
-    const ABSENT: [ErrorCode; 2] =
-        [ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, ErrorCode::TOPIC_AUTHORIZATION_FAILED];
-    if candidates.is_empty() {
-        return Ok(candidates);
-    }
     let names: Vec<String> = candidates.keys().map(ToString::to_string).collect();
-    for topic in admin.describe_topics(&names).await? {
-        match topic.error {
-            Some(error) if ABSENT.contains(&error.code) => _ = candidates.remove(&*topic.name),
-            Some(error) => return Err(ClientError::Api(error)),
-            None => {}
-        }
-    }
+    let existing = internal_topics::existing(&admin, &names).await?;
+    candidates.retain(|topic, _| existing.contains_key(topic.as_str()));
     Ok(candidates)
 }
 
@@ -188,11 +177,8 @@ impl WorkerContext {
                  partitioner or key encoding");
             topics.insert(through, input.partitions);
         }
-        Ok(self.wait(internal_topics::create_repartition(
-            &self.admin,
-            &self.topology,
-            topics,
-        ))??)
+        let creation = internal_topics::create_repartition(&self.admin, &self.topology, topics);
+        self.wait(creation)?.map_err(SessionError::RouteNotCreated)
     }
 }
 

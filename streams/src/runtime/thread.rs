@@ -172,11 +172,14 @@ impl StreamThread {
         shared_status.set_state(WorkerState::Created, Some("looking for the cluster".to_owned()));
         let known = stop.run_until_cancelled(plan::wait_for_topics(admin, topology, shared_status));
         let known = runtime.block_on(known).ok_or(SessionError::Stopped)??;
+        let manifest_update = self.context.validate_edit()?;
         self.context.check_initial_keys(&known)?;
         let plan = plan::prepare(admin, topology, application_id, shared_status, known);
         let plan = stop.run_until_cancelled(plan);
         let plan = runtime.block_on(plan).ok_or(SessionError::Stopped)??;
-        self.context.validate_edit(&plan)?;
+        if let Some(update) = manifest_update {
+            self.context.store_manifest(update, &plan)?;
+        }
         let lookups = Lookups::new(&self.context)?;
         self.context.await_written_schemas()?;
         let globals = self.context.open_globals(&plan)?;

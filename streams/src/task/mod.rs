@@ -39,6 +39,7 @@ pub(crate) use preview::Preview;
 pub(crate) use process::MAX_LOGGED;
 pub(crate) use queues::InputQueues;
 pub use records::{Failure, RecordCounts, TaskCounters};
+pub(crate) use reroute::{POSITION_HEADER, original_position};
 pub(crate) use restore::Restoring;
 
 use crate::processor::ProcessError;

@@ -13,7 +13,14 @@ use bytes::{Buf, BufMut};
 use protocol::Str;
 
 /// Holds the partition and the offset, both big endian.
-pub(super) const POSITION_HEADER: &str = "vltava.position";
+pub(crate) const POSITION_HEADER: &str = "vltava.position";
+
+/// Returns the partition and the offset that a rerouted record was copied from.
+pub(crate) fn original_position(input: &Input) -> Option<(i32, i64)> {
+    let (_, position) = input.headers.iter().rfind(|(name, _)| *name == POSITION_HEADER)?;
+    let mut position = position.as_deref()?;
+    Some((position.try_get_i32().ok()?, position.try_get_i64().ok()?))
+}
 
 impl Effects<'_> {
     /// Copies the current input, which was read as `record`, to `sink`.
@@ -48,13 +55,9 @@ impl Graph {
     /// Returns the position of `input` in the topic that its source was declared to read.
     pub(super) fn declared_origin(&self, input: Option<&Input>) -> Origin {
         let rerouted = input.and_then(|input| {
-            let (_, position) = input.headers.iter().rfind(|(name, _)| *name == POSITION_HEADER)?;
-            let mut position = position.as_deref()?;
-            Some(Origin {
-                topic: self.source(&input.topic)?.rerouted_from.clone()?,
-                partition: position.try_get_i32().ok()?,
-                offset: position.try_get_i64().ok()?,
-            })
+            let (partition, offset) = original_position(input)?;
+            let topic = self.source(&input.topic)?.rerouted_from.clone()?;
+            Some(Origin { topic, partition, offset })
         });
         rerouted.unwrap_or_else(|| origin_of(input))
     }

@@ -112,8 +112,10 @@ impl Topology {
     /// Returns the groups to check. A topic that is not in `partitions` counts as having one.
     pub(crate) fn key_groups(&self, app: &str, partitions: &BTreeMap<Str, i32>) -> Vec<KeyGroup> {
         let mut members: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        for (subtopology, id, topic) in self.stateful_sources() {
-            if let Some(group) = self.details(id).keys.group {
+        for (subtopology, id, topic) in self.task_sources() {
+            if let Some(group) = self.details(id).keys.group
+                && !self.subtopologies[subtopology].stores.is_empty()
+            {
                 members.entry((subtopology, group)).or_default().push((id, topic));
             }
         }
@@ -164,10 +166,10 @@ impl Topology {
         KeyEncoding::of(details.keys.format.as_ref().unwrap_or(&details.key))
     }
 
-    /// Returns the sources of the subtopologies with stores, each with its subtopology and topic.
-    pub(super) fn stateful_sources(&self) -> impl Iterator<Item = (usize, NodeId, &Topic)> {
+    /// Returns the sources of all subtopologies, each with its subtopology and topic.
+    pub(super) fn task_sources(&self) -> impl Iterator<Item = (usize, NodeId, &Topic)> {
         let parts = self.subtopologies.iter().enumerate();
-        parts.filter(|(_, part)| !part.stores.is_empty()).flat_map(move |(index, part)| {
+        parts.flat_map(move |(index, part)| {
             part.nodes
                 .iter()
                 .filter_map(move |id| Some((index, *id, self.node(*id).source_topic()?)))

@@ -30,13 +30,23 @@ impl Topic {
 
 impl Topology {
     /// Returns the sources that can still be rerouted, by the topic that they would then read. They
-    /// need not be in a key group, because state outlives a join that an edit removes.
+    /// need not be in a key group, because the state and the unread records in that topic outlive
+    /// a step that an edit removes.
     pub(crate) fn reroutable_sources(&self, app: &str) -> BTreeMap<Str, NodeId> {
-        let sources = self.stateful_sources().filter(|(_, id, _)| {
+        let sources = self.task_sources().filter(|(_, id, _)| {
             let keys = &self.details(*id).keys;
             keys.rerouted_from.is_none() && keys.reroutes.is_none()
         });
         sources.map(|(_, id, topic)| (topic.rerouted().full_name(app), id)).collect()
+    }
+
+    /// Returns the declared topics of the rerouted sources, by the topic that they read.
+    pub(crate) fn declared_topics(&self, app: &str) -> BTreeMap<Str, Str> {
+        let pairs = self.task_sources().filter_map(|(_, id, topic)| {
+            let declared = self.details(id).keys.rerouted_from.as_ref()?;
+            Some((topic.full_name(app), declared.full_name(app)))
+        });
+        pairs.collect()
     }
 
     /// Returns a copy in which `sources` are rerouted.
@@ -49,7 +59,7 @@ impl Topology {
 
     /// Returns the copy with every internal topic that the app can have.
     pub(crate) fn with_all_rerouted(&self) -> Topology {
-        self.with_rerouted(&self.stateful_sources().map(|(_, id, _)| id).collect())
+        self.with_rerouted(&self.task_sources().map(|(_, id, _)| id).collect())
     }
 
     fn reroute(&mut self, id: NodeId) {

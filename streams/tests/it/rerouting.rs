@@ -10,6 +10,7 @@ use streams::{Reset, Topology, WorkerState};
 
 const PARTITIONS: i32 = 3;
 const ROUTE: &str = "app-users.input.keys-repartition";
+const COUNT: &str = "{name: g, groupByKey: {}}, {name: c, count: {}}";
 const REKEY: &str = "{name: k, selectKey: {key: key}},";
 
 fn compile(yaml: &str) -> Arc<Topology> {
@@ -174,5 +175,60 @@ pipelines:
     cluster.produce((0..10).flat_map(rows).collect()).await;
     assert_eq!(run(&cluster, &topology).await, None);
     assert_eq!(counts(&cluster).await, Vec::from_iter(0..10));
+    cluster.shutdown().await;
+}
+
+/// Applies `steps` to the stream of users.
+fn stream_app(source_fields: &str, steps: &str) -> Arc<Topology> {
+    compile(&format!(
+        "
+sources: [{{name: users, topic: users, {source_fields}}}]
+processing: {{groupProtocol: streams}}
+pipelines: [{{name: p, from: users, steps: [{steps}], to: {{topic: out}}}}]"
+    ))
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn rejected_edit_does_not_reroute() {
+    let cluster = start().await;
+    produce(&cluster, "users", 0..6, 0).await;
+    run(&cluster, &stream_app("", COUNT)).await;
+    let edited =
+        stream_app("repartition: true", &COUNT.replace("count: {}", "reduce: {add: value}"));
+    let dir = tempfile::tempdir().unwrap();
+    let worker = cluster.worker("app", &edited, dir.path()).await;
+    let status = wait_for(&worker, |status| status.state == WorkerState::Error).await;
+    assert!(status.message.unwrap().contains("undo the edit"));
+    assert!(!is_rerouted(&cluster).await);
+    worker.shutdown().await;
+    cluster.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn rerouted_records_are_processed_after_an_edit_removes_all_stores() {
+    let cluster = start().await;
+    cluster.create(&[(ROUTE, PARTITIONS)]).await;
+    produce(&cluster, ROUTE, 0..6, 0).await;
+    produce(&cluster, "users", 6..8, 1).await;
+    run(&cluster, &stream_app("", "")).await;
+    assert_eq!(cluster.read("out").await.len(), 8);
+    cluster.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn dead_letter_refers_to_the_declared_topic() {
+    let cluster = start().await;
+    produce(&cluster, "users", 0..1, 1).await;
+    let steps = format!("{{name: parse, mapValues: {{value: int(value)}}}}, {COUNT}");
+    run(&cluster, &stream_app("repartition: true", &steps)).await;
+    assert!(is_rerouted(&cluster).await);
+    let letter = cluster.read("app-dead-letters").await.remove(0);
+    let header = |wanted: &'static str| {
+        letter.headers.iter().find(|(name, _)| name.as_str() == wanted)?.1.clone()
+    };
+    let partition = cluster.read("users").await[0].partition;
+    assert_eq!(header("__streams.errors.topic"), Some(Bytes::from("users")));
+    assert_eq!(header("__streams.errors.partition"), Some(Bytes::from(partition.to_string())));
+    assert_eq!(header("vltava.position"), None);
     cluster.shutdown().await;
 }
