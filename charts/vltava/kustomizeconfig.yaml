@@ -53,6 +53,7 @@ nameReference:
       - {kind: SchemaRegistry, path: spec/pod/imagePullSecrets/name}
       - {kind: StreamsApp, path: spec/pod/imagePullSecrets/name}
       - {kind: StreamsApp, path: spec/schemaRegistry/credentialsSecret}
+      - {kind: StreamsApp, path: spec/pipelines/steps/lookup/credentialsSecret}
       - {kind: User, path: spec/authentication/passwordSecret}
   - kind: Topic
     group: vltava.dev
