@@ -72,6 +72,8 @@ fn group_table(
     (key, value): (Format, Type),
 ) -> NodeId {
     let (types, value) = ((key.type_of(), value.clone()), Serde::for_type(&value));
+    // A row with versions in several partitions would be added once for each.
+    graph.require_copartitioning(&[parent]);
     let versioned = graph.view_of(parent).filter(|view| view.history_ms().is_some());
     let stores: Vec<&str> = versioned.iter().flat_map(TableView::stores).collect();
     let grouped =

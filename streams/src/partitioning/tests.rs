@@ -74,6 +74,20 @@ fn groups_the_sources_whose_keys_meet() {
 }
 
 #[test]
+fn checks_the_keys_of_a_grouped_table() {
+    let topology = compile_app(&spec(
+        "tables: [{name: rows, topic: rows, key: json}]
+pipelines:
+- name: p
+  from: rows
+  steps: [{name: g, groupBy: {key: value}}, {name: c, count: {}}]
+  to: {topic: out}",
+    ));
+    let inputs = groups(&topology.unwrap()).into_iter().flat_map(|group| group.inputs);
+    assert_eq!(Vec::from_iter(inputs.map(|input| input.topic.to_string())), ["rows"]);
+}
+
+#[test]
 fn single_input_may_use_any_one_partitioner() {
     for (steps, partitioners, faults) in [
         (JOIN, [JAVA, JAVA], 0),
