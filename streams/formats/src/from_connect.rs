@@ -76,7 +76,7 @@ fn fields(record: &Struct, form: Form) -> Result<Map, FormatError> {
                 map.extend(members.map(|member| (Str::copy(&member.name), Value::Null)));
             }
             Data::Struct(oneof) if protobuf::is_union(&field.schema) => {
-                map.extend(fields(oneof, form)?)
+                map.extend(fields(oneof, form)?);
             }
             _ => {
                 map.insert(Str::copy(&field.name), value(data, Some(&field.schema), form)?);

@@ -72,10 +72,10 @@ impl StagedRecord {
                 match clients[request.step].send(&request.params) {
                     Sent::Cached(result) => self.responses.insert(request, Ok(result)),
                     Sent::Joined(call) => {
-                        self.awaited.push(Awaited { request, call, is_owner: false })
+                        self.awaited.push(Awaited { request, call, is_owner: false });
                     }
                     Sent::Started(call) => {
-                        self.awaited.push(Awaited { request, call, is_owner: true })
+                        self.awaited.push(Awaited { request, call, is_owner: true });
                     }
                 }
             }

@@ -47,7 +47,7 @@ pub(super) fn resolve(compiler: &mut Compiler<'_>, flow: &Flow, to: &Sink, path:
         match avro::schema(&ty, part) {
             Ok(text) => *schema = Some(text),
             Err(errors) => {
-                errors.iter().for_each(|error| compiler.report(&path, error.to_string()))
+                errors.iter().for_each(|error| compiler.report(&path, error.to_string()));
             }
         }
     }

@@ -66,7 +66,7 @@ impl Processor for Pairs {
         context.count_join(|join| match side {
             Side::Left if is_matched => join.add_event(true),
             Side::Left => {
-                join.await_match(&key, time_ms, self.windows.open_from_ms(side, stream_time_ms))
+                join.await_match(&key, time_ms, self.windows.open_from_ms(side, stream_time_ms));
             }
             Side::Right => {}
         });

@@ -85,7 +85,7 @@ impl Tables {
         let (other, other_ms) = context.or_fail(other)?.unwrap_or((Value::Null, i64::MIN));
         let rows = |this: &Value| side.pair(!this.is_null(), !other.is_null());
         context.count_join(|join| {
-            join.change_rows(side == Side::Left, rows(&change.old), rows(&change.value))
+            join.change_rows(side == Side::Left, rows(&change.old), rows(&change.value));
         });
         let is_empty = change.value.is_null() && change.old.is_null();
         if other.is_null() && (is_empty || !self.joiner.kind.keeps(side)) {

@@ -47,7 +47,7 @@ impl Accumulator {
             Accumulator::Count(count) => *count += sign,
             Accumulator::Sum(sum) => sum.add(&input.value, sign)?,
             Accumulator::Selected(selection, selected) => {
-                selection.offer(selected, &input.encoded, 1)
+                selection.offer(selected, &input.encoded, 1);
             }
             Accumulator::Values(values) => values.add(rows, &input.encoded, sign)?,
             Accumulator::HyperLogLog(sketch) => sketch.add(rows, &input.encoded)?,
@@ -67,10 +67,10 @@ impl Accumulator {
                 other.iter().for_each(|entry| selection.offer(selected, entry, 1));
             }
             (Accumulator::Values(values), Accumulator::Values(other)) => {
-                values.merge(rows, other)?
+                values.merge(rows, other)?;
             }
             (Accumulator::HyperLogLog(sketch), Accumulator::HyperLogLog(other)) => {
-                sketch.merge(rows, other)?
+                sketch.merge(rows, other)?;
             }
             _ => unreachable!("the accumulators of a column have one kind"),
         }
@@ -121,7 +121,7 @@ impl Accumulator {
             Accumulator::Count(count) => *count = input.varlong()?,
             Accumulator::Sum(sum) => *sum = Sum::decode(input)?,
             Accumulator::Selected(_, selected) => {
-                *selected = input.array(true, 1, |input| input.bytes(true))?
+                *selected = input.array(true, 1, |input| input.bytes(true))?;
             }
             Accumulator::Values(values) => values.restore(input)?,
             Accumulator::HyperLogLog(sketch) => sketch.restore(input)?,

@@ -16,6 +16,7 @@ use cases::Case;
 struct Fetched(Bytes);
 
 impl Fetched {
+    #[expect(clippy::disallowed_methods, reason = "the compiler creates formats synchronously")]
     fn prepare(&self, format: Format) -> Format {
         if let Some(fetch) = format.fetch(Purpose::Reading(&self.0)) {
             tokio::task::block_in_place(|| Handle::current().block_on(fetch)).unwrap();

@@ -41,7 +41,7 @@ impl Right {
             row = self.table.get(context, Lookup::latest(TABLE, &self.key.read(Some(key))?))?;
             let rows = |has_left| (has_left, row.is_some());
             context.count_join(|join| {
-                join.change_rows(true, rows(was_subscribed), rows(is_subscribed))
+                join.change_rows(true, rows(was_subscribed), rows(is_subscribed));
             });
         }
         let timestamp_ms = record.timestamp_ms.max(row.as_ref().map_or(i64::MIN, |row| row.1));
