@@ -141,7 +141,7 @@ impl JsonSchema for Step {
         let about = "Lets the table that the step keeps be read over HTTP, at every worker. Default: false.";
         let query = json_schema!({"description": about, "type": "boolean"});
         fields.schemas.insert("query".to_owned(), query.into());
-        Operation::visit_types(&mut fields);
+        Operation::for_each_type(&mut fields);
         let presence_checks: Vec<String> =
             Operation::NAMES.iter().map(|name| format!("has(self.{name})")).collect();
         json_schema!({

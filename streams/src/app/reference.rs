@@ -16,7 +16,7 @@ pub fn reference_page() -> String {
     let link = |name: &&str| format!("[{name}](#{})", name.to_lowercase());
     let links: Vec<String> = Operation::NAMES.iter().map(link).collect();
     let mut page = Page(format!("{INTRODUCTION}\n{}\n", links.join(" · ")));
-    Operation::visit_types(&mut page);
+    Operation::for_each_type(&mut page);
     page.0 + &variables() + &functions()
 }
 

@@ -17,7 +17,7 @@ pub(super) fn compile(
     let path = format!("{path}.{operation}");
     let mut reads = Fields::none();
     let context = StepCompiler::new(compiler, &step.name, operation, path, &mut reads);
-    let compiled = step.operation.accept(Call(context, flow.clone())).filter(|_| is_reserved)?;
+    let compiled = step.operation.dispatch(Call(context, flow.clone())).filter(|_| is_reserved)?;
     value_use::declare(compiler, step, reads);
     result_schema::add_step(compiler, &step.operation, &flow, &compiled.0);
     Some(compiled)

@@ -91,5 +91,5 @@ impl<T: Operator> TypeVisitor<T> for Examples {
 
 #[test]
 fn every_example_uses_its_operation_and_passes_its_test() {
-    Operation::visit_types(&mut Examples);
+    Operation::for_each_type(&mut Examples);
 }

@@ -36,8 +36,9 @@ macro_rules! operations {
             }
 
             /// Calls `visitor` with the concrete operation. The visitor must support every
-            /// operation type.
-            pub fn accept<V, R>(&self, visitor: V) -> R
+            /// operation type, so each new operation changes this signature.
+            #[doc(hidden)]
+            pub fn dispatch<V, R>(&self, visitor: V) -> R
             where
                 $(V: Visitor<$operation, R>,)*
             {
@@ -47,7 +48,8 @@ macro_rules! operations {
             }
 
             /// Calls `visitor` once for each type of operation.
-            pub fn visit_types<V>(visitor: &mut V)
+            #[doc(hidden)]
+            pub fn for_each_type<V>(visitor: &mut V)
             where
                 $(V: TypeVisitor<$operation>,)*
             {

@@ -2,6 +2,7 @@
 //!
 //! Doc comments here appear in `kubectl explain` and on the reference page.
 
+mod compat;
 mod list;
 
 mod aggregate;
