@@ -67,7 +67,7 @@ impl JoinCounter {
         self.counts.resolved += self.awaited.remove(&(time_ms, xxh3_64(key))).unwrap_or(0);
     }
 
-    /// Counts a change in a join of tables. Each pair says whether the left and right rows exist.
+    /// Counts a change in a join of tables. Each pair is (left row exists, right row exists).
     pub(crate) fn change_rows(&mut self, is_left: bool, before: (bool, bool), after: (bool, bool)) {
         let [was_missed, is_missed] = [before, after].map(|(left, right)| left && !right);
         self.counts.records += u64::from(is_left && after.0);

@@ -42,7 +42,7 @@ fn header(name: &'static str, value: String) -> (Str, Option<Bytes>) {
 
 impl DeadLetter {
     /// `declared` is the topic that the record was rerouted from, if any. The dead letter refers to
-    /// that one, because a purged internal record can be neither inspected nor replayed.
+    /// it, because a purged internal record can be neither inspected nor replayed.
     pub(super) fn new(topic: Str, failure: Failure, declared: Option<&Str>) -> DeadLetter {
         let Failure { step, message, input } = failure;
         let (source, (partition, offset)) = declared

@@ -9,7 +9,7 @@ use protocol::Str;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-/// The most that one round of a probe counts for. A longer round indicates a backlog or an outage.
+/// Maximum time counted per round of a probe. A longer round indicates a backlog or an outage.
 const MAX_ROUND_MS: i64 = 2_000;
 
 #[derive(Debug)]
