@@ -37,11 +37,10 @@ pub(super) fn check(world: &World, node: &QuorumNode, image: &Arc<MetadataImage>
             let Some(before) = before else { continue };
             let has_shrunk = partition.isr.len() < before.isr.len();
             assert!(!has_shrunk || world.phase.get() != Phase::Calm, "the ISR of {name} shrinks");
-            let leader = partition.leader;
-            let is_elected = leader >= 0 && leader != before.leader;
-            if may_be_unclean && is_elected && !candidates(before).any(|id| id as i32 == leader) {
+            let Some((leader, epoch)) = elected_leader(before, partition) else { continue };
+            if may_be_unclean && !candidates(before).any(|id| id as i32 == leader) {
                 world.count("unclean elections");
-                checker.history(key).unclean_elections.push(partition.leader_epoch);
+                checker.history(key).unclean_elections.push(epoch);
                 let is_empty = |id: &i32| before.emptied_replicas.contains(id);
                 let is_automatic = world.plan.scenario == Scenario::AnyLeader && !world.is_healed();
                 assert!(
@@ -51,6 +50,17 @@ pub(super) fn check(world: &World, node: &QuorumNode, image: &Arc<MetadataImage>
             }
         }
     }
+}
+
+/// Returns the leader that was elected between two images, and its epoch.
+fn elected_leader(before: &PartitionImage, after: &PartitionImage) -> Option<(i32, i32)> {
+    if after.leader >= 0 {
+        return (after.leader != before.leader).then_some((after.leader, after.leader_epoch));
+    }
+    // One image can contain both an election and the fencing of that leader.
+    let [fenced] = *after.elr else { return None };
+    let epoch = after.leader_epoch - 1;
+    (epoch > before.leader_epoch).then_some((fenced, epoch))
 }
 
 /// Returns the machines that are eligible for a clean election.
