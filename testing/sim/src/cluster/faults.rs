@@ -64,6 +64,10 @@ pub(super) fn heal(world: &Rc<World>) {
     if world.plan.absence == Absence::None {
         return;
     }
+    if world.plan.absence == Absence::Permanent {
+        // The image lacks changes that only the next quorum leader will commit.
+        sleep_ms(ABSENCE_MS);
+    }
     // A pending ISR change could leave the absent machine as the only member.
     world.converge(unmet_cluster_condition);
     let id = fastrand::usize(..world.machines.len());

@@ -38,6 +38,15 @@ fn cluster_invariants_hold() {
     }
 }
 
+/// The first seed commits an unclean election together with the fencing of that leader. The second
+/// ends its faults while fencing records are uncommitted.
+#[test]
+fn checks_allow_for_delayed_metadata_commits() {
+    for (scenario, seed) in [(Scenario::Kills, 7_000_204), (Scenario::Clocks, 7_000_354)] {
+        run(scenario, seed, None, false).unwrap_or_else(|violation| panic!("{violation}"));
+    }
+}
+
 #[test]
 fn detects_planted_bugs() {
     let common = detections().into_iter().filter(|detection| !detection.is_rare);
