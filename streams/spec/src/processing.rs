@@ -65,8 +65,9 @@ pub struct Processing {
     pub max_result_bytes: Option<i64>,
     /// Kafka Streams' `statestore.cache.max.bytes`: the size of a worker's record cache. Only the
     /// latest table update per key is forwarded, on commit or when the cache is full. This applies
-    /// to output topics, and with `exactly_once_v2` also to downstream state. Default: 0, which
-    /// forwards every update immediately.
+    /// to output topics, and with `exactly_once_v2` also to downstream state. By default, only the
+    /// input of a `summarize` step is merged, where that cannot change its final results. 0 forwards
+    /// every update immediately.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0))]
     pub cache_max_bytes: Option<i64>,

@@ -42,7 +42,7 @@ fn compile_steps(
         let path = format!("{path}.steps[{i}]");
         let input_value = flow.value.clone();
         let ending;
-        (flow, ending) = step::compile(compiler, flow, declared, &path)?;
+        (flow, ending) = step::compile(compiler, flow, declared, pipeline.steps.get(i + 1), &path)?;
         lineage = logic.add_step(&compiler.graph, declared, lineage, &input_value, &flow);
         queries::check(compiler, declared, &flow, &path);
         let is_last = i + 1 == pipeline.steps.len();

@@ -10,13 +10,13 @@ pub(super) fn compile(
     compiler: &mut Compiler<'_>,
     flow: Flow,
     step: &Step,
+    next: Option<&Step>,
     path: &str,
 ) -> Option<(Flow, Ending)> {
     let is_reserved = compiler.reserve_name(&step.name, path);
-    let operation = step.operation.name();
-    let path = format!("{path}.{operation}");
+    let path = format!("{path}.{}", step.operation.name());
     let mut reads = Fields::none();
-    let context = StepCompiler::new(compiler, &step.name, operation, path, &mut reads);
+    let context = StepCompiler::new(compiler, step, next, path, &mut reads);
     let compiled = step.operation.dispatch(Call(context, flow.clone())).filter(|_| is_reserved)?;
     value_use::declare(compiler, step, reads);
     result_schema::add_step(compiler, &step.operation, &flow, &compiled.0);

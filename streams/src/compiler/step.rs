@@ -6,6 +6,7 @@ use crate::processor::{Predicate, Supplier, ValueFn};
 use crate::topology::{GlobalRows, GraphBuilder, NodeId};
 use crate::value::Fields;
 use crate::{Format, Serde, Type};
+use app_spec::{Operation, Step};
 use std::sync::Arc;
 
 /// An operation that compiles to topology nodes.
@@ -40,6 +41,7 @@ pub(crate) struct StepCompiler<'a, 's> {
     pub(super) compiler: &'a mut Compiler<'s>,
     name: &'a str,
     operation: &'static str,
+    next_operation: Option<&'a Operation>,
     path: String,
     /// The fields of the input value that the step's expressions read.
     reads: &'a mut Fields,
@@ -48,12 +50,14 @@ pub(crate) struct StepCompiler<'a, 's> {
 impl<'a, 's> StepCompiler<'a, 's> {
     pub(crate) fn new(
         compiler: &'a mut Compiler<'s>,
-        name: &'a str,
-        operation: &'static str,
+        step: &'a Step,
+        next: Option<&'a Step>,
         path: String,
         reads: &'a mut Fields,
     ) -> Self {
-        StepCompiler { compiler, name, operation, path, reads }
+        let (name, operation) = (&*step.name, step.operation.name());
+        let next_operation = next.map(|next| &next.operation);
+        StepCompiler { compiler, name, operation, next_operation, path, reads }
     }
 
     /// Names the step's node, its store and its repartition topic.
@@ -64,6 +68,11 @@ impl<'a, 's> StepCompiler<'a, 's> {
     /// The operation's name in YAML.
     pub(crate) fn operation(&self) -> &'static str {
         self.operation
+    }
+
+    /// Returns the operation of the pipeline's next step, which is the only reader of this one.
+    pub(crate) fn next_operation(&self) -> Option<&'a Operation> {
+        self.next_operation
     }
 
     pub(crate) fn graph(&mut self) -> &mut GraphBuilder {

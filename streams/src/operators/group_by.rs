@@ -1,6 +1,7 @@
 //! `groupBy`: groups records or rows by a new key, through a repartition topic.
 
 use super::map::{map, pair_fn, pair_of};
+use super::summarize::LocalGroups;
 use super::{StreamGroups, TableGroups};
 use crate::compiler::{Flow, Operator, Shape, StepCompiler};
 use crate::processor::{PairFn, ProcessError, Supplier, TableView, in_place};
@@ -148,6 +149,9 @@ tests:
         Some(if flow.is_table() {
             let node = group_table(step.graph(), name, flow.node, f, grouped);
             Flow::new(node, Shape::Grouped(Arc::new(TableGroups)), types)
+        } else if step.next_operation().is_some_and(LocalGroups::suit) {
+            let grouped = Flow::new(flow.node, Shape::Grouped(Arc::new(LocalGroups)), types);
+            step.stateless(map(f), grouped)
         } else {
             let node = group_stream(step.graph(), name, flow.node, f, grouped);
             Flow::new(node, Shape::Grouped(Arc::new(StreamGroups)), types)

@@ -1,6 +1,7 @@
 //! Processors, which implement the nodes of a topology.
 
 mod aggregate;
+mod combiner;
 mod context;
 mod join_counts;
 mod outcome;
@@ -13,6 +14,7 @@ mod timers;
 
 pub(crate) use crate::process_error::ProcessError;
 pub(crate) use aggregate::{stream_aggregate, table_aggregate};
+pub(crate) use combiner::{Combiner, CombinerSupplier, combine_each};
 pub use context::Context;
 pub(crate) use join_counts::JoinCounter;
 pub use join_counts::JoinCounts;

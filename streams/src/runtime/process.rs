@@ -67,7 +67,7 @@ impl StreamThread {
         // timing.
         let can_merge =
             session.sender.transactions().is_none_or(|open| !open.rejections.affects_any_input());
-        let cache_bytes = if can_merge { self.context.topology.cache_max_bytes() } else { 0 };
+        let cache_bytes = if can_merge { self.context.topology.effective_cache_bytes() } else { 0 };
         let cache_bytes = self.cross_session.lock().cache_limit.bytes(cache_bytes, Instant::now());
         session.sender.count_input(session.tasks.polled_bytes());
         session.tasks.share_caches(cache_bytes);

@@ -1,4 +1,5 @@
-//! The record cache, which forwards only the latest table update per key.
+//! The record cache, which forwards one record per key: a table's latest update, or a partial
+//! aggregate.
 //!
 //! `topology::cached` selects the cached nodes. The cache is fully flushed before each commit.
 
@@ -6,10 +7,12 @@ mod update;
 mod values;
 
 use super::effects::JsonText;
-use crate::processor::Forwarded;
+use crate::processor::{CombinerSupplier, Forwarded, ProcessError};
 use crate::raw_record::Input;
+use crate::record::{Origin, Record};
 use crate::state::HashMap;
 use crate::state::key::Key;
+use crate::window::Window;
 use std::collections::VecDeque;
 use update::Update;
 use values::{add_size, write_key};
@@ -52,13 +55,7 @@ impl Cache {
         json: Option<&JsonText>,
     ) {
         let Some(record) = &change.record else { return };
-        self.key.clear();
-        self.key.extend_from_slice(&(node_index as u32).to_le_bytes());
-        write_key(&record.key, &mut self.key);
-        if let Some(window) = change.window {
-            self.key.extend_from_slice(&window.start_ms.to_le_bytes());
-            self.key.extend_from_slice(&window.end_ms.to_le_bytes());
-        }
+        self.set_key(node_index, record, change.window);
         let text = json.filter(|json| json.value.is_same_object(&record.value));
         let update = match self.updates.get_mut(self.key.as_slice()) {
             Some(update) => {
@@ -79,6 +76,52 @@ impl Cache {
         update.text = text.map(|json| json.text.clone());
         update.set_input(input);
         self.flush_if_full();
+    }
+
+    /// Adds `next` to its key's partial aggregate, which is released to the node `node_index`. The
+    /// caller must then drop `next`. An error leaves the cache unchanged.
+    pub(super) fn combine(
+        &mut self,
+        node_index: usize,
+        next: &mut Forwarded,
+        new_combiner: &CombinerSupplier,
+        input: Option<&Input>,
+        origin: &Origin,
+    ) -> Result<(), ProcessError> {
+        let Some(record) = &mut next.record else { return Ok(()) };
+        self.set_key(node_index, record, next.window);
+        let update = match self.updates.get_mut(self.key.as_slice()) {
+            Some(update) => {
+                let bytes_before = update.value_bytes;
+                update.combine(record, origin)?;
+                self.bytes -= bytes_before;
+                update
+            }
+            None => {
+                let mut combiner = new_combiner();
+                combiner.add(record, origin)?;
+                self.bytes += ENTRY_BYTES + 2 * self.key.len();
+                let update = Box::new(Update::combining(node_index, next, combiner));
+                self.updates.entry(Key::new(&self.key)).or_insert(update)
+            }
+        };
+        self.bytes += update.value_bytes;
+        self.sequence += 1;
+        update.sequence = self.sequence;
+        update.set_input(input);
+        self.flush_if_full();
+        Ok(())
+    }
+
+    #[inline]
+    fn set_key(&mut self, node_index: usize, record: &Record, window: Option<Window>) {
+        self.key.clear();
+        self.key.extend_from_slice(&(node_index as u32).to_le_bytes());
+        write_key(&record.key, &mut self.key);
+        if let Some(window) = window {
+            self.key.extend_from_slice(&window.start_ms.to_le_bytes());
+            self.key.extend_from_slice(&window.end_ms.to_le_bytes());
+        }
     }
 
     /// Charges for input while any update is cached, because updates retain shared fetch buffers.

@@ -8,7 +8,8 @@ use protocol::Str;
 use super::effects::{Effects, TopicFormat};
 use super::source::Source;
 use crate::processor::{
-    Context, Forwarded, HeldRecord, JoinCounter, ProcessError, Processor, Resume, StepFailure,
+    CombinerSupplier, Context, Forwarded, HeldRecord, JoinCounter, ProcessError, Processor, Resume,
+    StepFailure,
 };
 use crate::store::StoreError;
 use crate::topology::{NodeId, NodeKind, Subtopology, Topic, Topology};
@@ -37,6 +38,8 @@ struct TaskNode {
     stores: Box<[usize]>,
     /// Whether the node's input passes through the task's cache.
     is_cached: bool,
+    /// If set, the cache aggregates the input in place of the processor.
+    combiner: Option<CombinerSupplier>,
     /// Kept between records, so that forwarding allocates nothing.
     buffer: Vec<Forwarded>,
 }
@@ -128,6 +131,7 @@ impl Graph {
                     .collect(),
                 stores: node.stores.iter().filter_map(|s| store_index.get(s).copied()).collect(),
                 is_cached: topology.is_cached(*id),
+                combiner: details.combiner.clone(),
                 buffer: Vec::new(),
             });
         }
@@ -286,9 +290,11 @@ impl Graph {
                 return Ok(());
             }
             match *self.nodes[node_index].children {
-                [child] if self.intercept(child, next, effects) => return Ok(()),
                 [child] => node_index = child,
                 _ => return self.forward(node_index, next, effects),
+            }
+            if self.intercept(node_index, next, effects) {
+                return Ok(());
             }
         }
     }
@@ -408,8 +414,8 @@ impl Graph {
         next: &mut Forwarded,
         effects: &mut Effects<'_>,
     ) -> Result<(), StoreError> {
-        match self.nodes[node_index].children.get(position) {
-            Some(&child) if !self.intercept(child, next, effects) => self.run(child, next, effects),
+        match self.nodes[node_index].children.get(position).copied() {
+            Some(child) if !self.intercept(child, next, effects) => self.run(child, next, effects),
             _ => Ok(()),
         }
     }
@@ -418,7 +424,7 @@ impl Graph {
     /// result budget is exceeded.
     #[inline]
     fn intercept(
-        &self,
+        &mut self,
         node_index: usize,
         next: &mut Forwarded,
         effects: &mut Effects<'_>,
@@ -428,8 +434,20 @@ impl Graph {
         }
         let is_cached = self.nodes[node_index].is_cached && effects.cache.accepts_changes();
         if is_cached {
-            effects.cache.put(node_index, next, effects.input, effects.json);
+            self.cache(node_index, next, effects);
         }
         is_cached
+    }
+
+    fn cache(&mut self, node_index: usize, next: &mut Forwarded, effects: &mut Effects<'_>) {
+        let Effects { cache, input, origin, json, failures, .. } = effects;
+        let task_node = &mut self.nodes[node_index];
+        let (Some(new_combiner), &[sink]) = (&task_node.combiner, &*task_node.children) else {
+            return cache.put(node_index, next, *input, *json);
+        };
+        task_node.records += 1;
+        if let Err(error) = cache.combine(sink, next, new_combiner, *input, origin) {
+            failures.push(StepFailure::new(&task_node.name, error.to_string()));
+        }
     }
 }

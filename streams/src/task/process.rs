@@ -344,6 +344,11 @@ impl Task {
             return Ok(Some(input));
         }
         let Some(mut update) = self.cache.next_released() else { return Ok(None) };
+        if let Err(error) = update.finish() {
+            let step = self.graph.name(update.node_index);
+            self.stop(Failure { step, message: error.to_string(), input: update.input.clone() });
+            return Ok(Some(update.input));
+        }
         let json = update.json();
         let trigger = Trigger { input: Some(&update.input), json: json.as_ref(), lineage: None };
         self.run(trigger, out, failures, |graph, effects| {

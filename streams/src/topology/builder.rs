@@ -366,7 +366,7 @@ impl GraphBuilder {
             logs_record_data: false,
             warnings: Vec::new(),
         };
-        Ok(topology.with_ordering().with_projection())
+        Ok(topology.with_ordering().with_projection().with_merging())
     }
 
     /// Materializes the output of `parent` as a table in `store`. The node has the store's name.

@@ -1,24 +1,97 @@
-//! Selects the nodes that receive table updates through the cache.
+//! Selects the nodes whose input passes through the cache.
+//!
+//! Merging hides intermediate updates, so it is the user's choice wherever a step could observe
+//! them. It is the default only before a repartition topic that feeds built-in aggregates: their
+//! final results do not depend on it.
 
-use super::{Guarantee, NodeId, NodeKind, Topic, Topology};
+use super::{GraphBuilder, Guarantee, NodeId, NodeKind, Sink, Topic, Topology};
+use crate::Type;
+use crate::processor::{CombinerSupplier, combine_each};
+
+/// Kafka Streams' default.
+const DEFAULT_CACHE_BYTES: usize = 10 * 1024 * 1024;
+
+impl GraphBuilder {
+    /// Adds a node that replaces each value with a partial aggregate. Its only child must be a
+    /// repartition sink.
+    pub(crate) fn combiner(
+        &mut self,
+        name: &str,
+        parent: NodeId,
+        new_combiner: CombinerSupplier,
+    ) -> NodeId {
+        let types = (self.types_of(parent).0, Type::Bytes);
+        let node = self.processor(name, parent, combine_each(new_combiner.clone()), &[], types);
+        self.details[node.0].combiner = Some(new_combiner);
+        node
+    }
+}
 
 impl Topology {
-    /// Updates are merged where a table's changes become a stream, are grouped or are written to a
-    /// topic. A node with stores receives every update, since it may look up the table's current
-    /// row.
-    ///
     /// Flush points differ after a crash, so updates that feed state can be merged only if earlier
     /// output was aborted. A worker that enables transactions later cannot assume that of its
     /// predecessor.
     pub(crate) fn is_cached(&self, id: NodeId) -> bool {
+        let is_requested = || self.cache_max_bytes() > 0 && self.leaves_table(id);
+        (self.details(id).merges_updates || is_requested())
+            && (self.leads_to_no_state(id) || self.initial_guarantee() == Guarantee::ExactlyOnceV2)
+    }
+
+    /// Returns the size of the cache that the cached nodes of a worker share.
+    pub(crate) fn effective_cache_bytes(&self) -> usize {
+        self.settings.cache_max_bytes.unwrap_or(DEFAULT_CACHE_BYTES)
+    }
+
+    /// Returns whether transactions would let the cache merge the input of a built-in aggregate.
+    pub(super) fn merges_updates(&self) -> bool {
+        self.effective_cache_bytes() > 0 && self.details.iter().any(|node| node.merges_updates)
+    }
+
+    pub(super) fn with_merging(mut self) -> Topology {
+        for id in (0..self.nodes.len()).map(NodeId) {
+            self.details[id.0].merges_updates = self.feeds_only_summaries(id)
+                && (self.details(id).combiner.is_some() || self.leaves_table(id));
+        }
+        self
+    }
+
+    /// Returns whether `id` sends a table's changes or partial aggregates to built-in aggregates,
+    /// whose readers need only their final rows.
+    fn feeds_only_summaries(&self, id: NodeId) -> bool {
+        let [child] = self.node(id).children[..] else { return false };
+        let NodeKind::Sink(Sink { topic, changes, .. }) = &self.node(child).kind else {
+            return false;
+        };
+        let is_summary = |reader: NodeId| {
+            let mut stores = self.node(reader).stores.iter();
+            stores.any(|store| self.definitions[*store].aggregates.is_some())
+        };
+        let sources = self.nodes.iter().filter(|node| node.source_topic() == Some(topic));
+        let mut readers = sources.flat_map(|source| &source.children);
+        topic.is_repartition()
+            && (*changes || self.details(id).combiner.is_some())
+            && readers.all(|reader| is_summary(*reader) && self.needs_only_final_rows(*reader))
+    }
+
+    /// Returns whether `table` is only filtered, mapped, summarized again and written as a table.
+    fn needs_only_final_rows(&self, table: NodeId) -> bool {
+        self.node(table).children.iter().all(|&child| match &self.node(child).kind {
+            NodeKind::Sink(sink) => !sink.topic.is_repartition(),
+            _ if !self.node(child).stores.is_empty() => false,
+            _ if self.details(child).view.is_some() => self.needs_only_final_rows(child),
+            _ => self.feeds_only_summaries(child),
+        })
+    }
+
+    /// Returns whether a table's changes become a stream, are grouped or are written to a topic at
+    /// `id`. A node with stores receives every update, since it may look up the table's current row.
+    fn leaves_table(&self, id: NodeId) -> bool {
         let is_table = |node| self.details(node).view.is_some();
-        let leaves_table = !is_table(id)
+        !is_table(id)
             && self.node(id).stores.is_empty()
             && self
                 .only_parent(id)
-                .is_some_and(|parent| is_table(parent) && self.forwards_every_update(parent));
-        leaves_table
-            && (self.leads_to_no_state(id) || self.initial_guarantee() == Guarantee::ExactlyOnceV2)
+                .is_some_and(|parent| is_table(parent) && self.forwards_every_update(parent))
     }
 
     fn only_parent(&self, id: NodeId) -> Option<NodeId> {
@@ -66,20 +139,62 @@ mod tests {
     use crate::operators::testing::spec;
     use crate::topology::{Guarantee, NodeId, Topology};
 
-    /// Counts the cached nodes in these steps after a grouping, without and with transactions.
-    fn cached(steps: &str) -> [usize; 2] {
+    /// Compiles these steps after a grouping.
+    fn app(steps: &str) -> Topology {
         let spec = spec(&format!(
             "sources: [{{name: in, topic: in}}]
 pipelines: [{{name: p, from: in, steps: [{{name: g, groupByKey: {{}}}}, {steps}], to: {{topic: out}}}}]"
         ));
-        let count = |topology: Topology| {
-            (0..topology.nodes().len()).filter(|id| topology.is_cached(NodeId(*id))).count()
-        };
-        let topology = || compile_app(&spec).unwrap();
+        compile_app(&spec).unwrap()
+    }
+
+    fn cached_names(topology: &Topology) -> Vec<String> {
+        let ids = (0..topology.nodes().len()).map(NodeId).filter(|id| topology.is_cached(*id));
+        ids.map(|id| topology.node(id).name.clone()).collect()
+    }
+
+    /// Counts the nodes that a configured cache covers, without and with transactions.
+    fn cached(steps: &str) -> [usize; 2] {
+        let count = |topology: Topology| cached_names(&topology).len();
+        let topology = || app(steps).with_cache_max_bytes(1024);
         let chosen = [Guarantee::AtLeastOnce, Guarantee::ExactlyOnceV2]
             .map(|guarantee| count(topology().with_guarantee(guarantee)));
         assert_eq!(count(topology()), chosen[0], "it may begin without transactions");
         chosen
+    }
+
+    #[test]
+    fn merges_by_default_only_where_no_step_sees_intermediate_results() {
+        let table = "{name: c, count: {}}, {name: r, groupBy: {key: value}}";
+        let stream =
+            "{name: c, count: {}}, {name: e, toStream: {}}, {name: r, groupBy: {key: value}}";
+        let summary = "{name: s, summarize: {fields: [{name: n, count: '*'}]}}";
+        let median = "{name: s, summarize: {fields: [{name: n, median: value}]}}";
+        let again = "{name: t, groupBy: {key: value.n}}, \
+            {name: u, summarize: {fields: [{name: n, count: '*'}]}}";
+        for (steps, expected) in [
+            (format!("{table}, {summary}"), &["r"][..]),
+            (format!("{table}, {median}, {{name: f, filter: {{where: value.n > 1}}}}"), &["r"]),
+            (format!("{stream}, {summary}, {{name: m, mapValues: {{value: value.n}}}}"), &["s"]),
+            (format!("{stream}, {summary}, {again}"), &["s", "t"]),
+            (format!("{stream}, {median}"), &[]),
+            (format!("{table}, {{name: d, count: {{}}}}"), &[]),
+            (format!("{table}, {summary}, {{name: o, toStream: {{}}}}"), &[]),
+            (format!("{stream}, {summary}, {{name: o, toStream: {{}}}}"), &[]),
+            (
+                format!(
+                    "{stream}, {summary}, {{name: t, groupBy: {{key: value.n}}}}, {{name: d, count: {{}}}}"
+                ),
+                &[],
+            ),
+            (summary.to_owned(), &[]),
+        ] {
+            assert_eq!(cached_names(&app(&steps)), expected, "{steps}");
+            let without_transactions = app(&steps).with_guarantee(Guarantee::AtLeastOnce);
+            for topology in [without_transactions, app(&steps).with_cache_max_bytes(0)] {
+                assert!(cached_names(&topology).is_empty(), "{steps}");
+            }
+        }
     }
 
     #[test]

@@ -1,7 +1,7 @@
 //! Node metadata in addition to the fields of [`super::Node`].
 
 use crate::Format;
-use crate::processor::{ProcessError, TableView};
+use crate::processor::{CombinerSupplier, ProcessError, TableView};
 use crate::record::{Origin, Record};
 use std::sync::Arc;
 
@@ -65,6 +65,10 @@ pub(crate) struct NodeDetails {
     /// For a source, the sources of the tables that its records are joined with.
     pub table_sources: Vec<super::NodeId>,
     pub value_use: super::ValueUse,
+    /// Set if the task's cache can combine the node's input records.
+    pub combiner: Option<CombinerSupplier>,
+    /// Whether the node's input is cached by default, because no reader needs every update.
+    pub merges_updates: bool,
 }
 
 impl NodeDetails {
@@ -89,6 +93,8 @@ impl NodeDetails {
             timing: None,
             table_sources: Vec::new(),
             value_use: super::ValueUse::default(),
+            combiner: None,
+            merges_updates: false,
         }
     }
 }

@@ -82,7 +82,7 @@ impl ErrorHandlers {
 pub(crate) struct Settings {
     pub max_timestamp_ahead_ms: Option<i64>,
     pub max_result_bytes: Option<usize>,
-    pub cache_max_bytes: usize,
+    pub cache_max_bytes: Option<usize>,
     pub guarantee: Option<Guarantee>,
     pub max_task_idle_ms: i64,
     pub idle_timeout_ms: Option<i64>,
@@ -133,6 +133,7 @@ impl Topology {
             !self.globals.readers.is_empty()
                 || !self.lookups.steps.is_empty()
                 || self.subtopologies.iter().any(requires_transactions)
+                || self.merges_updates()
         };
         match self.settings.guarantee {
             Some(chosen) => chosen,
@@ -209,18 +210,21 @@ impl Topology {
         self.settings.max_result_bytes.unwrap_or(DEFAULT_MAX_RESULT_BYTES)
     }
 
-    /// Sets the size of a worker's record cache (`statestore.cache.max.bytes`). The default, 0,
-    /// disables it. Where a table feeds a stream or topic, only the latest update per key is
-    /// forwarded, on commit or when the cache is full. Updates that feed other state are merged
-    /// only with transactions. The test driver has no cache.
+    /// Sets the size of a worker's record cache (`statestore.cache.max.bytes`). Where a table feeds
+    /// a stream or topic, only the latest update per key is forwarded, on commit or when the cache
+    /// is full. Updates that feed other state are merged only with transactions. The test driver has
+    /// no cache.
+    ///
+    /// By default, only the input of a declared `summarize` step is merged. 0 disables that too.
     #[must_use]
     pub fn with_cache_max_bytes(mut self, bytes: usize) -> Topology {
-        self.settings.cache_max_bytes = bytes;
+        self.settings.cache_max_bytes = Some(bytes);
         self
     }
 
+    /// Returns the configured size of the record cache, or 0.
     pub fn cache_max_bytes(&self) -> usize {
-        self.settings.cache_max_bytes
+        self.settings.cache_max_bytes.unwrap_or(0)
     }
 
     #[must_use]

@@ -114,19 +114,14 @@ impl<'p> Group<'p> {
         }
         let result = self.plan.template.fill(fields.into_iter())?;
         rows.check_result(&key, &result)?;
-        let row = self.encode().map_err(|error| ProcessError::Record(error.to_string()))?;
-        rows.put(key, Some(row))?;
+        rows.put(key, Some(self.encode()?))?;
         Ok(result)
     }
 
-    fn encode(&self) -> Result<Bytes, EncodeError> {
-        let mut out = Encoder::new();
-        out.i8(VERSION);
-        out.i64(self.plan.fingerprint);
-        out.varlong(self.id);
-        out.varlong(self.records);
-        self.accumulators.iter().try_for_each(|accumulator| accumulator.encode(&mut out))?;
-        out.finish_bytes()
+    fn encode(&self) -> Result<Bytes, ProcessError> {
+        encode_row(self.plan, self.id, self.records, |out| {
+            self.accumulators.iter().try_for_each(|accumulator| accumulator.encode(out))
+        })
     }
 
     pub(super) fn decode(plan: &'p Plan, row: Bytes) -> Result<Group<'p>, DecodeError> {
@@ -143,6 +138,21 @@ impl<'p> Group<'p> {
             .try_for_each(|accumulator| accumulator.restore(&mut input))?;
         Ok(group)
     }
+}
+
+pub(super) fn encode_row(
+    plan: &Plan,
+    id: i64,
+    records: i64,
+    encode_accumulators: impl FnOnce(&mut Encoder) -> Result<(), EncodeError>,
+) -> Result<Bytes, ProcessError> {
+    let mut out = Encoder::new();
+    out.i8(VERSION);
+    out.i64(plan.fingerprint);
+    out.varlong(id);
+    out.varlong(records);
+    let row = encode_accumulators(&mut out).and_then(|()| out.finish_bytes());
+    row.map_err(|error| ProcessError::Record(error.to_string()))
 }
 
 #[cfg(test)]
@@ -182,7 +192,7 @@ mod tests {
             damaged[rng.usize(..row.len())] = rng.u8(..) >> rng.u8(..8);
             let Ok(group) = Group::decode(&plan, damaged.into()) else { continue };
             let encoded = group.encode().unwrap();
-            assert_eq!(Group::decode(&plan, encoded.clone()).unwrap().encode(), Ok(encoded));
+            assert_eq!(Group::decode(&plan, encoded.clone()).unwrap().encode().unwrap(), encoded);
         }
         assert!(Group::decode(&Plan { fingerprint: 2, ..plan }, row).is_err());
     }

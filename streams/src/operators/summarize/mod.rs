@@ -7,7 +7,8 @@
 //!
 //! * `declared` checks the spec and builds the `plan`.
 //! * `unwindowed` and `windowed` apply a record to each `group`, in a `transaction` on the store.
-//! * `accumulator` dispatches to `sum`, `selection`, `multiset` and `hyperloglog`.
+//! * `accumulator` dispatches to `inline`, `multiset` and `hyperloglog`.
+//! * `partial` aggregates the records of a `groupBy` before they are repartitioned.
 
 mod accumulator;
 mod cursor;
@@ -16,7 +17,9 @@ mod entry;
 mod expiry;
 mod group;
 mod hyperloglog;
+mod inline;
 mod multiset;
+mod partial;
 mod percentile;
 mod plan;
 mod selection;
@@ -29,11 +32,14 @@ mod transaction;
 mod unwindowed;
 mod windowed;
 
+pub(crate) use partial::LocalGroups;
+
 use super::WindowedGroups;
 use crate::Serde;
 use crate::compiler::{Flow, Operator, Shape, StepCompiler};
 use crate::store::StoreDefinition;
 use app_spec::operations::Summarize;
+use std::any::Any;
 use std::sync::Arc;
 use windowed::WindowedSummary;
 
@@ -85,13 +91,16 @@ tests:
                 });
             return Some(WindowedGroups::table(node, flow, value));
         }
-        let supplier = if groups.subtracts() {
-            unwindowed::of_table(plan)
+        let (node_name, parent, supplier) = if (&*groups as &dyn Any).is::<LocalGroups>() {
+            let partials = partial::repartition(graph, name, &flow, plan.clone());
+            (format!("{name}-total"), partials, unwindowed::of_partials(plan))
+        } else if groups.subtracts() {
+            (name.to_owned(), flow.node, unwindowed::of_table(plan))
         } else {
-            unwindowed::of_stream(plan)
+            (name.to_owned(), flow.node, unwindowed::of_stream(plan))
         };
         let flow = Flow { shape: Shape::Table, value, ..flow };
-        let node = graph.processor(name, flow.node, supplier, &stores, flow.types());
+        let node = graph.processor(&node_name, parent, supplier, &stores, flow.types());
         graph.set_stored_view(node, name);
         Some(Flow { node, ..flow })
     }

@@ -11,7 +11,7 @@
 use crate::json::Numbers;
 use crate::serdes::write_json;
 use crate::state::{RawRow, Scan, TaskStores};
-use crate::store::{KeyRange, StoreError};
+use crate::store::{KeyRange, MAX_KEY_BYTES, StoreError};
 use crate::{Context, ProcessError, Value, Window};
 use bytes::{Buf, Bytes};
 
@@ -21,6 +21,9 @@ pub(super) const RESULTS: usize = 0;
 const LAST_ID: &[u8] = &[0];
 const GROUPS: &[u8] = &[1];
 const MEMBERS: &[u8] = &[2];
+
+/// Maximum size of the key of a group without a window.
+pub(super) const MAX_GROUP_KEY_BYTES: usize = MAX_KEY_BYTES - GROUPS.len();
 
 /// Serializes a record's key as the result store does.
 pub(super) fn record_key(context: &Context<'_>, key: &Value) -> Result<Bytes, ProcessError> {

@@ -1,4 +1,4 @@
-//! The processors for grouped streams and grouped tables.
+//! The processors for grouped streams, their partial aggregates, and grouped tables.
 
 use super::group::Group;
 use super::plan::Plan;
@@ -22,6 +22,20 @@ pub(super) fn of_stream(plan: Arc<Plan>) -> Supplier {
             group.save(rows, key)
         })?;
         store_result(context, record, result)
+    })
+}
+
+pub(super) fn of_partials(plan: Arc<Plan>) -> Supplier {
+    in_place(move |context, record| {
+        let Value::Bytes(row) = &record.value else { return Ok(false) };
+        let key = group_key(&record_key(context, &record.key)?);
+        let result = Transaction::run(context, record.timestamp_ms, |rows| {
+            let partial = Group::decode(&plan, row.clone()).map_err(|error| rows.corrupt(error))?;
+            let mut group = Group::open(&plan, rows, &key)?;
+            group.merge(rows, &partial)?;
+            group.save(rows, key)
+        });
+        store_or_stop(context, record, result)
     })
 }
 
@@ -56,15 +70,24 @@ pub(super) fn of_table(plan: Arc<Plan>) -> Supplier {
             group.save(rows, key)
         });
         context.or_fail(retraction)?;
-        match result {
-            // Skipping a valid change would leave the group permanently wrong.
-            Err(ProcessError::Record(message)) => {
-                context.stop(message);
-                Ok(false)
-            }
-            result => store_result(context, change, result?),
-        }
+        store_or_stop(context, change, result)
     })
+}
+
+/// Stops the app if `result` has failed. Skipping a table's valid change, or the valid records in a
+/// partial aggregate, would leave the group permanently wrong.
+fn store_or_stop(
+    context: &mut Context<'_>,
+    record: &mut Record,
+    result: Result<Value, ProcessError>,
+) -> Result<bool, ProcessError> {
+    match result {
+        Err(ProcessError::Record(message)) => {
+            context.stop(message);
+            Ok(false)
+        }
+        result => store_result(context, record, result?),
+    }
 }
 
 /// Stores `result`, and turns `record` into the update of its row. Returns whether there is one.

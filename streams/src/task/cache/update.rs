@@ -1,8 +1,10 @@
-//! The changes of one row, merged.
+//! The merged changes of one row, or the combined records of one key.
 
 use super::values::add_size;
-use crate::processor::Forwarded;
+use crate::Value;
+use crate::processor::{Combiner, Forwarded, ProcessError};
 use crate::raw_record::{Input, ORIGIN_HEADER};
+use crate::record::{Origin, Record};
 use crate::task::effects::JsonText;
 use bytes::Bytes;
 use std::mem::swap;
@@ -20,6 +22,8 @@ pub(in crate::task) struct Update {
     /// Sequence number across all rows.
     pub(super) sequence: u64,
     pub(super) value_bytes: usize,
+    /// If set, provides the record's value.
+    combiner: Option<Box<dyn Combiner>>,
 }
 
 impl Update {
@@ -30,7 +34,44 @@ impl Update {
         if let Some(record) = &change.record {
             add_size(&record.value, &mut value_bytes, max_bytes);
         }
-        Update { node_index, change, input: Input::none(), text: None, sequence: 0, value_bytes }
+        let input = Input::none();
+        Update { node_index, change, input, text: None, sequence: 0, value_bytes, combiner: None }
+    }
+
+    /// Takes the record of `first`, which `combiner` already includes.
+    pub(super) fn combining(
+        node_index: usize,
+        first: &mut Forwarded,
+        combiner: Box<dyn Combiner>,
+    ) -> Update {
+        if let Some(record) = &mut first.record {
+            record.value = Value::Null;
+        }
+        let update = Update::new(node_index, first, 0);
+        Update { value_bytes: combiner.size_bytes(), combiner: Some(combiner), ..update }
+    }
+
+    /// Adds a later record to the partial aggregate.
+    pub(super) fn combine(
+        &mut self,
+        later: &mut Record,
+        origin: &Origin,
+    ) -> Result<(), ProcessError> {
+        if let (Some(combined), Some(combiner)) = (&mut self.change.record, &mut self.combiner) {
+            combiner.add(later, origin)?;
+            self.value_bytes = combiner.size_bytes();
+            swap(&mut combined.headers, &mut later.headers);
+            combined.timestamp_ms = combined.timestamp_ms.max(later.timestamp_ms);
+        }
+        Ok(())
+    }
+
+    /// Sets the record's value to the partial aggregate, if there is one.
+    pub(in crate::task) fn finish(&mut self) -> Result<(), ProcessError> {
+        if let (Some(combined), Some(combiner)) = (&mut self.change.record, &self.combiner) {
+            combined.value = combiner.finish()?;
+        }
+        Ok(())
     }
 
     /// Takes the new row of a later change.

@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+use super::worker::System;
+
 /// Matches the producer of a Vltava worker. The other settings shorten startup and shutdown.
 const KAFKA_SETTINGS: &str = "compression.type=lz4\nbatch.size=131072\n\
     retry.backoff.ms=10\nfetch.max.wait.ms=100\n";
@@ -52,12 +54,22 @@ pub(super) struct Job {
     pub(super) kafka_settings: &'static str,
 }
 
-/// The app in YAML, if there is one.
-pub(super) fn template(app: &str) -> Option<&'static str> {
-    match app {
-        "word-count" => Some(include_str!("../../drivers/streams/word-count.yaml")),
-        "windowed-count" => Some(include_str!("../../drivers/streams/windowed-count.yaml")),
-        "table-join" => Some(include_str!("../../drivers/streams/table-join.yaml")),
+/// Returns the app's YAML for `system`, if there is one.
+pub(super) fn template(app: &str, system: System) -> Option<&'static str> {
+    macro_rules! yaml {
+        ($name:literal) => {
+            Some(include_str!(concat!("../../drivers/streams/", $name, ".yaml")))
+        };
+    }
+    match (system, app) {
+        (System::Declared, "word-count") => yaml!("word-count"),
+        (System::Declared, "windowed-count") => yaml!("windowed-count"),
+        (System::Declared, "table-join") => yaml!("table-join"),
+        (System::Summarized, "q4") => yaml!("summarize/q4"),
+        (System::Summarized, "q5") => yaml!("summarize/q5"),
+        (System::Summarized, "q6") => yaml!("summarize/q6"),
+        (System::Summarized, "q7") => yaml!("summarize/q7"),
+        (System::Summarized, "word-count") => yaml!("summarize/word-count"),
         _ => None,
     }
 }
@@ -96,8 +108,8 @@ impl Job {
     }
 
     /// For `vltava streams`.
-    pub(super) fn yaml(&self) -> Option<String> {
-        let yaml = template(self.app)?
+    pub(super) fn yaml(&self, system: System) -> Option<String> {
+        let yaml = template(self.app, system)?
             .replace("$ID", &self.id)
             .replace("$INPUT", &self.input)
             .replace("$OUTPUT", &self.output)

@@ -27,10 +27,11 @@ pub(super) fn contenders<'a>(
 ) -> Result<Vec<Contender<'a>>> {
     let input = fixture.input(row.input, fixture.environment.scaled(row.records))?;
     let minimal_input = fixture.input(row.input, FIXED_COST_RECORDS)?;
-    let mut systems = vec![System::Rust, System::Cached, System::Declared, System::Kafka];
+    let mut systems =
+        vec![System::Rust, System::Cached, System::Declared, System::Summarized, System::Kafka];
     systems.retain(|system| match system {
         System::Cached => row.shape == Shape::Aggregate,
-        System::Declared => job::template(row.app).is_some(),
+        System::Declared | System::Summarized => job::template(row.app, *system).is_some(),
         System::Rust | System::Kafka => true,
     });
     let run = move |system, input: &str| {

@@ -27,6 +27,8 @@ pub(super) enum System {
     Cached,
     /// Vltava, with the app in YAML.
     Declared,
+    /// Like `Declared`, with a built-in aggregate after the repartition topic.
+    Summarized,
     Kafka,
 }
 
@@ -43,6 +45,7 @@ impl System {
                 Self::Rust => Contender::subject("Vltava", round).cold(),
                 Self::Cached => Contender::subject("Vltava, cache", round).cold(),
                 Self::Declared => Contender::subject("Vltava, YAML", round).cold(),
+                Self::Summarized => Contender::subject("Vltava, summarize", round).cold(),
                 Self::Kafka => Contender::peer("Kafka Streams", round),
             }
         };
@@ -87,9 +90,9 @@ impl Worker {
 
     pub(super) fn vltava(environment: &Environment, system: System, job: &Job) -> Result<Self> {
         let mut command;
-        if system == System::Declared {
+        if let Some(yaml) = job.yaml(system) {
             let file = job.directory.join("app.yaml");
-            std::fs::write(&file, job.yaml().context("the app has no YAML form")?)?;
+            std::fs::write(&file, yaml)?;
             command = environment.vltava()?;
             command.args(["streams", "--app"]).arg(file);
         } else {

@@ -74,6 +74,20 @@ fn table_skips_oversized_value_and_stops_at_oversized_result() {
     assert!(error.unwrap().to_string().contains("processing.maxRecordBytes"));
 }
 
+#[test]
+fn partial_aggregate_fails_an_oversized_key_and_stops_at_an_oversized_result() {
+    let mut driver =
+        driver(Grouping::Stream, "{name: a, first: value.x}, {name: b, last: value.x}");
+    let mut pipe = |group: &str, x: &str| {
+        let value = format!(r#"{{"g":{group:?},"x":{x:?}}}"#);
+        driver.pipe_bytes("in", None, Some(value.into()), 0).map(|()| driver.take_failures())
+    };
+    let failures = pipe(&"g".repeat(70_000), "x").unwrap();
+    assert!(failures[0].message.contains("the key of a group"), "{}", failures[0].message);
+    let error = pipe("g", &"x".repeat(600_000)).unwrap_err();
+    assert!(error.to_string().contains("processing.maxRecordBytes"), "{error}");
+}
+
 /// Existing state must stay readable, including the fingerprint of its fields.
 #[test]
 fn stored_format_is_stable() {
