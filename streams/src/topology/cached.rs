@@ -168,14 +168,14 @@ pipelines: [{{name: p, from: in, steps: [{{name: g, groupByKey: {{}}}}, {steps}]
         let table = "{name: c, count: {}}, {name: r, groupBy: {key: value}}";
         let stream =
             "{name: c, count: {}}, {name: e, toStream: {}}, {name: r, groupBy: {key: value}}";
-        let summary = "{name: s, summarize: {fields: [{name: n, count: '*'}]}}";
-        let median = "{name: s, summarize: {fields: [{name: n, median: value}]}}";
-        let again = "{name: t, groupBy: {key: value.n}}, \
-            {name: u, summarize: {fields: [{name: n, count: '*'}]}}";
+        let summary = "{name: s, summarize: {fields: [{name: x, count: '*'}]}}";
+        let median = "{name: s, summarize: {fields: [{name: x, median: value}]}}";
+        let again = "{name: t, groupBy: {key: value.x}}, \
+            {name: u, summarize: {fields: [{name: x, count: '*'}]}}";
         for (steps, expected) in [
             (format!("{table}, {summary}"), &["r"][..]),
-            (format!("{table}, {median}, {{name: f, filter: {{where: value.n > 1}}}}"), &["r"]),
-            (format!("{stream}, {summary}, {{name: m, mapValues: {{value: value.n}}}}"), &["s"]),
+            (format!("{table}, {median}, {{name: f, filter: {{where: value.x > 1}}}}"), &["r"]),
+            (format!("{stream}, {summary}, {{name: m, mapValues: {{value: value.x}}}}"), &["s"]),
             (format!("{stream}, {summary}, {again}"), &["s", "t"]),
             (format!("{stream}, {median}"), &[]),
             (format!("{table}, {{name: d, count: {{}}}}"), &[]),
@@ -183,7 +183,7 @@ pipelines: [{{name: p, from: in, steps: [{{name: g, groupByKey: {{}}}}, {steps}]
             (format!("{stream}, {summary}, {{name: o, toStream: {{}}}}"), &[]),
             (
                 format!(
-                    "{stream}, {summary}, {{name: t, groupBy: {{key: value.n}}}}, {{name: d, count: {{}}}}"
+                    "{stream}, {summary}, {{name: t, groupBy: {{key: value.x}}}}, {{name: d, count: {{}}}}"
                 ),
                 &[],
             ),
