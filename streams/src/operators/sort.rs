@@ -6,11 +6,12 @@ use super::windows::event_time;
 use super::{millis, parts};
 use crate::compiler::{Flow, Operator, StepCompiler};
 use crate::processor::{HeldRecord, Late, Supplier};
-use crate::record::Record;
+use crate::record::{Origin, Record};
 use crate::topology::{GraphBuilder, NodeId};
 use crate::{Context, Datum, Format, KStream, ProcessError, Processor, Serde, Value, Variable};
 use app_spec::operations::Sort;
-use bytes::BytesMut;
+use bytes::{Buf, BufMut, BytesMut};
+use protocol::Str;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -42,7 +43,10 @@ impl Sorting {
     }
 
     fn release(&self, context: &mut Context<'_>, queued: Queued) {
-        let Some(([key, value], headers)) = parts::read(queued.value) else {
+        let stored = parts::read::<3>(queued.value).and_then(|([key, value, origin], headers)| {
+            Some((key, value, read_origin(origin.as_deref()?)?, headers))
+        });
+        let Some((key, value, origin, headers)) = stored else {
             return context
                 .fail("a held record is unreadable: rename the step if it had another operation");
         };
@@ -53,8 +57,25 @@ impl Sorting {
         };
         let record = read();
         let key = key.unwrap_or_default();
-        context.release(HeldRecord { key, value, timestamp_ms, headers }, record);
+        context.release(
+            HeldRecord { key, value, timestamp_ms, headers, origin: Some(origin) },
+            record,
+        );
     }
+}
+
+fn write_origin(origin: &Origin) -> Vec<u8> {
+    let mut out = Vec::with_capacity(size_of::<i32>() + size_of::<i64>() + origin.topic.len());
+    out.put_i32(origin.partition);
+    out.put_i64(origin.offset);
+    out.put_slice(origin.topic.as_str().as_bytes());
+    out
+}
+
+fn read_origin(mut input: &[u8]) -> Option<Origin> {
+    let partition = input.try_get_i32().ok()?;
+    let offset = input.try_get_i64().ok()?;
+    Some(Origin { topic: Str::copy(std::str::from_utf8(input).ok()?), partition, offset })
 }
 
 struct Sorter {
@@ -80,7 +101,9 @@ impl Sorter {
         let key = self.settings.key.write(&record.key)?;
         let value = self.settings.value.write(&record.value)?;
         let mut payload = BytesMut::new();
-        parts::write(&mut payload, &[key.as_deref(), value.as_deref()], &record.headers);
+        let origin = write_origin(context.origin());
+        let values = [key.as_deref(), value.as_deref(), Some(origin.as_slice())];
+        parts::write(&mut payload, &values, &record.headers);
         let [_, sequence] = self.variables(context);
         let number = context.load(sequence).map_or(0, |last| last + 1);
         context.save(sequence, Some(number));
@@ -204,7 +227,33 @@ tests:
 
 #[cfg(test)]
 mod tests {
-    use crate::operators::testing::{pipe, run_with_restarts, written};
+    use crate::TestDriver;
+    use crate::app::compile_app;
+    use crate::operators::testing::{pipe, run_with_restarts, spec, written};
+
+    #[test]
+    fn released_records_and_their_dead_letters_keep_their_position() {
+        let app = spec(
+            "
+sources: [{name: in, topic: in}]
+pipelines:
+- name: p
+  from: in
+  steps:
+  - {name: s, sort: {grace: 5ms}}
+  - {name: m, mapValues: {value: 'topic + string(offset) + string(int(value))'}}
+  to: {topic: out}",
+        );
+        let mut driver = TestDriver::new(compile_app(&app).unwrap()).unwrap();
+        pipe(&mut driver, &["a=7@3", "b=bad@2", "c=8@1"]);
+        driver.restart().unwrap();
+        pipe(&mut driver, &["d=9@20"]);
+        driver.flush().unwrap();
+        assert_eq!(written(&driver, "out"), ["c=in28@1", "a=in07@3", "d=in39@20"]);
+        let failures = driver.take_failures();
+        let offsets: Vec<_> = failures.iter().map(|failure| failure.input.offset).collect();
+        assert_eq!(offsets, [1]);
+    }
 
     #[test]
     fn equals_stable_sort_of_the_records_within_grace() {

@@ -53,7 +53,7 @@ impl KeyTimers {
                 })
             };
             let record = read();
-            context.release(HeldRecord { key, value, timestamp_ms, headers }, record);
+            context.release(HeldRecord { key, value, timestamp_ms, headers, origin: None }, record);
         }
         Ok(())
     }
@@ -159,7 +159,32 @@ tests:
 
 #[cfg(test)]
 mod tests {
-    use crate::operators::testing::{pipe, run_with_restarts, written};
+    use crate::app::compile_app;
+    use crate::operators::testing::{pipe, run_with_restarts, spec, written};
+    use crate::{TestDriver, Topology};
+
+    /// Compiles a timer of orders, which a record of the topic `payments` cancels.
+    fn unpaid_orders(grace: &str) -> Topology {
+        let app = spec(&format!(
+            r#"
+sources: [{{name: in, topic: in}}, {{name: payments, topic: payments}}]
+pipelines:
+- name: p
+  from: in
+  steps:
+  - {{name: m, merge: {{with: [payments]}}}}
+  - {{name: t, timer: {{after: 10ms, grace: {grace}, cancelWhen: "topic == 'payments'"}}}}
+  to: {{topic: out}}"#
+        ));
+        compile_app(&app).unwrap()
+    }
+
+    #[test]
+    fn condition_reads_the_topic_of_the_record_that_waited_for_grace() {
+        let mut driver = TestDriver::new(unpaid_orders("5ms")).unwrap();
+        pipe(&mut driver, &["a=new@1", "b=new@2", "payments:a=paid@3", "c=new@40"]);
+        assert_eq!(written(&driver, "out"), ["b=new@12"]);
+    }
 
     #[test]
     fn grace_accepts_cancellations_that_are_out_of_order() {

@@ -1,7 +1,7 @@
 //! Non-fatal failures and stop requests reported by processors.
 
 use super::{Context, ProcessError};
-use crate::record::{Headers, Record};
+use crate::record::{Headers, Origin, Record};
 use crate::window::WindowedKeys;
 use crate::{Value, Window};
 use bytes::Bytes;
@@ -46,6 +46,9 @@ pub(crate) struct HeldRecord {
     pub value: Option<Bytes>,
     pub timestamp_ms: i64,
     pub headers: Headers,
+    /// The position that the record was read from. Without it, the following steps and the dead
+    /// letter have the position of the record that triggered the release.
+    pub origin: Option<Origin>,
 }
 
 /// The work that a processor has requested for after its call.

@@ -99,6 +99,32 @@ impl Effects<'_> {
         self.out.push(Output { topic, partition, timestamp_ms, key, value, headers });
     }
 
+    /// Runs `work` with `origin` in place of the current record's.
+    pub(super) fn with_origin<T>(
+        &mut self,
+        origin: &Origin,
+        work: impl FnOnce(&mut Effects<'_>) -> T,
+    ) -> T {
+        let mut effects = Effects {
+            origin,
+            input: self.input,
+            arena: self.arena,
+            cache: self.cache,
+            json: self.json,
+            stores: self.stores,
+            timers: self.timers,
+            out: self.out,
+            lineage: self.lineage,
+            failures: self.failures,
+            dropped: self.dropped,
+            result_budget: self.result_budget,
+        };
+        let result = work(&mut effects);
+        self.lineage = effects.lineage;
+        self.result_budget = effects.result_budget;
+        result
+    }
+
     /// Gives a repartition record the next origin index, if origins are tracked.
     fn headers(&mut self, sink: &TopicFormat, record: &Record) -> Vec<(Str, Option<Bytes>)> {
         if !sink.internal {

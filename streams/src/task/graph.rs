@@ -343,16 +343,11 @@ impl Graph {
         match outcome {
             Ok(()) => {
                 for next in &mut out {
-                    let (earlier, held) = (effects.failures.len(), next.held.take());
-                    self.forward(node_index, next, effects)?;
-                    next.record = None;
-                    if let Some(held) = held {
-                        self.attribute_failures(
-                            node_index,
-                            &held,
-                            effects.failures.iter_mut().skip(earlier),
-                        );
+                    match next.held.take() {
+                        Some(held) => self.forward_held(node_index, next, &held, effects)?,
+                        None => self.forward(node_index, next, effects)?,
                     }
+                    next.record = None;
                 }
             }
             Err(ProcessError::Record(message)) => {
@@ -378,16 +373,25 @@ impl Graph {
         Ok(())
     }
 
-    /// Attributes downstream failures to the buffered record that caused them.
-    fn attribute_failures<'f>(
-        &self,
+    /// Forwards a buffered record with its own origin, and attributes downstream failures to it.
+    fn forward_held(
+        &mut self,
         node_index: usize,
+        next: &mut Forwarded,
         held: &HeldRecord,
-        failures: impl Iterator<Item = &'f mut StepFailure>,
-    ) {
-        for failure in failures {
+        effects: &mut Effects<'_>,
+    ) -> Result<(), StoreError> {
+        let earlier = effects.failures.len();
+        match &held.origin {
+            Some(origin) => {
+                effects.with_origin(origin, |effects| self.forward(node_index, next, effects))?;
+            }
+            None => self.forward(node_index, next, effects)?,
+        }
+        for failure in effects.failures.iter_mut().skip(earlier) {
             failure.held.get_or_insert_with(|| (self.name(node_index), held.clone()));
         }
+        Ok(())
     }
 
     /// Passes the output of a node to its children.

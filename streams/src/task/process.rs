@@ -428,11 +428,14 @@ impl Task {
         out: &mut Vec<Output>,
         dead_letters: &mut Vec<Failure>,
     ) {
-        if let Some((holder, HeldRecord { key, value, timestamp_ms, headers })) = held {
+        if let Some((holder, HeldRecord { key, value, timestamp_ms, headers, origin })) = held {
             message =
                 format!("an earlier record that `{holder}` has held back until now: {message}");
             input =
                 Input { key: Some(key), value, timestamp_ms, headers: headers.to_vec(), ..input };
+            if let Some(Origin { topic, partition, offset }) = origin {
+                input = Input { topic, partition, offset, ..input };
+            }
         }
         if let Some(late) = late {
             return self.handle_late(&step, late, input, out);

@@ -87,8 +87,13 @@ impl Delay {
     fn release(&self, context: &mut Context<'_>, entry: Entry) {
         let Entry { time_ms: timestamp_ms, key, value: stored } = entry;
         let Some(([value], headers)) = parts::read(stored.clone()) else {
-            let held =
-                HeldRecord { key, value: Some(stored), timestamp_ms, headers: Headers::default() };
+            let held = HeldRecord {
+                key,
+                value: Some(stored),
+                timestamp_ms,
+                headers: Headers::default(),
+                origin: None,
+            };
             return context
                 .release(held, Err(ProcessError::Record("it cannot be read".to_owned())));
         };
@@ -97,7 +102,7 @@ impl Delay {
             Ok(Record { key, value, timestamp_ms, headers: headers.clone(), ..Record::default() })
         };
         let event = read();
-        context.release(HeldRecord { key, value, timestamp_ms, headers }, event);
+        context.release(HeldRecord { key, value, timestamp_ms, headers, origin: None }, event);
     }
 }
 

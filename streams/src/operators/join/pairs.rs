@@ -155,7 +155,10 @@ impl Pairs {
                 Ok(pair(side, Record { key, value, old, timestamp_ms, headers }, Value::Null))
             };
             let (event, headers) = (read(), Headers::default());
-            context.release(HeldRecord { key, value: Some(value), timestamp_ms, headers }, event);
+            context.release(
+                HeldRecord { key, value: Some(value), timestamp_ms, headers, origin: None },
+                event,
+            );
         }
         Ok(has_released)
     }

@@ -142,7 +142,10 @@ impl Suppressor {
             if held.value.is_some() || *wait_start == WaitStart::FirstUpdate {
                 let update = read(&self.settings, &key, &held, timestamp_ms);
                 let Held { value, headers, .. } = held;
-                context.release(HeldRecord { key, value, timestamp_ms, headers }, update);
+                context.release(
+                    HeldRecord { key, value, timestamp_ms, headers, origin: None },
+                    update,
+                );
             }
         }
         if let Some((limit, unit)) = usage

@@ -276,6 +276,9 @@ fn release_result(
         })
     };
     let (record, headers) = (read(), Headers::default());
-    context.release(HeldRecord { key, value: Some(value), timestamp_ms, headers }, record);
+    context.release(
+        HeldRecord { key, value: Some(value), timestamp_ms, headers, origin: None },
+        record,
+    );
     Ok(())
 }

@@ -102,7 +102,8 @@ impl Settings {
         let headers = std::mem::take(&mut row.headers);
         let value =
             [&row.current.0, &row.current.1].into_iter().find_map(|cell| cell.get().ok()?.cloned());
-        let held = HeldRecord { key: id, value, timestamp_ms, headers: headers.clone() };
+        let held =
+            HeldRecord { key: id, value, timestamp_ms, headers: headers.clone(), origin: None };
         // A failed result is treated as absent. The error of the previous one was already reported.
         let old = self.join(&key, &previous).unwrap_or_default();
         let value = self.join(&key, &row.current).unwrap_or_else(|error| {
