@@ -27,8 +27,10 @@ enum Kind {
 struct TaskNode {
     node: NodeId,
     name: Str,
-    /// Records that have entered the step since [`Graph::take_step_counts`].
+    /// Records that have entered the step.
     records: u64,
+    /// The part of `records` that [`Graph::take_step_counts`] has returned.
+    reported: u64,
     kind: Kind,
     /// Index into the graph's joins.
     join: Option<usize>,
@@ -120,6 +122,7 @@ impl Graph {
                 node: *id,
                 name: Str::copy(&node.name),
                 records: 0,
+                reported: 0,
                 kind,
                 join: joins.iter().position(|name| Some(*name) == details.join.as_ref()),
                 children: node.children.iter().filter_map(|c| index.get(c).copied()).collect(),
@@ -167,7 +170,23 @@ impl Graph {
     }
 
     pub(super) fn take_step_counts(&mut self) -> impl Iterator<Item = (NodeId, u64)> {
-        self.nodes.iter_mut().map(|node| (node.node, std::mem::take(&mut node.records)))
+        self.nodes.iter_mut().map(|node| {
+            (node.node, node.records - std::mem::replace(&mut node.reported, node.records))
+        })
+    }
+
+    /// Counts the records that have entered a node, or any node of its join: the sides of a join
+    /// share their stream time.
+    pub(super) fn received(&self, node_index: usize) -> u64 {
+        let TaskNode { join, records, .. } = self.nodes[node_index];
+        if join.is_none() {
+            return records;
+        }
+        self.nodes.iter().filter(|node| node.join == join).map(|node| node.records).sum()
+    }
+
+    pub(super) fn children(&self, node_index: usize) -> &[usize] {
+        &self.nodes[node_index].children
     }
 
     pub(super) fn has_one_source(&self) -> bool {

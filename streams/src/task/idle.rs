@@ -1,19 +1,42 @@
-//! Advances stream time with the wall clock while a step receives no newer records.
+//! Advances stream time with the wall clock while a step receives no records.
 //!
 //! Each step has its own clock, because a filter can starve one step of a busy task, and a step
-//! that holds records back must stay ahead of the next.
+//! that holds records back must stay ahead of the next. Every record restarts the timeout, even a
+//! late one, and a clock never passes the wall clock minus the timeout. Otherwise a step that is
+//! ahead of its producers would stay ahead, and all their records would be late.
 
+use std::collections::BTreeSet;
+
+use super::effects::Effects;
+use super::graph::Graph;
 use super::process::{NO_INPUT, Trigger, fire_timers};
 use super::{Failure, Task};
 use crate::processor::Clock;
 use crate::raw_record::{Input, Output};
 use crate::store::StoreError;
 
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+struct Progress {
+    stream_time_ms: i64,
+    /// The number of records that the step has received.
+    received: u64,
+}
+
 #[derive(Clone, Copy, Debug, Default)]
 struct IdleClock {
-    stream_time_ms: Option<i64>,
+    last: Option<Progress>,
     /// The part of the timeout that has yet to pass.
     remaining_ms: i64,
+}
+
+#[derive(Clone, Copy, Debug)]
+enum Tick {
+    /// The timeout has not passed.
+    Waiting,
+    /// Stream time stands still, because the step receives only older records or is ahead of the
+    /// wall clock. The following steps must wait, or the records that it holds would be late.
+    Stalled,
+    AdvanceTo(i64),
 }
 
 #[derive(Debug)]
@@ -28,17 +51,69 @@ impl IdleSteps {
         IdleSteps { timeout_ms, clocks: vec![IdleClock::default(); nodes] }
     }
 
-    /// Returns the time to which a node that is at `stream_time_ms` advances, if it is idle.
-    fn advance(&mut self, node_index: usize, stream_time_ms: i64, elapsed_ms: i64) -> Option<i64> {
+    fn tick(
+        &mut self,
+        node_index: usize,
+        now: Progress,
+        elapsed_ms: i64,
+        wall_clock_ms: i64,
+    ) -> Tick {
         let clock = &mut self.clocks[node_index];
-        if clock.stream_time_ms.replace(stream_time_ms) != Some(stream_time_ms) {
+        let last = clock.last.replace(now);
+        if last != Some(now) {
             clock.remaining_ms = self.timeout_ms;
-            return None;
+            let is_stalled = last.is_some_and(|last| last.stream_time_ms == now.stream_time_ms);
+            return if is_stalled { Tick::Stalled } else { Tick::Waiting };
         }
         let waited_ms = elapsed_ms.min(clock.remaining_ms);
         clock.remaining_ms -= waited_ms;
-        clock.stream_time_ms = Some(stream_time_ms.saturating_add(elapsed_ms - waited_ms));
-        clock.stream_time_ms.filter(|time_ms| *time_ms > stream_time_ms)
+        if waited_ms == elapsed_ms {
+            return Tick::Waiting;
+        }
+        let limit_ms = wall_clock_ms.saturating_sub(self.timeout_ms);
+        let stream_time_ms =
+            now.stream_time_ms.saturating_add(elapsed_ms - waited_ms).min(limit_ms);
+        if stream_time_ms <= now.stream_time_ms {
+            return Tick::Stalled;
+        }
+        clock.last = Some(Progress { stream_time_ms, ..now });
+        Tick::AdvanceTo(stream_time_ms)
+    }
+
+    fn advance(
+        &mut self,
+        elapsed_ms: i64,
+        graph: &mut Graph,
+        effects: &mut Effects<'_>,
+    ) -> Result<(), StoreError> {
+        // Parents have lower indexes than their children.
+        let mut stalled = BTreeSet::<usize>::new();
+        for node_index in 0..self.clocks.len() {
+            let mut time_ms = None;
+            graph.call(node_index, effects, |processor, context| {
+                time_ms = processor.observed_time_ms(context);
+                Ok(())
+            })?;
+            let received = graph.received(node_index);
+            let now = time_ms.map(|stream_time_ms| Progress { stream_time_ms, received });
+            let tick = match now {
+                _ if stalled.contains(&node_index) => {
+                    self.clocks[node_index] =
+                        IdleClock { last: now, remaining_ms: self.timeout_ms };
+                    Tick::Stalled
+                }
+                Some(now) => self.tick(node_index, now, elapsed_ms, effects.timers.wall_clock_ms),
+                None => Tick::Waiting,
+            };
+            match tick {
+                Tick::Waiting => {}
+                Tick::Stalled => stalled.extend(graph.children(node_index).iter().copied()),
+                Tick::AdvanceTo(time_ms) => {
+                    graph.advance_watermark(node_index, time_ms, effects)?
+                }
+            }
+        }
+        Ok(())
     }
 }
 
@@ -58,18 +133,7 @@ impl Task {
         let input = Input { partition: self.id.partition, ..Input::none() };
         let trigger = Trigger { input: Some(&input), ..NO_INPUT };
         let outcome = self.run(trigger, out, failures, |graph, effects| {
-            for node_index in 0..idle.clocks.len() {
-                let mut time_ms = None;
-                graph.call(node_index, effects, |processor, context| {
-                    time_ms = processor.observed_time_ms(context);
-                    Ok(())
-                })?;
-                if let Some(time_ms) =
-                    time_ms.and_then(|ms| idle.advance(node_index, ms, elapsed_ms))
-                {
-                    graph.advance_watermark(node_index, time_ms, effects)?;
-                }
-            }
+            idle.advance(elapsed_ms, graph, effects)?;
             task_time_ms.map_or(Ok(()), |ms| fire_timers(graph, Clock::StreamTime, ms, effects))
         });
         self.event_time.idle = Some(idle);
@@ -113,6 +177,7 @@ pipelines: [{{name: p, from: in, steps: [{steps}], to: {{topic: out}}}}]"
         ] {
             for (processing, results) in [("idleTimeoutMs: 300", 1), ("", 0)] {
                 let mut driver = driver(processing, steps);
+                driver.advance_wall_clock(5_000).unwrap();
                 pipe(&mut driver, &["k=a@5000"]);
                 driver.restart().unwrap();
                 (0..12).for_each(|_| driver.advance_wall_clock(100).unwrap());
@@ -136,5 +201,48 @@ pipelines: [{{name: p, from: in, steps: [{steps}], to: {{topic: out}}}}]"
         driver.restart().unwrap();
         pipe(&mut driver, &["k=d@4"]);
         assert_eq!((driver.written("out").len(), driver.take_late_records()), (1, 1));
+    }
+
+    #[test]
+    fn late_records_restart_the_timeout() {
+        for (steps, late) in [
+            (count("tumbling: 1s, emit: onWindowClose").as_str(), "k=b@1"),
+            ("{name: j, leftJoin: {with: other, within: 1s, value: left}}", "other:x=b@1"),
+        ] {
+            let mut driver = driver("idleTimeoutMs: 300", steps);
+            driver.advance_wall_clock(100_000).unwrap();
+            pipe(&mut driver, &["k=a@5000"]);
+            for _ in 0..10 {
+                pipe(&mut driver, &[late]);
+                driver.advance_wall_clock(300).unwrap();
+            }
+            assert!(driver.written("out").is_empty(), "{steps}");
+            driver.advance_wall_clock(1_001).unwrap();
+            assert_eq!(driver.written("out").len(), 1, "{steps}");
+        }
+    }
+
+    #[test]
+    fn idle_time_stays_behind_the_wall_clock() {
+        let mut driver =
+            driver("idleTimeoutMs: 300", &count("tumbling: 10ms, emit: onWindowClose"));
+        pipe(&mut driver, &["k=future@1000"]);
+        driver.advance_wall_clock(1_309).unwrap();
+        assert!(driver.written("out").is_empty());
+        driver.advance_wall_clock(691).unwrap();
+        pipe(&mut driver, &["k=present@1700"]);
+        assert_eq!((driver.written("out").len(), driver.take_late_records()), (1, 0));
+    }
+
+    #[test]
+    fn step_does_not_overtake_one_that_waits_for_the_wall_clock() {
+        let windows = count("tumbling: 10ms, emit: onWindowClose");
+        let steps = format!("{{name: s, sort: {{grace: 1s}}}}, {windows}");
+        let mut driver = driver("idleTimeoutMs: 300", &steps);
+        pipe(&mut driver, &["k=future@2000"]);
+        (0..33).for_each(|_| driver.advance_wall_clock(100).unwrap());
+        assert!(driver.written("out").is_empty());
+        driver.advance_wall_clock(100).unwrap();
+        assert_eq!((driver.written("out").len(), driver.take_late_records()), (1, 0));
     }
 }

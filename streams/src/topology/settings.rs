@@ -173,8 +173,9 @@ impl Topology {
         self.settings.max_task_idle_ms
     }
 
-    /// Advances a step's stream time with the wall clock once it has stood still for `timeout_ms`
-    /// with no input pending. Windows then close without further records. Off by default.
+    /// Advances a step's stream time with the wall clock once it has received no records for
+    /// `timeout_ms` and no input is pending, but never past the wall clock minus `timeout_ms`.
+    /// Windows then close without further records. Off by default.
     #[must_use]
     pub fn with_idle_timeout_ms(mut self, timeout_ms: i64) -> Topology {
         self.settings.idle_timeout_ms = Some(timeout_ms.max(0));
