@@ -127,4 +127,20 @@ pipelines: [{{name: p, from: in, steps: [{steps}], to: {{topic: out}}}}]"
             assert_eq!(check(&with(old), &with(new)).is_ok(), old == new, "{old} to {new}");
         }
     }
+
+    #[test]
+    fn timer_may_add_or_shorten_its_grace_but_not_remove_it() {
+        let timer = |name: &str, grace: &str| {
+            app("string", &format!("{{name: {name}, timer: {{after: 1m{grace}}}}}"))
+        };
+        let running = timer("t", ", grace: 5s");
+        assert!(check(&timer("t", ""), &running).is_ok());
+        assert!(check(&running, &timer("renamed", "")).is_ok());
+        assert_eq!(check(&running, &timer("t", ", grace: 0s")), Ok(Vec::new()));
+        let errors = check(&running, &timer("t", "")).unwrap_err();
+        assert!(
+            matches!(&errors[..], [only] if only.to_string().contains("`grace: 0s`")),
+            "{errors:?}"
+        );
+    }
 }

@@ -40,6 +40,7 @@ impl Manifest {
             let is_unreadable = layout_change.is_some();
             let reason = layout_change
                 .or_else(|| logic_change(old?.logic.as_ref()?, new.logic.as_ref()?))
+                .or_else(|| self.dropped_grace(edited, old?))
                 .or_else(|| self.missed_changes(edited, new))?;
             let mut followed = edited.entries.iter().flat_map(Entry::upstream);
             let is_independent =
@@ -47,6 +48,17 @@ impl Manifest {
             let name = new.name.clone();
             Some(Conflict { kind: new.kind, name, reason, is_unreadable, is_independent })
         })
+    }
+
+    /// A timer that keeps its store must also keep the queue of its grace period.
+    fn dropped_grace(&self, edited: &Manifest, kept: &Entry) -> Option<String> {
+        let mut dropped = self.entries.iter().filter(|entry| edited.find(entry).is_none());
+        let is_queue = |logic: &StoreLogic| logic.grace_of.as_ref() == Some(&kept.name);
+        let reason =
+            "the records that wait for its `grace` would be lost, so set `grace: 0s` instead";
+        (kept.kind == StateKind::Store
+            && dropped.any(|entry| entry.logic.as_ref().is_some_and(is_queue)))
+        .then(|| reason.to_owned())
     }
 
     /// A subtracting store must have the same history as all state upstream of it.

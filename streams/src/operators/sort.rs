@@ -148,10 +148,12 @@ impl Processor for Sorter {
         context.report_late(self.settings.late);
         if self.settings.late.is_routed() {
             context.drop_record();
-        } else {
-            context.forward(record);
+            return Ok(());
         }
-        Ok(())
+        // After an edit has shortened the grace period, earlier records can still be held.
+        self.release_until(context, time_ms)?;
+        context.forward(record);
+        self.resume(context)
     }
 
     fn on_watermark(

@@ -187,6 +187,15 @@ pipelines:
     }
 
     #[test]
+    fn shortened_grace_applies_held_records_before_a_late_cancellation() {
+        let mut driver = TestDriver::new(unpaid_orders("5ms")).unwrap();
+        pipe(&mut driver, &["a=new@10", "b=new@12"]);
+        driver.restart_with(unpaid_orders("0s")).unwrap();
+        pipe(&mut driver, &["payments:a=paid@11", "c=new@40"]);
+        assert_eq!(written(&driver, "out"), ["b=new@22"]);
+    }
+
+    #[test]
     fn grace_accepts_cancellations_that_are_out_of_order() {
         let timer = "timer: {after: 10ms, grace: 5ms, cancelWhen: value == 'paid'}";
         let input =

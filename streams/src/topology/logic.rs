@@ -21,6 +21,9 @@ pub(crate) struct StoreLogic {
     pub upstream: Option<Derivation>,
     /// Whether the step subtracts old rows, so that it must have seen every upstream change.
     pub subtracts: bool,
+    /// Set for the queue of a timer's `grace`: the store that is incomplete without its records.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub grace_of: Option<String>,
 }
 
 /// The steps that compute a table, starting at the stores that are filled from topics or streams.

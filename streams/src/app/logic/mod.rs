@@ -72,10 +72,13 @@ impl LogicTracker {
             // Time empties a buffer, whether or not its rows are retracted.
             let is_buffer = store.is_time_queue || matches!(step.operation, Operation::Suppress(_));
             let follows_table = !is_buffer && (reads_table || graph.is_table_store(&store.name));
+            let is_grace = matches!(step.operation, Operation::Timer(_))
+                && store.name.strip_prefix(&*step.name) == Some("-grace-by-time");
             let mut logic = StoreLogic {
                 fields: fields.clone(),
                 upstream: upstream.clone().filter(|_| follows_table),
                 subtracts: follows_table && reads_table && !definition.maps_rows(),
+                grace_of: is_grace.then(|| step.name.to_string()),
             };
             // A queue holds serialized records, whose formats its layout does not show.
             if store.is_time_queue {
