@@ -69,6 +69,12 @@ fn times_of_different_units_are_combined() {
 }
 
 #[test]
+fn int_plus_time_keeps_the_logical_type() {
+    let condition = "1 + value == '1970-01-03' && (1 + value).toMillis() == 172800000";
+    assert_passes(&app(condition, "{'@date': 1}", "true"));
+}
+
+#[test]
 fn decimals_are_combined_with_the_text_of_older_state() {
     let expression =
         "[max('10.00', value), ['10.00', value, '9.00'].sort(), ['9.50', value].distinct()]";

@@ -114,6 +114,8 @@ pub(super) fn arithmetic(operator: Arithmetic, a: &Value, b: &Value) -> Result<V
 
 /// Adds or subtracts in the finer unit. An int has the unit of the time that it is added to.
 fn time_sum(operator: Arithmetic, a: &Value, b: &Value) -> Option<Temporal> {
+    let is_reversed = operator == Arithmetic::Add && matches!(a, Value::Int(_));
+    let (a, b) = if is_reversed { (b, a) } else { (a, b) };
     let a = Temporal::of(a)?;
     let b = match b {
         Value::Int(count) => {
