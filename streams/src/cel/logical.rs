@@ -127,9 +127,14 @@ fn time_sum(operator: Arithmetic, a: &Value, b: &Value) -> Option<Temporal> {
     // Whole units, so that the raw form of the result is the sum of the raw forms.
     let [x, y] = [a, b].map(|time| time.nanos - time.nanos.rem_euclid(unit.nanos()));
     let (kind, nanos) = match (operator, a.kind, b.kind) {
-        (Arithmetic::Add, kind, Duration) | (Arithmetic::Add, Duration, kind) => (kind, x + y),
-        (Arithmetic::Subtract, kind, Duration) => (kind, x - y),
-        (Arithmetic::Subtract, Instant, Instant) => (Duration, x - y),
+        // A timestamp keeps its fraction of a unit, which cannot change the raw form.
+        (Arithmetic::Add, Instant, Duration) => (Instant, a.nanos + y),
+        (Arithmetic::Add, Duration, Instant) => (Instant, x + b.nanos),
+        (Arithmetic::Subtract, Instant, Duration) => (Instant, a.nanos - y),
+        (Arithmetic::Add, Duration, Duration) => (Duration, x + y),
+        (Arithmetic::Subtract, Duration, Duration) | (Arithmetic::Subtract, Instant, Instant) => {
+            (Duration, x - y)
+        }
         _ => return None,
     };
     Some(Temporal { kind, unit, nanos })
@@ -169,4 +174,22 @@ pub(super) fn retry_call(
     let converted: Vec<_> = args.iter().map(|arg| convert(arg)).collect();
     let args: Vec<&Value> = converted.iter().map(Cow::as_ref).collect();
     run(&args, pattern).or_else(|next| retry_call(run, &args, pattern, next)).or(Err(error))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn protobuf_timestamp_keeps_nanoseconds_unless_the_raw_result_would_change() {
+        let ty = LogicalType::from_name("google.protobuf.Timestamp").unwrap();
+        let at = |nanos: i128| ty.time(nanos).unwrap();
+        let one = Value::Int(1);
+        let later = arithmetic(Arithmetic::Add, &at(900_000), &one).unwrap();
+        assert_eq!(ty.nanos(&later), Some(1_900_000));
+        let earlier = arithmetic(Arithmetic::Subtract, &at(900_000), &one).unwrap();
+        assert_eq!(ty.nanos(&earlier), Some(-100_000));
+        let difference = arithmetic(Arithmetic::Subtract, &at(1_100_000), &at(900_000)).unwrap();
+        assert_eq!(*difference.raw(), one);
+    }
 }
