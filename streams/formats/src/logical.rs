@@ -86,6 +86,7 @@ pub(crate) fn for_schema<'a>(value: &'a Value, schema: &Schema) -> Cow<'a, Value
         (Some(LogicalType::DECIMAL), _) if schema.type_() == Type::Bytes => {
             return Cow::Borrowed(value);
         }
+        (Some(ty), _) if schema.type_() == Type::Bytes => ty.encode_decimal(value),
         (Some(LogicalType::UNSIGNED), Value::String(digits))
             if digits.kind() == TextKind::Number =>
         {

@@ -18,7 +18,7 @@ pub(crate) use envelope::{select_schema, with_payload_types};
 pub(crate) use temporal::{Temporal, TimeKind, TimeUnit};
 
 use super::decimal::SUFFIX;
-use super::{NumberText, Value, integer};
+use super::{Decimal, NumberText, Value, integer};
 use TimeKind::{Duration, Instant};
 use TimeUnit::{Days, Micros, Millis, Nanos};
 use protocol::{Str, TextKind};
@@ -151,6 +151,20 @@ impl LogicalType {
             Value::Int(count) => Some(i128::from(*count) * unit.nanos()),
             _ => Temporal::of(value).filter(|time| time.kind == kind).map(|time| time.nanos),
         }
+    }
+
+    /// Converts a number, or its text, to the raw form of Avro's `big-decimal`. Returns `None` for
+    /// other types and values, and for text that is already in that form.
+    pub fn encode_decimal(self, number: &Value) -> Option<Value> {
+        if self.tag != Tag::BigDecimal {
+            return None;
+        }
+        let decimal = match number.as_text() {
+            Some(text) if binary::read_big_decimal(text).is_some() => return None,
+            Some(text) => Decimal::parse(text)?,
+            None => Decimal::of(number)?,
+        };
+        binary::write_big_decimal(&decimal.to_string()).map(Value::from)
     }
 
     /// Returns whether the type is a timestamp or a date.

@@ -5,7 +5,7 @@ mod cases;
 use bytes::Bytes;
 use serde_json::json;
 use streams::app::{SchemaFormats, SchemaUse, compile_app_with};
-use streams::{Format, Purpose, Serde, TestDriver};
+use streams::{Format, LogicalType, Map, Purpose, Serde, TestDriver, Value};
 use streams_formats::{AppFormats, Language};
 use tokio::runtime::Handle;
 
@@ -129,4 +129,27 @@ async fn times_keep_their_meaning() {
 #[tokio::test(flavor = "multi_thread")]
 async fn numbers_and_unions_keep_their_meaning() {
     check(cases::numbers_and_unions()).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn any_number_is_written_as_big_decimal() {
+    let platform = Platform::start(&[]).await;
+    let field = json!({"name": "a", "type": {"type": "bytes", "logicalType": "big-decimal"}});
+    let schema = json!({"type": "record", "name": "R", "fields": [field]}).to_string();
+    let writer = platform.writer(Language::Avro, "s", &schema).await;
+    // The length of the field, the length of the unscaled value, that value, and the scale.
+    let price: &[u8] = &[8, 4, 0x03, 0xb6, 4];
+    for (number, expected) in [
+        (LogicalType::DECIMAL.apply(&Value::text("9.50")).unwrap(), price),
+        (LogicalType::base64_decimal(2).apply(&Value::text("A7Y=")).unwrap(), price),
+        (Value::text("9.50"), price),
+        (Value::text("BAO2BA=="), price),
+        (Value::Double(9.5), &[6, 2, 95, 2][..]),
+        (Value::Int(100), &[6, 2, 100, 0][..]),
+    ] {
+        let mut record = Map::new();
+        record.insert(protocol::Str::from_static("a"), number);
+        let written = writer.write(&Value::Map(record.into())).unwrap().unwrap();
+        assert_eq!(&written[5..], expected);
+    }
 }
