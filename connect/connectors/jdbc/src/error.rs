@@ -41,6 +41,18 @@ impl DbError {
         }
     }
 
+    /// Replaces a message that can quote a parameter of a lookup with the server's error `code`.
+    pub(crate) fn redacted(self, code: Option<String>) -> DbError {
+        if matches!(self, DbError::Row(_) | DbError::Value { .. }) {
+            return self;
+        }
+        let cause = match code {
+            Some(code) => format!("failed with {code}"),
+            None => "failed or lost its connection".to_owned(),
+        };
+        DbError::Retriable(format!("the query {cause}: see the database's log"))
+    }
+
     /// Prefixes the message with the attempted action.
     pub(crate) fn context(mut self, what: impl std::fmt::Display) -> DbError {
         *self.message() = format!("failed to {what}: {self}");

@@ -136,6 +136,10 @@ pub(crate) trait Session: Send {
 
     fn query<'a>(&'a mut self, sql: &'a str, parameters: &'a [Cell]) -> DbFuture<'a, Rows<'a>>;
 
+    /// Like [`Session::query`], for parameters that come from a record. An error that they can cause
+    /// is not retriable, and no retriable error quotes them.
+    fn lookup<'a>(&'a mut self, sql: &'a str, parameters: &'a [Cell]) -> DbFuture<'a, Rows<'a>>;
+
     /// The columns that a table or a query in parentheses has now. Those of a query are all
     /// nullable: it may have an outer join.
     fn columns<'a>(&'a mut self, from: &'a str, is_table: bool) -> DbFuture<'a, Vec<Column>>;

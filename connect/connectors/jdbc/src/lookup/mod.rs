@@ -107,13 +107,11 @@ impl Query {
             Err(DbError::Row(message) | DbError::Value { message, .. }) => {
                 Err(QueryError::Rejected(message))
             }
-            // The server's message can quote a parameter. The next attempt reconnects, which
-            // reports any cause that is independent of the parameters.
-            Err(_) => {
+            // The error has only the server's code. The next attempt reconnects, which reports any
+            // cause that is independent of the parameters.
+            Err(error) => {
                 self.idle.lock().clear();
-                let message =
-                    "the query failed, timed out or lost its connection: see the database's log";
-                return Err(QueryError::Retriable(message.to_owned()));
+                return Err(QueryError::Retriable(error.to_string()));
             }
         };
         self.idle.lock().push(connection);
@@ -158,7 +156,7 @@ impl Connection {
         cells: &[Cell],
         max_bytes: usize,
     ) -> Result<Option<Vec<Row>>, DbError> {
-        let mut stream = self.session.query(&self.sql, cells).await?;
+        let mut stream = self.session.lookup(&self.sql, cells).await?;
         let (mut rows, mut bytes) = (Vec::new(), 0);
         while let Some(cells) = stream.try_next().await? {
             bytes += size_of::<Row>() + cells.iter().map(Cell::size).sum::<usize>();

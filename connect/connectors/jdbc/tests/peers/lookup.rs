@@ -6,7 +6,12 @@ use connect_jdbc::lookup::{Query, QueryError, SqlValue};
 
 use crate::database::Database;
 
-on_both!(binds_values_and_reads_typed_rows, recovers_from_missing_table_and_lost_connection);
+on_both!(
+    binds_values_and_reads_typed_rows,
+    recovers_from_missing_table_and_lost_connection,
+    rejects_value_for_which_a_subquery_has_several_rows,
+    retriable_error_has_the_error_code
+);
 
 const MAX_BYTES: usize = 1_000;
 
@@ -53,6 +58,44 @@ async fn recovers_from_missing_table_and_lost_connection(db: Database) {
         assert!(matches!(error, QueryError::Retriable(_)), "{error}");
         assert_eq!(run().await, Ok(Vec::new()));
     }
+}
+
+/// Returns the `id` of each row. Asserts that an error rejects the value without quoting it.
+async fn ids(query: &Query, value: SqlValue) -> Option<Vec<SqlValue>> {
+    match query.rows(&[value], MAX_BYTES).await {
+        Ok(rows) => Some(rows.into_iter().flatten().map(|(_, id)| id).collect()),
+        Err(QueryError::Rejected(cause)) if !cause.contains("private") => None,
+        Err(error) => panic!("{error:?}"),
+    }
+}
+
+async fn rejects_value_for_which_a_subquery_has_several_rows(db: Database) {
+    db.run("CREATE TABLE t (id INT); INSERT INTO t VALUES (7), (8)").await;
+    let query = query(&db, "SELECT (SELECT id FROM t WHERE id >= :id) AS id");
+    assert_eq!(ids(&query, SqlValue::Int(7)).await, None);
+    assert_eq!(ids(&query, SqlValue::Int(8)).await, Some(vec![SqlValue::Int(8)]));
+}
+
+async fn retriable_error_has_the_error_code(db: Database) {
+    db.run("CREATE TABLE t (id INT)").await;
+    let query = query(&db, "SELECT id FROM t WHERE id = :id");
+    assert_eq!(ids(&query, SqlValue::Int(7)).await, Some(Vec::new()));
+    db.run("DROP TABLE t").await;
+    let code = db.either("42P01", "1146");
+    let failed = query.rows(&[SqlValue::Int(7)], MAX_BYTES).await;
+    assert!(
+        matches!(&failed, Err(QueryError::Retriable(cause)) if cause.contains(code)),
+        "{failed:?}"
+    );
+}
+
+#[tokio::test]
+async fn mysql_rejects_text_outside_the_character_set_of_the_column() {
+    let db = Database::mysql().await;
+    db.run("CREATE TABLE t (id VARCHAR(9) CHARACTER SET latin1); INSERT INTO t VALUES ('a')").await;
+    let query = query(&db, "SELECT id FROM t WHERE id = :id");
+    assert_eq!(ids(&query, text("日本")).await, None);
+    assert_eq!(ids(&query, text("a")).await, Some(vec![text("a")]));
 }
 
 #[tokio::test]

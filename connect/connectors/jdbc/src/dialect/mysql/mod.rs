@@ -1,6 +1,7 @@
 //! MySQL and MariaDB.
 
 mod activity;
+mod lookup;
 mod session;
 mod wire;
 

@@ -6,7 +6,7 @@ use futures_util::future::BoxFuture;
 use mysql_async::prelude::Queryable;
 use mysql_async::{Error, OptsBuilder, Row};
 
-use super::{activity, wire};
+use super::{activity, lookup, wire};
 use crate::cell::{Cell, Column};
 use crate::dialect::{
     AccessMode, Activity, CursorKind, DbFuture, KEEPALIVE, MAX_STATEMENTS, Rows, Session, Statement,
@@ -76,6 +76,19 @@ impl Session for Connection {
                 .await
                 .map_err(to_db_error)?;
             Ok(rows.map(|row| row.map(wire::cells).map_err(to_db_error)).boxed())
+        })
+    }
+
+    fn lookup<'a>(&'a mut self, sql: &'a str, parameters: &'a [Cell]) -> DbFuture<'a, Rows<'a>> {
+        Box::pin(async move {
+            let parameters = wire::parameters(parameters.iter())?;
+            let rows = self
+                .conn()
+                .map_err(lookup::to_error)?
+                .exec_stream::<Row, _, _>(sql, parameters)
+                .await
+                .map_err(lookup::to_error)?;
+            Ok(rows.map(|row| row.map(wire::cells).map_err(lookup::to_error)).boxed())
         })
     }
 

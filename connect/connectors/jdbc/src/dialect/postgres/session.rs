@@ -66,6 +66,25 @@ pub(super) async fn connect(
     Ok(Box::new(Connection { client, named_statements: url.named_statements, socket }))
 }
 
+impl Connection {
+    fn stream<'a>(
+        &'a mut self,
+        sql: &'a str,
+        parameters: &'a [Cell],
+        classify: fn(tokio_postgres::Error) -> DbError,
+    ) -> DbFuture<'a, Rows<'a>> {
+        Box::pin(async move {
+            let rows = if self.named_statements {
+                self.client.query_raw(sql, parameters).await
+            } else {
+                unnamed::query(&self.client, sql, parameters).await
+            };
+            let rows = rows.map_err(classify)?;
+            Ok(rows.map(move |row| row.and_then(|row| wire::cells(&row)).map_err(classify)).boxed())
+        })
+    }
+}
+
 impl Session for Connection {
     fn run<'a>(&'a mut self, sql: &'a str) -> DbFuture<'a, ()> {
         Box::pin(async move { self.client.batch_execute(sql).await.map_err(to_db_error) })
@@ -80,15 +99,11 @@ impl Session for Connection {
     }
 
     fn query<'a>(&'a mut self, sql: &'a str, parameters: &'a [Cell]) -> DbFuture<'a, Rows<'a>> {
-        Box::pin(async move {
-            let rows = if self.named_statements {
-                self.client.query_raw(sql, parameters).await
-            } else {
-                unnamed::query(&self.client, sql, parameters).await
-            };
-            let rows = rows.map_err(to_db_error)?;
-            Ok(rows.map(|row| row.and_then(|row| wire::cells(&row)).map_err(to_db_error)).boxed())
-        })
+        self.stream(sql, parameters, to_db_error)
+    }
+
+    fn lookup<'a>(&'a mut self, sql: &'a str, parameters: &'a [Cell]) -> DbFuture<'a, Rows<'a>> {
+        self.stream(sql, parameters, to_lookup_error)
     }
 
     fn columns<'a>(&'a mut self, from: &'a str, is_table: bool) -> DbFuture<'a, Vec<Column>> {
@@ -125,6 +140,11 @@ impl Session for Connection {
         drop(client);
         Box::pin(async move { drop(socket.await) })
     }
+}
+
+fn to_lookup_error(error: tokio_postgres::Error) -> DbError {
+    let code = error.code().map(|state| format!("SQLSTATE {}", state.code()));
+    to_db_error(error).redacted(code)
 }
 
 /// Leaves out the error's detail, which quotes the whole row.
