@@ -117,6 +117,11 @@ pub(crate) trait Dialect: Send + Sync + std::fmt::Debug {
     /// Returns a statement that limits the duration of the session's queries.
     fn set_query_timeout(&self, timeout: Duration) -> String;
 
+    /// Returns the statement that prepares a session for lookups, if the database needs one.
+    fn lookup_setup(&self) -> Option<&'static str> {
+        None
+    }
+
     /// A query for the time: an instant, or the server's wall clock.
     fn current_time_query(&self) -> &'static str;
 
@@ -139,6 +144,12 @@ pub(crate) trait Session: Send {
     /// Like [`Session::query`], for parameters that come from a record. An error that they can cause
     /// is not retriable, and no retriable error quotes them.
     fn lookup<'a>(&'a mut self, sql: &'a str, parameters: &'a [Cell]) -> DbFuture<'a, Rows<'a>>;
+
+    /// Fails if the last [`Session::lookup`] changed a value to compare it, so that its rows can be
+    /// wrong. Call it after reading all of them.
+    fn check_conversions(&mut self) -> DbFuture<'_, ()> {
+        Box::pin(async { Ok(()) })
+    }
 
     /// The columns that a table or a query in parentheses has now. Those of a query are all
     /// nullable: it may have an outer join.

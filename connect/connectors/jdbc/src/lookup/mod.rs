@@ -137,6 +137,9 @@ impl Query {
         if *named_statements {
             session.run(&dialect.set_query_timeout(self.timeout)).await?;
         }
+        if let Some(setup) = dialect.lookup_setup() {
+            session.run(setup).await?;
+        }
         let failed = |error: DbError| error.context("prepare the query");
         let with_nulls = self.template.subquery(|sql, _| sql.push_str("NULL"));
         let columns = session.columns(&with_nulls, false).await.map_err(failed)?;
@@ -169,6 +172,8 @@ impl Connection {
             }
             rows.push(row);
         }
+        drop(stream);
+        self.session.check_conversions().await?;
         Ok(Some(rows))
     }
 }

@@ -32,8 +32,11 @@ impl Database {
     }
 
     pub(crate) async fn mysql() -> Database {
-        Database::create(Database { server: &MYSQL, name: "mysql".to_owned(), is_postgres: false })
-            .await
+        Database::mysql_on(&MYSQL).await
+    }
+
+    pub(crate) async fn mysql_on(server: &'static Server) -> Database {
+        Database::create(Database { server, name: "mysql".to_owned(), is_postgres: false }).await
     }
 
     async fn create(system: Database) -> Database {

@@ -5,12 +5,15 @@ use std::time::Duration;
 use connect_jdbc::lookup::{Query, QueryError, SqlValue};
 
 use crate::database::Database;
+use crate::server::MYSQL_EAST_OF_UTC;
 
 on_both!(
     binds_values_and_reads_typed_rows,
     recovers_from_missing_table_and_lost_connection,
     rejects_value_for_which_a_subquery_has_several_rows,
-    retriable_error_has_the_error_code
+    retriable_error_has_the_error_code,
+    binds_typed_parameters,
+    never_matches_a_value_of_another_type
 );
 
 const MAX_BYTES: usize = 1_000;
@@ -49,10 +52,6 @@ async fn recovers_from_missing_table_and_lost_connection(db: Database) {
     assert!(matches!(run().await, Err(QueryError::Retriable(cause)) if cause.contains("later")));
     db.run("CREATE TABLE later (id INT)").await;
     assert_eq!(run().await, Ok(Vec::new()));
-    if db.is_postgres {
-        let rejected = query.rows(&[text("private")], MAX_BYTES).await;
-        assert!(matches!(rejected, Err(QueryError::Rejected(cause)) if !cause.contains("private")));
-    }
     db.end_sessions().await;
     if let Err(error) = run().await {
         assert!(matches!(error, QueryError::Retriable(_)), "{error}");
@@ -74,6 +73,46 @@ async fn rejects_value_for_which_a_subquery_has_several_rows(db: Database) {
     let query = query(&db, "SELECT (SELECT id FROM t WHERE id >= :id) AS id");
     assert_eq!(ids(&query, SqlValue::Int(7)).await, None);
     assert_eq!(ids(&query, SqlValue::Int(8)).await, Some(vec![SqlValue::Int(8)]));
+}
+
+async fn binds_typed_parameters(db: Database) {
+    db.run("CREATE TABLE t (id INT, price DECIMAL(9,2), paid BOOLEAN, sold DATE, opens TIME, seen MOMENT)").await;
+    db.run("INSERT INTO t VALUES (7, 12.50, true, '2025-03-01', '10:00:00', '2025-03-01 10:00:00.000001')").await;
+    for (column, value) in [
+        ("id", SqlValue::Int(7)),
+        ("id", text("7")),
+        ("price", SqlValue::Decimal("12.50".to_owned())),
+        ("paid", SqlValue::Boolean(true)),
+        ("sold", text("2025-03-01")),
+        ("opens", text("10:00:00")),
+        ("seen", text("2025-03-01T10:00:00.000001Z")),
+    ] {
+        let query = query(&db, &format!("SELECT id FROM t WHERE {column} = :id"));
+        assert_eq!(ids(&query, value).await, Some(vec![SqlValue::Int(7)]), "{column}");
+    }
+}
+
+async fn never_matches_a_value_of_another_type(db: Database) {
+    db.run("CREATE TABLE t (id INT PRIMARY KEY, name VARCHAR(9), sold DATE)").await;
+    db.run("INSERT INTO t VALUES (7, 'private', '2025-03-01')").await;
+    let by = |column: &str| query(&db, &format!("SELECT id FROM t WHERE {column} = :id"));
+    let by_id = by("id");
+    assert_eq!(ids(&by_id, text("7f3a-private")).await, None);
+    assert_eq!(ids(&by_id, SqlValue::Int(7)).await, Some(vec![SqlValue::Int(7)]));
+    assert_eq!(ids(&by("sold"), text("private")).await, None);
+    // A server that compares the number as text finds nothing, which is also right.
+    assert!(ids(&by("name"), SqlValue::Int(0)).await.is_none_or(|found| found.is_empty()));
+}
+
+#[tokio::test]
+async fn mysql_compares_instants_in_any_server_time_zone() {
+    let db = Database::mysql_on(&MYSQL_EAST_OF_UTC).await;
+    db.run("CREATE TABLE t (id TIMESTAMP NULL); INSERT INTO t VALUES ('2025-03-01 12:00:00')")
+        .await;
+    let query = query(&db, "SELECT id FROM t WHERE id = :id");
+    for instant in ["2025-03-01T10:00:00Z", "2025-03-01T11:00:00+01:00"] {
+        assert_eq!(ids(&query, text(instant)).await, Some(vec![text("2025-03-01T10:00:00")]));
+    }
 }
 
 async fn retriable_error_has_the_error_code(db: Database) {

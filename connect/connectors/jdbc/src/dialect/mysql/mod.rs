@@ -112,6 +112,11 @@ impl Dialect for MySql {
         format!("SET /*!50708 max_execution_time = {ms} */ /*M! max_statement_time = {seconds} */")
     }
 
+    /// Instants are bound as UTC, and the session's zone applies to `TIMESTAMP` columns.
+    fn lookup_setup(&self) -> Option<&'static str> {
+        Some("SET time_zone = '+00:00'")
+    }
+
     fn current_time_query(&self) -> &'static str {
         "SELECT NOW(6)"
     }

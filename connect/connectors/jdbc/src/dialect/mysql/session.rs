@@ -81,7 +81,7 @@ impl Session for Connection {
 
     fn lookup<'a>(&'a mut self, sql: &'a str, parameters: &'a [Cell]) -> DbFuture<'a, Rows<'a>> {
         Box::pin(async move {
-            let parameters = wire::parameters(parameters.iter())?;
+            let parameters = lookup::parameters(parameters)?;
             let rows = self
                 .conn()
                 .map_err(lookup::to_error)?
@@ -90,6 +90,12 @@ impl Session for Connection {
                 .map_err(lookup::to_error)?;
             Ok(rows.map(|row| row.map(wire::cells).map_err(lookup::to_error)).boxed())
         })
+    }
+
+    fn check_conversions(&mut self) -> DbFuture<'_, ()> {
+        Box::pin(
+            async move { lookup::check_warnings(self.conn().map_err(lookup::to_error)?).await },
+        )
     }
 
     fn columns<'a>(&'a mut self, from: &'a str, is_table: bool) -> DbFuture<'a, Vec<Column>> {
