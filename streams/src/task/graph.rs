@@ -27,8 +27,10 @@ enum Kind {
 struct TaskNode {
     node: NodeId,
     name: Str,
-    /// Records that have entered the step since [`Graph::take_step_counts`].
+    /// Records that have entered the step.
     records: u64,
+    /// The part of `records` that [`Graph::take_step_counts`] has returned.
+    reported: u64,
     kind: Kind,
     /// Index into the graph's joins.
     join: Option<usize>,
@@ -120,6 +122,7 @@ impl Graph {
                 node: *id,
                 name: Str::copy(&node.name),
                 records: 0,
+                reported: 0,
                 kind,
                 join: joins.iter().position(|name| Some(*name) == details.join.as_ref()),
                 children: node.children.iter().filter_map(|c| index.get(c).copied()).collect(),
@@ -167,7 +170,23 @@ impl Graph {
     }
 
     pub(super) fn take_step_counts(&mut self) -> impl Iterator<Item = (NodeId, u64)> {
-        self.nodes.iter_mut().map(|node| (node.node, std::mem::take(&mut node.records)))
+        self.nodes.iter_mut().map(|node| {
+            (node.node, node.records - std::mem::replace(&mut node.reported, node.records))
+        })
+    }
+
+    /// Counts the records that have entered a node, or any node of its join: the sides of a join
+    /// share their stream time.
+    pub(super) fn received(&self, node_index: usize) -> u64 {
+        let TaskNode { join, records, .. } = self.nodes[node_index];
+        if join.is_none() {
+            return records;
+        }
+        self.nodes.iter().filter(|node| node.join == join).map(|node| node.records).sum()
+    }
+
+    pub(super) fn children(&self, node_index: usize) -> &[usize] {
+        &self.nodes[node_index].children
     }
 
     pub(super) fn has_one_source(&self) -> bool {
@@ -343,16 +362,11 @@ impl Graph {
         match outcome {
             Ok(()) => {
                 for next in &mut out {
-                    let (earlier, held) = (effects.failures.len(), next.held.take());
-                    self.forward(node_index, next, effects)?;
-                    next.record = None;
-                    if let Some(held) = held {
-                        self.attribute_failures(
-                            node_index,
-                            &held,
-                            effects.failures.iter_mut().skip(earlier),
-                        );
+                    match next.held.take() {
+                        Some(held) => self.forward_held(node_index, next, &held, effects)?,
+                        None => self.forward(node_index, next, effects)?,
                     }
+                    next.record = None;
                 }
             }
             Err(ProcessError::Record(message)) => {
@@ -378,16 +392,25 @@ impl Graph {
         Ok(())
     }
 
-    /// Attributes downstream failures to the buffered record that caused them.
-    fn attribute_failures<'f>(
-        &self,
+    /// Forwards a buffered record with its own origin, and attributes downstream failures to it.
+    fn forward_held(
+        &mut self,
         node_index: usize,
+        next: &mut Forwarded,
         held: &HeldRecord,
-        failures: impl Iterator<Item = &'f mut StepFailure>,
-    ) {
-        for failure in failures {
+        effects: &mut Effects<'_>,
+    ) -> Result<(), StoreError> {
+        let earlier = effects.failures.len();
+        match &held.origin {
+            Some(origin) => {
+                effects.with_origin(origin, |effects| self.forward(node_index, next, effects))?;
+            }
+            None => self.forward(node_index, next, effects)?,
+        }
+        for failure in effects.failures.iter_mut().skip(earlier) {
             failure.held.get_or_insert_with(|| (self.name(node_index), held.clone()));
         }
+        Ok(())
     }
 
     /// Passes the output of a node to its children.

@@ -1,6 +1,7 @@
 //! MySQL and MariaDB.
 
 mod activity;
+mod lookup;
 mod session;
 mod wire;
 
@@ -109,6 +110,11 @@ impl Dialect for MySql {
     fn set_query_timeout(&self, timeout: Duration) -> String {
         let (ms, seconds) = (timeout.as_millis(), timeout.as_secs_f64());
         format!("SET /*!50708 max_execution_time = {ms} */ /*M! max_statement_time = {seconds} */")
+    }
+
+    /// Instants are bound as UTC, and the session's zone applies to `TIMESTAMP` columns.
+    fn lookup_setup(&self) -> Option<&'static str> {
+        Some("SET time_zone = '+00:00'")
     }
 
     fn current_time_query(&self) -> &'static str {

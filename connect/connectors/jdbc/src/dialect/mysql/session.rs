@@ -6,7 +6,7 @@ use futures_util::future::BoxFuture;
 use mysql_async::prelude::Queryable;
 use mysql_async::{Error, OptsBuilder, Row};
 
-use super::{activity, wire};
+use super::{activity, lookup, wire};
 use crate::cell::{Cell, Column};
 use crate::dialect::{
     AccessMode, Activity, CursorKind, DbFuture, KEEPALIVE, MAX_STATEMENTS, Rows, Session, Statement,
@@ -77,6 +77,25 @@ impl Session for Connection {
                 .map_err(to_db_error)?;
             Ok(rows.map(|row| row.map(wire::cells).map_err(to_db_error)).boxed())
         })
+    }
+
+    fn lookup<'a>(&'a mut self, sql: &'a str, parameters: &'a [Cell]) -> DbFuture<'a, Rows<'a>> {
+        Box::pin(async move {
+            let parameters = lookup::parameters(parameters)?;
+            let rows = self
+                .conn()
+                .map_err(lookup::to_error)?
+                .exec_stream::<Row, _, _>(sql, parameters)
+                .await
+                .map_err(lookup::to_error)?;
+            Ok(rows.map(|row| row.map(wire::cells).map_err(lookup::to_error)).boxed())
+        })
+    }
+
+    fn check_conversions(&mut self) -> DbFuture<'_, ()> {
+        Box::pin(
+            async move { lookup::check_warnings(self.conn().map_err(lookup::to_error)?).await },
+        )
     }
 
     fn columns<'a>(&'a mut self, from: &'a str, is_table: bool) -> DbFuture<'a, Vec<Column>> {
