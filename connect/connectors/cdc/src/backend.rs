@@ -71,11 +71,15 @@ pub(crate) trait TableScan: Send + Sync {
     /// Returns the table as a `FROM` item.
     fn source(&self) -> String;
 
-    /// Prepares the open transaction to sort and compare rows by `columns`.
+    /// Declares that the following queries contain the user's SQL, whose names must be resolved as
+    /// in the user's own sessions.
+    fn allow_user_sql(&mut self) {}
+
+    /// Returns the SQL that sorts and compares rows by `columns`.
     fn keyset(&self, session: &mut Self::Session, columns: &[usize]) -> impl Call<Keyset>;
 
     /// Returns the only value of a query, if it has a row.
-    fn value(session: &mut Self::Session, sql: &str) -> impl Call<Option<String>>;
+    fn value(&self, session: &mut Self::Session, sql: &str) -> impl Call<Option<String>>;
 
     /// Reads rows. `clauses` is the part of the query that follows `FROM`.
     fn rows(

@@ -18,6 +18,6 @@ mod tests;
 mod window;
 
 pub(crate) use self::chunk::{Chunk, Job, Watermark, serve};
-pub(crate) use self::keyset::Keyset;
+pub(crate) use self::keyset::{Dialect, Keyset, Operand};
 pub(crate) use self::progress::{Condition, Progress, Request, TablePattern};
 pub(crate) use self::window::Window;

@@ -162,7 +162,11 @@ impl<B: Backend> ChunkReader<'_, B> {
         };
         let session = &mut self.session;
         let keyset = scan.keyset(session, &key).await?;
-        let from_clause = match self.request.filter(name) {
+        let filter = self.request.filter(name);
+        if filter.is_some() {
+            scan.allow_user_sql();
+        }
+        let from_clause = match filter {
             Some(query) if self.request.filters_are_queries => {
                 format!("{} WHERE true", subquery(query))
             }
@@ -178,8 +182,9 @@ impl<B: Backend> ChunkReader<'_, B> {
                     tracing::warn!(table = %name, "each chunk of the snapshot scans the table: {reason}");
                 }
                 let sql = keyset.bound(&from_clause, "DESC", 0);
-                let Some(last) = B::Scan::value(session, &sql).await? else { return finished };
-                let is_greatest = Self::is_greatest(session, &keyset, &from_clause, &last).await?;
+                let Some(last) = scan.value(session, &sql).await? else { return finished };
+                let is_greatest =
+                    Self::is_greatest(&scan, session, &keyset, &from_clause, &last).await?;
                 (from_clause, is_greatest.then_some(last))
             }
         };
@@ -188,7 +193,7 @@ impl<B: Backend> ChunkReader<'_, B> {
             None => unread.clone(),
         };
         let sql = keyset.bound(&up_to(last.as_ref()), "ASC", settings.signals.chunk_size - 1);
-        let end = B::Scan::value(session, &sql).await?;
+        let end = scan.value(session, &sql).await?;
         let clauses = format!("{} {}", up_to(end.as_ref().or(last.as_ref())), keyset.order("ASC"));
         let rows = scan.rows(settings, session, &clauses).await?;
         let range = |after| Remaining::Range { columns: keyset.columns, after, last };
@@ -198,6 +203,7 @@ impl<B: Backend> ChunkReader<'_, B> {
     /// Returns whether no key exceeds the one that sorts last. If one does, the table is read
     /// without an upper bound. The order then affects only the size of chunks.
     async fn is_greatest(
+        scan: &B::Scan,
         session: &mut B::Session,
         keyset: &Keyset,
         from_clause: &str,
@@ -207,7 +213,7 @@ impl<B: Backend> ChunkReader<'_, B> {
             return Ok(true);
         }
         let sql = format!("SELECT 1 FROM {from_clause} AND {} LIMIT 1", keyset.compare(">", last));
-        Ok(B::Scan::value(session, &sql).await?.is_none())
+        Ok(scan.value(session, &sql).await?.is_none())
     }
 
     fn warn_skipped(&self, table: &str, reason: &str) {

@@ -9,7 +9,7 @@ use super::field::{CapturedTable, Field, Kind};
 use super::session::{Session, quote, quote_table};
 use crate::backend::{Row, TableScan};
 use crate::error::{CdcError, LONG_OPERATION_TIMEOUT, with_timeout};
-use crate::incremental::Keyset;
+use crate::incremental::{Dialect, Keyset};
 use crate::settings::Settings;
 use crate::table::Table;
 
@@ -113,13 +113,13 @@ impl TableScan for CapturedTable {
         Ok(Keyset {
             columns,
             literals,
-            compares_rows: false,
+            dialect: Dialect::MySql,
             sorts_by_prefix: true,
             full_scan_reason: None,
         })
     }
 
-    async fn value(session: &mut Session, sql: &str) -> Result<Option<String>, CdcError> {
+    async fn value(&self, session: &mut Session, sql: &str) -> Result<Option<String>, CdcError> {
         session
             .rows_with_timeout::<1>(sql, LONG_OPERATION_TIMEOUT)
             .await?

@@ -8,7 +8,6 @@ use bytes::BytesMut;
 use connect_databases::tls::{self, TlsMode};
 use postgres_protocol::authentication::md5_hash;
 use postgres_protocol::authentication::sasl::{ChannelBinding, SCRAM_SHA_256, ScramSha256};
-use postgres_protocol::escape::escape_literal;
 use postgres_protocol::message::frontend;
 use rustls::pki_types::ServerName;
 use socket2::{SockRef, TcpKeepalive};
@@ -34,18 +33,6 @@ const SAVE_SEARCH_PATH: &str = "SELECT pg_catalog.set_config('vltava.search_path
 
 /// Restores the user's search path, which [`SETUP`] replaces, for SQL that the user wrote.
 pub(super) const USER_SEARCH_PATH: &str = "SELECT FROM pg_catalog.set_config('search_path', pg_catalog.current_setting('vltava.search_path'), false) OFFSET 1";
-
-/// Appends a schema to [`USER_SEARCH_PATH`] until the transaction ends.
-pub(super) async fn extend_user_search_path(
-    session: &mut Connection,
-    schema: &str,
-) -> Result<(), CdcError> {
-    let sql = format!(
-        "SELECT set_config('vltava.search_path', concat_ws(',', nullif(current_setting('vltava.search_path'), ''), quote_ident({})), true)",
-        escape_literal(schema)
-    );
-    session.run(&sql).await
-}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum ConnectionKind {

@@ -1,45 +1,65 @@
 //! Makes the bounds of a chunk compare keys in the order in which they are sorted.
 //!
-//! `ORDER BY` uses a type's default operator class, but `>` and `<=` are resolved by name. If the
-//! class is outside the search path, a `citext`, for example, is compared as `text`. Its schema is
-//! therefore added to the path. Where that does not suffice, the column is wrapped in an array.
-//! Arrays always compare their items with the default class, but cannot use the column's index.
+//! `ORDER BY` uses a type's default operator class, but `>` and `<=` are resolved by name. A
+//! `citext` could then be compared as `text`, or by an operator that another role has created.
+//! Comparisons therefore name the schema of the class's operators. Where that does not suffice, the
+//! column is wrapped in an array. Arrays always compare their items with the default class, but
+//! cannot use the column's index.
 
 use std::collections::HashMap;
 
 use postgres_protocol::escape::escape_identifier;
 
 use super::catalog::TypeEntry;
-use super::connect::extend_user_search_path;
 use super::pgoutput::Attribute;
 use super::wire::Connection;
 use crate::error::CdcError;
-use crate::incremental::Keyset;
+use crate::incremental::{Dialect, Keyset, Operand};
+
+const CATALOG: &str = "pg_catalog";
 
 /// The location of the comparison operators of a type's default operator class.
 enum Operators {
     BuiltIn,
-    OnSearchPath,
+    /// Other roles may be able to add operators to `schema`, but none takes precedence over an
+    /// exact match. A domain is therefore cast to its `base_type`. Both names are quoted.
+    Extension {
+        schema: String,
+        base_type: Option<String>,
+    },
     Inaccessible,
 }
 
-/// Returns a keyset that is valid until the transaction ends.
 pub(super) async fn keyset(
     session: &mut Connection,
     key: &[&Attribute],
     types: &HashMap<u32, TypeEntry>,
 ) -> Result<Keyset, CdcError> {
+    let built_in = |expression: String| Operand { expression, schema: CATALOG.to_owned() };
     let mut columns = Vec::new();
+    let mut operands = Vec::new();
     let mut full_scan_reason = None;
     for column in key {
         let name = escape_identifier(&column.name);
-        match expose_operators(session, column.type_id, types).await? {
-            Operators::BuiltIn => columns.push(name),
-            // Release 0.2 may have compared its stored bounds in another order. A different
-            // expression restarts the table instead of resuming from them.
-            Operators::OnSearchPath => columns.push(format!("({name})")),
+        match find_operators(session, column.type_id, types).await? {
+            Operators::BuiltIn => {
+                columns.push(name.clone());
+                operands.push(built_in(name));
+            }
+            Operators::Extension { schema, base_type } => {
+                // Release 0.2 may have compared its stored bounds in another order. A different
+                // expression restarts the table instead of resuming from them.
+                columns.push(format!("({name})"));
+                let expression = match base_type {
+                    Some(base_type) => format!("{name}::{base_type}"),
+                    None => name,
+                };
+                operands.push(Operand { expression, schema });
+            }
             Operators::Inaccessible => {
-                columns.push(format!("ARRAY[{name}]"));
+                let array = format!("ARRAY[{name}]");
+                columns.push(array.clone());
+                operands.push(built_in(array));
                 full_scan_reason = Some(format!(
                     "the operators that sort {name} are not accessible; grant USAGE on their \
                      schema, or name another column in surrogate-key"
@@ -49,11 +69,12 @@ pub(super) async fn keyset(
     }
     let literals =
         columns.iter().map(|column| format!("pg_catalog.format('%L', {column})")).collect();
-    Ok(Keyset { columns, literals, compares_rows: true, sorts_by_prefix: false, full_scan_reason })
+    let dialect = Dialect::Postgres(operands);
+    Ok(Keyset { columns, literals, dialect, sorts_by_prefix: false, full_scan_reason })
 }
 
-/// Makes `>` and `<=` resolve to the type's default operator class, if possible.
-async fn expose_operators(
+/// Finds `<`, `<=`, `>=` and `>` in the type's default operator class.
+async fn find_operators(
     session: &mut Connection,
     type_id: u32,
     types: &HashMap<u32, TypeEntry>,
@@ -62,35 +83,33 @@ async fn expose_operators(
     while let Some(TypeEntry::Domain { base, .. }) = types.get(&base_id) {
         base_id = *base;
     }
+    let is_domain = base_id != type_id;
     let sql = format!(
-        "SELECT nspname, has_schema_privilege(n.oid, 'USAGE') AND EXISTS (
-             SELECT FROM pg_amop JOIN pg_opclass ON opcfamily = amopfamily JOIN pg_am a ON a.oid = opcmethod
-             WHERE amopopr = o.oid AND amname = 'btree' AND opcdefault AND opcintype = {base_id}
-             AND amopstrategy = CASE oprname WHEN '<=' THEN 2 ELSE 5 END)
-         FROM pg_operator o JOIN pg_namespace n ON n.oid = oprnamespace
-         WHERE oprname IN ('<=', '>') AND oprleft IN ({type_id}, {base_id}) AND oprright = oprleft"
+        "SELECT quote_ident(n.nspname), format('%I.%I', tn.nspname, typname),
+             count(*) FILTER (WHERE oprname = (ARRAY['<', '<=', NULL, '>=', '>'])[amopstrategy]) = 4
+             AND has_schema_privilege(n.oid, 'USAGE') AND (NOT {is_domain} OR has_schema_privilege(tn.oid, 'USAGE'))
+         FROM pg_opclass JOIN pg_am a ON a.oid = opcmethod
+         JOIN pg_amop ON (amopfamily, amoplefttype, amoprighttype) = (opcfamily, opcintype, opcintype)
+         JOIN pg_operator o ON o.oid = amopopr JOIN pg_namespace n ON n.oid = oprnamespace
+         JOIN pg_type t ON t.oid = opcintype JOIN pg_namespace tn ON tn.oid = typnamespace
+         WHERE amname = 'btree' AND opcdefault AND opcintype = {base_id}
+         GROUP BY n.oid, n.nspname, tn.oid, tn.nspname, typname ORDER BY 3"
     );
-    let operators = session.rows::<2>(&sql).await?;
-    if operators.is_empty() {
+    let Some([schema, base_type, is_usable]) = session.rows::<3>(&sql).await?.pop() else {
         // These use built-in operators that are polymorphic or belong to a compatible type.
         let is_built_in = match types.get(&base_id) {
             Some(TypeEntry::Base(name)) => matches!(&**name, "varchar" | "cidr"),
-            Some(TypeEntry::Enum(_)) => base_id == type_id,
+            Some(TypeEntry::Enum(_)) => !is_domain,
             Some(TypeEntry::Array(_) | TypeEntry::Range) => true,
             _ => false,
         };
         return Ok(if is_built_in { Operators::BuiltIn } else { Operators::Inaccessible });
-    }
-    if operators.len() != 2 || operators.iter().any(|[_, is_usable]| is_usable != "t") {
-        return Ok(Operators::Inaccessible);
-    }
-    let mut location = Operators::BuiltIn;
-    // Naming `pg_catalog` would move it from the start of the path to the end.
-    for [schema, _] in &operators {
-        if schema != "pg_catalog" {
-            extend_user_search_path(session, schema).await?;
-            location = Operators::OnSearchPath;
-        }
-    }
-    Ok(location)
+    };
+    Ok(if is_usable != "t" {
+        Operators::Inaccessible
+    } else if schema == CATALOG {
+        Operators::BuiltIn
+    } else {
+        Operators::Extension { schema, base_type: is_domain.then_some(base_type) }
+    })
 }

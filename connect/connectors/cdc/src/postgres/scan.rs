@@ -26,6 +26,7 @@ pub(crate) struct Scan {
     types: HashMap<u32, TypeEntry>,
     /// Quoted names.
     columns: Vec<String>,
+    has_user_sql: bool,
     pub(super) captured: CapturedTable,
 }
 
@@ -49,6 +50,7 @@ impl Scan {
             captured: CapturedTable::new(settings, options, &relation, &details, key)?,
             relation,
             types: details.types,
+            has_user_sql: false,
         })
     }
 
@@ -63,9 +65,18 @@ impl Scan {
         let selected: Vec<&str> = selected
             .map(|(index, name)| if self.table().needs(index) { name } else { "NULL" })
             .collect();
-        session
-            .query(&with_user_path(&format!("SELECT {} FROM {clauses}", selected.join(", "))))
-            .await
+        let sql = format!("SELECT {} FROM {clauses}", selected.join(", "));
+        session.query(&self.with_search_path(&sql)).await
+    }
+
+    /// Restores the user's search path only for the user's SQL, because other roles may be able to
+    /// create functions and operators in it.
+    fn with_search_path(&self, sql: &str) -> String {
+        if self.has_user_sql {
+            format!("{USER_SEARCH_PATH}; {sql}; SET search_path = pg_catalog")
+        } else {
+            sql.to_owned()
+        }
     }
 
     /// Returns the next row and its size in the response.
@@ -109,6 +120,10 @@ impl TableScan for Scan {
         }
     }
 
+    fn allow_user_sql(&mut self) {
+        self.has_user_sql = true;
+    }
+
     async fn keyset(
         &self,
         session: &mut Connection,
@@ -118,9 +133,9 @@ impl TableScan for Scan {
         ordering::keyset(session, &key, &self.types).await
     }
 
-    async fn value(session: &mut Connection, sql: &str) -> Result<Option<String>, CdcError> {
+    async fn value(&self, session: &mut Connection, sql: &str) -> Result<Option<String>, CdcError> {
         Ok(session
-            .rows_with_timeout(&with_user_path(sql), LONG_OPERATION_TIMEOUT)
+            .rows_with_timeout(&self.with_search_path(sql), LONG_OPERATION_TIMEOUT)
             .await?
             .pop()
             .map(|[value]| value))
@@ -139,9 +154,4 @@ impl TableScan for Scan {
         }
         Ok(rows)
     }
-}
-
-/// The user's filters and the operators of extension types are resolved in the user's search path.
-fn with_user_path(sql: &str) -> String {
-    format!("{USER_SEARCH_PATH}; {sql}; SET search_path = pg_catalog")
 }

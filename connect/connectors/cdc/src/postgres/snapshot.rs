@@ -47,6 +47,9 @@ pub(super) async fn read(
         let mut scan =
             Scan::new(settings, options, session, table, KeyStore::Writable(snapshot.output()))
                 .await?;
+        if source.is_some() {
+            scan.allow_user_sql();
+        }
         snapshot.output().send_batch_if_full().await;
         scan.start(session, &source.unwrap_or_else(|| scan.source())).await?;
         while let Some((row, bytes)) = scan.next(settings, session).await? {

@@ -86,6 +86,56 @@ fn reads_postgres_keys_with_and_without_access_to_their_operators() {
     assert_reads(&mut task, &labels);
 }
 
+/// Each overload matches better than the function or operator that the connector needs.
+#[test]
+fn ignores_overloads_in_search_path_and_in_schema_of_extension() {
+    let (db, _turn) = shared(Engine::Postgres);
+    db.run(
+        "CREATE EXTENSION citext; CREATE DOMAIN email AS citext; CREATE TYPE size AS ENUM ('s', 'm', 'l');
+         CREATE FUNCTION wanted(int) RETURNS bool RETURN true",
+    );
+    let keys = [
+        ("varchar(9)", NAMES),
+        ("citext", r"'a,''b'|'B\'|'c'"),
+        ("email", NAMES),
+        ("size", "'s'|'m'|'l'"),
+        ("int[]", "'{1,2}'|'{}'"),
+    ];
+    let labels = create_tables(&db, "k, n", &keys);
+    let fails = "LANGUAGE plpgsql AS 'BEGIN RAISE ''an overload ran''; END'";
+    db.run(&format!("CREATE FUNCTION public.concat_ws(text, text, text) RETURNS text {fails}"));
+    for (left, right) in
+        [("varchar", "text"), ("email", "citext"), ("size", "size"), ("int[]", "int[]")]
+    {
+        let operators = ["<", "<=", ">=", ">"].map(|name| {
+            format!(
+                "CREATE OPERATOR {name} (leftarg = {left}, rightarg = {right}, function = fail)"
+            )
+        });
+        db.run(&format!(
+            "CREATE FUNCTION fail({left}, {right}) RETURNS bool {fails}; {}",
+            operators.join("; ")
+        ));
+    }
+    let (mut task, _) = Task::from_now(&db, &with_signals(&db));
+    // A filter is still resolved in the user's search path.
+    for filter in ["", "wanted(n)"] {
+        request(&db, filter);
+        assert_reads(&mut task, &labels);
+    }
+}
+
+#[test]
+fn ignores_overloads_of_functions_in_row_filter_of_publication() {
+    let (db, _turn) = shared(Engine::Postgres);
+    db.run(
+        "CREATE TABLE t (id int PRIMARY KEY, tags int[]); INSERT INTO t VALUES (1, '{7}'), (2, '{}');
+         CREATE PUBLICATION dbz_publication FOR TABLE t WHERE (cardinality(tags) > 0);
+         CREATE FUNCTION public.cardinality(int[]) RETURNS int RETURN 0",
+    );
+    assert_eq!(Task::start(&db, "", None).summaries(1), ["1 r 1,[7]"]);
+}
+
 #[test]
 fn restarts_table_whose_stored_bounds_were_compared_as_text() {
     let (db, _turn) = shared(Engine::Postgres);
