@@ -36,5 +36,6 @@ pub mod verify;
 pub mod vltava;
 pub mod volume;
 pub mod wait;
+pub mod warnings;
 
 pub use test_install as install;
