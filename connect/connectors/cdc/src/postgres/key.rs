@@ -13,6 +13,7 @@ use super::pgoutput::Relation;
 use super::types::Mapper;
 use crate::error::CdcError;
 use crate::output::Output;
+use crate::selection::TableName;
 use crate::settings::Settings;
 
 const KEY: &str = "key";
@@ -58,6 +59,7 @@ pub(super) fn resolve(
             "records have no key, because each unique index has a column that is nullable, \
              masked or not captured; choose a key with message.key.columns");
     }
+    warn_if_changed(&relation.name, &stored, &key);
     let with_default = |name: &String| {
         let default = details.constraints.get(name).map(|column| column.default.clone());
         (name.clone(), default.unwrap_or_default())
@@ -68,6 +70,16 @@ pub(super) fn resolve(
         output.set_table_offset(&relation.name, offset);
     }
     Ok(key)
+}
+
+/// A new order of the same columns also changes the serialized key.
+fn warn_if_changed(table: &TableName, stored: &StoredKey, key: &[String]) {
+    let old_key: Vec<String> = stored.iter().map(|(name, _)| name.clone()).collect();
+    if !old_key.is_empty() && old_key != key {
+        tracing::warn!(%table, ?old_key, new_key = ?key,
+            "the table's key changed, so a row's new records can go to another partition, and \
+             compaction keeps its old ones; message.key.columns sets a key that does not change");
+    }
 }
 
 /// Fails if the server does not send all of the key.
@@ -106,8 +118,13 @@ fn choose(relation: &Relation, details: &mut TableDetails, stored: &StoredKey) -
     let stored_names: Vec<String> = stored.iter().map(|(name, _)| name.clone()).collect();
     let is_required =
         |name: &String| details.constraints.get(name).is_some_and(|column| column.is_required);
+    // A key from the replica identity is in the order of the table, not of its index.
+    let has_stored_columns = |columns: &[String]| {
+        columns.len() == stored_names.len()
+            && columns.iter().all(|name| stored_names.contains(name))
+    };
     let is_still_unique = stored_names.iter().all(is_required)
-        && details.unique_indexes.iter().any(|index| index.columns == stored_names);
+        && details.unique_indexes.iter().any(|index| has_stored_columns(&index.columns));
     let is_key_dropped = details.primary_key.is_empty()
         && !is_still_unique
         && stored_names.iter().all(|name| details.constraints.contains_key(name));

@@ -1,9 +1,18 @@
 use super::*;
+use crate::postgres::catalog::UniqueIndex;
 use crate::postgres::pgoutput::Attribute;
-use crate::selection::TableName;
 
 /// Each letter is a column. The log has `a`, `b` and `c`, and the identity `abc` is the full one.
-fn chosen(identity: &str, [columns, primary]: [&str; 2], stored: &str) -> String {
+fn chosen(identity: &str, catalog: [&str; 2], stored: &str) -> String {
+    chosen_with_indexes(identity, catalog, &[], stored)
+}
+
+fn chosen_with_indexes(
+    identity: &str,
+    [columns, primary]: [&str; 2],
+    indexes: &[&str],
+    stored: &str,
+) -> String {
     let attribute = |name: char| Attribute {
         name: name.into(),
         type_id: 23,
@@ -21,6 +30,13 @@ fn chosen(identity: &str, [columns, primary]: [&str; 2], stored: &str) -> String
     let mut details = TableDetails {
         constraints: columns.chars().map(required).collect(),
         primary_key: primary.chars().map(String::from).collect(),
+        unique_indexes: indexes
+            .iter()
+            .map(|index| UniqueIndex {
+                columns: index.chars().map(String::from).collect(),
+                is_deferrable: false,
+            })
+            .collect(),
         ..TableDetails::default()
     };
     let stored = stored.chars().map(|name| (name.into(), String::new())).collect();
@@ -40,5 +56,36 @@ fn falls_back_to_stored_key() {
         ("never read", "abc", ["", ""], "", ""),
     ] {
         assert_eq!(chosen(identity, catalog, stored), expected, "{case}");
+    }
+}
+
+#[test]
+fn keeps_stored_key_whose_index_has_another_column_order() {
+    for (case, identity, index, stored, expected) in [
+        ("the table's order, as in release 0.2", "ab", "ba", "", "ab"),
+        ("the identity becomes full", "abc", "ba", "ab", "ab"),
+        ("the index becomes the identity", "ab", "ba", "ba", "ba"),
+        ("a wider index", "abc", "bac", "ab", ""),
+        ("another index", "abc", "bc", "ab", ""),
+    ] {
+        assert_eq!(
+            chosen_with_indexes(identity, ["abc", ""], &[index], stored),
+            expected,
+            "{case}"
+        );
+    }
+}
+
+#[test]
+fn warns_when_columns_of_stored_key_change() {
+    let table = TableName { namespace: "public".into(), name: "t".into() };
+    e2e::warnings::capture();
+    for (old, new, count) in
+        [("", "a", 0), ("ab", "ab", 0), ("ab", "ba", 1), ("a", "b", 1), ("a", "", 1)]
+    {
+        let stored: StoredKey = old.chars().map(|name| (name.into(), String::new())).collect();
+        let key: Vec<String> = new.chars().map(String::from).collect();
+        warn_if_changed(&table, &stored, &key);
+        assert_eq!(e2e::warnings::take().len(), count, "{old} to {new}");
     }
 }
