@@ -209,3 +209,11 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn warning_about_skipped_truncate_states_partition_condition() {
+    e2e::warnings::capture();
+    Fixture::new("", None).change(Change::Truncate);
+    let warnings = e2e::warnings::take();
+    assert!(warnings.iter().any(|warning| warning.contains("one partition")), "{warnings:?}");
+}

@@ -40,7 +40,9 @@ pub(crate) enum Part {
 pub(crate) fn warn_skipped_truncate(settings: &Settings, table: &TableName) {
     tracing::warn!(prefix = settings.prefix, %table,
         "skipped a TRUNCATE, so consumers keep the removed rows; \
-         set skipped.operations=none to capture truncates");
+         set skipped.operations=none to capture truncates, which are ordered with other changes \
+         only in a topic with one partition; a JDBC sink also needs truncate.enabled=true and no \
+         ExtractNewRecordState");
 }
 
 /// Names the fields that are null only because their type has no placeholder.

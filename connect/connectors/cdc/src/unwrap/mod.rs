@@ -95,8 +95,15 @@ impl Transformation for Unwrap {
         let (row, is_delete) = match (envelope.get("before"), envelope.get("after")) {
             (_, Some(Value::Struct(row))) => (row, false),
             (Some(Value::Struct(row)), _) if self.deletes != DeleteMode::Drop => (row, true),
-            // This includes truncates.
-            _ => return Ok(None),
+            _ => {
+                if matches!(envelope.get("op"), Some(Value::String(op)) if *op == "t") {
+                    tracing::warn!(topic = %record.topic,
+                        "ExtractNewRecordState dropped a TRUNCATE, so consumers keep the removed \
+                         rows; to apply truncates, remove the transformation and use a topic with \
+                         one partition");
+                }
+                return Ok(None);
+            }
         };
         for header in &self.headers {
             let (schema, value) = header.find(&envelope)?;

@@ -61,3 +61,11 @@ fn passes_other_records_unchanged() {
         Ok(Some(record))
     );
 }
+
+#[test]
+fn warns_about_dropped_truncate_but_not_about_dropped_delete() {
+    e2e::warnings::capture();
+    unwrapped("delete.tombstone.handling.mode=drop");
+    let warnings = e2e::warnings::take();
+    assert!(matches!(&warnings[..], [only] if only.contains("dropped a TRUNCATE")), "{warnings:?}");
+}

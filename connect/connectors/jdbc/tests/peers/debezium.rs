@@ -7,6 +7,7 @@ use crate::worker::{Sink, build_struct, item};
 
 on_both!(
     applies_change_events,
+    warns_about_skipped_truncate,
     rejects_rows_without_quoting_them,
     converts_semantic_types,
     rejects_numbers_without_a_unit,
@@ -65,6 +66,17 @@ async fn applies_change_events(db: Database) {
         let mut sink = debezium_sink(&db, &format!("{by_key}; {pairs}")).await;
         assert_eq!(sink.put(events.clone()).await, []);
         assert_eq!(db.run(&format!("SELECT * FROM {table} ORDER BY id")).await, rows);
+    }
+}
+
+async fn warns_about_skipped_truncate(db: Database) {
+    e2e::warnings::capture();
+    for (pairs, count) in [("", 1), ("truncate.enabled=true", 0)] {
+        let mut sink = debezium_sink(&db, pairs).await;
+        assert_eq!(sink.put([event("c", 1, "a"), event("t", 0, "")]).await, []);
+        let mut warnings = e2e::warnings::take();
+        warnings.retain(|warning| warning.contains("skipped a TRUNCATE"));
+        assert_eq!(warnings.len(), count, "{pairs}");
     }
 }
 

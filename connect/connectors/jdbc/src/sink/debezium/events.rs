@@ -54,6 +54,12 @@ impl Events {
             _ => as_named_struct(payload, "SchemaChangeValue").is_some(),
         };
         if is_skipped {
+            if action == Action::Truncate {
+                tracing::warn!(%topic,
+                    "skipped a TRUNCATE, so the table keeps the removed rows; set \
+                     truncate.enabled=true to apply truncates, but only if the topic has one \
+                     partition, because one could otherwise delete newer rows");
+            }
             return Ok(None);
         }
         let flat = ConnectRecord {
