@@ -39,6 +39,11 @@ impl Change {
         Change { layout, action, row, unavailable }
     }
 
+    /// Returns whether this may insert a row without one of its values.
+    pub(super) fn is_incomplete(&self) -> bool {
+        self.action != Action::Update && !self.unavailable.is_empty()
+    }
+
     /// Returns whether this is an update that must be repeated as an upsert if it matches no row.
     pub(super) fn is_tentative(&self) -> bool {
         self.action != self.layout.action

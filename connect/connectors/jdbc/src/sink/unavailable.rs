@@ -2,12 +2,13 @@
 //! destroy the stored value.
 
 use connect_api::{ConnectRecord, DataError, Value};
-use connect_databases::placeholder::{NULL_FIELD_HEADER, OLD_KEY_HEADER};
+use connect_databases::placeholder::{KEY, NULL_FIELD_HEADER, OLD_KEY_HEADER};
 
 use super::debezium::is_insert_event;
 use super::field::{Field, FieldSource};
 use super::layout::Layout;
-use super::settings::Settings;
+use super::settings::{Action, Settings};
+use super::statements::Change;
 
 /// Returns the indexes of the layout's fields that `row` lacks. `row` is the flattened value of
 /// `record`.
@@ -52,6 +53,24 @@ pub(super) fn fields(
          source table, skip this record and snapshot the row again",
         layout.fields[first].name
     )))
+}
+
+/// Returns the text to append to the error of an incomplete row that the database rejected.
+pub(super) fn remedy(change: &Change) -> String {
+    let fields = &change.layout.fields;
+    let names: Vec<&str> =
+        change.unavailable.iter().map(|index| fields[*index].name.as_str()).collect();
+    // In an upsert, a placeholder would overwrite the stored values of other rows.
+    let for_this_record = if change.action == Action::Insert {
+        format!("set {KEY} to an empty value to write the placeholder")
+    } else {
+        "skip this record and snapshot the row again".to_owned()
+    };
+    format!(
+        "; the large value of {} is unavailable and was omitted; if it is required, \
+         {for_this_record}; REPLICA IDENTITY FULL on the source table avoids this for later changes",
+        names.join(", ")
+    )
 }
 
 /// A key change is a delete and an insert, so no stored value survives it. No other insert has

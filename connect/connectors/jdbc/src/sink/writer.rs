@@ -190,16 +190,19 @@ impl Writer {
         self.warn_incomplete_rows(changes);
         let statements = statements::build(settings.database.dialect, changes);
         let counts = self.session.execute(&statements).await;
-        counts.map_err(|error| {
+        counts.map_err(|mut error| {
+            // Only the error of a single change is reported for a record.
+            if matches!(error, DbError::Row(_) | DbError::Value { .. }) && first.is_incomplete() {
+                error.message().push_str(&unavailable::remedy(first));
+            }
             error.context(format_args!("write to the table {}", first.layout.table))
         })
     }
 
     /// Such a row is not rejected, because a delete or a snapshot of it may follow.
     fn warn_incomplete_rows(&mut self, changes: &[Change]) {
-        let is_incomplete =
-            |change: &&Change| change.action != Action::Update && !change.unavailable.is_empty();
-        if let Some(Change { layout, unavailable, .. }) = changes.iter().find(is_incomplete)
+        if let Some(Change { layout, unavailable, .. }) =
+            changes.iter().find(|change| change.is_incomplete())
             && self.last_warning.is_none_or(|time| time.elapsed() >= WARNING_INTERVAL)
         {
             self.last_warning = Some(Instant::now());

@@ -13,6 +13,7 @@ on_both!(
     keeps_stored_value_of_required_column,
     keeps_stored_value_if_default_replaced_null,
     inserts_missing_row_unless_its_key_changed,
+    error_names_remedy_if_required_value_was_omitted,
     placeholder_is_configurable
 );
 
@@ -78,6 +79,26 @@ async fn inserts_missing_row_unless_its_key_changed(db: Database) {
         );
         assert_eq!(take_rows(&db).await, ["1|NULL|a", "2|b|c"]);
     }
+}
+
+async fn error_names_remedy_if_required_value_was_omitted(db: Database) {
+    db.run("CREATE TABLE items (id int PRIMARY KEY, a text NOT NULL, b text NOT NULL)").await;
+    let by_key = "pk.mode=record_key; pk.fields=id";
+    for (mode, may_write_placeholder) in [("insert", true), ("upsert", false)] {
+        let mut sink = Sink::start(&db.config(&format!("{by_key}; insert.mode={mode}"))).await;
+        let rejected = sink.put([row(1, DEFAULT, "b")]).await;
+        let [(0, error)] = &rejected[..] else { panic!("{rejected:?}") };
+        assert!(error.contains("REPLICA IDENTITY FULL"), "{error}");
+        assert_eq!(
+            error.contains("unavailable.value.placeholder"),
+            may_write_placeholder,
+            "{error}"
+        );
+    }
+    let mut sink =
+        Sink::start(&db.config(&format!("{by_key}; unavailable.value.placeholder="))).await;
+    assert_eq!(sink.put([row(1, DEFAULT, "b")]).await, []);
+    assert_eq!(take_rows(&db).await, [format!("1|{DEFAULT}|b")]);
 }
 
 async fn placeholder_is_configurable(db: Database) {
