@@ -4,49 +4,65 @@
 use connect_api::{ConnectRecord, DataError, Value};
 use connect_databases::placeholder::{KEY, NULL_FIELD_HEADER, OLD_KEY_HEADER};
 
-use super::debezium::is_insert_event;
-use super::field::{Field, FieldSource};
+use super::debezium::is_insert_or_read_event;
+use super::field::FieldSource;
 use super::layout::Layout;
 use super::settings::{Action, Settings};
 use super::statements::Change;
 
-/// Returns the indexes of the layout's fields that `row` lacks. `row` is the flattened value of
-/// `record`.
+/// Indexes of a layout's fields.
+#[derive(Debug, Default)]
+pub(super) struct Matches {
+    /// The fields that the row lacks.
+    pub(super) unavailable: Vec<usize>,
+    /// The first field that equals the placeholder but is written as data.
+    pub(super) literal: Option<usize>,
+}
+
+/// Finds the placeholders in `row`, which is the flattened value of `record`.
 ///
 /// # Errors
-/// If the record cannot be applied without such a field.
+/// If the record cannot be applied without an unavailable field.
 pub(super) fn fields(
     settings: &Settings,
     layout: &Layout,
     record: &ConnectRecord,
     row: &Value,
-) -> Result<Vec<usize>, DataError> {
+) -> Result<Matches, DataError> {
     let (Some(placeholder), Value::Struct(row)) = (&settings.placeholder, row) else {
-        return Ok(Vec::new());
+        return Ok(Matches::default());
     };
     let is_named_in_header = |name: &str| {
         let mut headers = record.headers.iter().filter(|header| header.key == NULL_FIELD_HEADER);
         headers.any(|header| matches!(&header.value.value, Value::String(text) if *text == name))
     };
-    let is_unavailable = |field: &Field| {
-        let FieldSource::InValue(index) = field.source else { return false };
-        let Some(value) = row.values().get(index) else { return false };
+    // A key change is a delete and an insert, so no stored value survives it.
+    let is_key_change = record.headers.iter().any(|header| header.key == OLD_KEY_HEADER);
+    // Other inserts have every value, and any user can type the placeholder's text.
+    let is_complete = !is_key_change && is_insert_or_read_event(&record.value.value);
+    let mut matches = Matches::default();
+    for (position, field) in layout.fields.iter().enumerate() {
+        let FieldSource::InValue(index) = field.source else { continue };
+        let Some(value) = row.values().get(index) else { continue };
         let member = &row.schema().fields()[index];
         // Converters and transformations can replace null with the field's default.
         let may_be_null = value.is_null() || member.schema.default_value() == Some(value);
-        (may_be_null && is_named_in_header(&member.name)) || placeholder.matches(value)
-    };
-    let indexes: Vec<usize> =
-        (0..layout.fields.len()).filter(|index| is_unavailable(&layout.fields[*index])).collect();
-    let Some(&first) = indexes.first() else { return Ok(indexes) };
+        let is_placeholder = placeholder.matches(value);
+        if (may_be_null && is_named_in_header(&member.name)) || (is_placeholder && !is_complete) {
+            matches.unavailable.push(position);
+        } else if is_placeholder && matches.literal.is_none() {
+            matches.literal = Some(position);
+        }
+    }
+    let Some(&first) = matches.unavailable.first() else { return Ok(matches) };
     let cause = if first < layout.keys {
         "it is part of the key"
-    } else if indexes.len() == layout.fields.len() {
+    } else if matches.unavailable.len() == layout.fields.len() {
         "there is no other field to write"
-    } else if is_key_change(record) {
+    } else if is_key_change {
         "the row's key changed"
     } else {
-        return Ok(indexes);
+        return Ok(matches);
     };
     Err(DataError::new(format!(
         "the large value of {} is unavailable, and {cause}; set REPLICA IDENTITY FULL on the \
@@ -71,11 +87,4 @@ pub(super) fn remedy(change: &Change) -> String {
          {for_this_record}; REPLICA IDENTITY FULL on the source table avoids this for later changes",
         names.join(", ")
     )
-}
-
-/// A key change is a delete and an insert, so no stored value survives it. No other insert has
-/// placeholders.
-fn is_key_change(record: &ConnectRecord) -> bool {
-    record.headers.iter().any(|header| header.key == OLD_KEY_HEADER)
-        || is_insert_event(&record.value.value)
 }

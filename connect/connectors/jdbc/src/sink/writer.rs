@@ -7,6 +7,7 @@ use std::time::{Duration, Instant};
 use connect_api::{ConnectError, DataError, ErrantRecordReporter, SinkOffsets, SinkRecord};
 
 use super::catalog::Catalog;
+use super::layout::Layout;
 use super::settings::{Action, Settings};
 use super::statements::{self, Change};
 use super::unavailable;
@@ -14,7 +15,7 @@ use crate::database::with_timeout;
 use crate::dialect::Session;
 use crate::error::DbError;
 
-/// Minimum time between warnings about rows that lack a large value.
+/// Minimum time between warnings of one kind about large values.
 const WARNING_INTERVAL: Duration = Duration::from_secs(60);
 
 #[derive(Debug, thiserror::Error)]
@@ -30,6 +31,7 @@ pub(super) enum WriteError {
 pub(super) struct Writer {
     session: Box<dyn Session>,
     last_warning: Option<Instant>,
+    last_literal_warning: Option<Instant>,
 }
 
 /// One call of `put`.
@@ -58,7 +60,7 @@ impl Job<'_> {
 
 impl Writer {
     pub(super) fn new(session: Box<dyn Session>) -> Writer {
-        Writer { session, last_warning: None }
+        Writer { session, last_warning: None, last_literal_warning: None }
     }
 
     pub(super) async fn write(
@@ -111,11 +113,27 @@ impl Writer {
         let resolved = catalog.layout(settings, &mut *self.session, &flat.record, action).await?;
         Ok(resolved.and_then(|layout| {
             let Some(layout) = layout else { return Ok(None) };
-            let unavailable =
+            let matches =
                 unavailable::fields(settings, &layout, &record.record, &flat.record.value.value)?;
-            let row = layout.row(settings, &flat, &unavailable)?;
-            Ok(Some(Change::new(layout, row, unavailable)))
+            let row = layout.row(settings, &flat, &matches.unavailable)?;
+            if let Some(field) = matches.literal {
+                self.warn_literal_placeholder(&layout, field, record);
+            }
+            Ok(Some(Change::new(layout, row, matches.unavailable)))
         }))
+    }
+
+    /// The value is a real placeholder if a key change lost its header, or if an update moved the
+    /// row into a publication's row filter.
+    fn warn_literal_placeholder(&mut self, layout: &Layout, field: usize, record: &SinkRecord) {
+        if self.last_literal_warning.is_none_or(|time| time.elapsed() >= WARNING_INTERVAL) {
+            self.last_literal_warning = Some(Instant::now());
+            tracing::warn!(table = %layout.table, column = layout.fields[field].name,
+                partition = ?record.original, offset = record.offset,
+                "writing a value that equals the placeholder for an unavailable large value; if \
+                 the source row has another value, set REPLICA IDENTITY FULL on the source table \
+                 and snapshot the row again");
+        }
     }
 
     /// Commits in one transaction, bisecting it to isolate a rejected row. Savepoints would not

@@ -32,7 +32,7 @@ fn record(schema_name: &str, fields: Vec<(&str, SchemaAndValue)>) -> ConnectReco
     ConnectRecord { value: SchemaAndValue::new(schema, value), ..item(1, None) }
 }
 
-fn event(op: &str, id: i32, name: &str) -> ConnectRecord {
+pub(crate) fn event(op: &str, id: i32, name: &str) -> ConnectRecord {
     let row = item(id, Some(name));
     let fields = vec![
         ("op", SchemaAndValue::new(Schema::string(), Value::string(op))),
@@ -82,11 +82,10 @@ async fn warns_about_skipped_truncate(db: Database) {
 
 async fn rejects_rows_without_quoting_them(db: Database) {
     db.run("CREATE TABLE shop_items (id int, name int UNIQUE)").await;
-    let names = ["4111", "4111", "card 4111", "__debezium_unavailable_value"];
+    let names = ["4111", "4111", "card 4111"];
     let errors = debezium_sink(&db, "").await.put(names.map(|name| event("c", 1, name))).await;
-    assert_eq!(errors.len(), 3, "{errors:?}");
+    assert_eq!(errors.len(), 2, "{errors:?}");
     assert!(errors.iter().all(|(_, error)| !error.contains("4111")), "{errors:?}");
-    assert!(errors[2].1.contains("REPLICA IDENTITY FULL"), "{errors:?}");
 }
 
 async fn converts_semantic_types(db: Database) {

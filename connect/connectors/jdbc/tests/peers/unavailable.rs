@@ -6,7 +6,7 @@ use connect_api::{
 use connect_databases::placeholder::{DEFAULT, NULL_FIELD_HEADER, OLD_KEY_HEADER};
 
 use crate::database::Database;
-use crate::debezium::debezium_sink;
+use crate::debezium::{debezium_sink, event};
 use crate::worker::{Sink, build_struct, item};
 
 on_both!(
@@ -14,6 +14,7 @@ on_both!(
     keeps_stored_value_if_default_replaced_null,
     inserts_missing_row_unless_its_key_changed,
     error_names_remedy_if_required_value_was_omitted,
+    writes_placeholder_text_of_insert_unless_its_key_changed,
     placeholder_is_configurable
 );
 
@@ -99,6 +100,28 @@ async fn error_names_remedy_if_required_value_was_omitted(db: Database) {
         Sink::start(&db.config(&format!("{by_key}; unavailable.value.placeholder="))).await;
     assert_eq!(sink.put([row(1, DEFAULT, "b")]).await, []);
     assert_eq!(take_rows(&db).await, [format!("1|{DEFAULT}|b")]);
+}
+
+async fn writes_placeholder_text_of_insert_unless_its_key_changed(db: Database) {
+    e2e::warnings::capture();
+    let pairs = "insert.mode=upsert; primary.key.mode=record_key; primary.key.fields=id";
+    let headers = vec![Header::new(OLD_KEY_HEADER, Schema::int32(), Value::Int32(9))];
+    let records = [
+        event("c", 1, DEFAULT),
+        event("r", 2, DEFAULT),
+        ConnectRecord { headers, ..event("c", 3, DEFAULT) },
+        event("c", 4, "kept"),
+        event("u", 4, DEFAULT),
+    ];
+    let rejected = debezium_sink(&db, pairs).await.put(records).await;
+    assert!(matches!(&rejected[..], [(2, error)] if error.contains("key changed")), "{rejected:?}");
+    assert_eq!(
+        db.run("SELECT * FROM shop_items ORDER BY id").await,
+        [format!("1|{DEFAULT}"), format!("2|{DEFAULT}"), "4|kept".to_owned()]
+    );
+    let warnings = e2e::warnings::take();
+    assert!(warnings.iter().any(|text| text.contains("equals the placeholder")), "{warnings:?}");
+    assert!(warnings.iter().all(|text| !text.contains(DEFAULT)), "{warnings:?}");
 }
 
 async fn placeholder_is_configurable(db: Database) {

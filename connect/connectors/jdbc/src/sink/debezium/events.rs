@@ -115,10 +115,10 @@ impl Events {
     }
 }
 
-/// Returns whether a record's value is the change event of an insert.
-pub(in crate::sink) fn is_insert_event(value: &Value) -> bool {
+/// Returns whether a record's value is the change event of an insert or of a snapshot.
+pub(in crate::sink) fn is_insert_or_read_event(value: &Value) -> bool {
     let (_, envelope) = unpack(value);
-    matches!(envelope.and_then(|envelope| envelope.get("op")), Some(Value::String(op)) if *op == "c")
+    matches!(envelope.and_then(|envelope| envelope.get("op")), Some(Value::String(op)) if *op == "c" || *op == "r")
 }
 
 /// Returns the value without any CloudEvents wrapper, and its fields if it is a change event.

@@ -9,7 +9,7 @@ use connect_api::{ConnectError, Connector, SinkConnector, SinkTask};
 
 use super::task::JdbcSinkTask;
 use super::{JdbcSinkConnector, check_live};
-pub(super) use events::{Events, is_insert_event};
+pub(super) use events::{Events, is_insert_or_read_event};
 pub(super) use keys::key_for;
 
 #[derive(Debug)]
