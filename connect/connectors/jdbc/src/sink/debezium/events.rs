@@ -54,6 +54,12 @@ impl Events {
             _ => as_named_struct(payload, "SchemaChangeValue").is_some(),
         };
         if is_skipped {
+            if action == Action::Truncate {
+                tracing::warn!(%topic,
+                    "skipped a TRUNCATE, so the table keeps the removed rows; set \
+                     truncate.enabled=true to apply truncates, but only if the topic has one \
+                     partition, because one could otherwise delete newer rows");
+            }
             return Ok(None);
         }
         let flat = ConnectRecord {
@@ -109,10 +115,10 @@ impl Events {
     }
 }
 
-/// Returns whether a record's value is the change event of an insert.
-pub(in crate::sink) fn is_insert_event(value: &Value) -> bool {
+/// Returns whether a record's value is the change event of an insert or of a snapshot.
+pub(in crate::sink) fn is_insert_or_read_event(value: &Value) -> bool {
     let (_, envelope) = unpack(value);
-    matches!(envelope.and_then(|envelope| envelope.get("op")), Some(Value::String(op)) if *op == "c")
+    matches!(envelope.and_then(|envelope| envelope.get("op")), Some(Value::String(op)) if *op == "c" || *op == "r")
 }
 
 /// Returns the value without any CloudEvents wrapper, and its fields if it is a change event.
