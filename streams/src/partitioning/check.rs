@@ -1,5 +1,6 @@
 //! The check of each input key.
 
+use super::Sample;
 use crate::format::KeyEncoding;
 use crate::topology::{KeyGroup, KeyedInput};
 use bytes::Bytes;
@@ -40,26 +41,81 @@ impl Fault {
     }
 }
 
-/// Returns whether any partitioner suits `group`, as long as all its producers use the same one.
-pub(super) fn accepts_any_partitioner(group: &KeyGroup) -> bool {
-    !group.is_join && group.inputs.iter().all(|input| input.encoding != KeyEncoding::Json)
+/// A subset of [`PARTITIONERS`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Partitioners([bool; PARTITIONERS.len()]);
+
+impl Partitioners {
+    pub(super) const ALL: Partitioners = Partitioners([true; PARTITIONERS.len()]);
+
+    /// Returns those that select `partition` for `key`.
+    pub(super) fn placing(mut self, input: &KeyedInput, partition: i32, key: &Bytes) -> Self {
+        for (is_member, choose) in self.0.iter_mut().zip(PARTITIONERS) {
+            let selects = |key: &[u8]| choose(key, input.partitions) == partition;
+            *is_member = *is_member && (selects(key) || selects(&input.encoding.canonical(key)));
+        }
+        self
+    }
+
+    pub(super) fn is_empty(self) -> bool {
+        !self.0.contains(&true)
+    }
+}
+
+/// A reason to read a [`Sample`].
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Suspicion {
+    /// Index into the group's inputs.
+    pub input: usize,
+    pub(super) fault: Option<Fault>,
+    /// The partitioners that explain the keys so far.
+    pub(super) partitioners: Partitioners,
 }
 
 /// Finds the faults in the keys of one group.
 #[derive(Debug)]
 pub(crate) struct KeyCheck {
     pub group: KeyGroup,
-    /// The partitioners that explain all keys so far, if the group accepts any.
-    candidates: Option<Vec<HashPartitioner>>,
+    /// Whether the state of this worker's tasks includes no record with a fault.
+    is_verified: bool,
+    was_sampled: bool,
+    /// Set for unverified state with one input, which is right under any one partitioner.
+    partitioners: Option<Partitioners>,
     /// The most severe fault so far. Only a more severe one is reported after it.
     worst: Option<Fault>,
-    unreported: Option<(usize, Fault)>,
+    unreported: Option<Suspicion>,
 }
 
 impl KeyCheck {
     pub(crate) fn new(group: KeyGroup) -> KeyCheck {
-        let candidates = accepts_any_partitioner(&group).then(|| PARTITIONERS.to_vec());
-        KeyCheck { group, candidates, worst: None, unreported: None }
+        KeyCheck {
+            group,
+            is_verified: true,
+            was_sampled: false,
+            partitioners: None,
+            worst: None,
+            unreported: None,
+        }
+    }
+
+    /// Returns the index of `topic` in the group.
+    pub(crate) fn input(&self, topic: &str) -> Option<usize> {
+        self.group.inputs.iter().position(|input| input.topic == *topic)
+    }
+
+    pub(crate) fn is_verified(&self) -> bool {
+        self.is_verified
+    }
+
+    /// Notes that a task starts with state that includes unchecked records of `topic`.
+    pub(crate) fn inherit_unverified(&mut self, topic: &str) {
+        let Some(input) = self.input(topic).filter(|_| !self.was_sampled) else { return };
+        self.is_verified = false;
+        // If the state rests on another partitioner, the keys without a fault are the misplaced ones.
+        if !self.group.is_join {
+            let partitioners = Partitioners::ALL;
+            self.unreported.get_or_insert(Suspicion { input, fault: None, partitioners });
+        }
     }
 
     /// Checks keys of one partition, unless `topic` is not in the group.
@@ -69,26 +125,33 @@ impl KeyCheck {
         partition: i32,
         keys: impl IntoIterator<Item = &'k Bytes>,
     ) {
-        let mut inputs = self.group.inputs.iter().enumerate();
-        let Some((index, input)) = inputs.find(|(_, input)| input.topic == *topic) else { return };
+        let Some(index) = self.input(topic) else { return };
+        let input = &self.group.inputs[index];
         for key in keys {
-            let fault = match &mut self.candidates {
-                _ if self.worst == Some(Fault::Partition) => return,
-                Some(candidates) => {
-                    candidates.retain(|choose| choose(key, input.partitions) == partition);
-                    candidates.is_empty().then_some(Fault::Partition)
-                }
-                None => Fault::of(input, partition, key),
+            let fault = match self.worst {
+                Some(Fault::Partition) => self.worst,
+                worst => Fault::of(input, partition, key).max(worst),
             };
-            if fault > self.worst {
-                self.worst = fault;
-                self.unreported = fault.map(|fault| (index, fault));
+            let remaining = self.partitioners.map(|known| known.placing(input, partition, key));
+            if fault != self.worst || remaining != self.partitioners {
+                (self.worst, self.partitioners) = (fault, remaining);
+                let partitioners =
+                    remaining.unwrap_or_else(|| Partitioners::ALL.placing(input, partition, key));
+                self.unreported = Some(Suspicion { input: index, fault, partitioners });
             }
         }
     }
 
-    /// Returns a new fault, with the index of its input in the group.
-    pub(crate) fn take_fault(&mut self) -> Option<(usize, Fault)> {
+    pub(crate) fn take_fault(&mut self) -> Option<Suspicion> {
         self.unreported.take()
+    }
+
+    /// Applies the findings of a sample after which the tasks keep reading their inputs directly.
+    pub(crate) fn resume(&mut self, sample: &Sample<'_>) {
+        self.was_sampled = true;
+        self.worst = self.worst.max(sample.fault());
+        self.is_verified = self.worst.is_none() && sample.is_state_in_place();
+        let accepts_any = !self.is_verified && !self.group.is_join;
+        self.partitioners = accepts_any.then_some(sample.partitioners);
     }
 }

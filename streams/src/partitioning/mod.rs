@@ -11,9 +11,12 @@
 //!    The existence of that topic is the durable decision, which all workers follow.
 //!
 //! Rerouting moves no state. It is therefore valid only if the keys processed so far were in their
-//! expected partitions, which are the ones that the new topic gives them.
+//! expected partitions, which are the ones that the new topic gives them. State that began empty is
+//! *verified*: its first fault reroutes, and the metadata of its offsets tells all workers so. Other
+//! state, such as that of release 0.2, may rest on another partitioner, and is judged by the sample.
 //!
-//! Until a fault is seen, other tasks keep processing, and can miss the misplaced record.
+//! Until a fault is seen, other tasks keep processing. `task::audit` reports if they have missed the
+//! misplaced record.
 
 mod check;
 mod sample;

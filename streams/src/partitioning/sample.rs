@@ -1,6 +1,6 @@
 //! Decides from a sample of a group's keys whether to reroute its sources.
 
-use super::check::{Fault, accepts_any_partitioner};
+use super::check::{Fault, Partitioners, Suspicion};
 use crate::topology::{KeyGroup, KeyedInput, NodeId};
 use bytes::Bytes;
 use protocol::Str;
@@ -64,25 +64,36 @@ pub(crate) struct Sample<'a> {
     inputs: Vec<Findings>,
     /// Whether one input has the same key in several partitions.
     has_split_key: bool,
-    has_reported_fault: bool,
+    /// The partitioners that explain all keys.
+    pub(super) partitioners: Partitioners,
 }
 
 impl<'a> Sample<'a> {
     /// `reported` is the result of [`super::KeyCheck::take_fault`].
-    pub(crate) fn new(group: &'a KeyGroup, reported: Option<(usize, Fault)>) -> Sample<'a> {
+    pub(crate) fn new(group: &'a KeyGroup, reported: Option<Suspicion>) -> Sample<'a> {
         let mut inputs = vec![Findings::default(); group.inputs.len()];
-        if let Some((input, fault)) = reported {
-            inputs[input].fault = Some(fault);
+        if let Some(Suspicion { input, fault, .. }) = reported {
+            inputs[input].fault = fault;
         }
-        Sample { group, inputs, has_split_key: false, has_reported_fault: reported.is_some() }
+        let partitioners = reported.map_or(Partitioners::ALL, |reported| reported.partitioners);
+        Sample { group, inputs, has_split_key: false, partitioners }
     }
 
-    /// Adds a key. `is_processed` tells whether the app's state includes its record.
+    pub(super) fn fault(&self) -> Option<Fault> {
+        self.inputs.iter().filter_map(|found| found.fault).max()
+    }
+
+    pub(crate) fn has_fault(&self) -> bool {
+        self.fault().is_some()
+    }
+
+    /// Adds a key. `is_processed` tells whether the app's state includes its record unverified.
     pub(crate) fn add(&mut self, input: usize, partition: i32, key: &Bytes, is_processed: bool) {
         let (found, input) = (&mut self.inputs[input], &self.group.inputs[input]);
         let (fault, hash) =
             (Fault::of(input, partition, key), xxh3_64(&input.encoding.canonical(key)));
         self.has_split_key |= *found.partitions.entry(hash).or_insert(partition) != partition;
+        self.partitioners = self.partitioners.placing(input, partition, key);
         found.fault = found.fault.max(fault);
         found.has_processed_fault |= is_processed && fault.is_some();
         // Where 7.5 is a key, 7.0 may have been one.
@@ -92,7 +103,7 @@ impl<'a> Sample<'a> {
         }
     }
 
-    /// Records that the state includes records of `input` that the sample lacks.
+    /// Records that the state includes unverified records of `input` that the sample lacks.
     pub(crate) fn mark_partial(&mut self, input: usize) {
         self.inputs[input].is_partial = true;
     }
@@ -106,16 +117,9 @@ impl<'a> Sample<'a> {
             Some(Fault::Spelling) => KeyProblem::Spelling(input.topic.clone()),
             _ => KeyProblem::Partition(input.topic.clone()),
         };
-        let needs_rerouting = match accepts_any_partitioner(group) {
-            true => self.has_split_key || (self.has_reported_fault && found.is_conclusive()),
-            false => found.fault.is_some(),
-        };
-        if !needs_rerouting && !group.is_forced {
-            return if self.has_reported_fault {
-                Decision::Warn(problem)
-            } else {
-                Decision::Continue
-            };
+        let is_mixed = self.has_split_key || self.partitioners.is_empty();
+        if found.fault.is_none() && !group.is_forced {
+            return if is_mixed { Decision::Warn(problem) } else { Decision::Continue };
         }
         if self.is_state_in_place() {
             return Decision::Reroute(self.targets().map(|(input, _)| input.source).collect());
@@ -126,7 +130,7 @@ impl<'a> Sample<'a> {
             && !self.has_split_key;
         if group.is_forced || misses_matches {
             Decision::Stop(problem)
-        } else if group.is_join || self.has_split_key || accepts_any_partitioner(group) {
+        } else if group.is_join || is_mixed {
             Decision::Warn(problem)
         } else {
             Decision::Continue
@@ -140,7 +144,7 @@ impl<'a> Sample<'a> {
     }
 
     /// Returns whether the existing rows are where rerouted keys would look for them.
-    fn is_state_in_place(&self) -> bool {
+    pub(super) fn is_state_in_place(&self) -> bool {
         // Repartition topics are purged, so the other sources decide. If those have keys such as 7,
         // an earlier 7.0 has matched nothing.
         let has_canonical_side = self.group.has_rerouted_source

@@ -87,22 +87,55 @@ pipelines:
     assert_eq!(Vec::from_iter(inputs.map(|input| input.topic.to_string())), ["rows"]);
 }
 
-#[test]
-fn single_input_may_use_any_one_partitioner() {
-    for (steps, partitioners, faults) in [
-        (JOIN, [JAVA, JAVA], 0),
-        (JOIN, [LIBRDKAFKA, LIBRDKAFKA], 1),
-        (COUNT, [LIBRDKAFKA, LIBRDKAFKA], 0),
-        (COUNT, [LIBRDKAFKA, JAVA], 1),
-    ] {
-        let mut check = KeyCheck::new(groups(&app("", steps)).remove(0));
-        let keys = partitioners.into_iter().flat_map(|partitioner| keys(partitioner, 20));
-        let found = keys.filter_map(|(partition, key)| {
-            check.observe("in", partition, [&key]);
-            check.take_fault()
-        });
-        assert_eq!(found.count(), faults, "{steps} {partitioners:?}");
+/// Acts like a worker whose sample has only the `processed` keys.
+fn decide(check: &mut KeyCheck, processed: impl Iterator<Item = (i32, Bytes)>) -> Option<Decision> {
+    let group = check.group.clone();
+    let mut sample = Sample::new(&group, Some(check.take_fault()?));
+    processed.for_each(|(at, key)| sample.add(0, at, &key, true));
+    if !check.is_verified() {
+        sample.mark_partial(0);
     }
+    check.resume(&sample);
+    Some(sample.decide())
+}
+
+fn observe(check: &mut KeyCheck, partitioner: usize) {
+    keys(partitioner, 20).for_each(|(at, key)| check.observe("in", at, [&key]));
+}
+
+#[test]
+fn first_misplaced_key_reroutes_verified_state() {
+    for steps in [JOIN, COUNT] {
+        let mut check = KeyCheck::new(groups(&app("", steps)).remove(0));
+        observe(&mut check, JAVA);
+        assert_eq!(decide(&mut check, keys(JAVA, 0)), None);
+        observe(&mut check, LIBRDKAFKA);
+        assert!(matches!(decide(&mut check, keys(JAVA, 0)), Some(Decision::Reroute(_))), "{steps}");
+    }
+}
+
+#[test]
+fn inherited_state_of_one_input_accepts_only_its_own_partitioner() {
+    for fields in ["", "key: json"] {
+        for (own, other) in [(LIBRDKAFKA, JAVA), (JAVA, LIBRDKAFKA)] {
+            let mut check = KeyCheck::new(groups(&app(fields, COUNT)).remove(0));
+            check.inherit_unverified("in");
+            assert_eq!(decide(&mut check, keys(own, 20)), Some(Decision::Continue));
+            observe(&mut check, own);
+            assert!(check.take_fault().is_none() && !check.is_verified());
+            observe(&mut check, other);
+            assert!(matches!(decide(&mut check, keys(own, 0)), Some(Decision::Warn(_))));
+        }
+    }
+}
+
+#[test]
+fn conclusive_sample_verifies_inherited_state() {
+    let mut check = KeyCheck::new(groups(&app("", COUNT)).remove(0));
+    check.inherit_unverified("in");
+    assert_eq!(decide(&mut check, keys(JAVA, CONCLUSIVE_KEYS)), Some(Decision::Continue));
+    check.inherit_unverified("in");
+    assert!(check.is_verified() && check.take_fault().is_none());
 }
 
 #[test]
@@ -117,7 +150,9 @@ fn reroutes_only_if_existing_rows_are_in_their_expected_partitions() {
         ("", JOIN, (LIBRDKAFKA, 20), false, "Warn"),
         (forced, JOIN, (LIBRDKAFKA, 20), false, "Stop"),
         ("", REKEYED_JOIN, (LIBRDKAFKA, 20), false, "Stop"),
-        ("", COUNT, (JAVA, 0), false, "Continue"),
+        ("", COUNT, (JAVA, 0), false, "Reroute"),
+        ("", COUNT, (LIBRDKAFKA, 20), true, "Continue"),
+        ("", COUNT, (JAVA, 20), true, "Warn"),
         ("", COUNT, (JAVA, 20), false, "Reroute"),
         ("key: json", COUNT, (LIBRDKAFKA, 20), false, "Continue"),
     ] {

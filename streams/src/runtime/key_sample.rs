@@ -10,7 +10,7 @@ use super::context::WorkerContext;
 use super::error::SessionError;
 use crate::partitioning::Sample;
 use crate::platform::{Consumer, Instant};
-use crate::task::position::was_ever_reset;
+use crate::task::position::{has_verified_keys, was_ever_reset};
 use crate::topology::KeyGroup;
 
 /// Maximum offsets that are read on either side of a partition's position.
@@ -19,22 +19,29 @@ const MAX_DURATION: Duration = Duration::from_secs(30);
 const MAX_BUFFER_BYTES: usize = 8 * 1024 * 1024;
 const POLL_MS: u32 = 20;
 
+/// The state of this worker's tasks.
+#[derive(Clone, Copy)]
+pub(super) struct LocalState<'a> {
+    /// These outlast expired offsets.
+    pub positions: &'a BTreeMap<TopicPartition, i64>,
+    pub is_verified: bool,
+}
+
 /// The part of a partition to read.
 struct Span {
     /// Index into the group's inputs.
     input: usize,
     offsets: Range<i64>,
-    /// The state includes the records before this offset.
+    /// The state includes unverified records before this offset.
     processed: i64,
 }
 
 impl WorkerContext {
-    /// `positions` are those of this worker's tasks, which outlast expired offsets. They are `None`
-    /// if the group has no state yet.
+    /// `state` is `None` if the group has no state yet.
     pub(super) fn read_sample(
         &self,
         group: &KeyGroup,
-        positions: Option<&BTreeMap<TopicPartition, i64>>,
+        state: Option<LocalState<'_>>,
         sample: &mut Sample<'_>,
     ) -> Result<(), SessionError> {
         let config = ConsumerConfig {
@@ -52,20 +59,33 @@ impl WorkerContext {
             inputs.extend((0..input.partitions).map(|partition| (id(partition), index)));
         }
         let mut committed = BTreeMap::new();
-        if positions.is_some() {
+        if state.is_some() {
             let ids = Vec::from_iter(inputs.keys().cloned());
             committed.extend(self.wait(consumer.committed_with_metadata(&ids))??);
+        }
+        let is_verified = |id: &TopicPartition| match state {
+            Some(state) if state.positions.contains_key(id) => state.is_verified,
+            _ => committed.get(id).is_none_or(has_verified_keys),
+        };
+        // No key can change the decision, and other workers continue until it is made.
+        if sample.has_fault() && inputs.keys().all(is_verified) {
+            return Ok(());
         }
         let (starts, mut spans) = (self.log_starts(&inputs)?, BTreeMap::new());
         for (id, end) in self.ends(&inputs)? {
             let Some((&input, &start)) = inputs.get(&id).zip(starts.get(&id)) else { continue };
-            let local = positions.and_then(|all| all.get(&id).copied()).filter(|at| *at > start);
-            let processed = committed.get(&id).map(|at| at.offset).max(local).unwrap_or(0);
-            let first = start.max(processed - MAX_OFFSETS);
-            if first.min(processed) > 0 || committed.get(&id).is_some_and(was_ever_reset) {
-                sample.mark_partial(input);
+            let local = state.and_then(|state| state.positions.get(&id).copied());
+            let local = local.filter(|at| *at > start);
+            let position = committed.get(&id).map(|at| at.offset).max(local).unwrap_or(0);
+            let (mut first, mut processed) = (start.max(position), 0);
+            let last = end.offset.min(first.saturating_add(MAX_OFFSETS));
+            if !is_verified(&id) {
+                (first, processed) = (start.max(position - MAX_OFFSETS), position);
+                if first.min(processed) > 0 || committed.get(&id).is_some_and(was_ever_reset) {
+                    sample.mark_partial(input);
+                }
             }
-            let offsets = first..end.offset.min(processed.max(start).saturating_add(MAX_OFFSETS));
+            let offsets = first..last;
             if !offsets.is_empty() {
                 spans.insert(id, Span { input, offsets, processed });
             }

@@ -53,6 +53,9 @@ impl StreamThread {
             let Some(task) = session.tasks.of_input_mut(id) else { continue };
             let (topic_id, mut state) = (session.plan.topic_id(&id.topic), task.input_state(id));
             state.is_recreated |= self.cross_session.lock().new_topics.begin(id, topic_id);
+            if task.has_unverified_keys(id, committed.get(id)) {
+                session.keys.inherit_unverified(&id.topic);
+            }
             let start = state.start(committed.get(id), now_ms());
             let start = start.map_err(|StateLost| self.context.state_lost(task.id(), None))?;
             task.start_at(id, start);
@@ -100,7 +103,10 @@ impl StreamThread {
 impl Session {
     /// Returns the metadata to commit with an input's offset.
     pub(super) fn receipt(&self, id: &TopicPartition, offset: i64) -> Str {
-        self.tasks.of_input(id).map_or(Str::EMPTY, |task| task.input_state(id).receipt(offset))
+        let Some(task) = self.tasks.of_input(id) else { return Str::EMPTY };
+        let mut state = task.input_state(id);
+        state.has_verified_keys = self.keys.is_verified(&id.topic);
+        state.receipt(offset)
     }
 
     /// Records each input's processed position, never past a queued record. It includes trailing

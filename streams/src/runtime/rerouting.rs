@@ -11,6 +11,7 @@ use protocol::Str;
 use super::context::WorkerContext;
 use super::error::SessionError;
 use super::internal_topics;
+use super::key_sample::LocalState;
 use super::plan::{KnownTopics, Plan};
 use super::polled::is_same_partition;
 use super::thread::{Session, StreamThread};
@@ -59,6 +60,16 @@ impl KeyChecks {
         let groups = context.topology.key_groups(&context.application_id, &plan.inputs);
         let checks = groups.into_iter().map(KeyCheck::new).collect();
         KeyChecks { checks, lookup: None, looked_up: Instant::now() }
+    }
+
+    /// See [`KeyCheck::inherit_unverified`].
+    pub(super) fn inherit_unverified(&mut self, topic: &str) {
+        self.checks.iter_mut().for_each(|check| check.inherit_unverified(topic));
+    }
+
+    /// Returns whether the state includes only checked records of `topic`, none of them misplaced.
+    pub(super) fn is_verified(&self, topic: &str) -> bool {
+        self.checks.iter().any(|check| check.is_verified() && check.input(topic).is_some())
     }
 
     /// [`StreamThread::handle_key_faults`] must follow before the records are processed.
@@ -120,7 +131,8 @@ impl WorkerContext {
             if !group.inputs.is_empty() && (is_changed || group.is_forced) {
                 let has_state = changelogs().any(|topic| known.contains_key(&topic));
                 let mut sample = Sample::new(&group, None);
-                self.read_sample(&group, has_state.then(BTreeMap::new).as_ref(), &mut sample)?;
+                let state = LocalState { positions: &BTreeMap::new(), is_verified: false };
+                self.read_sample(&group, has_state.then_some(state), &mut sample)?;
                 self.execute(&group, sample.decide())?;
             }
         }
@@ -130,17 +142,20 @@ impl WorkerContext {
     fn check_polled_keys(&self, session: &mut Session) -> Result<(), SessionError> {
         for check in &mut session.keys.checks {
             let Some(fault) = check.take_fault() else { continue };
-            let group = &check.group;
+            let group = &check.group.clone();
             // Producers move keys when a topic grows, which the next session reports.
-            let input = &group.inputs[fault.0];
+            let input = &group.inputs[fault.input];
             let described = self.wait(self.admin.describe_topics(&[input.topic.to_string()]))??;
             if described.iter().flat_map(|t| &t.partitions).any(|p| p.id >= input.partitions) {
                 let task = TaskId { subtopology: group.subtopology, partition: input.partitions };
                 return Err(SessionError::PartitionsChanged(task));
             }
             let mut sample = Sample::new(group, Some(fault));
-            self.read_sample(group, Some(&session.processed), &mut sample)?;
+            let state =
+                LocalState { positions: &session.processed, is_verified: check.is_verified() };
+            self.read_sample(group, Some(state), &mut sample)?;
             self.execute(group, sample.decide())?;
+            check.resume(&sample);
         }
         session.keys.poll_routes(self)
     }

@@ -25,6 +25,9 @@ struct Receipt {
     reset: i64,
     /// The state that was committed no later than the offset.
     state: Option<StateReceipt>,
+    /// See [`InputState::has_verified_keys`]. Release 0.2 omits it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    verified_keys: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
@@ -62,6 +65,11 @@ pub(crate) fn was_ever_reset(committed: &CommittedOffset) -> bool {
     is_reset(committed) || Receipt::of(committed).is_some_and(|receipt| receipt.reset != 0)
 }
 
+/// Returns whether the offset was committed with [`InputState::has_verified_keys`].
+pub(crate) fn has_verified_keys(committed: &CommittedOffset) -> bool {
+    Receipt::of(committed).is_some_and(|receipt| receipt.verified_keys)
+}
+
 /// A restored task's view of one input partition.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct InputState {
@@ -73,6 +81,8 @@ pub(crate) struct InputState {
     reset: Option<i64>,
     /// Whether an earlier topic of the same name is known to have been read.
     pub is_recreated: bool,
+    /// Whether all keys in the state belong to this partition. See [`crate::partitioning`].
+    pub has_verified_keys: bool,
 }
 
 /// The reason for a start position.
@@ -165,6 +175,7 @@ impl InputState {
             topic_id: self.topic_id.to_string(),
             reset: self.reset.unwrap_or(0),
             state: self.stores.map(|stores| StateReceipt { stores, position }),
+            verified_keys: self.has_verified_keys,
         };
         serde_json::to_string(&receipt).unwrap_or_default().into()
     }
@@ -189,7 +200,22 @@ impl Task {
             changelogs: self.changelogs.iter().fold(0, |all, log| all ^ xxh3_64(&log.id.0)),
         });
         let reset = self.progress.variables.get(&reset_variable(&id.topic)).copied();
-        InputState { topic_id, stores, position, reset, is_recreated: recorded != position }
+        let is_recreated = recorded != position;
+        InputState { topic_id, stores, position, reset, is_recreated, has_verified_keys: false }
+    }
+
+    /// Returns whether the restored state may include records of `id` whose keys were not checked.
+    pub(crate) fn has_unverified_keys(
+        &self,
+        id: &TopicPartition,
+        committed: Option<&CommittedOffset>,
+    ) -> bool {
+        let has_position = self.progress.positions.contains_key(&(id.topic.clone(), id.partition));
+        // Changelogs that other software has written have no positions.
+        let has_rows = self.changelogs.iter().any(|changelog| changelog.next > 0);
+        committed.map_or(has_position, |committed| {
+            (has_position || has_rows) && !has_verified_keys(committed)
+        })
     }
 
     /// Applies a decision. The next commit records a position that the state does not have yet.
@@ -230,6 +256,7 @@ mod tests {
             position: Some(Position { topic_id: TOPIC, next, epoch: 0 }),
             reset: Some(0),
             is_recreated: false,
+            has_verified_keys: false,
         }
     }
 

@@ -188,6 +188,60 @@ pipelines: [{{name: p, from: users, steps: [{steps}], to: {{topic: out}}}}]"
     ))
 }
 
+/// Writes each key to the partition that librdkafka selects.
+async fn produce_with_crc32(cluster: &Cluster, keys: Range<i32>) {
+    let record = |key: i32| {
+        let hash = crc_fast::crc32_iso_hdlc(key.to_string().as_bytes());
+        let partition = Some((hash % PARTITIONS.cast_unsigned()).cast_signed());
+        ProducerRecord { partition, ..ProducerRecord::new("users", "v").with_key(key.to_string()) }
+    };
+    cluster.produce(keys.map(record).collect()).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn app_that_starts_before_its_producers_counts_keys_of_two_partitioners() {
+    let (cluster, topology) = (start().await, stream_app("", COUNT));
+    let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let first = cluster.worker("app", &topology, dirs[0].path()).await;
+    let second = cluster.worker("app", &topology, dirs[1].path()).await;
+    for worker in [&first, &second] {
+        wait_for(worker, |status| !status.tasks.is_empty()).await;
+    }
+    produce_with_crc32(&cluster, 0..10).await;
+    first.caught_up().await.unwrap();
+    produce(&cluster, "users", 0..10, 0).await;
+    first.caught_up().await.unwrap();
+    assert_eq!(counts(&cluster).await, [2; 10]);
+    assert_eq!([first.status().message, second.status().message], [None, None]);
+    tokio::join!(first.shutdown(), second.shutdown());
+    cluster.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn verified_state_is_rerouted_although_a_sample_would_be_inconclusive() {
+    let (cluster, topology) = (start().await, stream_app("", COUNT));
+    let record = |_| ProducerRecord::new("users", "v").with_key("0");
+    cluster.produce((0..1_100).map(record).collect()).await;
+    run(&cluster, &topology).await;
+    produce(&cluster, "users", 0..1, 1).await;
+    assert_eq!(run(&cluster, &topology).await, None);
+    assert_eq!(counts(&cluster).await, [1_101]);
+    cluster.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn unverified_state_keeps_its_partitioner_and_reports_a_second_one() {
+    let cluster = start().await;
+    for fields in ["repartition: false", ""] {
+        produce_with_crc32(&cluster, 0..10).await;
+        assert_eq!(run(&cluster, &stream_app(fields, COUNT)).await, None);
+    }
+    assert_eq!((counts(&cluster).await, is_rerouted(&cluster).await), (vec![2; 10], false));
+    produce(&cluster, "users", 0..10, 0).await;
+    assert!(run(&cluster, &stream_app("", COUNT)).await.unwrap().contains("`users`"));
+    cluster.shutdown().await;
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn rejected_edit_does_not_reroute() {
     let cluster = start().await;
