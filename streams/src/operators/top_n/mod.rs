@@ -98,8 +98,73 @@ fn add_table_node(graph: &mut GraphBuilder, name: &str, flow: Flow, ranking: Ran
 mod tests {
     use crate::app::compile_app;
     use crate::operators::testing::{pipe, spec};
-    use crate::{TestDriver, Value};
+    use crate::{LogicalType, Serde, TestDriver, Value};
     use std::collections::BTreeMap;
+
+    /// Returns the keys of the two highest `rows`, which have the form `key:JSON`, `key:type=raw`,
+    /// or `key:-` for a deletion.
+    fn highest(input: &str, rows: &str) -> String {
+        let app = spec(&format!(
+            "
+{input}: [{{name: in, topic: in, value: json}}]
+pipelines:
+- name: p
+  from: in
+  steps:
+  - {{name: g, groupBy: {{key: '0'}}}}
+  - {{name: top, query: true, topN: {{limit: 2, by: value.by}}}}"
+        ));
+        let mut driver = TestDriver::new(compile_app(&app).unwrap()).unwrap();
+        for row in rows.split(' ') {
+            let (key, by) = row.split_once(':').unwrap();
+            // The notation of internal topics.
+            let typed = by.split_once('=').and_then(|(name, raw)| {
+                match LogicalType::from_name(name)?.apply(&serde_json::from_str(raw).ok()?)? {
+                    Value::String(text) => Some(text),
+                    _ => None,
+                }
+            });
+            let text = format!(r#"{{"key":"{key}","by":{}}}"#, typed.as_deref().unwrap_or(by));
+            let value = if by == "-" { Value::Null } else { Value::from(text) };
+            driver
+                .pipe("in", (Serde::String, Value::text(key)), (Serde::String, value), 0)
+                .unwrap();
+            driver.restart().unwrap();
+        }
+        assert_eq!(driver.take_failures(), []);
+        let (_, top) = driver.rows("top", 1).unwrap().remove(0);
+        let keys = super::elements(&top).iter().filter_map(|row| row.get("key")?.as_text());
+        keys.map(|key| key.as_str()).collect()
+    }
+
+    #[test]
+    fn ranks_typed_values_by_meaning() {
+        for rows in [
+            "a:timestamp-millis=2 b:timestamp-micros=1001 c:timestamp-nanos=1000001",
+            "c:date=1 a:date=2 b:timestamp-nanos=86400000000001",
+            "c:time-micros=-1001 b:time-millis=-1 a:time-micros=-999",
+            r#"c:{"seconds":9,"nanos":0} a:{"seconds":10,"nanos":1} b:{"seconds":10,"nanos":0}"#,
+            r#"b:decimal="9.50" a:decimal="10.00" c:9"#,
+            r#"c:{"long":2} a:{"int":10} b:{"scale":2,"value":"A7Y="}"#,
+            "b:9 a:uint64=-1 c:1",
+        ] {
+            assert_eq!([highest("sources", rows), highest("tables", rows)], ["ab"; 2], "{rows}");
+        }
+    }
+
+    #[test]
+    fn reserve_keeps_its_unit_across_restarts() {
+        let rows = "a:timestamp-millis=9 b:timestamp-millis=8 c:timestamp-millis=2 \
+                    d:timestamp-micros=1001 e:timestamp-micros=3001 e:- a:- b:-";
+        assert_eq!(highest("tables", rows), "cd");
+    }
+
+    #[test]
+    fn untyped_times_of_release_0_2_compare_with_typed_ones() {
+        let rows = "a:5000 b:3000 c:1000 d:timestamp-micros=4000 e:timestamp-micros=2000";
+        assert_eq!(highest("sources", rows), "ad");
+        assert_eq!(highest("tables", &format!("{rows} a:- b:- d:-")), "ec");
+    }
 
     #[test]
     fn matches_sorting_all_rows_across_restarts() {

@@ -3,8 +3,12 @@
 use crate::cel::{Bindings, Expression};
 use crate::compiler::expressions::bindings;
 use crate::record::{Origin, Record};
-use crate::value::Decimal;
+use crate::value::logical::TimeUnit;
+use crate::value::{Decimal, Temporal};
 use crate::{ProcessError, Serde, Value};
+use std::cell::Cell;
+
+const NANOS_PER_SECOND: i128 = 1_000_000_000;
 
 #[derive(Clone)]
 pub(super) struct Ranking {
@@ -17,13 +21,42 @@ pub(super) struct Ranking {
 /// not depend on the order of arrival.
 pub(super) type Rank = Vec<u8>;
 
+/// The length in nanoseconds of the unit in which times are ranked. The first time sets it.
+///
+/// A fixed unit would not do: release 0.2 has stored times as ints in the unit of their schema, and
+/// these must still compare with new rows.
+pub(super) type RankUnit = Cell<Option<i64>>;
+
+/// Converts a number, or a time in any unit.
+fn number(by: &Value, unit: &RankUnit) -> Option<Decimal> {
+    let (nanos, own_unit) = match (Temporal::of(by), by.get("seconds"), by.get("nanos")) {
+        (Some(time), ..) => (time.nanos, time.unit),
+        // A Protobuf duration.
+        (_, Some(Value::Int(seconds)), Some(Value::Int(nanos))) => {
+            (i128::from(*seconds) * NANOS_PER_SECOND + i128::from(*nanos), TimeUnit::Millis)
+        }
+        _ => return Decimal::of(by),
+    };
+    let one = unit.get().or(own_unit.nanos().try_into().ok())?;
+    unit.set(Some(one));
+    match i64::try_from(nanos / i128::from(one)) {
+        Ok(count) if nanos % i128::from(one) == 0 => Decimal::of(&Value::Int(count)),
+        _ => Decimal::parse(&nanos.to_string())?.checked_div(&Decimal::of(&Value::Int(one))?),
+    }
+}
+
 impl Ranking {
     /// Ranks `value` in the group of `record`.
-    pub(super) fn rank(&self, record: &Record, value: &Value) -> Result<Rank, ProcessError> {
+    pub(super) fn rank(
+        &self,
+        record: &Record,
+        value: &Value,
+        unit: &RankUnit,
+    ) -> Result<Rank, ProcessError> {
         let origin = Origin::default();
         let by = self.by.eval(&Bindings { value, ..bindings(record, &Value::Null, &origin) })?;
         let by = by.unwrapped();
-        let mut rank = match (by.as_text(), Decimal::of(&by)) {
+        let mut rank = match (by.as_text(), number(&by, unit)) {
             (_, Some(number)) => number.sort_key(),
             // Strings follow numbers. UTF-8 has no byte 0xff, so shifting frees 0 for a terminator.
             (Some(text), _) => {
@@ -49,9 +82,10 @@ impl Ranking {
         record: &Record,
         top: &[Value],
         rank: &Rank,
+        unit: &RankUnit,
     ) -> Result<usize, usize> {
         // A value was ranked before it entered the list, so this does not fail.
-        top.binary_search_by(|value| self.rank(record, value).unwrap_or_default().cmp(rank))
+        top.binary_search_by(|value| self.rank(record, value, unit).unwrap_or_default().cmp(rank))
     }
 
     /// Returns the list `top` with those of `values` that rank high enough.
@@ -61,9 +95,11 @@ impl Ranking {
         top: &Value,
         values: &[Value],
     ) -> Result<Value, ProcessError> {
-        let mut top = elements(top).to_vec();
+        // No rank is stored, so the unit need not last.
+        let (mut top, unit) = (elements(top).to_vec(), RankUnit::default());
         for value in values.iter().filter(|value| !value.is_null()) {
-            let (Ok(index) | Err(index)) = self.search(record, &top, &self.rank(record, value)?);
+            let rank = self.rank(record, value, &unit)?;
+            let (Ok(index) | Err(index)) = self.search(record, &top, &rank, &unit);
             top.insert(index, value.clone());
         }
         top.truncate(self.limit);

@@ -1,6 +1,6 @@
 //! `topN` of a grouped table. Rows that are not in the list wait in a second store, in rank order.
 
-use super::ranking::{Rank, Ranking, elements};
+use super::ranking::{Rank, RankUnit, Ranking, elements};
 use crate::record::Record;
 use crate::{Context, ProcessError, Value};
 
@@ -13,14 +13,18 @@ pub(super) fn update(
     context: &mut Context<'_>,
     change: Record,
 ) -> Result<(), ProcessError> {
-    let rank = |row: &Value| (!row.is_null()).then(|| ranking.rank(&change, row)).transpose();
+    // The keys of the reserve depend on it.
+    let unit_variable = context.node_variable("rank-unit");
+    let unit = RankUnit::new(context.load(unit_variable));
+    let rank =
+        |row: &Value| (!row.is_null()).then(|| ranking.rank(&change, row, &unit)).transpose();
     let removed = rank(&change.old).unwrap_or_default();
     let added = context.or_fail(rank(&change.value))?.flatten();
     let (old, latest_ms) = context.get(LISTS, &change.key)?.unwrap_or_default();
     let (mut top, reserve) = (elements(&old).to_vec(), Reserve::of(context, &change)?);
     // Adding first means that a row that stays in the list never touches the reserve.
     if let Some(rank) = added {
-        match ranking.search(&change, &top, &rank) {
+        match ranking.search(&change, &top, &rank, &unit) {
             Err(index) if index == top.len() => {
                 let stored = reserve.change(context, &rank, &change.value, 1);
                 context.or_fail(stored)?;
@@ -29,13 +33,13 @@ pub(super) fn update(
         }
     }
     if let Some(rank) = removed {
-        match ranking.search(&change, &top, &rank) {
+        match ranking.search(&change, &top, &rank, &unit) {
             Ok(index) => drop(top.remove(index)),
             Err(_) => reserve.change(context, &rank, &change.old, -1)?,
         }
     }
     for row in top.split_off(ranking.limit.min(top.len())) {
-        let stored = reserve.change(context, &ranking.rank(&change, &row)?, &row, 1);
+        let stored = reserve.change(context, &ranking.rank(&change, &row, &unit)?, &row, 1);
         context.or_fail(stored)?;
     }
     while top.len() < ranking.limit
@@ -43,6 +47,7 @@ pub(super) fn update(
     {
         top.push(row);
     }
+    context.save(unit_variable, unit.get());
     let value = if top.is_empty() { Value::Null } else { Value::list(top) };
     if value != old {
         let timestamp_ms = change.timestamp_ms.max(latest_ms);
