@@ -107,9 +107,10 @@ impl StreamThread {
         let offsets: Vec<_> = offsets.into_iter().collect();
         self.context.wait(session.sender.send_offsets(&offsets, &group))??;
         // Transactional offset commits identify topics only by name. Check afterwards that the
-        // names still refer to the planned topics.
+        // names still refer to the planned topics. The same request shows whether another worker has
+        // found a misplaced record, which the results may have missed.
         let topics = offsets.into_iter().map(|(id, _)| id.topic);
-        let missing = self.context.check_topic_ids(&session.plan, topics)?;
+        let missing = self.context.check_topic_ids(&session.plan, topics, &session.keys.routes)?;
         missing.map_or(Ok(()), |error| Err(ClientError::Api(error).into()))
     }
 

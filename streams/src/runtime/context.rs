@@ -13,6 +13,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::error::SessionError;
 use super::plan::Plan;
+use super::rerouting::{Routes, follow};
 use super::shared_status::SharedStatus;
 use super::thread::Session;
 use super::volume::Volume;
@@ -215,27 +216,31 @@ impl WorkerContext {
         fetched.is_ok()
     }
 
-    /// Ends the session if a topic's id differs from the plan. Returns the error of any topic that
-    /// cannot be described.
+    /// Ends the session if a topic's id differs from the plan, or one of `routes` exists. Returns
+    /// the error of any other topic that cannot be described.
     pub(super) fn check_topic_ids(
         &self,
         plan: &Plan,
         topics: impl Iterator<Item = Str>,
+        routes: &Routes,
     ) -> Result<Option<ApiError>, SessionError> {
+        let topics = topics.chain(routes.keys().cloned());
         let names: BTreeSet<String> = topics.map(|topic| topic.to_string()).collect();
         if names.is_empty() {
             return Ok(None);
         }
-        let mut missing = None;
+        let (mut missing, mut existing) = (None, Routes::new());
         for topic in self.wait(self.admin.describe_topics(&Vec::from_iter(names)))?? {
             let name = Str::from(topic.name);
-            if topic.error.is_some() {
+            if let Some(source) = routes.get(&name) {
+                existing.extend(topic.error.is_none().then_some((name, *source)));
+            } else if topic.error.is_some() {
                 missing = topic.error;
             } else if plan.topic_id(&name) != topic.topic_id {
                 return Err(SessionError::TopicReplaced(name));
             }
         }
-        Ok(missing)
+        follow(existing).map(|()| missing)
     }
 
     /// Checks topic ids before an active or standby task starts. A recreated changelog, as after a
@@ -244,6 +249,7 @@ impl WorkerContext {
     /// never read the old topic.
     pub(super) fn check_task_topics(&self, plan: &Plan) -> Result<(), SessionError> {
         let changelogs = self.topology.stores().iter().map(|s| s.changelog(&self.application_id));
-        self.check_topic_ids(plan, changelogs.chain(plan.inputs.keys().cloned())).map(drop)
+        let topics = changelogs.chain(plan.inputs.keys().cloned());
+        self.check_topic_ids(plan, topics, &Routes::new()).map(drop)
     }
 }

@@ -22,7 +22,8 @@ use crate::task::store_specs;
 use crate::topology::{Guarantee, KeyGroup, NodeId, RegistryFormats, TaskId, Topology};
 
 /// Interval between lookups of topics that other workers have created. A streams group accepts the
-/// new topology only after all members have left, and does not notify them.
+/// new topology only after all members have left, and does not notify them. A transaction with
+/// results also looks them up before it commits.
 const LOOKUP_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Sources, by the topic through which they are rerouted.
@@ -39,7 +40,7 @@ pub(super) async fn existing_routes(
     Ok(candidates)
 }
 
-fn follow(routes: Routes) -> Result<(), SessionError> {
+pub(super) fn follow(routes: Routes) -> Result<(), SessionError> {
     if routes.is_empty() {
         Ok(())
     } else {
@@ -51,6 +52,8 @@ fn follow(routes: Routes) -> Result<(), SessionError> {
 #[derive(Debug)]
 pub(super) struct KeyChecks {
     checks: Vec<KeyCheck>,
+    /// The routes that the checks of any worker can create.
+    pub routes: Routes,
     lookup: Option<JoinHandle<Result<Routes, ClientError>>>,
     looked_up: Instant,
 }
@@ -58,8 +61,11 @@ pub(super) struct KeyChecks {
 impl KeyChecks {
     pub(super) fn new(context: &WorkerContext, plan: &Plan) -> KeyChecks {
         let groups = context.topology.key_groups(&context.application_id, &plan.inputs);
+        let inputs = || groups.iter().flat_map(|group| &group.inputs);
+        let mut routes = context.possible_routes();
+        routes.retain(|_, source| inputs().any(|input| input.source == *source));
         let checks = groups.into_iter().map(KeyCheck::new).collect();
-        KeyChecks { checks, lookup: None, looked_up: Instant::now() }
+        KeyChecks { checks, routes, lookup: None, looked_up: Instant::now() }
     }
 
     /// See [`KeyCheck::inherit_unverified`].
