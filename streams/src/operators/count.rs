@@ -32,7 +32,9 @@ fn sum(a: &Value, b: &Value) -> Result<Value, ProcessError> {
 impl<K: Datum, V: Datum> KGroupedStream<K, V> {
     /// Counts the events of each key, in the store `name`.
     pub fn count(&self, name: &str) -> KTable<K, i64> {
-        self.aggregated(name, Aggregation::count())
+        let counts = self.aggregated(name, Aggregation::count());
+        self.graph.lock().ignore_order(counts.node);
+        counts
     }
 }
 
@@ -67,7 +69,9 @@ tests:
 
     fn compile(&self, step: &mut StepCompiler<'_, '_>, flow: Flow) -> Option<Flow> {
         let (groups, name) = (step.groups(&flow)?, step.name());
-        Some(groups.aggregate(step.graph(), name, flow, Aggregation::count()))
+        let counts = groups.aggregate(step.graph(), name, flow, Aggregation::count());
+        step.graph().ignore_order(counts.node);
+        Some(counts)
     }
 }
 

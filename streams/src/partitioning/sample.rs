@@ -117,7 +117,7 @@ impl<'a> Sample<'a> {
             Some(Fault::Spelling) => KeyProblem::Spelling(input.topic.clone()),
             _ => KeyProblem::Partition(input.topic.clone()),
         };
-        let is_mixed = self.has_split_key || self.partitioners.is_empty();
+        let is_mixed = !group.is_join && (self.has_split_key || self.partitioners.is_empty());
         if found.fault.is_none() && !group.is_forced {
             return if is_mixed { Decision::Warn(problem) } else { Decision::Continue };
         }

@@ -10,11 +10,22 @@ use crate::topology::Guarantee;
 
 impl StreamThread {
     pub(super) fn commit(&self, session: &mut Session) -> Result<(), SessionError> {
+        self.report_notices(session);
         let sent = self.flush_caches(session).and_then(|()| self.send_watermarks(session));
         let committed = sent.and_then(|()| self.commit_all(session));
         // However long a commit takes, a whole interval is left for processing.
         session.last_commit = Instant::now();
         session.ignore_if_partitions_lost(committed)
+    }
+
+    /// Call before a commit, after which a task would not repeat its notices.
+    pub(super) fn report_notices(&self, session: &mut Session) {
+        for task in session.tasks.tasks.values_mut() {
+            for notice in task.take_notices() {
+                tracing::warn!(app = %self.context.application_id, task = %task.id(), "{notice}");
+                self.context.shared_status.set_notice(notice.to_string());
+            }
+        }
     }
 
     fn commit_all(&self, session: &mut Session) -> Result<(), SessionError> {

@@ -311,6 +311,7 @@ impl StreamThread {
         session.lookups.maintain(&self.context, &session.tasks);
         let processed = self.process(session).and_then(|()| self.advance_watermarks(session));
         session.ignore_if_partitions_lost(processed)?;
+        self.report_notices(session);
         session.tasks.pause_full_queues(&session.consumer);
         if is_idle && !session.tasks.is_dirty() {
             session.record_positions();

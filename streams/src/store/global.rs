@@ -2,6 +2,7 @@
 
 use super::meta::{Position, Progress};
 use super::{GlobalTable, MAX_KEY_BYTES, StateEngine, StateStore, StoreError, Write};
+use crate::record::Record;
 use crate::{FormatError, Input};
 use bytes::{Bytes, BytesMut};
 use parking_lot::Mutex;
@@ -28,6 +29,8 @@ struct Table {
     /// table was up to date, or 0 if that is unknown.
     progress: Progress,
     is_incomplete: bool,
+    /// The record that was applied last since the table was opened.
+    last: Option<Input>,
 }
 
 impl Table {
@@ -72,7 +75,14 @@ impl GlobalStores {
                 store.clear()?;
             }
             let (definition, progress) = (definition.clone(), progress.unwrap_or_default());
-            opened.push(Table { definition, topic_id, store, progress, is_incomplete: false });
+            opened.push(Table {
+                definition,
+                topic_id,
+                store,
+                progress,
+                is_incomplete: false,
+                last: None,
+            });
         }
         Ok(GlobalStores(Arc::new(Mutex::new(opened))))
     }
@@ -87,6 +97,16 @@ impl GlobalStores {
     pub(crate) fn offsets_read(&self, table: usize) -> i64 {
         let sum = |table: &Table| table.progress.positions.values().map(|at| at.next).sum();
         self.0.lock().get(table).map_or(0, sum)
+    }
+
+    /// Returns the last record that was applied since the table was opened, without its key.
+    pub(crate) fn last_record(&self, table: usize) -> Option<Record> {
+        let tables = self.0.lock();
+        let Table { definition, last, .. } = tables.get(table)?;
+        let Input { value, timestamp_ms, headers, .. } = last.as_ref()?;
+        let format = definition.topic_formats.1.as_ref().unwrap_or(&definition.formats.1);
+        let (value, headers) = (format.read(value.as_ref()).ok()?, headers.as_slice().into());
+        Some(Record { value, timestamp_ms: *timestamp_ms, headers, ..Record::default() })
     }
 
     /// Returns the offset to resume from, or `None` for the beginning.
@@ -136,13 +156,14 @@ impl GlobalStores {
     /// Applies records in one batch per table. Skips records with a missing or invalid key.
     pub(crate) fn apply(&self, records: &[Input]) -> Result<(), StoreError> {
         for table in self.0.lock().iter_mut() {
-            let Table { definition, topic_id, progress, is_incomplete, .. } = &mut *table;
+            let Table { definition, topic_id, progress, is_incomplete, last, .. } = &mut *table;
             let topic = &definition.topic;
             let mut table_records =
                 records.iter().filter(|record| record.topic == *topic).peekable();
             if table_records.peek().is_none() {
                 continue;
             }
+            *last = table_records.clone().next_back().cloned();
             let (mut rows, mut has_failed) = (BTreeMap::new(), false);
             for record in table_records {
                 let position = Position { topic_id: *topic_id, next: record.offset + 1, epoch: -1 };

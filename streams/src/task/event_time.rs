@@ -1,5 +1,6 @@
 //! A task's part in event time: watermarks, late records and the end of input.
 
+use super::audit::Audit;
 use super::idle::IdleSteps;
 use super::initial_load::Loads;
 use super::process::{NO_INPUT, Trigger, fire_timers};
@@ -43,6 +44,7 @@ pub(super) struct EventTime {
     has_input: bool,
     pub counts: RecordCounts,
     pub loads: Loads,
+    pub audit: Audit,
     pub idle: Option<IdleSteps>,
 }
 
@@ -90,6 +92,7 @@ impl Task {
         let idle_timeout_ms = topology.idle_timeout_ms().filter(|_| !part.stores.is_empty());
         time.idle = idle_timeout_ms.map(|timeout_ms| IdleSteps::new(part.nodes.len(), timeout_ms));
         self.configure_loads(topology, part, app);
+        self.configure_audit(topology, part, app);
     }
 
     /// Creates the task's queues. Each ordered input may buffer `max_lanes_bytes`.

@@ -8,9 +8,11 @@
 //! * `source`, `process`, `graph`, `effects`, `cache`: record processing.
 //! * `event_time`: watermarks, late records and the end of input.
 //! * `initial_load`: applies a table's first rows early; `idle`: advances time without input.
+//! * `audit`: reports results that have missed a record.
 //! * `committer`: the steps of a worker's commit; `commit`: one task's part in them.
 //! * `restore`, `checkpoint`, `compare`, `rewrite`: restoring and standby tasks.
 
+mod audit;
 mod cache;
 mod change;
 mod checkpoint;

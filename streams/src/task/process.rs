@@ -189,7 +189,7 @@ impl Task {
             self.counters.dropped += 1;
             return Ok(());
         }
-        self.event_time.loads.warn_if_late(input, record);
+        self.event_time.audit.observe(input, record, &mut self.stores)?;
         let json = source.json_text(input, &record.value);
         if record.timestamp_ms >= 0 && !self.event_time.loads.is_ahead {
             self.stores.variables.raise(Variable::STREAM_TIME, record.timestamp_ms);

@@ -2,7 +2,7 @@
 //!
 //! `task::initial_load` applies the result.
 
-use super::{GraphBuilder, NodeId, StoreKind, Subtopology, Topic, Topology};
+use super::{GraphBuilder, Node, NodeId, StoreKind, Subtopology, Topic, Topology};
 use protocol::Str;
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -46,6 +46,17 @@ pub(super) struct InitialLoads {
     timeout_ms: Option<i64>,
 }
 
+/// Returns `node` and the nodes that its records reach without a repartition topic.
+pub(super) fn descendants_in_task(nodes: &[Node], node: NodeId) -> BTreeSet<NodeId> {
+    let mut found = BTreeSet::from([node]);
+    for (index, later) in nodes.iter().enumerate().skip(node.0) {
+        if found.contains(&NodeId(index)) {
+            found.extend(&later.children);
+        }
+    }
+    found
+}
+
 impl GraphBuilder {
     pub(super) fn initial_loads(&self) -> InitialLoads {
         let sources: BTreeSet<_> =
@@ -63,7 +74,7 @@ impl GraphBuilder {
         if readers.iter().any(|reader| !self.ancestors(*reader).is_disjoint(&upstream)) {
             return None;
         }
-        let downstream = self.descendants_in_task(source);
+        let downstream = descendants_in_task(&self.nodes, source);
         let tables = downstream.iter().filter(|id| self.details[id.0].is_upsert);
         let stores: Vec<_> = tables.flat_map(|id| &self.nodes[id.0].stores).copied().collect();
         let copies_rows =
@@ -86,16 +97,6 @@ impl GraphBuilder {
             origins: origins.collect(),
             is_detectable,
         })
-    }
-
-    fn descendants_in_task(&self, node: NodeId) -> BTreeSet<NodeId> {
-        let mut found = BTreeSet::from([node]);
-        for (index, later) in self.nodes.iter().enumerate().skip(node.0) {
-            if found.contains(&NodeId(index)) {
-                found.extend(&later.children);
-            }
-        }
-        found
     }
 
     /// Returns whether `node` merges streams, aggregates or has windows.

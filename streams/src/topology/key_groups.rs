@@ -22,6 +22,8 @@ pub(crate) struct KeyDetails {
     pub rerouted_from: Option<Topic>,
     /// Set on the source and the sink that reroute a topic.
     pub reroutes: Option<KeyEncoding>,
+    /// Whether the node reaches the same state in any order of its records.
+    pub(super) ignores_order: bool,
 }
 
 /// Sources whose equal keys must reach the same task.
@@ -77,6 +79,11 @@ impl GraphBuilder {
     /// Records that `node` forwards the keys of the earlier node `origin`, in the same partitions.
     pub(crate) fn inherit_keys(&mut self, node: NodeId, origin: NodeId) {
         self.details[node.0].keys.inherited_from = Some(origin);
+    }
+
+    /// Records that `node` reaches the same state in any order of its records.
+    pub(crate) fn ignore_order(&mut self, node: NodeId) {
+        self.details[node.0].keys.ignores_order = true;
     }
 
     /// Records the format of the keys that `source` reads as bytes.

@@ -46,6 +46,7 @@ pub(crate) use logic::{Derivation, Hashes, StoreLogic};
 pub use node::{Node, NodeId, NodeKind, Sink, Source, Topic};
 pub(crate) use projection::ValueUse;
 pub(crate) use queryable::Queryable;
+pub(crate) use reroute::OrderDependence;
 pub(crate) use schemas::RegistryFormats;
 pub(crate) use settings::TRANSACTIONAL_COMMIT_INTERVAL_MS;
 pub use settings::{ErrorHandler, ErrorHandlers, GroupProtocol, Guarantee};

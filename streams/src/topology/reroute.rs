@@ -3,6 +3,7 @@
 //! The source stays in place and reads the new topic. A subtopology that copies the declared topic
 //! to it is appended, so all nodes, stores and tasks keep their ids.
 
+use super::initial_load::descendants_in_task;
 use super::{Node, NodeDetails, NodeId, NodeKind, Sink, Subtopology, Topic, Topology, ValueUse};
 use crate::Serde;
 use crate::value::Fields;
@@ -12,6 +13,22 @@ use xxhash_rust::xxh3::xxh3_64;
 
 /// Leaves room for the application id and the suffixes in a topic name of 249 characters.
 const MAX_STEM_CHARS: usize = 100;
+
+/// The ways in which a task's results depend on when a record of one source arrives.
+#[derive(Debug)]
+pub(crate) struct OrderDependence {
+    /// Whether the records replace the rows of a table.
+    pub is_table: bool,
+    /// Whether the events of another source look the records up.
+    pub is_looked_up: bool,
+    /// Whether the records are events that look up a table.
+    pub has_lookups: bool,
+    /// The stores in which a record updates or looks up the row of its key, as indexes into the
+    /// topology's.
+    pub stores: BTreeSet<usize>,
+    /// Whether a step keeps state that is not a table, as a timer does.
+    pub has_opaque_state: bool,
+}
 
 impl Topic {
     /// Returns the repartition topic through which this one is rerouted.
@@ -47,6 +64,31 @@ impl Topology {
             Some((topic.full_name(app), declared.full_name(app)))
         });
         pairs.collect()
+    }
+
+    pub(crate) fn order_dependence(&self, source: NodeId) -> OrderDependence {
+        let nodes = descendants_in_task(&self.nodes, source);
+        let mut order = OrderDependence {
+            is_table: nodes.iter().any(|id| self.details(*id).is_upsert),
+            is_looked_up: self.details.iter().any(|node| node.table_sources.contains(&source)),
+            has_lookups: !self.details(source).table_sources.is_empty(),
+            stores: BTreeSet::new(),
+            has_opaque_state: false,
+        };
+        for id in nodes {
+            let (details, stores) = (self.details(id), &self.node(id).stores);
+            let is_join = details.join.is_some();
+            // Joins of tables converge, and those of streams report late records.
+            if details.keys.ignores_order || (is_join && !order.has_lookups) {
+                continue;
+            }
+            if is_join || details.view.is_some() {
+                order.stores.extend(stores);
+            } else {
+                order.has_opaque_state |= !stores.is_empty() && !order.is_table;
+            }
+        }
+        order
     }
 
     /// Returns a copy in which `sources` are rerouted.

@@ -123,6 +123,50 @@ async fn rerouting_outlasts_local_state_until_a_reset() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn transaction_does_not_commit_after_another_worker_has_rerouted() {
+    let (cluster, dir) = (start().await, tempfile::tempdir().unwrap());
+    let topology = app("", "", "groupProtocol: streams, initialLoadTimeoutMs: 0, maxTaskIdleMs: 0");
+    let worker = cluster.worker("app", &topology, dir.path()).await;
+    wait_for(&worker, |status| status.state == WorkerState::Running).await;
+    // Acts as a worker that has found a misplaced row, and copied it.
+    cluster.create(&[(ROUTE, PARTITIONS), ("app-clicks.input.keys-repartition", PARTITIONS)]).await;
+    produce(&cluster, ROUTE, 0..1, 0).await;
+    produce(&cluster, "clicks", 0..1, 0).await;
+    worker.caught_up().await.unwrap();
+    assert_eq!(counts(&cluster).await, [1]);
+    worker.shutdown().await;
+    cluster.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn reports_misplaced_row_that_an_event_has_missed() {
+    let (cluster, topology) = (start().await, app("", "", "groupProtocol: streams"));
+    produce(&cluster, "users", 1..20, 0).await;
+    produce(&cluster, "clicks", 0..1, 0).await;
+    assert_eq!(run(&cluster, &topology).await, None);
+    // The row precedes the click, as if the worker of its partition had been slow.
+    let partition = Some((partition_for_key(b"0", PARTITIONS) + 1) % PARTITIONS);
+    let timestamp_ms = Some(cluster.read("clicks").await[0].timestamp_ms - 1);
+    let row = ProducerRecord::new("users", "v").with_key("0");
+    cluster.produce(vec![ProducerRecord { partition, timestamp_ms, ..row }]).await;
+    let message = run(&cluster, &topology).await.unwrap();
+    assert!(message.contains("`users`") && message.contains("may have missed"), "{message}");
+    cluster.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn reports_table_that_is_loaded_after_the_first_event() {
+    let topology = app("", "", "groupProtocol: streams, initialLoadTimeoutMs: 1");
+    let cluster = start().await;
+    produce(&cluster, "clicks", 0..1, 0).await;
+    assert_eq!(run(&cluster, &topology).await, None);
+    produce(&cluster, "users", 0..1, 0).await;
+    let message = run(&cluster, &topology).await.unwrap();
+    assert!(message.contains("`users`") && message.contains("initialLoadTimeoutMs"), "{message}");
+    cluster.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn state_of_another_partitioner_stays_in_place() {
     let cluster = start().await;
     let app = |fields, first_step| app(fields, first_step, "groupProtocol: streams");

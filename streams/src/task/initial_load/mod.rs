@@ -7,22 +7,27 @@
 //! matches. The end is committed with the state.
 //!
 //! * `boundary`: decides where the load ends, and how long to wait for it.
-//! * `table`: compares a record with the table.
+//! * `table`: compares a record with the table; `global`: waits for a global table.
+//! * `late`: recognizes a load that the events have not waited for.
 
 mod boundary;
+mod global;
+mod late;
 mod table;
 #[cfg(test)]
 mod tests;
 
+pub(super) use late::LateRows;
+
 use super::{InputQueues, Task};
 use crate::Input;
-use crate::record::Record;
-use crate::state::VersionedStore;
+use crate::state::{Variable, VersionedStore};
 use crate::store::StoreError;
-use crate::topology::{InitialLoad, Subtopology, Topology};
-use boundary::{Boundary, Effect, Row, Rules};
+use crate::topology::{InitialLoad, NodeId, Subtopology, Topology};
+use boundary::{Boundary, Rules};
+use global::GlobalLoad;
 use protocol::Str;
-use table::TableLoad;
+use table::{ENDED, ENDED_EMPTY, LOADING, TableLoad};
 
 /// The loads that have not ended.
 #[derive(Debug, Default)]
@@ -31,50 +36,18 @@ pub(super) struct Loads {
     globals: Vec<GlobalLoad>,
     /// Whether the current input overtakes an event. It must then not advance stream time.
     pub is_ahead: bool,
-    /// The tables that have had no record since an event stopped waiting for them.
-    timed_out: Vec<Str>,
+    /// The global tables that have had no record since the first event stopped waiting for them.
+    awaited_globals: Vec<GlobalLoad>,
 }
 
-impl Loads {
-    /// Logs a warning if `input`, which was read as `record`, shows that a load ended too early.
-    #[inline]
-    pub(super) fn warn_if_late(&mut self, input: &Input, record: &Record) {
-        if self.is_late_snapshot(&input.topic, record) {
-            tracing::warn!(topic = %input.topic, partition = input.partition, offset = input.offset,
-                "the table's snapshot arrived after its join had stopped waiting, so earlier events \
-                 missed these rows; reset the app after the snapshot to join them again, and raise \
-                 processing.initialLoadTimeoutMs");
-        }
-    }
-
-    #[inline]
-    fn is_late_snapshot(&mut self, topic: &Str, record: &Record) -> bool {
-        let Some(at) = self.timed_out.iter().position(|other| other == topic) else { return false };
-        self.timed_out.swap_remove(at);
-        table::is_snapshot(record) == Some(true)
-    }
+/// Names the variable with the stage of the load of the source `step`, such as [`LOADING`].
+fn stage_variable(step: &str) -> String {
+    format!("{step}/load/ended")
 }
 
-/// A global table has no order to change, but the first event waits if it is empty.
-#[derive(Debug)]
-struct GlobalLoad {
-    /// Index into the topology's global tables.
-    table: usize,
-    /// The table's progress at the last check.
-    offsets: Option<i64>,
-    boundary: Boundary,
-}
-
-impl GlobalLoad {
-    fn holds_back(&mut self, offsets: i64, now_ms: i64) -> bool {
-        self.boundary.set_event(0, now_ms);
-        let row = Row { time_ms: now_ms, effect: Effect::Insert, is_snapshot: None };
-        let is_loading = match self.offsets.replace(offsets) {
-            None => offsets == 0,
-            Some(before) => before == offsets || self.boundary.admit(row, now_ms),
-        };
-        is_loading && self.boundary.holds_back(now_ms)
-    }
+/// Names the variable with the highest timestamp in the load of the source `step`.
+pub(super) fn last_row_variable(step: &str) -> String {
+    format!("{step}/load/last-row")
 }
 
 impl Task {
@@ -84,11 +57,11 @@ impl Task {
         for (source, mode) in topology.table_sources(part) {
             let Some(topic) = topic_of(source.node) else { continue };
             let step = &topology.node(source.node).name;
-            let [has_ended, last_row] = ["ended", "last-row"]
-                .map(|name| self.stores.variables.named(&format!("{step}/load/{name}")));
+            let [stage, last_row] = [stage_variable(step), last_row_variable(step)]
+                .map(|name| self.stores.variables.named(&name));
             // An earlier release or version of the app has read the table without the variable.
             let was_read = self.position(&topic, self.id.partition).is_some_and(|next| next > 0);
-            if self.stores.variables.get(has_ended).map_or(was_read, |flag| flag == 1) {
+            if self.stores.variables.get(stage).map_or(was_read, |stage| stage != LOADING) {
                 continue;
             }
             let rules = Rules {
@@ -104,25 +77,46 @@ impl Task {
             });
             let last_row = versioned.chain([last_row]).collect();
             let readers = source.readers.iter().copied().filter_map(topic_of).collect();
-            let load = TableLoad {
-                topic,
-                readers,
-                stores,
-                boundary,
-                is_plain: false,
-                has_ended,
-                last_row,
-            };
+            let load =
+                TableLoad { topic, readers, stores, boundary, is_plain: false, stage, last_row };
             self.event_time.loads.tables.push(load);
         }
         for &(reader, table) in &topology.globals.readers {
-            let mode = topology.initial_load(&topology.globals.tables[table].topic);
-            if part.nodes.contains(&reader) && mode != InitialLoad::None {
-                let rules = Rules { includes_updates: true, has_event_time: false, timeout_ms };
-                let boundary = Boundary::new(rules, None);
-                self.event_time.loads.globals.push(GlobalLoad { table, offsets: None, boundary });
+            let topic = &topology.globals.tables[table].topic;
+            if part.nodes.contains(&reader) && topology.initial_load(topic) != InitialLoad::None {
+                let load = GlobalLoad::new(topic.clone(), table, timeout_ms);
+                self.event_time.loads.globals.push(load);
             }
         }
+    }
+
+    /// Returns `None` unless `source` can have a load. `last_event` has the time of the last lookup.
+    pub(super) fn late_rows(
+        &mut self,
+        topology: &Topology,
+        part: &Subtopology,
+        source: NodeId,
+        last_event: Variable,
+    ) -> Option<LateRows> {
+        let mut tables = topology.table_sources(part).into_iter();
+        let (table, _) = tables.find(|(table, _)| table.node == source)?;
+        Some(LateRows {
+            stage: self.stores.variables.named(&stage_variable(&topology.node(source).name)),
+            last_event,
+            store: part.stores.iter().position(|store| Some(store) == table.stores.first()),
+            has_event_time: table.has_event_time,
+        })
+    }
+
+    /// Returns the topics of the global tables whose load has continued after the first event.
+    pub(super) fn take_late_globals(&mut self) -> Vec<Str> {
+        let mut late = Vec::new();
+        self.event_time.loads.awaited_globals.retain(|load| {
+            let is_late = self.stores.globals.as_ref().and_then(|stores| load.is_late(stores));
+            late.extend((is_late == Some(true)).then(|| load.topic.clone()));
+            is_late.is_none()
+        });
+        late
     }
 
     /// Returns whether the choice of the next record depends on the state. Each record must then be
@@ -151,12 +145,15 @@ impl Task {
     }
 
     fn awaits_globals(&mut self, is_bounded: bool, now_ms: i64) -> bool {
-        let stores = self.stores.globals.as_ref().filter(|_| !is_bounded);
-        let loads = &mut self.event_time.loads.globals;
-        loads.retain_mut(|load| {
-            stores.is_some_and(|stores| load.holds_back(stores.offsets_read(load.table), now_ms))
-        });
-        !loads.is_empty()
+        let Loads { globals, awaited_globals, .. } = &mut self.event_time.loads;
+        match self.stores.globals.as_ref().filter(|_| !is_bounded) {
+            Some(stores) => {
+                awaited_globals
+                    .extend(globals.extract_if(.., |load| !load.holds_back(stores, now_ms)));
+            }
+            None => globals.clear(),
+        }
+        !globals.is_empty()
     }
 
     /// Returns the index of the queue with the next record.
@@ -165,7 +162,7 @@ impl Task {
         queues: &mut InputQueues,
         now_ms: i64,
     ) -> Result<Option<usize>, StoreError> {
-        let Loads { tables, is_ahead, timed_out, .. } = &mut self.event_time.loads;
+        let Loads { tables, is_ahead, .. } = &mut self.event_time.loads;
         *is_ahead = false;
         for load in tables.iter_mut() {
             if let Some(time_ms) = queues.earliest_ms(&load.readers) {
@@ -185,8 +182,9 @@ impl Task {
                     break;
                 }
                 for load in tables.extract_if(.., |load| is_read(load)) {
-                    self.stores.variables.set(load.has_ended, Some(1));
-                    timed_out.push(load.topic);
+                    let is_empty = load.boundary.last_row_ms.is_none();
+                    let stage = if is_empty { ENDED_EMPTY } else { ENDED };
+                    self.stores.variables.set(load.stage, Some(stage));
                 }
                 return Ok(Some(index));
             };
@@ -196,7 +194,7 @@ impl Task {
                 *is_ahead = time_ms.is_some_and(|time_ms| load.boundary.overtakes(time_ms));
                 return Ok(Some(index));
             }
-            self.stores.variables.set(tables.remove(at).has_ended, Some(1));
+            self.stores.variables.set(tables.remove(at).stage, Some(ENDED));
         }
         Ok(None)
     }

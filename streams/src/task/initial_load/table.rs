@@ -8,6 +8,12 @@ use crate::task::source::Source;
 use crate::{Input, ProcessError, Value};
 use protocol::Str;
 
+/// The stage of a load from its first record on.
+pub(super) const LOADING: i64 = 0;
+pub(super) const ENDED: i64 = 1;
+/// Replaces [`ENDED`] until the first row, if an event stopped waiting for an empty table.
+pub(super) const ENDED_EMPTY: i64 = 2;
+
 #[derive(Debug)]
 pub(super) struct TableLoad {
     pub topic: Str,
@@ -18,8 +24,7 @@ pub(super) struct TableLoad {
     pub boundary: Boundary,
     /// Set once a row lacks an operation code. The values of new keys are then not parsed.
     pub is_plain: bool,
-    /// Holds 0 from the first record on, and 1 after the load.
-    pub has_ended: Variable,
+    pub stage: Variable,
     /// The variables that hold [`Boundary::last_row_ms`].
     pub last_row: Vec<Variable>,
 }
@@ -33,7 +38,7 @@ impl TableLoad {
         stores: &mut TaskStores,
         now_ms: i64,
     ) -> Result<bool, StoreError> {
-        stores.variables.set(self.has_ended, Some(0));
+        stores.variables.set(self.stage, Some(LOADING));
         let row = match self.inspect(input, source, stores) {
             Ok(Some(row)) => row,
             // The record changes no row. Any error recurs when it is processed.
@@ -66,10 +71,7 @@ impl TableLoad {
         }
         let mut existing = Vec::new();
         for &store in &self.stores {
-            existing.extend(match stores.definition(store)?.kind {
-                StoreKind::Versioned { .. } => VersionedStore::new(stores, store)?.get(&key)?,
-                _ => KeyValueStore::new(stores, store)?.get(&key)?,
-            });
+            existing.extend(row(stores, store, &key)?);
         }
         let mut record = Record { timestamp_ms: input.timestamp_ms, ..Record::default() };
         let needs_value = !self.is_plain || !existing.is_empty() || source.timestamp.is_some();
@@ -86,6 +88,18 @@ impl TableLoad {
             Some(_) => Effect::Update,
         };
         Ok(Some(Row { time_ms: record.timestamp_ms, effect, is_snapshot }))
+    }
+}
+
+/// Returns the latest row of `key`, with its time.
+pub(super) fn row(
+    stores: &mut TaskStores,
+    store: usize,
+    key: &Value,
+) -> Result<Option<(Value, i64)>, ProcessError> {
+    match stores.definition(store)?.kind {
+        StoreKind::Versioned { .. } => VersionedStore::new(stores, store)?.get(key),
+        _ => KeyValueStore::new(stores, store)?.get(key),
     }
 }
 

@@ -1,7 +1,7 @@
 use crate::app::compile_app;
 use crate::operators::testing::spec;
-use crate::record::Record;
 use crate::store::GlobalStores;
+use crate::task::audit::Notice;
 use crate::task::{InputQueues, Restoring, TaskParts, store_specs};
 use crate::topology::TaskId;
 use crate::{Input, MemoryStores, StateEngine, Task, Topology};
@@ -188,10 +188,7 @@ fn empty_table_delays_only_the_first_event() {
 fn pauses_input_while_a_global_table_is_empty() {
     let mut join = Join::new("global: true");
     join.append("events", "a=0@1", "");
-    let (mut task, mut queues) = join.start();
-    let globals =
-        GlobalStores::open(&join.disk, &join.topology.globals.tables, &BTreeMap::new()).unwrap();
-    task.connect_globals(&join.topology, &globals);
+    let (mut task, mut queues, globals) = start_with_global(&join);
     assert_eq!(step(&mut task, &mut queues, 100), None);
     assert!(queues.take_pauses().any(|(_, is_paused)| is_paused));
     join.append("rows", "a=1@4000", "");
@@ -218,18 +215,73 @@ fn delayed_rows_extend_the_wait_from_their_arrival() {
     }
 }
 
+const SNAPSHOT: &str = r#""__op":"r","#;
+const INSERT: &str = r#""__op":"c","#;
+
+fn late_load(is_late: bool) -> Vec<Notice> {
+    Vec::from_iter(is_late.then(|| Notice::LateLoad("rows".into())))
+}
+
 #[test]
-fn reports_snapshot_that_follows_the_first_event_once() {
-    for (code, is_late) in [("r", true), ("c", false)] {
-        let mut join = Join::new("");
-        join.append("events", "a=0@1", "");
+fn reports_load_that_follows_the_first_event_even_after_a_restart() {
+    for (table, early, late, fields, is_late) in [
+        ("", "", "a=1@9000 b=1@9001", "", true),
+        ("", "", "a=1@9000 b=1@9001", SNAPSHOT, true),
+        ("", "", "a=1@9000", INSERT, false),
+        ("", "a=1@10", "b=1@9000", "", false),
+        ("", "a=1@10", "a=1@9000", SNAPSHOT, false),
+        ("", "a=1@10", "a=1@9000 b=1@9001", SNAPSHOT, true),
+        ("timestamp: value.after", "", "a=50@9000", "", true),
+        ("timestamp: value.after", "", "a=500@9000", "", false),
+        ("initialLoad: none", "", "a=1@9000", SNAPSHOT, false),
+    ] {
+        let mut join = Join::new(table);
+        join.append("rows", early, fields);
+        join.append("events", "b=0@100", "");
+        assert_eq!(join.results(), "0");
+        join.append("rows", late, fields);
         let (mut task, mut queues) = join.start();
-        let results = [0, 5_000].map(|now_ms| step(&mut task, &mut queues, now_ms));
-        assert_eq!(results, [None, Some("0".into())]);
-        let headers = [(Str::from_static("__op"), Some(bytes::Bytes::from(code)))];
-        let row = Record { headers: headers.into_iter().collect(), ..Record::default() };
-        let topic = Str::from_static("rows");
-        assert_eq!(task.event_time.loads.is_late_snapshot(&topic, &row), is_late);
-        assert!(!task.event_time.loads.is_late_snapshot(&topic, &row));
+        while step(&mut task, &mut queues, LATER_MS).is_some() {}
+        assert_eq!(task.take_notices(), late_load(is_late), "{table} {early} {late} {fields}");
+    }
+}
+
+/// Starts a task after the global table has read the log.
+fn start_with_global(join: &Join) -> (Task, InputQueues, GlobalStores) {
+    let (mut task, queues) = join.start();
+    let globals =
+        GlobalStores::open(&join.disk, &join.topology.globals.tables, &BTreeMap::new()).unwrap();
+    globals.apply(&join.log).unwrap();
+    task.connect_globals(&join.topology, &globals);
+    (task, queues, globals)
+}
+
+#[test]
+fn first_event_waits_for_a_running_snapshot_of_a_global_table() {
+    for (fields, now_ms, waits) in [(SNAPSHOT, 20, true), (SNAPSHOT, 9_000, false), ("", 20, false)]
+    {
+        let mut join = Join::new("global: true");
+        join.append("events", "b=0@1", "");
+        join.append("rows", "a=1@10", fields);
+        let (mut task, mut queues, _) = start_with_global(&join);
+        assert_eq!(step(&mut task, &mut queues, now_ms).is_none(), waits, "{fields} {now_ms}");
+    }
+}
+
+#[test]
+fn reports_load_of_a_global_table_that_follows_the_first_event() {
+    for (early, fields, is_late) in
+        [("", "", true), ("", INSERT, false), ("a=1@10", "", false), ("a=1@10", SNAPSHOT, true)]
+    {
+        let mut join = Join::new("global: true");
+        join.append("events", "b=0@1", "");
+        join.append("rows", early, fields);
+        let (mut task, mut queues, globals) = start_with_global(&join);
+        let results = [20, 9_000].map(|now_ms| step(&mut task, &mut queues, now_ms));
+        assert!(results.contains(&Some("0".into())) && task.take_notices().is_empty());
+        join.append("rows", "b=2@9001", fields);
+        globals.apply(&join.log).unwrap();
+        assert_eq!(task.take_notices(), late_load(is_late), "{early} {fields}");
+        assert_eq!(task.take_notices(), []);
     }
 }
