@@ -95,7 +95,7 @@ impl DirectReads {
             match KeyValueStore::new(stores, store).and_then(|rows| rows.get(&record.key)) {
                 Ok(Some((_, row_ms))) if Some(row_ms) > valid_ms => return Ok(true),
                 Err(ProcessError::Store(error)) => return Err(error),
-                // Other stores keep rows by time, or under keys of their own.
+                // Other stores keep rows by time, or under other keys.
                 Ok(_) | Err(ProcessError::Record(_)) => {}
             }
         }
