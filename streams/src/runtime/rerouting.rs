@@ -11,6 +11,7 @@ use protocol::Str;
 use super::context::WorkerContext;
 use super::error::SessionError;
 use super::internal_topics;
+use super::key_sample::LocalState;
 use super::plan::{KnownTopics, Plan};
 use super::polled::is_same_partition;
 use super::thread::{Session, StreamThread};
@@ -21,7 +22,8 @@ use crate::task::store_specs;
 use crate::topology::{Guarantee, KeyGroup, NodeId, RegistryFormats, TaskId, Topology};
 
 /// Interval between lookups of topics that other workers have created. A streams group accepts the
-/// new topology only after all members have left, and does not notify them.
+/// new topology only after all members have left, and does not notify them. A transaction with
+/// results also looks them up before it commits.
 const LOOKUP_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Sources, by the topic through which they are rerouted.
@@ -38,7 +40,7 @@ pub(super) async fn existing_routes(
     Ok(candidates)
 }
 
-fn follow(routes: Routes) -> Result<(), SessionError> {
+pub(super) fn follow(routes: Routes) -> Result<(), SessionError> {
     if routes.is_empty() {
         Ok(())
     } else {
@@ -50,6 +52,8 @@ fn follow(routes: Routes) -> Result<(), SessionError> {
 #[derive(Debug)]
 pub(super) struct KeyChecks {
     checks: Vec<KeyCheck>,
+    /// The routes that the checks of any worker can create.
+    pub routes: Routes,
     lookup: Option<JoinHandle<Result<Routes, ClientError>>>,
     looked_up: Instant,
 }
@@ -57,8 +61,21 @@ pub(super) struct KeyChecks {
 impl KeyChecks {
     pub(super) fn new(context: &WorkerContext, plan: &Plan) -> KeyChecks {
         let groups = context.topology.key_groups(&context.application_id, &plan.inputs);
+        let inputs = || groups.iter().flat_map(|group| &group.inputs);
+        let mut routes = context.possible_routes();
+        routes.retain(|_, source| inputs().any(|input| input.source == *source));
         let checks = groups.into_iter().map(KeyCheck::new).collect();
-        KeyChecks { checks, lookup: None, looked_up: Instant::now() }
+        KeyChecks { checks, routes, lookup: None, looked_up: Instant::now() }
+    }
+
+    /// See [`KeyCheck::inherit_unverified`].
+    pub(super) fn inherit_unverified(&mut self, topic: &str) {
+        self.checks.iter_mut().for_each(|check| check.inherit_unverified(topic));
+    }
+
+    /// Returns whether the state includes only checked records of `topic`, none of them misplaced.
+    pub(super) fn is_verified(&self, topic: &str) -> bool {
+        self.checks.iter().any(|check| check.is_verified() && check.input(topic).is_some())
     }
 
     /// [`StreamThread::handle_key_faults`] must follow before the records are processed.
@@ -120,7 +137,8 @@ impl WorkerContext {
             if !group.inputs.is_empty() && (is_changed || group.is_forced) {
                 let has_state = changelogs().any(|topic| known.contains_key(&topic));
                 let mut sample = Sample::new(&group, None);
-                self.read_sample(&group, has_state.then(BTreeMap::new).as_ref(), &mut sample)?;
+                let state = LocalState { positions: &BTreeMap::new(), is_verified: false };
+                self.read_sample(&group, has_state.then_some(state), &mut sample)?;
                 self.execute(&group, sample.decide())?;
             }
         }
@@ -130,17 +148,20 @@ impl WorkerContext {
     fn check_polled_keys(&self, session: &mut Session) -> Result<(), SessionError> {
         for check in &mut session.keys.checks {
             let Some(fault) = check.take_fault() else { continue };
-            let group = &check.group;
+            let group = &check.group.clone();
             // Producers move keys when a topic grows, which the next session reports.
-            let input = &group.inputs[fault.0];
+            let input = &group.inputs[fault.input];
             let described = self.wait(self.admin.describe_topics(&[input.topic.to_string()]))??;
             if described.iter().flat_map(|t| &t.partitions).any(|p| p.id >= input.partitions) {
                 let task = TaskId { subtopology: group.subtopology, partition: input.partitions };
                 return Err(SessionError::PartitionsChanged(task));
             }
             let mut sample = Sample::new(group, Some(fault));
-            self.read_sample(group, Some(&session.processed), &mut sample)?;
+            let state =
+                LocalState { positions: &session.processed, is_verified: check.is_verified() };
+            self.read_sample(group, Some(state), &mut sample)?;
             self.execute(group, sample.decide())?;
+            check.resume(&sample);
         }
         session.keys.poll_routes(self)
     }

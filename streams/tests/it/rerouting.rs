@@ -123,6 +123,50 @@ async fn rerouting_outlasts_local_state_until_a_reset() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn transaction_does_not_commit_after_another_worker_has_rerouted() {
+    let (cluster, dir) = (start().await, tempfile::tempdir().unwrap());
+    let topology = app("", "", "groupProtocol: streams, initialLoadTimeoutMs: 0, maxTaskIdleMs: 0");
+    let worker = cluster.worker("app", &topology, dir.path()).await;
+    wait_for(&worker, |status| status.state == WorkerState::Running).await;
+    // Acts as a worker that has found a misplaced row, and copied it.
+    cluster.create(&[(ROUTE, PARTITIONS), ("app-clicks.input.keys-repartition", PARTITIONS)]).await;
+    produce(&cluster, ROUTE, 0..1, 0).await;
+    produce(&cluster, "clicks", 0..1, 0).await;
+    worker.caught_up().await.unwrap();
+    assert_eq!(counts(&cluster).await, [1]);
+    worker.shutdown().await;
+    cluster.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn reports_misplaced_row_that_an_event_has_missed() {
+    let (cluster, topology) = (start().await, app("", "", "groupProtocol: streams"));
+    produce(&cluster, "users", 1..20, 0).await;
+    produce(&cluster, "clicks", 0..1, 0).await;
+    assert_eq!(run(&cluster, &topology).await, None);
+    // The row precedes the click, as if the worker of its partition had been slow.
+    let partition = Some((partition_for_key(b"0", PARTITIONS) + 1) % PARTITIONS);
+    let timestamp_ms = Some(cluster.read("clicks").await[0].timestamp_ms - 1);
+    let row = ProducerRecord::new("users", "v").with_key("0");
+    cluster.produce(vec![ProducerRecord { partition, timestamp_ms, ..row }]).await;
+    let message = run(&cluster, &topology).await.unwrap();
+    assert!(message.contains("`users`") && message.contains("may have missed"), "{message}");
+    cluster.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn reports_table_that_is_loaded_after_the_first_event() {
+    let topology = app("", "", "groupProtocol: streams, initialLoadTimeoutMs: 1");
+    let cluster = start().await;
+    produce(&cluster, "clicks", 0..1, 0).await;
+    assert_eq!(run(&cluster, &topology).await, None);
+    produce(&cluster, "users", 0..1, 0).await;
+    let message = run(&cluster, &topology).await.unwrap();
+    assert!(message.contains("`users`") && message.contains("initialLoadTimeoutMs"), "{message}");
+    cluster.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn state_of_another_partitioner_stays_in_place() {
     let cluster = start().await;
     let app = |fields, first_step| app(fields, first_step, "groupProtocol: streams");
@@ -186,6 +230,60 @@ sources: [{{name: users, topic: users, {source_fields}}}]
 processing: {{groupProtocol: streams}}
 pipelines: [{{name: p, from: users, steps: [{steps}], to: {{topic: out}}}}]"
     ))
+}
+
+/// Writes each key to the partition that librdkafka selects.
+async fn produce_with_crc32(cluster: &Cluster, keys: Range<i32>) {
+    let record = |key: i32| {
+        let hash = crc_fast::crc32_iso_hdlc(key.to_string().as_bytes());
+        let partition = Some((hash % PARTITIONS.cast_unsigned()).cast_signed());
+        ProducerRecord { partition, ..ProducerRecord::new("users", "v").with_key(key.to_string()) }
+    };
+    cluster.produce(keys.map(record).collect()).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn app_that_starts_before_its_producers_counts_keys_of_two_partitioners() {
+    let (cluster, topology) = (start().await, stream_app("", COUNT));
+    let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let first = cluster.worker("app", &topology, dirs[0].path()).await;
+    let second = cluster.worker("app", &topology, dirs[1].path()).await;
+    for worker in [&first, &second] {
+        wait_for(worker, |status| !status.tasks.is_empty()).await;
+    }
+    produce_with_crc32(&cluster, 0..10).await;
+    first.caught_up().await.unwrap();
+    produce(&cluster, "users", 0..10, 0).await;
+    first.caught_up().await.unwrap();
+    assert_eq!(counts(&cluster).await, [2; 10]);
+    assert_eq!([first.status().message, second.status().message], [None, None]);
+    tokio::join!(first.shutdown(), second.shutdown());
+    cluster.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn verified_state_is_rerouted_although_a_sample_would_be_inconclusive() {
+    let (cluster, topology) = (start().await, stream_app("", COUNT));
+    let record = |_| ProducerRecord::new("users", "v").with_key("0");
+    cluster.produce((0..1_100).map(record).collect()).await;
+    run(&cluster, &topology).await;
+    produce(&cluster, "users", 0..1, 1).await;
+    assert_eq!(run(&cluster, &topology).await, None);
+    assert_eq!(counts(&cluster).await, [1_101]);
+    cluster.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn unverified_state_keeps_its_partitioner_and_reports_a_second_one() {
+    let cluster = start().await;
+    for fields in ["repartition: false", ""] {
+        produce_with_crc32(&cluster, 0..10).await;
+        assert_eq!(run(&cluster, &stream_app(fields, COUNT)).await, None);
+    }
+    assert_eq!((counts(&cluster).await, is_rerouted(&cluster).await), (vec![2; 10], false));
+    produce(&cluster, "users", 0..10, 0).await;
+    assert!(run(&cluster, &stream_app("", COUNT)).await.unwrap().contains("`users`"));
+    cluster.shutdown().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
