@@ -89,6 +89,7 @@ tests:
                 windows.accumulating_node(graph, stores, flow.node, value.clone(), move || {
                     Box::new(WindowedSummary::new(plan.clone(), windows.copy_period_ms()))
                 });
+            graph.ignore_order(node);
             return Some(WindowedGroups::table(node, flow, value));
         }
         let (node_name, parent, supplier) = if (&*groups as &dyn Any).is::<LocalGroups>() {
@@ -102,6 +103,7 @@ tests:
         let flow = Flow { shape: Shape::Table, value, ..flow };
         let node = graph.processor(&node_name, parent, supplier, &stores, flow.types());
         graph.set_stored_view(node, name);
+        graph.ignore_order(node);
         Some(Flow { node, ..flow })
     }
 }
