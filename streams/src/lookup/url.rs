@@ -1,13 +1,16 @@
 //! URL templates. A parameter cannot change the scheme, the host, or the structure of the path or
-//! the query.
+//! the query. A fuzz target includes this file, so it must use only the public API of the crate.
 
 use crate::Value;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use protocol::TextKind;
 use reqwest::Url;
-use std::fmt::Write;
 
 /// Maximum length of a parameter. Servers can close the connection on a longer URL, which would
 /// look like an outage.
 const MAX_PARAM_BYTES: usize = 2_048;
+/// All but the unreserved characters of RFC 3986.
+const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b'_').remove(b'~');
 
 /// Errors quote neither the URL, which may have a password, nor a value.
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
@@ -81,7 +84,10 @@ impl UrlTemplate {
                 Part::Literal(text) => target.push_str(text),
                 Part::Param { name, is_in_path } => match params.get(name) {
                     None | Some(Value::Null) => return Ok(None),
-                    Some(value) => percent_encode(&text(name, value, *is_in_path)?, &mut target),
+                    Some(value) => {
+                        target
+                            .extend(utf8_percent_encode(&text(name, value, *is_in_path)?, ESCAPED));
+                    }
                 },
             }
         }
@@ -103,7 +109,7 @@ fn text(name: &str, value: &Value, is_in_path: bool) -> Result<String, UrlError>
         return Err(UrlError::NotScalar(name.to_owned()));
     }
     let text = match value {
-        Value::String(text) if value.to_f64().is_none() => text.to_string(),
+        Value::String(text) if text.kind() != TextKind::Number => text.to_string(),
         other => other.to_string(),
     };
     // URL parsers resolve these segments even if they are percent-encoded.
@@ -114,18 +120,6 @@ fn text(name: &str, value: &Value, is_in_path: bool) -> Result<String, UrlError>
         return Err(UrlError::TooLong(name.to_owned()));
     }
     Ok(text)
-}
-
-/// Keeps only the unreserved characters of RFC 3986.
-fn percent_encode(text: &str, out: &mut String) {
-    for byte in text.bytes() {
-        if byte.is_ascii_alphanumeric() || b"-._~".contains(&byte) {
-            out.push(byte.into());
-        } else {
-            // Writing to a `String` cannot fail.
-            let _ = write!(out, "%{byte:02X}");
-        }
-    }
 }
 
 #[cfg(test)]
