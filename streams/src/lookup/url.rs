@@ -21,6 +21,8 @@ pub(crate) enum UrlError {
     VariableHost,
     #[error("the URL must not have credentials: use credentialsSecret")]
     Credentials,
+    #[error("the parameter `{0}` would complete the escape before it: write `%` as `%25`")]
+    PartialEscape(String),
     #[error("the parameter `{0}` is a list or a map: convert it with join() or toJson()")]
     NotScalar(String),
     #[error("the parameter `{0}` is empty, `.` or `..`, which would select another path")]
@@ -60,6 +62,9 @@ impl UrlTemplate {
         let (mut parts, mut is_in_path) = (Vec::new(), true);
         while let Some((literal, after)) = rest.split_once('{') {
             let (name, after) = after.split_once('}').ok_or(UrlError::Malformed)?;
+            if literal.bytes().rev().take(2).any(|byte| byte == b'%') {
+                return Err(UrlError::PartialEscape(name.to_owned()));
+            }
             is_in_path &= !literal.contains('?');
             parts.push(Part::Literal(literal.to_owned()));
             parts.push(Part::Param { name: name.to_owned(), is_in_path });
@@ -163,6 +168,14 @@ mod tests {
             if let Some(url) = template.expand(&params("other.test".into())).unwrap() {
                 assert!(!url.authority().contains("other"), "{text}");
             }
+        }
+    }
+
+    #[test]
+    fn rejects_escape_that_a_value_would_complete() {
+        for (before, is_rejected) in [("%", true), ("%2", true), ("%25", false)] {
+            let error = UrlTemplate::parse(&format!("http://a.test/p/{before}{{x}}")).err();
+            assert_eq!(error, is_rejected.then(|| UrlError::PartialEscape("x".to_owned())));
         }
     }
 
