@@ -8,13 +8,11 @@ use super::time_text;
 use super::timestamp::{Timestamp, Zone};
 use super::types::Type;
 use crate::Value;
-use crate::value::logical::{TimeKind, TimeUnit};
+use crate::value::logical::{NANOS_PER_SECOND, TimeKind, TimeUnit};
 use crate::value::{Decimal, Temporal};
 use jiff::SignedDuration;
 use protocol::{Str, TextKind};
 use std::cmp::Ordering;
-
-const NANOS_PER_SECOND: i128 = 1_000_000_000;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Time {

@@ -1,13 +1,11 @@
 //! Converts typed values for a server, which has no schema to interpret their raw forms.
 
 use crate::Value;
-use crate::value::logical::{TimeKind, TimeUnit};
+use crate::value::logical::{NANOS_PER_SECOND, TimeKind, TimeUnit};
 use crate::value::{Logical, Temporal};
 use jiff::SignedDuration;
 use jiff::civil::date;
 use protocol::TextKind;
-
-const NANOS_PER_SECOND: i128 = 1_000_000_000;
 
 /// Replaces a union or a wrapper with its member, also in a list.
 pub(super) fn without_wrappers(value: &Value) -> Value {

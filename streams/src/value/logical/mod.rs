@@ -15,7 +15,7 @@ mod tests;
 mod wrappers;
 
 pub(crate) use envelope::{select_schema, with_payload_types};
-pub(crate) use temporal::{Temporal, TimeKind, TimeUnit};
+pub(crate) use temporal::{NANOS_PER_SECOND, Temporal, TimeKind, TimeUnit};
 
 use super::decimal::SUFFIX;
 use super::{NumberText, Value, integer};

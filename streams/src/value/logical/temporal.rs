@@ -3,6 +3,7 @@
 use super::{Logical, Tag};
 use crate::Value;
 
+pub(crate) const NANOS_PER_SECOND: i128 = 1_000_000_000;
 /// Decimal places of a number of milliseconds that has nanoseconds.
 const MILLIS_PLACES: usize = 6;
 
