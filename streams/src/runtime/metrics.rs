@@ -121,11 +121,7 @@ pub(super) fn add_joins(
     joins: &BTreeMap<String, JoinCounts>,
 ) {
     let mut add = |name, help, value: fn(&JoinCounts) -> u64| {
-        write_header(out, name, "counter", help);
-        for (step, counts) in joins {
-            let labels = format!("app=\"{}\",step=\"{}\"", escape(application_id), escape(step));
-            write_sample(out, name, &labels, value(counts));
-        }
+        write_step_counter(out, application_id, name, help, joins, value);
     };
     add("vltava_streams_join_records_total", "Left records of a join.", |join| join.records);
     add("vltava_streams_join_misses_total", "Left records without a match.", |join| join.misses);
@@ -153,16 +149,29 @@ pub(super) fn add_lookups(
     steps: &BTreeMap<String, Arc<Counters>>,
 ) {
     let mut add = |name, help, counter: fn(&Counters) -> &AtomicU64| {
-        write_header(out, name, "counter", help);
-        for (step, counters) in steps {
-            let labels = format!("app=\"{}\",step=\"{step}\"", escape(application_id));
-            write_sample(out, name, &labels, counter(counters).load(Ordering::Relaxed));
-        }
+        let value = |counters: &Arc<Counters>| counter(counters).load(Ordering::Relaxed);
+        write_step_counter(out, application_id, name, help, steps, value);
     };
     add("vltava_streams_lookup_requests_total", "Requests, including retries.", |c| &c.requests);
     add("vltava_streams_lookup_errors_total", "Requests that failed.", |c| &c.errors);
     add("vltava_streams_lookup_not_found_total", "Requests that found nothing.", |c| &c.not_found);
     add("vltava_streams_lookup_cache_hits_total", "Requests avoided.", |c| &c.cache_hits);
+}
+
+/// Writes a counter that has one sample for each step.
+fn write_step_counter<T>(
+    out: &mut String,
+    application_id: &str,
+    name: &str,
+    help: &str,
+    steps: &BTreeMap<String, T>,
+    value: impl Fn(&T) -> u64,
+) {
+    write_header(out, name, "counter", help);
+    for (step, counts) in steps {
+        let labels = format!("app=\"{}\",step=\"{}\"", escape(application_id), escape(step));
+        write_sample(out, name, &labels, value(counts));
+    }
 }
 
 /// Writing to a `String` cannot fail.
