@@ -195,6 +195,8 @@ tests:
     fn compile(&self, step: &mut StepCompiler<'_, '_>, mut flow: Flow) -> Option<Flow> {
         if step.stream(&flow)? || self.key.is_some() {
             flow = keyed(step, flow, self.key.as_deref())?;
+        } else {
+            step.graph().require_copartitioning(&[flow.node]);
         }
         let sorting = Sorting::of(&flow, step.duration(&self.grace, "grace")?, Late::Sort);
         let name = step.name();
