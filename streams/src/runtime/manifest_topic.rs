@@ -12,7 +12,7 @@ use super::error::SessionError;
 use super::internal_topics;
 use super::plan::{KnownTopics, Plan, PlanError};
 use crate::manifest::{self, Manifest, StateKind};
-use crate::platform::{Consumer, Producer};
+use crate::platform::{Consumer, Producer, planted};
 use client::{
     ClientError, ConsumeError, ConsumerConfig, ConsumerRecord, NewTopic, OffsetSpec,
     ProducerConfig, ProducerRecord, TopicPartition,
@@ -58,6 +58,7 @@ impl WorkerContext {
         for entry in next.entries.iter_mut().filter(|entry| entry.topic_id.is_none()) {
             entry.topic_id = Some(plan.topic_id(&entry.topic(app).into()).to_string());
         }
+        planted!(ManifestNotReplaced if !stored.entries.is_empty() => return Ok(()));
         if next == stored {
             return Ok(());
         }

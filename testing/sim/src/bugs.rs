@@ -231,6 +231,13 @@ catalog! {
         AbortedVisible: "Consumers receive the records of aborted transactions.",
     }
 
+    /// Bugs in Streams that only declared apps expose.
+    STREAMS_JOBS {
+        RoutesIgnored: "A worker reads an input directly although another one has rerouted it.",
+        RestartEndsLoad: "A table's initial load ends when its task restarts.",
+        ManifestNotReplaced: "The manifest keeps describing the state from before a reset.",
+    }
+
     /// Bugs in `connect-group`.
     CONNECT_GROUP {
         LeaseStartsAtResponse: "The lease starts at the response instead of at the request.",

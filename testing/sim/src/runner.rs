@@ -22,14 +22,17 @@ pub enum Simulation {
     Quorum,
     Cluster(Scenario),
     Connect,
+    /// The Streams runtime, with a topology of custom processors.
     Streams,
+    /// Declared Streams apps.
+    StreamsJobs,
 }
 
 impl Simulation {
     pub fn all() -> Vec<Self> {
         let clusters = Scenario::ALL.map(Self::Cluster);
-        [&[Self::Logs, Self::Journal, Self::Quorum][..], &clusters, &[Self::Connect, Self::Streams]]
-            .concat()
+        let workers = [Self::Connect, Self::Streams, Self::StreamsJobs];
+        [&[Self::Logs, Self::Journal, Self::Quorum][..], &clusters, &workers].concat()
     }
 
     /// Returns the command-line name.
@@ -41,6 +44,7 @@ impl Simulation {
             Self::Cluster(scenario) => scenario.name(),
             Self::Connect => "connect",
             Self::Streams => "streams",
+            Self::StreamsJobs => "streams-jobs",
         }
     }
 
@@ -59,6 +63,7 @@ impl Simulation {
             Self::Cluster(scenario) => format!("{:?}", cluster::run(scenario, seed, bug, trace)?),
             Self::Connect => format!("{:?}", connect::run(seed, bug, trace)?),
             Self::Streams => format!("{:?}", streams::run(seed, bug, trace)?),
+            Self::StreamsJobs => format!("{:?}", streams::jobs::run(seed, bug, trace)?),
         })
     }
 
@@ -120,6 +125,7 @@ pub fn planted_bugs() -> Vec<(Bug, Simulation)> {
         (bugs::TABLES, Simulation::Quorum),
         (bugs::CONNECT_GROUP, Simulation::Connect),
         (bugs::STREAMS, Simulation::Streams),
+        (bugs::STREAMS_JOBS, Simulation::StreamsJobs),
     ];
     let others = components.into_iter();
     let others =

@@ -88,6 +88,7 @@ impl Task {
                 .map(|name| self.stores.variables.named(&format!("{step}/load/{name}")));
             // An earlier release or version of the app has read the table without the variable.
             let was_read = self.position(&topic, self.id.partition).is_some_and(|next| next > 0);
+            crate::platform::planted!(RestartEndsLoad if was_read => continue);
             if self.stores.variables.get(has_ended).map_or(was_read, |flag| flag == 1) {
                 continue;
             }

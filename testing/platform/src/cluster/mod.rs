@@ -70,6 +70,10 @@ impl Cluster {
         });
     }
 
+    pub fn topic_names(&self) -> impl Iterator<Item = &Str> {
+        self.topics.keys()
+    }
+
     /// Deletes the selected topics and their offsets.
     pub fn delete_topics(&mut self, is_selected: impl Fn(&str) -> bool) {
         self.topics.retain(|name, _| !is_selected(name));
@@ -99,7 +103,30 @@ impl Cluster {
 
     /// Appends a record outside any transaction.
     pub fn produce(&mut self, topic: &str, key: &str, value: Option<String>, timestamp_ms: i64) {
-        let record = ProducerRecord::new(Str::copy(topic), "").with_key(key.to_owned());
+        let partition = Cluster::default_partition(key);
+        self.produce_to(
+            &TopicPartition::new(Str::copy(topic), partition),
+            key,
+            value,
+            timestamp_ms,
+        );
+    }
+
+    /// Returns the partition that the Java producer selects for `key`.
+    pub fn default_partition(key: &str) -> i32 {
+        partition_for_key(key.as_bytes(), PARTITIONS)
+    }
+
+    /// Like [`Cluster::produce`], for a producer with another partitioner.
+    pub fn produce_to(
+        &mut self,
+        id: &TopicPartition,
+        key: &str,
+        value: Option<String>,
+        timestamp_ms: i64,
+    ) {
+        let mut record = ProducerRecord::new(id.topic.clone(), "").with_key(key.to_owned());
+        record.partition = Some(id.partition);
         let (value, timestamp_ms) = (value.map(Into::into), Some(timestamp_ms));
         self.append(ProducerRecord { value, timestamp_ms, ..record }, None);
     }

@@ -12,6 +12,10 @@ use super::{Report, one_in, pick, sleep_ms};
 /// Time within which healthy workers must catch up or stop.
 const TIMEOUT_MS: u64 = 120_000;
 const CHECK_INTERVAL_MS: u64 = 200;
+/// Time within which a worker usually validates its app and creates its topics.
+const STARTUP_MS: u64 = 100;
+/// Ends the name of the topic through which an input is rerouted.
+pub(super) const ROUTE_SUFFIX: &str = ".keys-repartition";
 
 /// A volume, and the worker that runs on it.
 struct Slot {
@@ -93,6 +97,19 @@ impl Fleet {
         }
     }
 
+    /// Restarts a worker, and freezes or kills it during its startup.
+    pub(super) fn interrupt_start(&mut self) {
+        let index = fastrand::usize(..self.slots.len());
+        self.kill(index);
+        let process = self.worker(index).process;
+        sleep_ms(fastrand::u64(..STARTUP_MS));
+        if one_in(2) {
+            process.freeze();
+        } else {
+            self.kill(index);
+        }
+    }
+
     fn kill(&mut self, index: usize) {
         let (slot, report) = (&mut self.slots[index], &mut self.report);
         let Some(worker) = slot.worker.take() else { return };
@@ -130,8 +147,21 @@ impl Fleet {
         let inputs = self.topology.input_topics(APP);
         self.wait_until("catch up", || {
             cluster(|of| {
-                !of.has_open_transactions() && inputs.iter().all(|topic| of.is_consumed(topic))
+                let routes = of.topic_names().filter(|topic| topic.ends_with(ROUTE_SUFFIX));
+                !of.has_open_transactions()
+                    && inputs.iter().chain(routes).all(|topic| of.is_consumed(topic))
             }) && self.workers().all(|worker| worker.status().state == WorkerState::Running)
+        })
+    }
+
+    /// Heals all faults, and waits until every worker has failed with an error that contains `cause`.
+    pub(super) fn expect_failure(&mut self, cause: &str) -> Result<(), String> {
+        self.heal();
+        self.wait_until(&format!("fail with `{cause}`"), || {
+            self.workers().map(Worker::status).all(|status| {
+                status.state == WorkerState::Error
+                    && status.message.is_some_and(|message| message.contains(cause))
+            })
         })
     }
 

@@ -11,9 +11,11 @@
 //! | `oracle` | an independent computation of the expected results |
 //! | `fleet` | workers, their volumes and their faults |
 //! | `scenario` | input, outages, edits, rollbacks and resets |
+//! | [`jobs`] | a second simulation with the same fleet, of apps that are declared in YAML |
 
 mod app;
 mod fleet;
+pub mod jobs;
 mod oracle;
 mod scenario;
 

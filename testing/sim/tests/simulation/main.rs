@@ -7,6 +7,7 @@ mod faults;
 mod lives;
 mod quorum;
 mod streams;
+mod streams_jobs;
 mod workload;
 
 use sim::{bugs, log_crash, metadata_crash};
