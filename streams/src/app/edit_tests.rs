@@ -131,3 +131,20 @@ fn accepts_stored_manifest_of_unchanged_app() {
     let stored: Manifest = serde_json::from_str(include_str!("edit_tests.json")).unwrap();
     assert_eq!(stored.apply(manifest(APP)).err(), None);
 }
+
+#[test]
+fn damaged_manifest_is_rejected_or_validated_without_a_panic() {
+    let (stored, edited) = (include_bytes!("edit_tests.json"), manifest(APP));
+    let mut rng = fastrand::Rng::with_seed(1);
+    let mut conflicts = 0;
+    for _ in 0..500 {
+        let mut damaged = stored.to_vec();
+        damaged[rng.usize(..stored.len())] = stored[rng.usize(..stored.len())];
+        let Ok(damaged) = serde_json::from_slice::<Manifest>(&damaged) else { continue };
+        match damaged.apply(edited.clone()) {
+            Ok(next) => assert_eq!(next.apply(edited.clone()).err(), None),
+            Err(_) => conflicts += 1,
+        }
+    }
+    assert!(conflicts > 0);
+}
