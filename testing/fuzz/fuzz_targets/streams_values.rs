@@ -1,10 +1,10 @@
-//! Fuzzes the parsers for JSON, CSV, decimals and times in Streams.
+//! Fuzzes the parsers for JSON, CSV, decimals, times and logical types in Streams.
 #![no_main]
 
 use std::sync::LazyLock;
 
 use streams::cel::{Bindings, Expression, Scope};
-use streams::{Type, Value};
+use streams::{LogicalType, Type, Value};
 
 /// Each must fail or be true.
 static PROPERTIES: LazyLock<[Expression; 4]> = LazyLock::new(|| {
@@ -31,4 +31,16 @@ libfuzzer_sys::fuzz_target!(|text: &str| {
     for property in &*PROPERTIES {
         assert_ne!(property.holds(&bindings), Ok(false), "{}", property.source());
     }
+    check_logical_types(text);
 });
+
+/// The raw form of a typed value must be read as the same value again.
+fn check_logical_types(text: &str) {
+    let names = ["decimal", "big-decimal", "uint64", "date", "timestamp-nanos", "time-millis"];
+    let named = names.map(|name| LogicalType::from_name(name).unwrap());
+    let raw = text.parse().map_or_else(|_| Value::text(text), Value::Int);
+    for ty in named.into_iter().chain([0, 2, 38].map(LogicalType::base64_decimal)) {
+        let Some(typed) = ty.apply(&raw) else { continue };
+        assert!(ty.apply(&typed.raw()).is_some_and(|again| again.equals(&typed)), "{ty:?}");
+    }
+}
