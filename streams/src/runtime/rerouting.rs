@@ -17,7 +17,7 @@ use super::polled::is_same_partition;
 use super::thread::{Session, StreamThread};
 use super::worker::instance_id;
 use crate::partitioning::{Decision, KeyCheck, Sample};
-use crate::platform::{Admin, Instant, JoinHandle};
+use crate::platform::{Admin, Instant, JoinHandle, planted};
 use crate::task::store_specs;
 use crate::topology::{Guarantee, KeyGroup, NodeId, RegistryFormats, TaskId, Topology};
 
@@ -41,6 +41,7 @@ pub(super) async fn existing_routes(
 }
 
 pub(super) fn follow(routes: Routes) -> Result<(), SessionError> {
+    planted!(RoutesIgnored, return Ok(()));
     if routes.is_empty() {
         Ok(())
     } else {

@@ -21,6 +21,7 @@ pub(super) use late::LateRows;
 
 use super::{InputQueues, Task};
 use crate::Input;
+use crate::platform::planted;
 use crate::state::{Variable, VersionedStore};
 use crate::store::StoreError;
 use crate::topology::{InitialLoad, NodeId, Subtopology, Topology};
@@ -61,6 +62,7 @@ impl Task {
                 .map(|name| self.stores.variables.named(&name));
             // An earlier release or version of the app has read the table without the variable.
             let was_read = self.position(&topic, self.id.partition).is_some_and(|next| next > 0);
+            planted!(RestartEndsLoad if was_read => continue);
             if self.stores.variables.get(stage).map_or(was_read, |stage| stage != LOADING) {
                 continue;
             }
