@@ -10,8 +10,6 @@ use bytes::Bytes;
 use ring::digest::{SHA256, SHA256_OUTPUT_LEN, digest};
 use std::cmp::Ordering;
 
-const NANOS_PER_SECOND: i128 = 1_000_000_000;
-
 /// The first byte of a key, which orders values of different types.
 #[repr(u8)]
 enum Tag {
@@ -40,7 +38,7 @@ pub(super) fn identity(value: &Value) -> Bytes {
 /// Appends the key of `value` to `out`.
 pub(super) fn write(value: &Value, out: &mut Vec<u8>) {
     let value = &*value.unwrapped();
-    let millis = time_nanos(value).and_then(exact_millis);
+    let millis = Temporal::of_any(value).and_then(|time| exact_millis(time.nanos));
     let value = millis.as_ref().unwrap_or(value);
     match value {
         Value::Null => out.push(Tag::Null as u8),
@@ -61,17 +59,6 @@ pub(super) fn write(value: &Value, out: &mut Vec<u8>) {
             }
             out.push(Tag::End as u8);
         }
-    }
-}
-
-/// Converts a time that has a logical type, or a Protobuf duration.
-fn time_nanos(value: &Value) -> Option<i128> {
-    let Value::Map(map) = value else { return Temporal::of(value).map(|time| time.nanos) };
-    match (map.len(), value.get("seconds")?, value.get("nanos")?) {
-        (2, Value::Int(seconds), Value::Int(nanos)) => {
-            Some(i128::from(*seconds) * NANOS_PER_SECOND + i128::from(*nanos))
-        }
-        _ => None,
     }
 }
 

@@ -3,12 +3,9 @@
 use crate::cel::{Bindings, Expression};
 use crate::compiler::expressions::bindings;
 use crate::record::{Origin, Record};
-use crate::value::logical::TimeUnit;
 use crate::value::{Decimal, Temporal};
 use crate::{ProcessError, Serde, Value};
 use std::cell::Cell;
-
-const NANOS_PER_SECOND: i128 = 1_000_000_000;
 
 #[derive(Clone)]
 pub(super) struct Ranking {
@@ -29,13 +26,8 @@ pub(super) type RankUnit = Cell<Option<i64>>;
 
 /// Converts a number, or a time in any unit.
 fn number(by: &Value, unit: &RankUnit) -> Option<Decimal> {
-    let (nanos, own_unit) = match (Temporal::of(by), by.get("seconds"), by.get("nanos")) {
-        (Some(time), ..) => (time.nanos, time.unit),
-        // A Protobuf duration.
-        (_, Some(Value::Int(seconds)), Some(Value::Int(nanos))) => {
-            (i128::from(*seconds) * NANOS_PER_SECOND + i128::from(*nanos), TimeUnit::Millis)
-        }
-        _ => return Decimal::of(by),
+    let Some(Temporal { nanos, unit: own_unit, .. }) = Temporal::of_any(by) else {
+        return Decimal::of(by);
     };
     let one = unit.get().or(own_unit.nanos().try_into().ok())?;
     unit.set(Some(one));

@@ -49,6 +49,18 @@ impl Temporal {
         Logical::of(value)?.temporal()
     }
 
+    /// Like [`Temporal::of`], but also converts a Protobuf duration, which is a map.
+    pub(crate) fn of_any(value: &Value) -> Option<Temporal> {
+        let Value::Map(map) = value else { return Temporal::of(value) };
+        let (2, Value::Int(seconds), Value::Int(nanos)) =
+            (map.len(), value.get("seconds")?, value.get("nanos")?)
+        else {
+            return None;
+        };
+        let nanos = i128::from(*seconds) * NANOS_PER_SECOND + i128::from(*nanos);
+        Some(Temporal { kind: TimeKind::Duration, unit: TimeUnit::Millis, nanos })
+    }
+
     /// Returns the raw form.
     pub(crate) fn count(self) -> Option<i64> {
         self.count_in(self.unit)

@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use sim::bugs::{RestartEndsLoad, STREAMS_JOBS};
 use sim::streams::jobs::{Episode, Job, run};
 
-const SEEDS: u64 = 40;
+const SEEDS: u64 = 48;
 /// Seed budget for finding a planted bug.
 const BUG_SEEDS: u64 = 500;
 

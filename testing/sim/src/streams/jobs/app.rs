@@ -30,13 +30,16 @@ pub enum Job {
     Windows,
     /// Summarizes the totals of all keys, in groups between which the totals move.
     Regrouped,
+    /// Summarizes the events of several keys, from partial aggregates.
+    Partial,
     /// Joins events with a table whose initial load is newer than the first of them.
     Join,
     Sort,
 }
 
 impl Job {
-    pub const ALL: [Job; 5] = [Job::Summary, Job::Windows, Job::Regrouped, Job::Join, Job::Sort];
+    pub const ALL: [Job; 6] =
+        [Job::Summary, Job::Windows, Job::Regrouped, Job::Partial, Job::Join, Job::Sort];
 
     /// Returns the job that `seed` runs.
     pub fn of(seed: u64) -> Job {
@@ -50,7 +53,7 @@ pub(super) struct App {
     pub guarantee: Option<Guarantee>,
     /// Whether the inputs have `repartition: true`.
     forces_rerouting: bool,
-    /// The number of groups of [`Job::Regrouped`].
+    /// The number of groups of [`Job::Regrouped`] and [`Job::Partial`].
     pub groups: i64,
     has_json_keys: bool,
     has_standbys: bool,
@@ -133,6 +136,18 @@ pipelines: [{{name: job, from: {EVENTS}, steps: [{steps}], to: {{topic: {OUTPUT}
                     self.groups
                 ),
                 SUMMARIZE.into(),
+            ],
+            // The first steps forward each event unchanged, and make the input reroutable.
+            Job::Partial => vec![
+                by_key,
+                "{name: latest, reduce: {add: value}}, {name: updates, toStream: {}}".into(),
+                format!(
+                    "{{name: by-remainder, groupBy: {{key: string(int(key) % {})}}}}",
+                    self.groups
+                ),
+                "{name: summary, summarize: {fields: [
+                    {name: count, count: '*'}, {name: sum, sum: value}, {name: max, max: value}]}}"
+                    .into(),
             ],
             Job::Join => vec![format!(
                 "{{name: with-row, leftJoin: {{with: {ROWS}, value: '[left, right]'}}}}"

@@ -34,6 +34,9 @@ pub(super) fn check(app: App, input: &Input) -> Result<usize, String> {
             let totals = by_key.values().map(|values| values.iter().sum::<i64>());
             group(totals.map(|total| ((total % app.groups).to_string(), total)))
         }
+        Job::Partial => {
+            group(values.map(|(event, value)| ((event.key % app.groups).to_string(), value)))
+        }
         Job::Join => {
             let joined = events.map(|event| (event.key, json!([event.value, row(input, event)])));
             return check_stream(joined, &mut output, may_repeat);
@@ -46,7 +49,7 @@ pub(super) fn check(app: App, input: &Input) -> Result<usize, String> {
             return check_order(&output).map(|()| results);
         }
     };
-    let rows = groups.into_iter().map(|(key, values)| (key, summary(values)));
+    let rows = groups.into_iter().map(|(key, values)| (key, summary(app.job, values)));
     check_table(&rows.collect(), &output, may_repeat)
 }
 
@@ -79,15 +82,16 @@ fn window_starts(event: &Record) -> impl Iterator<Item = i64> {
     (0..WINDOW_MS / ADVANCE_MS).map(move |index| last_ms - index * ADVANCE_MS)
 }
 
-fn summary(mut values: Vec<i64>) -> Value {
+fn summary(job: Job, mut values: Vec<i64>) -> Value {
     values.sort_unstable();
-    json!({
-        "count": values.len(),
-        "sum": values.iter().sum::<i64>(),
-        "max": values.last(),
-        "median": values[(values.len() - 1) / 2],
-        "distinct": values.iter().map(|value| value % 16).collect::<BTreeSet<_>>().len(),
-    })
+    let mut summary =
+        json!({"count": values.len(), "sum": values.iter().sum::<i64>(), "max": values.last()});
+    if job != Job::Partial {
+        let distinct: BTreeSet<_> = values.iter().map(|value| value % 16).collect();
+        summary["median"] = values[(values.len() - 1) / 2].into();
+        summary["distinct"] = distinct.len().into();
+    }
+    summary
 }
 
 /// Returns the row at the time of `event`. The first row of a key is valid from the beginning.
