@@ -46,6 +46,17 @@ impl Window {
         }
     }
 
+    /// Like [`Window::split_key`], for the key alone.
+    #[inline]
+    pub(crate) fn inner_key(windowed: &Value) -> Option<&Value> {
+        windowed.get(KEY)
+    }
+
+    /// Returns the field `name` of the [`Window::bounds`] of a windowed key, without building them.
+    pub(crate) fn bound<'k>(windowed: &'k Value, name: &str) -> Option<&'k Value> {
+        windowed.get(name).filter(|_| name != KEY)
+    }
+
     /// A map of `start` and `end`.
     pub(crate) fn bounds(self) -> Value {
         let bounds = [(START, self.start_ms), (END, self.end_ms)];

@@ -64,6 +64,7 @@ impl Evaluation<'_> {
         match op {
             Op::Const(value) => Some(value),
             Op::Var(Var::Key) => Some(self.bindings.key),
+            Op::Var(Var::KeyInWindow) => Window::inner_key(self.bindings.key),
             Op::Var(Var::Value) => Some(self.bindings.value),
             Op::Var(Var::Agg) => Some(self.bindings.agg),
             Op::Var(Var::Extra(i)) => self.extra.get(*i).copied(),
@@ -81,7 +82,10 @@ impl Evaluation<'_> {
         name: &str,
         frame: Locals<'f>,
     ) -> Option<&'f Value> {
-        self.find(operand, frame)?.get(name)
+        match operand {
+            Op::Var(Var::Window) => Window::bound(self.bindings.key, name),
+            _ => self.find(operand, frame)?.get(name),
+        }
     }
 
     #[inline(never)]

@@ -5,8 +5,13 @@ use crate::serdes::write_json;
 use crate::{Serde, SerdeError, Value};
 use bytes::Bytes;
 
-pub(super) fn new(sort_key: &[u8], value: &Value) -> Result<Bytes, SerdeError> {
-    write_json(value, Numbers::Exact, |json| [sort_key, &[0], json].concat().into())
+/// Enough for most entries, such as a number that is ordered by time.
+pub(super) const TYPICAL_BYTES: usize = 64;
+
+pub(super) fn new(mut sort_key: Vec<u8>, value: &Value) -> Result<Bytes, SerdeError> {
+    sort_key.push(0);
+    write_json(value, Numbers::Exact, |json| sort_key.extend_from_slice(json))?;
+    Ok(sort_key.into())
 }
 
 /// Returns the sort key, including the separator.

@@ -113,7 +113,6 @@ impl<'p> Group<'p> {
             }
         }
         let result = self.plan.template.fill(fields.into_iter())?;
-        rows.check_result(&key, &result)?;
         rows.put(key, Some(self.encode()?))?;
         Ok(result)
     }

@@ -126,7 +126,7 @@ impl Column {
     }
 
     fn entry(&self, value: &Value, bindings: &Bindings<'_>) -> Result<Option<Bytes>, ProcessError> {
-        let mut key = Vec::new();
+        let mut key = Vec::with_capacity(entry::TYPICAL_BYTES);
         if self.order.is_empty() {
             sort_key::write(value, &mut key);
         }
@@ -136,7 +136,7 @@ impl Column {
                 part => sort_key::write(&part, &mut key),
             }
         }
-        let entry = entry::new(&key, value)?;
+        let entry = entry::new(key, value)?;
         if self.kind == AccumulatorKind::Sorted && entry.len() > MAX_SORTED_ENTRY_BYTES {
             return Err(ProcessError::Record(format!(
                 "the value and its sort key take {} bytes, and the limit is {MAX_SORTED_ENTRY_BYTES}: aggregate a smaller part of the row",

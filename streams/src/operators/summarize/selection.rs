@@ -28,6 +28,13 @@ impl Selection {
     pub(super) fn offer(self, selected: &mut Vec<Bytes>, new: &Bytes, copies: usize) {
         let key = entry::sort_key(new);
         let index = selected.partition_point(|other| entry::sort_key(other) <= key);
+        let is_outranked = match self {
+            Selection::Last => index < selected.len(),
+            _ => index >= self.limit(),
+        };
+        if is_outranked {
+            return;
+        }
         let copies = match self {
             Selection::List { is_distinct: true, .. } => usize::from(
                 selected[..index].last().is_none_or(|previous| entry::sort_key(previous) != key),

@@ -9,8 +9,9 @@
 //! Members belong to an id, so they stay in place when a session's bounds change.
 
 use crate::json::Numbers;
+use crate::record::Record;
 use crate::serdes::write_json;
-use crate::state::{RawRow, Scan, TaskStores};
+use crate::state::{KeyValueStore, RawRow, Scan, TaskStores};
 use crate::store::{KeyRange, MAX_KEY_BYTES, StoreError};
 use crate::{Context, ProcessError, Value, Window};
 use bytes::{Buf, Bytes};
@@ -143,14 +144,32 @@ impl Transaction<'_> {
         Ok(id)
     }
 
-    /// Fails if the result store would reject `result`, whose key is shorter than `group_key`.
+    /// Fails if the result store would reject `result`, whose key has at most `key_bytes`.
     pub(super) fn check_result(
         &self,
-        group_key: &[u8],
+        key_bytes: usize,
         result: &Value,
     ) -> Result<(), ProcessError> {
         let bytes = write_json(result, Numbers::Exact, <[u8]>::len)?;
-        self.stores.check_size(self.results, group_key.len(), bytes)
+        self.stores.check_size(self.results, key_bytes, bytes)
+    }
+
+    /// Stores the `result` of a group without a window, and turns `record` into the update of its
+    /// row. Returns whether there is one. This is not rolled back, so it must be the last change.
+    pub(super) fn store_result(
+        &mut self,
+        record: &mut Record,
+        result: Value,
+    ) -> Result<bool, ProcessError> {
+        let mut results = KeyValueStore::new(self.stores, self.results)?;
+        let (old, latest_ms) = results.get(&record.key)?.unwrap_or((Value::Null, i64::MIN));
+        if old.is_null() && result.is_null() {
+            return Ok(false);
+        }
+        let timestamp_ms = record.timestamp_ms.max(latest_ms);
+        results.put(&record.key, &result, timestamp_ms)?;
+        (record.old, record.value, record.timestamp_ms) = (old, result, timestamp_ms);
+        Ok(true)
     }
 
     pub(super) fn corrupt(&self, reason: impl ToString) -> ProcessError {

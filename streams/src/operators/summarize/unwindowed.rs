@@ -4,7 +4,6 @@ use super::group::Group;
 use super::plan::Plan;
 use super::transaction::{RESULTS, Transaction, group_key, record_key};
 use crate::processor::{Supplier, in_place};
-use crate::record::Record;
 use crate::{Context, ProcessError, Value};
 use std::sync::Arc;
 
@@ -16,26 +15,27 @@ pub(super) fn of_stream(plan: Arc<Plan>) -> Supplier {
         }
         let inputs = plan.inputs(record, &record.value, context.origin())?;
         let key = group_key(&record_key(context, &record.key)?);
-        let result = Transaction::run(context, record.timestamp_ms, |rows| {
+        Transaction::run(context, record.timestamp_ms, |rows| {
             let mut group = Group::open(&plan, rows, &key)?;
             group.add(rows, &inputs)?;
-            group.save(rows, key)
-        })?;
-        store_result(context, record, result)
+            let result = group.save(rows, key)?;
+            rows.store_result(record, result)
+        })
     })
 }
 
 pub(super) fn of_partials(plan: Arc<Plan>) -> Supplier {
     in_place(move |context, record| {
-        let Value::Bytes(row) = &record.value else { return Ok(false) };
+        let Value::Bytes(row) = std::mem::take(&mut record.value) else { return Ok(false) };
         let key = group_key(&record_key(context, &record.key)?);
-        let result = Transaction::run(context, record.timestamp_ms, |rows| {
-            let partial = Group::decode(&plan, row.clone()).map_err(|error| rows.corrupt(error))?;
+        let stored = Transaction::run(context, record.timestamp_ms, |rows| {
+            let partial = Group::decode(&plan, row).map_err(|error| rows.corrupt(error))?;
             let mut group = Group::open(&plan, rows, &key)?;
             group.merge(rows, &partial)?;
-            group.save(rows, key)
+            let result = group.save(rows, key)?;
+            rows.store_result(record, result)
         });
-        store_or_stop(context, record, result)
+        or_stop(context, stored)
     })
 }
 
@@ -57,7 +57,7 @@ pub(super) fn of_table(plan: Arc<Plan>) -> Supplier {
             return Ok(false);
         }
         let mut retraction = Ok(());
-        let result = Transaction::run(context, change.timestamp_ms, |rows| {
+        let stored = Transaction::run(context, change.timestamp_ms, |rows| {
             let mut group = Group::open(&plan, rows, &key)?;
             retraction = old.map_or(Ok(()), |old| group.retract(rows, &old));
             if retraction.is_err() {
@@ -67,42 +67,23 @@ pub(super) fn of_table(plan: Arc<Plan>) -> Supplier {
             if let Some(new) = new {
                 group.add(rows, &new)?;
             }
-            group.save(rows, key)
+            let result = group.save(rows, key)?;
+            rows.store_result(change, result)
         });
         context.or_fail(retraction)?;
-        store_or_stop(context, change, result)
+        or_stop(context, stored)
     })
 }
 
-/// Stops the app if `result` has failed. Skipping a table's valid change, or the valid records in a
-/// partial aggregate, would leave the group permanently wrong.
-fn store_or_stop(
+/// Stops the app if a result could not be stored. Skipping a table's valid change, or the valid
+/// records in a partial aggregate, would leave the group permanently wrong.
+fn or_stop(
     context: &mut Context<'_>,
-    record: &mut Record,
-    result: Result<Value, ProcessError>,
+    stored: Result<bool, ProcessError>,
 ) -> Result<bool, ProcessError> {
-    match result {
-        Err(ProcessError::Record(message)) => {
-            context.stop(message);
-            Ok(false)
-        }
-        result => store_result(context, record, result?),
-    }
-}
-
-/// Stores `result`, and turns `record` into the update of its row. Returns whether there is one.
-fn store_result(
-    context: &mut Context<'_>,
-    record: &mut Record,
-    result: Value,
-) -> Result<bool, ProcessError> {
-    let (old, latest_ms) = context.get(RESULTS, &record.key)?.unwrap_or((Value::Null, i64::MIN));
-    if old.is_null() && result.is_null() {
+    if let Err(ProcessError::Record(message)) = stored {
+        context.stop(message);
         return Ok(false);
     }
-    record.timestamp_ms = record.timestamp_ms.max(latest_ms);
-    context.put(RESULTS, &record.key, &result, record.timestamp_ms)?;
-    record.old = old;
-    record.value = result;
-    Ok(true)
+    stored
 }

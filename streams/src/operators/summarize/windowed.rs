@@ -110,7 +110,10 @@ impl WindowAccumulators for WindowedSummary {
                 if update.window.start_ms <= record.timestamp_ms {
                     group.add(rows, &inputs)?;
                 }
-                update.value = group.save(rows, window_key(&key, update.window))?;
+                let group_key = window_key(&key, update.window);
+                let key_bytes = group_key.len();
+                update.value = group.save(rows, group_key)?;
+                rows.check_result(key_bytes, &update.value)?;
             }
             Ok(rows.writes())
         })?;

@@ -16,7 +16,6 @@ spec:
         - {name: by-auction, groupByKey: {}}
         - {name: windows, windowedBy: {hopping: {size: 10s, advance: 2s}}}
         - {name: counts, count: {}}
-        - {name: updates, toStream: {}}
         - {name: by-window, groupBy: {key: window.start, value: "[value, key]"}}
         - {name: hottest, summarize: {fields: [{name: top, max: value}]}}
         - {name: item, mapValues: {value: "{'auction': value.top[1], 'count': value.top[0]}"}}
