@@ -27,14 +27,17 @@ struct IdleClock {
     last: Option<Progress>,
     /// The part of the timeout that has yet to pass.
     remaining_ms: i64,
+    /// How long stream time has stood still.
+    still_ms: i64,
 }
 
 #[derive(Clone, Copy, Debug)]
 enum Tick {
     /// The timeout has not passed.
     Waiting,
-    /// Stream time stands still, because the step receives only older records or is ahead of the
-    /// wall clock. The following steps must wait, or the records that it holds would be late.
+    /// Stream time stands still, because the step has received only older records for a whole
+    /// timeout, or is ahead of the wall clock. The following steps must wait, or the records that it
+    /// holds would be late.
     Stalled,
     AdvanceTo(i64),
 }
@@ -60,9 +63,11 @@ impl IdleSteps {
     ) -> Tick {
         let clock = &mut self.clocks[node_index];
         let last = clock.last.replace(now);
+        let is_still = last.is_some_and(|last| last.stream_time_ms == now.stream_time_ms);
+        clock.still_ms = if is_still { clock.still_ms.saturating_add(elapsed_ms) } else { 0 };
         if last != Some(now) {
             clock.remaining_ms = self.timeout_ms;
-            let is_stalled = last.is_some_and(|last| last.stream_time_ms == now.stream_time_ms);
+            let is_stalled = is_still && clock.still_ms >= self.timeout_ms;
             return if is_stalled { Tick::Stalled } else { Tick::Waiting };
         }
         let waited_ms = elapsed_ms.min(clock.remaining_ms);
@@ -76,7 +81,7 @@ impl IdleSteps {
         if stream_time_ms <= now.stream_time_ms {
             return Tick::Stalled;
         }
-        clock.last = Some(Progress { stream_time_ms, ..now });
+        (clock.last, clock.still_ms) = (Some(Progress { stream_time_ms, ..now }), 0);
         Tick::AdvanceTo(stream_time_ms)
     }
 
@@ -99,7 +104,7 @@ impl IdleSteps {
             let tick = match now {
                 _ if stalled.contains(&node_index) => {
                     self.clocks[node_index] =
-                        IdleClock { last: now, remaining_ms: self.timeout_ms };
+                        IdleClock { last: now, remaining_ms: self.timeout_ms, still_ms: 0 };
                     Tick::Stalled
                 }
                 Some(now) => self.tick(node_index, now, elapsed_ms, effects.timers.wall_clock_ms),
@@ -109,7 +114,7 @@ impl IdleSteps {
                 Tick::Waiting => {}
                 Tick::Stalled => stalled.extend(graph.children(node_index).iter().copied()),
                 Tick::AdvanceTo(time_ms) => {
-                    graph.advance_watermark(node_index, time_ms, effects)?
+                    graph.advance_watermark(node_index, time_ms, effects)?;
                 }
             }
         }
@@ -220,6 +225,21 @@ pipelines: [{{name: p, from: in, steps: [{steps}], to: {{topic: out}}}}]"
             driver.advance_wall_clock(1_001).unwrap();
             assert_eq!(driver.written("out").len(), 1, "{steps}");
         }
+    }
+
+    #[test]
+    fn busy_step_with_coarse_timestamps_does_not_hold_back_a_starved_one() {
+        let windows = count("tumbling: 10ms, emit: onWindowClose");
+        let filter = "{name: f, filter: {where: \"value == 'error'\"}}";
+        let steps = format!("{{name: s, sort: {{grace: 0s}}}}, {filter}, {windows}");
+        let mut driver = driver("idleTimeoutMs: 300", &steps);
+        driver.advance_wall_clock(100_000).unwrap();
+        pipe(&mut driver, &["k=error@5000"]);
+        for tick in 0..12 {
+            pipe(&mut driver, &[&format!("k=ok@{}", 5_000 + tick / 2)]);
+            driver.advance_wall_clock(100).unwrap();
+        }
+        assert_eq!(driver.written("out").len(), 1);
     }
 
     #[test]

@@ -62,15 +62,19 @@ impl Topology {
         let NodeKind::Sink(Sink { topic, changes, .. }) = &self.node(child).kind else {
             return false;
         };
-        let is_summary = |reader: NodeId| {
-            let mut stores = self.node(reader).stores.iter();
-            stores.any(|store| self.definitions[*store].aggregates.is_some())
-        };
         let sources = self.nodes.iter().filter(|node| node.source_topic() == Some(topic));
         let mut readers = sources.flat_map(|source| &source.children);
         topic.is_repartition()
             && (*changes || self.details(id).combiner.is_some())
-            && readers.all(|reader| is_summary(*reader) && self.needs_only_final_rows(*reader))
+            && readers.all(|&id| self.is_private_summary(id) && self.needs_only_final_rows(id))
+    }
+
+    /// Returns whether `id` computes built-in aggregates that no other node looks up. A join shares
+    /// the store without being a child, and its events need the row of their time.
+    fn is_private_summary(&self, id: NodeId) -> bool {
+        let users = |store| self.nodes.iter().filter(|node| node.stores.contains(store)).count();
+        let mut stores = self.node(id).stores.iter();
+        stores.any(|store| self.definitions[*store].aggregates.is_some() && users(store) == 1)
     }
 
     /// Returns whether `table` is only filtered, mapped, summarized again and written as a table.
@@ -194,6 +198,27 @@ pipelines: [{{name: p, from: in, steps: [{{name: g, groupByKey: {{}}}}, {steps}]
             for topology in [without_transactions, app(&steps).with_cache_max_bytes(0)] {
                 assert!(cached_names(&topology).is_empty(), "{steps}");
             }
+        }
+    }
+
+    #[test]
+    fn does_not_merge_the_input_of_a_summary_that_a_join_looks_up() {
+        for (input, view) in
+            [("in", ""), ("rows", ""), ("in", "{name: m, mapValues: {value: value.x}}")]
+        {
+            let spec = spec(&format!(
+                "
+sources: [{{name: in, topic: in}}, {{name: events, topic: events}}]
+tables: [{{name: rows, topic: rows}}]
+pipelines:
+- name: totals
+  from: {input}
+  steps: [{{name: g, groupBy: {{key: value}}}}, {{name: s, summarize: {{fields: [{{name: x, count: '*'}}]}}}}, {view}]
+- {{name: p, from: events, steps: [{{name: j, leftJoin: {{with: totals, value: right}}}}], to: {{topic: out}}}}
+- {{name: copy, from: in, to: {{topic: copy}}}}
+- {{name: copied-rows, from: rows, to: {{topic: copied-rows}}}}"
+            ));
+            assert_eq!(cached_names(&compile_app(&spec).unwrap()), [""; 0], "{input} {view}");
         }
     }
 

@@ -113,14 +113,15 @@ fn running(pods: &[String], reports: &[ProbeResult]) -> Health {
         Ok(WorkerReport { state, .. }) => Some(format!("worker {pod} is {state}")),
         Err(e) => Some(format!("worker {pod} does not answer: {e}")),
     });
-    match wait_reason {
-        Some(text) => Health::reconciling(Reason::AppStarting, text),
-        None => Health::ready(if total == 1 {
-            "1 worker runs".to_owned()
-        } else {
-            format!("{total} workers run")
-        }),
+    if let Some(text) = wait_reason {
+        return Health::reconciling(Reason::AppStarting, text);
     }
+    let text = if total == 1 { "1 worker runs".to_owned() } else { format!("{total} workers run") };
+    // The message of a running worker is a warning, such as that results may have missed a record.
+    let warning = pods.iter().zip(reports).find_map(|(pod, report)| {
+        Some(format!("; worker {pod} warns: {}", report.as_ref().ok()?.message.as_ref()?))
+    });
+    Health::ready(text + &warning.unwrap_or_default())
 }
 
 #[cfg(test)]
@@ -145,6 +146,17 @@ mod tests {
             running(&pods, &[report("RUNNING"), Err(ProbeError::NotRunning)]),
             Health::Reconciling(..)
         ));
+    }
+
+    #[test]
+    fn ready_message_includes_the_warning_of_a_running_worker() {
+        let pods = ["a-0".to_owned(), "a-1".to_owned()];
+        let message = Some("rows arrived late".to_owned());
+        let warning = report("RUNNING").map(|report| WorkerReport { message, ..report });
+        assert_eq!(
+            running(&pods, &[report("RUNNING"), warning]),
+            Health::ready("2 workers run; worker a-1 warns: rows arrived late")
+        );
     }
 
     #[test]

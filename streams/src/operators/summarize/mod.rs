@@ -78,8 +78,11 @@ tests:
             None => StoreDefinition::key_value(name, key, Serde::Json),
         };
         let accumulators = format!("{name}-accumulators");
+        let is_partial = (&*groups as &dyn Any).is::<LocalGroups>();
+        // An edit must not switch the repartition topic, because its unread records would be lost.
+        let id = plan.id() + if is_partial { " directly after groupBy" } else { "" };
         let graph = step.graph();
-        graph.add_store(StoreDefinition { aggregates: Some(plan.id().into()), ..results });
+        graph.add_store(StoreDefinition { aggregates: Some(id.into()), ..results });
         graph.add_store(StoreDefinition::key_value(&accumulators, Serde::Bytes, Serde::Bytes));
 
         let stores = [name, &accumulators];
@@ -92,9 +95,9 @@ tests:
             graph.ignore_order(node);
             return Some(WindowedGroups::table(node, flow, value));
         }
-        let (node_name, parent, supplier) = if (&*groups as &dyn Any).is::<LocalGroups>() {
+        let (node_name, parent, supplier) = if is_partial {
             let partials = partial::repartition(graph, name, &flow, plan.clone());
-            (format!("{name}-total"), partials, unwindowed::of_partials(plan))
+            (format!("{name}-partial-merge"), partials, unwindowed::of_partials(plan))
         } else if groups.subtracts() {
             (name.to_owned(), flow.node, unwindowed::of_table(plan))
         } else {

@@ -107,3 +107,24 @@ tests:
 ",
     );
 }
+
+#[test]
+fn edit_may_not_separate_partial_aggregates_from_their_grouping() {
+    let group = "{name: g, groupBy: {key: value}}";
+    let summary = "{name: s, summarize: {fields: [{name: x, count: '*'}]}}";
+    let [together, apart] = [
+        format!("{{name: p, from: in, steps: [{group}, {summary}], to: {{topic: out}}}}"),
+        format!(
+            "{{name: grouped, from: in, steps: [{group}]}}, \
+             {{name: p, from: grouped, steps: [{summary}], to: {{topic: out}}}}"
+        ),
+    ]
+    .map(|pipelines| {
+        spec(&format!("{{sources: [{{name: in, topic: in}}], pipelines: [{pipelines}]}}"))
+    });
+    for (old, new) in [(&together, &apart), (&apart, &together)] {
+        let [running, edited] = [old, new].map(|app| compile_app(app).unwrap());
+        let errors = crate::app::check_edit(&running, &edited, new).unwrap_err();
+        assert!(errors[0].to_string().contains("directly after groupBy"), "{errors:?}");
+    }
+}
