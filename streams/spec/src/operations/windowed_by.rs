@@ -5,9 +5,9 @@ use serde::{Deserialize, Serialize};
 
 use crate::Duration;
 
-/// Divides a grouped stream into event-time windows for `count`, `aggregate`, `reduce` or
-/// `cogroup`. Set exactly one window type. After the aggregation, expressions can use
-/// `window.start` and `window.end`, in milliseconds since the Unix epoch.
+/// Divides a grouped stream into event-time windows for an aggregation, such as `count`,
+/// `summarize`, `topN` or `cogroup`. Set exactly one window type. After the aggregation, expressions
+/// can use `window.start` and `window.end`, in milliseconds since the Unix epoch.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[non_exhaustive]

@@ -33,6 +33,7 @@ mod unwindowed;
 mod windowed;
 
 pub(crate) use partial::LocalGroups;
+pub(crate) use sort_key::write as write_sort_key;
 
 use super::WindowedGroups;
 use crate::Serde;

@@ -36,7 +36,7 @@ pub(super) fn identity(value: &Value) -> Bytes {
 }
 
 /// Appends the key of `value` to `out`.
-pub(super) fn write(value: &Value, out: &mut Vec<u8>) {
+pub(crate) fn write(value: &Value, out: &mut Vec<u8>) {
     let value = &*value.unwrapped();
     let millis = Temporal::of_any(value).and_then(|time| exact_millis(time.nanos));
     let value = millis.as_ref().unwrap_or(value);

@@ -147,6 +147,8 @@ pipelines:
             r#"b:decimal="9.50" a:decimal="10.00" c:9"#,
             r#"c:{"long":2} a:{"int":10} b:{"scale":2,"value":"A7Y="}"#,
             "b:9 a:uint64=-1 c:1",
+            r#"c:"9s" a:"7200s" b:"10.5s""#,
+            r#"b:"2025-01-01T10:00:00.250Z" a:"2025-01-01T10:00:00.500Z" c:"2025-01-01T10:00:00Z""#,
         ] {
             assert_eq!([highest("sources", rows), highest("tables", rows)], ["ab"; 2], "{rows}");
         }

@@ -2,6 +2,7 @@
 
 use crate::cel::{Bindings, Expression};
 use crate::compiler::expressions::bindings;
+use crate::operators::summarize::write_sort_key;
 use crate::record::{Origin, Record};
 use crate::value::{Decimal, Temporal};
 use crate::{ProcessError, Serde, Value};
@@ -18,14 +19,20 @@ pub(super) struct Ranking {
 /// not depend on the order of arrival.
 pub(super) type Rank = Vec<u8>;
 
-/// The length in nanoseconds of the unit in which times are ranked. The first time sets it.
-///
-/// A fixed unit would not do: release 0.2 has stored times as ints in the unit of their schema, and
-/// these must still compare with new rows.
-pub(super) type RankUnit = Cell<Option<i64>>;
+/// The parts of a rank's encoding that depend on the existing state.
+#[derive(Default)]
+pub(super) struct RankFormat {
+    /// The length in nanoseconds of the unit in which times are ranked. The first time sets it.
+    ///
+    /// A fixed unit would not do: release 0.2 has stored times as ints in the unit of their schema,
+    /// and these must still compare with new rows.
+    pub unit: Cell<Option<i64>>,
+    /// Whether text such as `90s` ranks by its bytes instead of its time, as in release 0.2.
+    pub is_text_raw: bool,
+}
 
 /// Converts a number, or a time in any unit.
-fn number(by: &Value, unit: &RankUnit) -> Option<Decimal> {
+fn number(by: &Value, unit: &Cell<Option<i64>>) -> Option<Decimal> {
     let Some(Temporal { nanos, unit: own_unit, .. }) = Temporal::of_any(by) else {
         return Decimal::of(by);
     };
@@ -43,16 +50,21 @@ impl Ranking {
         &self,
         record: &Record,
         value: &Value,
-        unit: &RankUnit,
+        format: &RankFormat,
     ) -> Result<Rank, ProcessError> {
         let origin = Origin::default();
         let by = self.by.eval(&Bindings { value, ..bindings(record, &Value::Null, &origin) })?;
         let by = by.unwrapped();
-        let mut rank = match (by.as_text(), number(&by, unit)) {
+        let mut rank = match (by.as_text(), number(&by, &format.unit)) {
             (_, Some(number)) => number.sort_key(),
             // Strings follow numbers. UTF-8 has no byte 0xff, so shifting frees 0 for a terminator.
-            (Some(text), _) => {
+            (Some(text), _) if format.is_text_raw => {
                 [u8::MAX].into_iter().chain(text.bytes().map(|b| b + 1)).chain([0]).collect()
+            }
+            (Some(_), _) => {
+                let mut rank = vec![u8::MAX];
+                write_sort_key(&by, &mut rank);
+                rank
             }
             _ => {
                 let (source, ty) = (self.by.source(), by.type_of());
@@ -74,10 +86,10 @@ impl Ranking {
         record: &Record,
         top: &[Value],
         rank: &Rank,
-        unit: &RankUnit,
+        format: &RankFormat,
     ) -> Result<usize, usize> {
         // A value was ranked before it entered the list, so this does not fail.
-        top.binary_search_by(|value| self.rank(record, value, unit).unwrap_or_default().cmp(rank))
+        top.binary_search_by(|value| self.rank(record, value, format).unwrap_or_default().cmp(rank))
     }
 
     /// Returns the list `top` with those of `values` that rank high enough.
@@ -87,11 +99,11 @@ impl Ranking {
         top: &Value,
         values: &[Value],
     ) -> Result<Value, ProcessError> {
-        // No rank is stored, so the unit need not last.
-        let (mut top, unit) = (elements(top).to_vec(), RankUnit::default());
+        // No rank is stored, so the format need not last.
+        let (mut top, format) = (elements(top).to_vec(), RankFormat::default());
         for value in values.iter().filter(|value| !value.is_null()) {
-            let rank = self.rank(record, value, &unit)?;
-            let (Ok(index) | Err(index)) = self.search(record, &top, &rank, &unit);
+            let rank = self.rank(record, value, &format)?;
+            let (Ok(index) | Err(index)) = self.search(record, &top, &rank, &format);
             top.insert(index, value.clone());
         }
         top.truncate(self.limit);

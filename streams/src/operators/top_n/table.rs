@@ -1,6 +1,6 @@
 //! `topN` of a grouped table. Rows that are not in the list wait in a second store, in rank order.
 
-use super::ranking::{Rank, RankUnit, Ranking, elements};
+use super::ranking::{Rank, RankFormat, Ranking, elements};
 use crate::record::Record;
 use crate::{Context, ProcessError, Value};
 
@@ -15,16 +15,17 @@ pub(super) fn update(
 ) -> Result<(), ProcessError> {
     // The keys of the reserve depend on it.
     let unit_variable = context.node_variable("rank-unit");
-    let unit = RankUnit::new(context.load(unit_variable));
+    let unit = context.load(unit_variable).into();
+    let format = RankFormat { unit, is_text_raw: has_raw_text_ranks(context)? };
     let rank =
-        |row: &Value| (!row.is_null()).then(|| ranking.rank(&change, row, &unit)).transpose();
+        |row: &Value| (!row.is_null()).then(|| ranking.rank(&change, row, &format)).transpose();
     let removed = rank(&change.old).unwrap_or_default();
     let added = context.or_fail(rank(&change.value))?.flatten();
     let (old, latest_ms) = context.get(LISTS, &change.key)?.unwrap_or_default();
     let (mut top, reserve) = (elements(&old).to_vec(), Reserve::of(context, &change)?);
     // Adding first means that a row that stays in the list never touches the reserve.
     if let Some(rank) = added {
-        match ranking.search(&change, &top, &rank, &unit) {
+        match ranking.search(&change, &top, &rank, &format) {
             Err(index) if index == top.len() => {
                 let stored = reserve.change(context, &rank, &change.value, 1);
                 context.or_fail(stored)?;
@@ -33,13 +34,13 @@ pub(super) fn update(
         }
     }
     if let Some(rank) = removed {
-        match ranking.search(&change, &top, &rank, &unit) {
+        match ranking.search(&change, &top, &rank, &format) {
             Ok(index) => drop(top.remove(index)),
             Err(_) => reserve.change(context, &rank, &change.old, -1)?,
         }
     }
     for row in top.split_off(ranking.limit.min(top.len())) {
-        let stored = reserve.change(context, &ranking.rank(&change, &row, &unit)?, &row, 1);
+        let stored = reserve.change(context, &ranking.rank(&change, &row, &format)?, &row, 1);
         context.or_fail(stored)?;
     }
     while top.len() < ranking.limit
@@ -47,7 +48,7 @@ pub(super) fn update(
     {
         top.push(row);
     }
-    context.save(unit_variable, unit.get());
+    context.save(unit_variable, format.unit.get());
     let value = if top.is_empty() { Value::Null } else { Value::list(top) };
     if value != old {
         let timestamp_ms = change.timestamp_ms.max(latest_ms);
@@ -59,6 +60,18 @@ pub(super) fn update(
         context.forward(Record { value, old, timestamp_ms, ..change });
     }
     Ok(())
+}
+
+/// Returns whether the task had rows before it first recorded the answer, and so from release 0.2.
+fn has_raw_text_ranks(context: &mut Context<'_>) -> Result<bool, ProcessError> {
+    let variable = context.node_variable("raw-text-ranks");
+    if let Some(flag) = context.load(variable) {
+        return Ok(flag == 1);
+    }
+    let mut lists = context.key_value_store(LISTS)?.prefix(&[]);
+    let has_rows = lists.next(context)?.is_some();
+    context.save(variable, Some(has_rows.into()));
+    Ok(has_rows)
 }
 
 /// One group's waiting rows. Each is stored as `[copies, row]` under the prefix and its rank.
