@@ -124,7 +124,7 @@ fn edit_may_not_separate_partial_aggregates_from_their_grouping() {
     });
     for (old, new) in [(&together, &apart), (&apart, &together)] {
         let [running, edited] = [old, new].map(|app| compile_app(app).unwrap());
-        let errors = crate::app::check_edit(&running, &edited, new).unwrap_err();
+        let errors = check_edit(&running, &edited, new).unwrap_err();
         assert!(errors[0].to_string().contains("directly after groupBy"), "{errors:?}");
     }
 }
