@@ -77,7 +77,8 @@ fn every_kind_of_store() -> Arc<Topology> {
     let sessions = SessionWindows::new(second).unwrap().with_grace(60 * second).unwrap();
     groups.windowed_by(sessions).reduce("visits", |a, b| a + b);
     let stores = ["prices", "versions", "sums", "seconds", "by-window", "visits"];
-    let topology = builder.build().unwrap();
+    // Otherwise the misplaced record of `two_workers` would be moved to its partition.
+    let topology = builder.build().unwrap().with_input_repartitioning("events", false).unwrap();
     Arc::new(stores.into_iter().try_fold(topology, Topology::with_queryable_store).unwrap())
 }
 
