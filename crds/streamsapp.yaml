@@ -1078,9 +1078,10 @@ spec:
                             type: object
                           windowedBy:
                             description: >-
-                              Divides a grouped stream into event-time windows for `count`, `aggregate`,
-                              `reduce` or `cogroup`. Set exactly one window type. After the aggregation,
-                              expressions can use `window.start` and `window.end`, in milliseconds since the Unix epoch.
+                              Divides a grouped stream into event-time windows for an aggregation, such as
+                              `count`, `summarize`, `topN` or `cogroup`. Set exactly one window type. After the
+                              aggregation, expressions can use `window.start` and `window.end`, in milliseconds
+                              since the Unix epoch.
                             properties:
                               calendar:
                                 description: "Calendar period of consecutive windows: `day`, `week` (from Monday), `month`, `quarter` or `year`. The end is exclusive."
@@ -1481,7 +1482,7 @@ spec:
                 description: How records are processed.
                 properties:
                   cacheMaxBytes:
-                    description: "Kafka Streams' `statestore.cache.max.bytes`: the size of a worker's record cache. Only the latest table update per key is forwarded, on commit or when the cache is full. This applies to output topics, and with `exactly_once_v2` also to downstream state. Default: 0, which forwards every update immediately."
+                    description: "Kafka Streams' `statestore.cache.max.bytes`: the size of a worker's record cache. Only the latest table update per key is forwarded, on commit or when the cache is full. This applies to output topics, and with `exactly_once_v2` also to downstream state. By default, only the input of a `summarize` step is merged, where that cannot change its final results. 0 forwards every update immediately."
                     format: int64
                     minimum: 0
                     type: integer
