@@ -150,6 +150,7 @@ impl Task {
 
 #[cfg(test)]
 mod tests {
+    use super::{IdleSteps, Progress, Tick};
     use crate::TestDriver;
     use crate::app::compile_app;
     use crate::operators::testing::{pipe, spec};
@@ -228,18 +229,14 @@ pipelines: [{{name: p, from: in, steps: [{steps}], to: {{topic: out}}}}]"
     }
 
     #[test]
-    fn busy_step_with_coarse_timestamps_does_not_hold_back_a_starved_one() {
-        let windows = count("tumbling: 10ms, emit: onWindowClose");
-        let filter = "{name: f, filter: {where: \"value == 'error'\"}}";
-        let steps = format!("{{name: s, sort: {{grace: 0s}}}}, {filter}, {windows}");
-        let mut driver = driver("idleTimeoutMs: 300", &steps);
-        driver.advance_wall_clock(100_000).unwrap();
-        pipe(&mut driver, &["k=error@5000"]);
-        for tick in 0..12 {
-            pipe(&mut driver, &[&format!("k=ok@{}", 5_000 + tick / 2)]);
-            driver.advance_wall_clock(100).unwrap();
-        }
-        assert_eq!(driver.written("out").len(), 1);
+    fn busy_step_holds_back_later_ones_only_if_its_time_stands_still_for_the_timeout() {
+        let mut idle = IdleSteps::new(1, 300);
+        let times_ms = [1_000, 1_000, 2_000, 2_000, 2_000, 2_000, 3_000];
+        let stalls = times_ms.into_iter().zip(1..).map(|(stream_time_ms, received)| {
+            let now = Progress { stream_time_ms, received };
+            matches!(idle.tick(0, now, 100, 100_000), Tick::Stalled)
+        });
+        assert!(stalls.eq([false, false, false, false, false, true, false]));
     }
 
     #[test]
