@@ -77,10 +77,12 @@ impl Topology {
         stores.any(|store| self.definitions[*store].aggregates.is_some() && users(store) == 1)
     }
 
-    /// Returns whether `table` is only filtered, mapped, summarized again and written as a table.
+    /// Returns whether `table` is only filtered, mapped, summarized again and written as a table
+    /// that the app does not read.
     fn needs_only_final_rows(&self, table: NodeId) -> bool {
+        let is_read = |topic| self.nodes.iter().any(|node| node.source_topic() == Some(topic));
         self.node(table).children.iter().all(|&child| match &self.node(child).kind {
-            NodeKind::Sink(sink) => !sink.topic.is_repartition(),
+            NodeKind::Sink(sink) => !is_read(&sink.topic),
             _ if !self.node(child).stores.is_empty() => false,
             _ if self.details(child).view.is_some() => self.needs_only_final_rows(child),
             _ => self.feeds_only_summaries(child),
@@ -219,6 +221,23 @@ pipelines:
 - {{name: copied-rows, from: rows, to: {{topic: copied-rows}}}}"
             ));
             assert_eq!(cached_names(&compile_app(&spec).unwrap()), [""; 0], "{input} {view}");
+        }
+    }
+
+    #[test]
+    fn does_not_merge_the_input_of_a_summary_whose_topic_the_app_reads() {
+        for (topic, expected) in [("totals", 0), ("other", 1)] {
+            let spec = spec(&format!(
+                "
+sources: [{{name: in, topic: in}}, {{name: updates, topic: {topic}, value: json}}]
+pipelines:
+- name: p
+  from: in
+  steps: [{{name: g, groupBy: {{key: value}}}}, {{name: s, summarize: {{fields: [{{name: x, count: '*'}}]}}}}]
+  to: {{topic: totals}}
+- {{name: copy, from: updates, to: {{topic: out}}}}"
+            ));
+            assert_eq!(cached_names(&compile_app(&spec).unwrap()).len(), expected, "{topic}");
         }
     }
 
