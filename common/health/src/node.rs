@@ -28,6 +28,10 @@ pub enum Cause {
     ThrottledClient,
     /// A listener's certificate expires soon or has expired.
     CertificateExpiring,
+    /// Requests to the archive's store fail, or the archive cannot be used.
+    ArchiveFailing,
+    /// The newest complete restore point is several intervals old.
+    RestorePointOld,
     /// A cause that a later release added.
     #[serde(other)]
     Other,
@@ -44,6 +48,8 @@ impl Cause {
             Self::HotPartition => "hot_partition",
             Self::ThrottledClient => "throttled_client",
             Self::CertificateExpiring => "certificate_expiring",
+            Self::ArchiveFailing => "archive_failing",
+            Self::RestorePointOld => "restore_point_old",
             Self::Other => "other",
         }
     }

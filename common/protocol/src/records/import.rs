@@ -85,6 +85,21 @@ fn imported_producer_id(id: i64) -> i64 {
     FIRST_IMPORTED_PRODUCER_ID + id.rem_euclid(FIRST_IMPORTED_PRODUCER_ID)
 }
 
+impl Batch {
+    /// Returns the batch with its producer id in the imported range, so that it cannot be confused
+    /// with a batch of one of this cluster's producers. Transactions keep their outcome.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn with_imported_producer(self) -> Self {
+        let header = *self.header();
+        if !header.has_producer() || header.producer_id >= FIRST_IMPORTED_PRODUCER_ID {
+            return self;
+        }
+        let producer_id = imported_producer_id(header.producer_id);
+        self.with_header(BatchHeader { producer_id, ..header })
+    }
+}
+
 impl TransactionMarker {
     /// Returns an importable marker with the last offset, timestamp and leader epoch of `original`.
     /// An abort ends the imported transaction of that batch's producer. A commit ends none.

@@ -3,7 +3,7 @@
 use super::Checker;
 use crate::cel::show::show;
 use crate::cel::types::Type;
-use cel::common::ast::{CallExpr, IdedExpr};
+use cel::common::ast::{CallExpr, Expr, IdedExpr, LiteralValue};
 
 /// Calls that show that a whole quotient is intended as their first argument.
 const WHOLE_NUMBER_CALLS: [&str; 4] = ["int", "timestamp", "timestampMillis", "_%_"];
@@ -13,7 +13,8 @@ impl Checker<'_> {
         if !matches!(
             sides.map(|(_, ty)| ty),
             [Type::Dyn, Type::Dyn | Type::Int] | [Type::Int, Type::Dyn]
-        ) {
+        ) || sides.iter().any(|(side, _)| is_fractional(side))
+        {
             return;
         }
         let [a, b] = sides.map(|(side, _)| show(&side.expr));
@@ -31,5 +32,18 @@ impl Checker<'_> {
         {
             self.divisions.retain(|(id, _)| *id != first.id);
         }
+    }
+}
+
+/// Returns whether `expr` is a double or a decimal, even if an operand has an unknown type.
+fn is_fractional(expr: &IdedExpr) -> bool {
+    match &expr.expr {
+        Expr::Literal(LiteralValue::Double(_)) => true,
+        Expr::Call(call) => match call.func_name.as_str() {
+            "double" | "decimal" => true,
+            "_+_" | "_-_" | "_*_" | "_/_" | "-_" | "abs" => call.args.iter().any(is_fractional),
+            _ => false,
+        },
+        _ => false,
     }
 }

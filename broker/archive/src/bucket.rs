@@ -1,0 +1,215 @@
+//! Typed, verified access to an archive's objects.
+
+use std::ops::Range;
+use std::sync::Arc;
+
+use archive_api::store::{Store, StoreError};
+use bytes::Bytes;
+use planted_bugs::planted;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+
+use crate::encoding::{DecodeError, checksum, decode, encode};
+use crate::key::POINTS;
+use crate::{ArchiveError, Block, Key, Kind, Point};
+
+/// One archive in a store. Clones share the store.
+#[derive(Debug, Clone)]
+pub struct Bucket {
+    url: Arc<str>,
+    store: Arc<dyn Store>,
+    /// The archive that holds the attached objects.
+    source: Option<Arc<Bucket>>,
+}
+
+#[derive(Debug, Serialize, Deserialize)]
+struct Owner {
+    archive_id: String,
+    cluster_id: String,
+}
+
+impl Bucket {
+    pub fn new(url: &str, store: Arc<dyn Store>) -> Self {
+        Self { url: url.trim_end_matches('/').into(), store, source: None }
+    }
+
+    /// Reads attached objects from `source`, which is never written.
+    #[must_use]
+    pub fn with_source(self, source: Option<Self>) -> Self {
+        Self { source: source.map(Arc::new), ..self }
+    }
+
+    pub fn url(&self) -> &str {
+        &self.url
+    }
+
+    /// Claims an empty archive, or confirms an earlier claim. Also tests every permission, and that
+    /// the store supports conditional writes.
+    ///
+    /// # Errors
+    /// If the archive has another owner, or the store is unsuitable.
+    pub async fn claim(&self, archive_id: &str, cluster_id: &str) -> Result<(), ArchiveError> {
+        let (key, url) = (Key::owner(), self.url.to_string());
+        let owner = Owner { archive_id: archive_id.to_owned(), cluster_id: cluster_id.to_owned() };
+        let found = match self.read::<Owner>(&key, None).await {
+            Err(ArchiveError::Missing { .. }) => {
+                if !self.list(POINTS, "").await?.is_empty() {
+                    return Err(ArchiveError::NoOwner { url });
+                }
+                self.create(&key, encode(&owner)).await?;
+                self.read(&key, None).await?
+            }
+            found => found?,
+        };
+        planted!(ArchiveOwnerIgnored, found => Owner { archive_id: archive_id.to_owned(), ..found });
+        if found.archive_id != archive_id {
+            return Err(ArchiveError::OtherOwner { url, cluster_id: found.cluster_id });
+        }
+        let probe = Key::unique(0, Kind::Probe);
+        self.put(&probe, Vec::new()).await?;
+        let has_overwritten = self.create(&probe, Bytes::new()).await?;
+        self.delete(&probe).await?;
+        if has_overwritten { Err(ArchiveError::NoConditionalWrites { url }) } else { Ok(()) }
+    }
+
+    /// Commits the next point.
+    ///
+    /// # Errors
+    /// [`ArchiveError::Superseded`] if it is not the next one. After any error, the point may exist.
+    pub async fn commit(&self, point: &Point) -> Result<(), ArchiveError> {
+        let (sequence, key) = (point.id.sequence, Key::point(point.id.sequence));
+        planted!(PointOverwritten, return self.put(&key, vec![encode(point)]).await);
+        // The number may be free only because its point has expired.
+        if self.create(&key, encode(point)).await? && self.points_after(sequence).await?.is_empty()
+        {
+            return Ok(());
+        }
+        Err(ArchiveError::Superseded { sequence })
+    }
+
+    /// Returns the numbers of the points after `sequence`, in ascending order.
+    pub(crate) async fn points_after(&self, sequence: u64) -> Result<Vec<u64>, ArchiveError> {
+        let keys = self.list(POINTS, Key::point(sequence).path()).await?;
+        let mut sequences: Vec<u64> = keys.iter().filter_map(Key::sequence).collect();
+        sequences.sort_unstable();
+        Ok(sequences)
+    }
+
+    /// Writes `value` as a new object for point `sequence`.
+    ///
+    /// # Errors
+    /// If the store fails.
+    pub async fn write(
+        &self,
+        sequence: u64,
+        kind: Kind,
+        value: &(impl Serialize + Sync),
+    ) -> Result<Key, ArchiveError> {
+        let key = Key::unique(sequence, kind);
+        self.put(&key, vec![encode(value)]).await?;
+        Ok(key)
+    }
+
+    /// Reads an object that [`Bucket::write`] wrote, or an encoded range of one.
+    ///
+    /// # Errors
+    /// If the store fails, or the object is missing or corrupt.
+    pub async fn read<T: DeserializeOwned>(
+        &self,
+        key: &Key,
+        range: Option<Range<u64>>,
+    ) -> Result<T, ArchiveError> {
+        decode(&self.get(key, range).await?).map_err(|error| match error {
+            DecodeError::Version(version) => {
+                ArchiveError::Version { object: self.name(key), version }
+            }
+            error => self.corrupt(key, error),
+        })
+    }
+
+    /// Reads the batches of a block.
+    ///
+    /// # Errors
+    /// As [`Bucket::read`].
+    pub async fn block(&self, key: &Key, block: &Block) -> Result<Bytes, ArchiveError> {
+        let bytes = self.get(key, Some(block.range())).await?;
+        self.check_block(key, block, &bytes)?;
+        Ok(bytes)
+    }
+
+    pub(crate) fn check_block(
+        &self,
+        key: &Key,
+        block: &Block,
+        bytes: &[u8],
+    ) -> Result<(), ArchiveError> {
+        if bytes.len() as u64 == block.bytes && checksum(bytes) == block.crc {
+            return Ok(());
+        }
+        let reason =
+            format!("the checksum of offsets {} to {} differs", block.start, block.end - 1);
+        Err(self.corrupt(key, reason))
+    }
+
+    /// Uploads a chunk or a tail.
+    ///
+    /// # Errors
+    /// If the store fails.
+    pub async fn put(&self, key: &Key, parts: Vec<Bytes>) -> Result<(), ArchiveError> {
+        self.store.put(key.path(), parts).await.map_err(|error| self.failed("write", key, error))
+    }
+
+    pub(crate) async fn get(
+        &self,
+        key: &Key,
+        range: Option<Range<u64>>,
+    ) -> Result<Bytes, ArchiveError> {
+        let holder = self.holder(key);
+        let holder = holder.ok_or_else(|| ArchiveError::NoSource { object: key.to_string() })?;
+        holder.store.get(key.path(), range).await.map_err(|error| match error {
+            StoreError::NotFound => ArchiveError::Missing { object: self.name(key) },
+            error => self.failed("read", key, error),
+        })
+    }
+
+    /// Returns whether the object was created.
+    async fn create(&self, key: &Key, content: Bytes) -> Result<bool, ArchiveError> {
+        match self.store.create(key.path(), content).await {
+            Ok(()) => Ok(true),
+            Err(StoreError::AlreadyExists) => Ok(false),
+            Err(error) => Err(self.failed("write", key, error)),
+        }
+    }
+
+    pub(crate) async fn list(
+        &self,
+        directory: &str,
+        after: &str,
+    ) -> Result<Vec<Key>, ArchiveError> {
+        match self.store.list(directory, after).await {
+            Ok(keys) => Ok(keys.into_iter().map(Key::listed).collect()),
+            Err(error) => Err(self.failed("list", &Key::listed(format!("{directory}/")), error)),
+        }
+    }
+
+    pub(crate) async fn delete(&self, key: &Key) -> Result<(), ArchiveError> {
+        self.store.delete(key.path()).await.map_err(|error| self.failed("delete", key, error))
+    }
+
+    /// Returns the error for an object whose content is invalid.
+    pub fn corrupt(&self, key: &Key, reason: impl ToString) -> ArchiveError {
+        ArchiveError::Corrupt { object: self.name(key), reason: reason.to_string() }
+    }
+
+    fn failed(&self, action: &'static str, key: &Key, reason: StoreError) -> ArchiveError {
+        ArchiveError::Store { action, object: self.name(key), reason }
+    }
+
+    fn holder(&self, key: &Key) -> Option<&Self> {
+        if key.is_attached() { self.source.as_deref() } else { Some(self) }
+    }
+
+    fn name(&self, key: &Key) -> String {
+        format!("{}/{}", self.holder(key).unwrap_or(self).url, key.path())
+    }
+}

@@ -1,0 +1,203 @@
+//! Chunks: consecutive batches of one partition, as the log has them.
+//!
+//! An object holds the batches, then the [`ChunkIndex`], then the producer state at its end. A chunk
+//! ends at or below the last stable offset, so its index has the outcome of every transaction in it.
+
+use std::ops::Range;
+
+use bytes::Bytes;
+use protocol::records::{RecordsError, batches};
+use serde::{Deserialize, Serialize};
+
+use crate::encoding::{checksum, encode};
+use crate::{ArchiveError, Bucket, Key, Kind};
+
+/// Verified, consecutive batches from a log.
+#[derive(Debug, Clone)]
+pub struct Run {
+    pub bytes: Bytes,
+    pub start: i64,
+    pub end: i64,
+    pub max_timestamp: i64,
+    /// Whether compaction or an import has left offsets without records.
+    pub has_gaps: bool,
+}
+
+impl Run {
+    /// Verifies `bytes`, and drops a partial batch at their end. Returns `None` if no batch is whole.
+    ///
+    /// # Errors
+    /// If a batch is corrupt.
+    pub fn new(bytes: Bytes) -> Result<Option<Self>, RecordsError> {
+        let (mut start, mut end, mut length) = (None, 0, 0);
+        let (mut max_timestamp, mut has_gaps) = (-1, false);
+        for batch in batches(bytes.clone()) {
+            let batch = batch?;
+            batch.verify_crc()?;
+            let header = batch.header();
+            has_gaps |= header.record_count <= header.last_offset_delta
+                || (start.is_some() && header.base_offset != end);
+            if header.record_count > 0 {
+                max_timestamp = max_timestamp.max(header.max_timestamp);
+            }
+            start.get_or_insert(header.base_offset);
+            end = header.next_offset();
+            length += header.size();
+        }
+        let bytes = bytes.slice(..length);
+        Ok(start.map(|start| Self { bytes, start, end, max_timestamp, has_gaps }))
+    }
+
+    pub(crate) fn block_at(&self, position: u64) -> Block {
+        Block {
+            start: self.start,
+            end: self.end,
+            position,
+            bytes: self.bytes.len() as u64,
+            max_timestamp: self.max_timestamp,
+            crc: checksum(&self.bytes),
+        }
+    }
+}
+
+/// The location of a [`Run`] in an object. It is the unit of reading.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Block {
+    pub start: i64,
+    pub end: i64,
+    pub position: u64,
+    pub bytes: u64,
+    pub max_timestamp: i64,
+    pub crc: u32,
+}
+
+impl Block {
+    pub(crate) fn range(&self) -> Range<u64> {
+        self.position..self.position.saturating_add(self.bytes)
+    }
+}
+
+/// An aborted transaction, from its first record to its marker.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Aborted {
+    pub producer_id: i64,
+    pub first_offset: i64,
+    pub last_offset: i64,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct EpochStart {
+    pub epoch: i32,
+    pub start_offset: i64,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChunkIndex {
+    pub blocks: Vec<Block>,
+    /// The aborted transactions that have records in the chunk.
+    pub aborted: Vec<Aborted>,
+    /// The leader epochs of the whole log, up to the chunk's end.
+    pub epochs: Vec<EpochStart>,
+}
+
+/// A reference to a chunk.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Chunk {
+    pub key: Key,
+    pub start: i64,
+    /// Below the end of the object's batches if an unclean election has discarded the others.
+    pub end: i64,
+    /// The size of the batches.
+    pub bytes: u64,
+    pub index_bytes: u64,
+    pub producer_bytes: u64,
+    /// The largest timestamp or, if no record has one, the time of the upload.
+    pub max_timestamp: i64,
+}
+
+impl Chunk {
+    /// Reads the index, without the blocks after [`Chunk::end`].
+    ///
+    /// # Errors
+    /// As [`Bucket::read`].
+    pub async fn index(&self, bucket: &Bucket) -> Result<ChunkIndex, ArchiveError> {
+        let range = self.bytes..self.bytes.saturating_add(self.index_bytes);
+        let mut index: ChunkIndex = bucket.read(&self.key, Some(range)).await?;
+        index.blocks.retain(|block| block.start < self.end);
+        index.epochs.retain(|epoch| epoch.start_offset < self.end);
+        if let Some(last) = index.blocks.last_mut() {
+            last.end = last.end.min(self.end);
+        }
+        Ok(index)
+    }
+
+    /// Reads the producer snapshot, which has its own checksum.
+    ///
+    /// # Errors
+    /// As [`Bucket::read`].
+    pub async fn producers(&self, bucket: &Bucket) -> Result<Bytes, ArchiveError> {
+        let start = self.bytes.saturating_add(self.index_bytes);
+        bucket.get(&self.key, Some(start..start.saturating_add(self.producer_bytes))).await
+    }
+
+    /// Verifies the chunk, and copies it to a new object for point `sequence`.
+    pub(crate) async fn copy(&self, bucket: &Bucket, sequence: u64) -> Result<Self, ArchiveError> {
+        let (index, content) = (self.index(bucket).await?, bucket.get(&self.key, None).await?);
+        for block in &index.blocks {
+            let range = block.range();
+            let bytes = content.get(range.start as usize..range.end as usize).unwrap_or_default();
+            bucket.check_block(&self.key, block, bytes)?;
+        }
+        let key = Key::unique(sequence, Kind::Chunk);
+        bucket.put(&key, vec![content]).await?;
+        Ok(Self { key, ..self.clone() })
+    }
+}
+
+/// Collects the runs of a chunk.
+#[derive(Debug, Default)]
+pub struct ChunkBuilder {
+    parts: Vec<Bytes>,
+    blocks: Vec<Block>,
+    bytes: u64,
+}
+
+impl ChunkBuilder {
+    pub fn push(&mut self, run: Run) {
+        self.blocks.push(run.block_at(self.bytes));
+        self.bytes += run.bytes.len() as u64;
+        self.parts.push(run.bytes);
+    }
+
+    pub fn bytes(&self) -> u64 {
+        self.bytes
+    }
+
+    /// Returns the reference and the content of a chunk for point `sequence`.
+    pub fn finish(
+        self,
+        sequence: u64,
+        aborted: Vec<Aborted>,
+        mut epochs: Vec<EpochStart>,
+        producers: Bytes,
+        now_ms: i64,
+    ) -> (Chunk, Vec<Bytes>) {
+        let Self { mut parts, blocks, bytes } = self;
+        let start = blocks.first().map_or(0, |block| block.start);
+        let end = blocks.last().map_or(0, |block| block.end);
+        let max_timestamp = blocks.iter().map(|block| block.max_timestamp).max();
+        epochs.retain(|epoch| epoch.start_offset < end);
+        let index = encode(&ChunkIndex { blocks, aborted, epochs });
+        let chunk = Chunk {
+            key: Key::unique(sequence, Kind::Chunk),
+            start,
+            end,
+            bytes,
+            index_bytes: index.len() as u64,
+            producer_bytes: producers.len() as u64,
+            max_timestamp: max_timestamp.filter(|timestamp| *timestamp >= 0).unwrap_or(now_ms),
+        };
+        parts.extend([index, producers]);
+        (chunk, parts)
+    }
+}

@@ -1,0 +1,242 @@
+//! The chunks of a partition, in pages.
+//!
+//! A point holds only a summary of each page, so that it stays small however long a topic is retained.
+//! Pages are immutable: a change writes a new one. Each method leaves the list unchanged if it fails.
+
+use serde::{Deserialize, Serialize};
+
+use crate::{ArchiveError, Bucket, Chunk, Key, Kind};
+
+const MAX_PAGE_CHUNKS: usize = if cfg!(any(test, feature = "planted")) { 4 } else { 256 };
+
+/// Consecutive chunks, the oldest first.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(transparent)]
+pub struct ChunkList {
+    pages: Vec<Page>,
+}
+
+/// The summary of a page.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Page {
+    pub key: Key,
+    pub end: i64,
+    pub bytes: u64,
+    pub max_timestamp: i64,
+    chunks: usize,
+    has_attached: bool,
+    /// With this, retention needs no request until the chunk expires.
+    first: Chunk,
+}
+
+/// A topic's limits. Negative values mean none.
+#[derive(Debug, Clone, Copy)]
+pub struct Retention {
+    pub max_age_ms: i64,
+    pub max_bytes: i64,
+}
+
+impl Page {
+    /// Reads the page's chunks.
+    ///
+    /// # Errors
+    /// As [`Bucket::read`].
+    pub async fn load(&self, bucket: &Bucket) -> Result<Vec<Chunk>, ArchiveError> {
+        let mut chunks: Vec<Chunk> = bucket.read(&self.key, None).await?;
+        if self.key.is_attached() {
+            chunks.iter_mut().for_each(|chunk| chunk.key.attach());
+        }
+        Ok(chunks)
+    }
+
+    /// Writes `chunks` as new pages.
+    async fn write(
+        bucket: &Bucket,
+        sequence: u64,
+        chunks: &[Chunk],
+    ) -> Result<Vec<Self>, ArchiveError> {
+        let mut pages = Vec::new();
+        for chunks in chunks.chunks(MAX_PAGE_CHUNKS) {
+            pages.push(Self {
+                key: bucket.write(sequence, Kind::Page, &chunks).await?,
+                end: chunks[chunks.len() - 1].end,
+                bytes: chunks.iter().map(|chunk| chunk.bytes).sum(),
+                max_timestamp: chunks.iter().map(|chunk| chunk.max_timestamp).fold(-1, i64::max),
+                chunks: chunks.len(),
+                has_attached: chunks.iter().any(|chunk| chunk.key.is_attached()),
+                first: chunks[0].clone(),
+            });
+        }
+        Ok(pages)
+    }
+}
+
+impl ChunkList {
+    pub fn is_empty(&self) -> bool {
+        self.pages.is_empty()
+    }
+
+    pub fn bytes(&self) -> u64 {
+        self.pages.iter().map(|page| page.bytes).sum()
+    }
+
+    pub fn end(&self) -> Option<i64> {
+        self.pages.last().map(|page| page.end)
+    }
+
+    /// Returns the pages that have `offset` or later ones.
+    pub fn pages_from(&self, offset: i64) -> &[Page] {
+        &self.pages[self.pages.partition_point(|page| page.end <= offset)..]
+    }
+
+    /// Returns whether any chunk is still in the archive that this cluster was restored from.
+    pub fn has_attached(&self) -> bool {
+        self.pages.iter().any(|page| page.has_attached)
+    }
+
+    /// Marks all chunks as being in the archive that this cluster was restored from.
+    pub fn attach(&mut self) {
+        for page in &mut self.pages {
+            page.key.attach();
+            page.has_attached = true;
+        }
+    }
+
+    /// Reads the reference to the last chunk.
+    ///
+    /// # Errors
+    /// As [`Bucket::read`].
+    pub async fn last(&self, bucket: &Bucket) -> Result<Option<Chunk>, ArchiveError> {
+        match self.pages.last() {
+            Some(page) => Ok(page.load(bucket).await?.pop()),
+            None => Ok(None),
+        }
+    }
+
+    /// Adds uploaded chunks.
+    ///
+    /// # Errors
+    /// If a page cannot be read or written.
+    pub async fn append(
+        &mut self,
+        bucket: &Bucket,
+        sequence: u64,
+        new: Vec<Chunk>,
+    ) -> Result<(), ArchiveError> {
+        if new.is_empty() {
+            return Ok(());
+        }
+        let open = self.pages.last().filter(|page| page.chunks < MAX_PAGE_CHUNKS);
+        let kept = self.pages.len() - usize::from(open.is_some());
+        let mut chunks = match open {
+            Some(page) => page.load(bucket).await?,
+            None => Vec::new(),
+        };
+        chunks.extend(new);
+        let pages = Page::write(bucket, sequence, &chunks).await?;
+        self.pages.splice(kept.., pages);
+        Ok(())
+    }
+
+    /// Removes the chunks that end at or before `start`.
+    ///
+    /// # Errors
+    /// As [`ChunkList::append`].
+    pub async fn remove_before(
+        &mut self,
+        bucket: &Bucket,
+        sequence: u64,
+        start: i64,
+    ) -> Result<(), ArchiveError> {
+        let mut removed = self.pages.partition_point(|page| page.end <= start);
+        let mut pages = Vec::new();
+        if let Some(page) = self.pages.get(removed).filter(|page| page.first.end <= start) {
+            let mut chunks = page.load(bucket).await?;
+            chunks.retain(|chunk| chunk.end > start);
+            pages = Page::write(bucket, sequence, &chunks).await?;
+            removed += 1;
+        }
+        self.pages.splice(..removed, pages);
+        Ok(())
+    }
+
+    /// Discards the offsets from `end`.
+    ///
+    /// # Errors
+    /// As [`ChunkList::append`].
+    pub async fn truncate(
+        &mut self,
+        bucket: &Bucket,
+        sequence: u64,
+        end: i64,
+    ) -> Result<(), ArchiveError> {
+        let kept = self.pages.partition_point(|page| page.end <= end);
+        let Some(page) = self.pages.get(kept) else { return Ok(()) };
+        let mut chunks = page.load(bucket).await?;
+        chunks.retain(|chunk| chunk.start < end);
+        chunks.iter_mut().for_each(|chunk| chunk.end = chunk.end.min(end));
+        let pages = Page::write(bucket, sequence, &chunks).await?;
+        self.pages.splice(kept.., pages);
+        Ok(())
+    }
+
+    /// Copies the attached chunks of one page into this archive, while `may_copy` accepts their size.
+    ///
+    /// # Errors
+    /// If an object cannot be read or written.
+    pub async fn adopt<F: Future<Output = bool>>(
+        &mut self,
+        bucket: &Bucket,
+        sequence: u64,
+        mut may_copy: impl FnMut(u64) -> F,
+    ) -> Result<(), ArchiveError> {
+        let Some(at) = self.pages.iter().position(|page| page.has_attached) else { return Ok(()) };
+        let mut chunks = self.pages[at].load(bucket).await?;
+        for chunk in &mut chunks {
+            if !chunk.key.is_attached() {
+                continue;
+            }
+            if !may_copy(chunk.bytes).await {
+                break;
+            }
+            *chunk = chunk.copy(bucket, sequence).await?;
+        }
+        let pages = Page::write(bucket, sequence, &chunks).await?;
+        self.pages.splice(at..=at, pages);
+        Ok(())
+    }
+
+    /// Returns the end of the chunks that `retention` deletes, if there are any. `later_bytes` is the
+    /// size of the log after the last chunk.
+    ///
+    /// # Errors
+    /// If a page cannot be read.
+    pub async fn expired_end(
+        &self,
+        bucket: &Bucket,
+        retention: Retention,
+        later_bytes: u64,
+        now_ms: i64,
+    ) -> Result<Option<i64>, ArchiveError> {
+        let is_expired = |chunk: &Chunk, total_bytes: u64| {
+            let age_ms = now_ms.saturating_sub(chunk.max_timestamp);
+            let max_bytes = u64::try_from(retention.max_bytes).ok();
+            (retention.max_age_ms >= 0 && age_ms > retention.max_age_ms)
+                || max_bytes.is_some_and(|max| total_bytes.saturating_sub(chunk.bytes) >= max)
+        };
+        let (mut end, mut total_bytes) = (None, self.bytes() + later_bytes);
+        for page in &self.pages {
+            if !is_expired(&page.first, total_bytes) {
+                break;
+            }
+            for chunk in page.load(bucket).await? {
+                if !is_expired(&chunk, total_bytes) {
+                    return Ok(end);
+                }
+                end = Some(chunk.end);
+                total_bytes = total_bytes.saturating_sub(chunk.bytes);
+            }
+        }
+        Ok(end)
+    }
+}

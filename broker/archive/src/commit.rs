@@ -1,0 +1,175 @@
+//! Builds the next restore point from its predecessor and the brokers' reports.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use archive_api::PointId;
+use planted_bugs::planted;
+use serde::{Deserialize, Serialize};
+
+use crate::{DeletedTopic, Entry, Key, Point, Tail, Topic, TopicId};
+
+const MAX_DELETED_TOPICS: usize = 1_000;
+
+/// The result of one broker's uploads for a point.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Report {
+    pub partitions: Vec<PartitionReport>,
+    pub tails: Vec<Tail>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PartitionReport {
+    pub topic: TopicId,
+    pub partition: i32,
+    pub entry: Entry,
+    /// The reason that the entry does not end at the cut, if any.
+    pub problem: Option<String>,
+}
+
+/// A topic in the cluster's metadata.
+#[derive(Debug, Clone)]
+pub struct TopicState {
+    pub id: TopicId,
+    pub name: String,
+    pub partitions: usize,
+    pub replication_factor: usize,
+    pub leader_epoch: i32,
+    /// The first entries of a restored topic that shares its source's chunks.
+    pub inherited: Vec<Entry>,
+}
+
+/// The inputs of the next point.
+#[derive(Debug, Clone, Default)]
+pub struct Commit {
+    pub archive_id: String,
+    pub cluster_id: String,
+    /// The Unix time at which the cut was finished.
+    pub time_ms: i64,
+    /// The reason that the cut is not consistent, if any.
+    pub problem: Option<String>,
+    pub brokers: usize,
+    pub metadata: Key,
+    pub topics: Vec<TopicState>,
+    pub reports: Vec<Report>,
+    /// The backups that should exist.
+    pub backups: BTreeSet<String>,
+    /// The backups that were requested before the cut, so that this point may become theirs.
+    pub due_backups: BTreeSet<String>,
+    /// The points of this archive that running restores read.
+    pub restore_sources: BTreeSet<u64>,
+    /// The new start of the retained points, if it moves.
+    pub oldest: Option<PointId>,
+}
+
+impl Commit {
+    /// Returns the successor of `previous`, which is the default point for an empty archive.
+    pub fn apply_to(self, previous: &Point) -> Point {
+        let sequence = previous.id.sequence + 1;
+        // Points are searched by time, so it must not go back with the clock.
+        let id = PointId { sequence, time_ms: self.time_ms.max(previous.id.time_ms + 1) };
+        let first = if sequence == 1 { id } else { previous.oldest };
+        let oldest = self.oldest.unwrap_or(first);
+
+        let mut tails = previous.tails.clone();
+        let mut reported = BTreeMap::new();
+        for report in self.reports {
+            tails.extend(report.tails);
+            let partitions = report.partitions.into_iter();
+            reported.extend(partitions.map(|it| ((it.topic, it.partition), it)));
+        }
+        let (mut topics, problem) = merge_topics(previous, self.topics, reported);
+        let partial_reason = problem.or(self.problem);
+        let is_complete = partial_reason.is_none();
+        if is_complete {
+            topics.values_mut().for_each(|topic| topic.last_complete = Some(id));
+        }
+
+        let entries = topics.values().flat_map(|topic| &topic.partitions);
+        let first_tail = entries.filter_map(|entry| Some(entry.tail?.since)).min();
+        planted!(TailDroppedEarly, first_tail => first_tail.map(|since| since + 1));
+        tails.retain(|tail| first_tail.is_some() && tail.key.sequence() >= first_tail);
+
+        let backups = self.backups.into_iter().filter_map(|name| {
+            let new = (is_complete && self.due_backups.contains(&name)).then_some(id);
+            let point = previous.backups.get(&name).copied().or(new)?;
+            Some((name, point))
+        });
+        // The oldest point protects the chunks of a restored topic only once it has that topic.
+        let mut restore_sources = previous.restore_sources.clone();
+        restore_sources.retain(|_, last_use| *last_use >= oldest.sequence);
+        let used = self.restore_sources.into_iter().filter(|source| previous.retains(*source));
+        restore_sources.extend(used.map(|source| (source, sequence)));
+
+        let mut point = Point {
+            id,
+            archive_id: self.archive_id,
+            cluster_id: self.cluster_id,
+            partial_reason,
+            last_complete: if is_complete { Some(id) } else { previous.last_complete },
+            oldest,
+            backups: backups.collect(),
+            restore_sources,
+            brokers: self.brokers,
+            metadata: self.metadata,
+            topics,
+            tails,
+            deleted_topics: Vec::new(),
+        };
+        point.deleted_topics = deleted_topics(previous, &point);
+        point
+    }
+}
+
+/// Returns the topics of the next point, and a description of the partitions that are behind.
+fn merge_topics(
+    previous: &Point,
+    states: Vec<TopicState>,
+    mut reported: BTreeMap<(TopicId, i32), PartitionReport>,
+) -> (BTreeMap<TopicId, Topic>, Option<String>) {
+    let (mut topics, mut first_problem, mut behind) = (BTreeMap::new(), None, 0);
+    for state in states {
+        let before = previous.topics.get(&state.id);
+        let known = before.map_or(&state.inherited, |topic| &topic.partitions);
+        let mut partitions = Vec::with_capacity(state.partitions);
+        for (partition, at) in (0..).zip(0..state.partitions) {
+            let (entry, problem) = match reported.remove(&(state.id, partition)) {
+                Some(report) => (report.entry, report.problem),
+                None => {
+                    let entry = known.get(at).cloned().unwrap_or_default();
+                    (entry, Some("no leader has reported it".to_owned()))
+                }
+            };
+            planted!(LaggingPartitionIgnored, problem => None);
+            if let Some(problem) = problem {
+                first_problem
+                    .get_or_insert_with(|| format!("{}-{partition}: {problem}", state.name));
+                behind += 1;
+            }
+            partitions.push(entry);
+        }
+        let topic = Topic {
+            name: state.name,
+            replication_factor: state.replication_factor,
+            leader_epoch: state.leader_epoch,
+            last_complete: before.and_then(|topic| topic.last_complete),
+            partitions,
+        };
+        topics.insert(state.id, topic);
+    }
+    let problem = first_problem.map(|first| match behind {
+        1 => first,
+        _ => format!("{behind} partitions are behind, such as {first}"),
+    });
+    (topics, problem)
+}
+
+fn deleted_topics(previous: &Point, next: &Point) -> Vec<DeletedTopic> {
+    let removed = previous.topics.iter().filter(|(id, _)| !next.topics.contains_key(id));
+    let removed = removed.filter_map(|(_, topic)| {
+        Some(DeletedTopic { name: topic.name.clone(), point: topic.last_complete? })
+    });
+    let all = previous.deleted_topics.iter().cloned().chain(removed);
+    let mut deleted: Vec<_> = all.filter(|topic| next.retains(topic.point.sequence)).collect();
+    deleted.drain(..deleted.len().saturating_sub(MAX_DELETED_TOPICS));
+    deleted
+}

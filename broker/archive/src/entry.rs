@@ -1,0 +1,236 @@
+//! One partition at a restore point.
+
+use planted_bugs::planted;
+use serde::{Deserialize, Serialize};
+
+use crate::{ArchiveError, Bucket, Chunk, ChunkList, EpochStart};
+
+/// The archived offsets of a partition. Chunks hold `start..chunks_end`, and tails the rest.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Entry {
+    /// The log start offset. The first chunk or block may begin earlier.
+    pub start: i64,
+    pub end: i64,
+    /// The leader epoch of the offset before `end`.
+    pub last_epoch: i32,
+    pub chunks: ChunkList,
+    pub chunks_end: i64,
+    /// The leader epoch of the offset before `chunks_end`.
+    pub chunks_epoch: i32,
+    /// Whether the last chunk has the producer state at `chunks_end`.
+    pub has_producers: bool,
+    /// The last Unix time at which the chunks had every stable record.
+    pub chunked_ms: i64,
+    pub tail: Option<TailSpan>,
+    /// The incomplete replacement of a compacted partition's chunks.
+    pub rewrite: Option<Rewrite>,
+    /// The Unix time of the last replacement.
+    pub rewritten_ms: i64,
+    /// Whether compaction may have removed a tombstone that the archive lacks. Only a rewrite can
+    /// then continue the partition.
+    pub needs_rewrite: bool,
+}
+
+/// The part of a partition that is in tails.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub struct TailSpan {
+    /// The first point whose tails count.
+    pub since: u64,
+    pub bytes: u64,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Rewrite {
+    /// The broker epoch and the version of the log that the chunks were read from. Chunks of
+    /// different versions could have a key's old value without its tombstone.
+    pub log_version: (i64, u64),
+    pub chunks: ChunkList,
+}
+
+impl Entry {
+    /// Returns the entry of a partition that has no archived records.
+    pub fn empty_at(offset: i64) -> Self {
+        Self { start: offset, end: offset, chunks_end: offset, ..Self::default() }
+    }
+
+    pub fn bytes(&self) -> u64 {
+        self.chunks.bytes() + self.tail.map_or(0, |tail| tail.bytes)
+    }
+
+    /// Returns whether a log with these `epochs` and this end has the same records as the chunks.
+    pub fn chunks_match(&self, epochs: &[EpochStart], log_end: i64) -> bool {
+        planted!(ArchivedEpochsIgnored, return true);
+        self.chunks.is_empty() || ends_in(self.chunks_end, self.chunks_epoch, epochs, log_end)
+    }
+
+    /// Discards the archived records that the leader's log lacks, which happens only after an unclean
+    /// election. Returns whether there were any.
+    ///
+    /// # Errors
+    /// If an object cannot be read or written. The entry is then unchanged.
+    pub async fn truncate_to_match(
+        &mut self,
+        bucket: &Bucket,
+        sequence: u64,
+        epochs: &[EpochStart],
+        log_end: i64,
+    ) -> Result<bool, ArchiveError> {
+        planted!(ArchivedEpochsIgnored, return Ok(false));
+        let is_match = if self.end == self.start {
+            self.end <= log_end
+        } else {
+            ends_in(self.end, self.last_epoch, epochs, log_end)
+        };
+        if is_match {
+            return Ok(false);
+        }
+        if !self.chunks_match(epochs, log_end)
+            && let Some(last) = self.chunks.last(bucket).await?
+        {
+            let archived = last.index(bucket).await?.epochs;
+            let end = common_end(&archived, self.chunks_end, epochs, log_end);
+            self.chunks.truncate(bucket, sequence, end).await?;
+            self.chunks_end = end;
+            self.chunks_epoch = epoch_before(&archived, end).unwrap_or(-1);
+            self.has_producers = false;
+        }
+        self.rewrite = None;
+        self.discard_tail();
+        if self.chunks_end <= self.start {
+            // The next step moves it to the leader's log start.
+            *self = Self::default();
+        }
+        Ok(true)
+    }
+
+    /// Raises the log start offset.
+    ///
+    /// # Errors
+    /// As [`Entry::truncate_to_match`].
+    pub async fn advance_start(
+        &mut self,
+        bucket: &Bucket,
+        sequence: u64,
+        start: i64,
+    ) -> Result<(), ArchiveError> {
+        if start <= self.start {
+            return Ok(());
+        }
+        self.chunks.remove_before(bucket, sequence, start).await?;
+        self.start = start;
+        if start >= self.end {
+            *self = Self::empty_at(start);
+        } else if self.chunks.is_empty() {
+            self.chunks_end = start;
+            self.has_producers = false;
+        }
+        Ok(())
+    }
+
+    /// Adds uploaded chunks that start at `chunks_end`. They replace the partition's part of the tails.
+    ///
+    /// # Errors
+    /// As [`Entry::truncate_to_match`].
+    pub async fn append_chunks(
+        &mut self,
+        bucket: &Bucket,
+        sequence: u64,
+        chunks: Vec<Chunk>,
+        epochs: &[EpochStart],
+    ) -> Result<(), ArchiveError> {
+        let Some(last) = chunks.last() else { return Ok(()) };
+        let has_producers = last.producer_bytes > 0;
+        self.chunks.append(bucket, sequence, chunks).await?;
+        self.end_at_chunks(epochs, has_producers);
+        Ok(())
+    }
+
+    /// Replaces all records with those of a finished rewrite.
+    pub fn replace_chunks(&mut self, chunks: ChunkList, epochs: &[EpochStart], now_ms: i64) {
+        *self = Self { chunks, rewritten_ms: now_ms, ..Self::empty_at(self.start) };
+        self.end_at_chunks(epochs, false);
+    }
+
+    /// Records that the tails of point `sequence` continue the partition up to `end`.
+    pub fn extend_tail(&mut self, sequence: u64, end: i64, bytes: u64, epochs: &[EpochStart]) {
+        self.tail.get_or_insert(TailSpan { since: sequence, bytes: 0 }).bytes += bytes;
+        self.end = end;
+        self.last_epoch = epoch_before(epochs, end).unwrap_or(-1);
+    }
+
+    /// Returns the first entry of a restored partition, which shares this one's chunks. A restore
+    /// changes producer ids, so their state no longer applies.
+    #[must_use]
+    pub fn for_restored(&self) -> Self {
+        let mut entry = Self { has_producers: false, rewrite: None, ..self.clone() };
+        entry.discard_tail();
+        entry
+    }
+
+    fn end_at_chunks(&mut self, epochs: &[EpochStart], has_producers: bool) {
+        self.chunks_end = self.chunks.end().unwrap_or(self.start);
+        self.chunks_epoch = epoch_before(epochs, self.chunks_end).unwrap_or(-1);
+        self.has_producers = has_producers;
+        self.discard_tail();
+    }
+
+    fn discard_tail(&mut self) {
+        self.tail = None;
+        self.end = self.chunks_end;
+        self.last_epoch = self.chunks_epoch;
+    }
+}
+
+fn epoch_before(epochs: &[EpochStart], end: i64) -> Option<i32> {
+    epochs.iter().rfind(|entry| entry.start_offset < end).map(|entry| entry.epoch)
+}
+
+/// Returns whether a log has the offset before `end` in `epoch`, and therefore all earlier records. An
+/// unknown epoch is no evidence of a difference.
+fn ends_in(end: i64, epoch: i32, epochs: &[EpochStart], log_end: i64) -> bool {
+    end <= log_end && (epoch < 0 || epoch_before(epochs, end).is_none_or(|local| local == epoch))
+}
+
+/// Returns the end of the records that the archive and a log have in common (KIP-101).
+fn common_end(archived: &[EpochStart], end: i64, local: &[EpochStart], log_end: i64) -> i64 {
+    let end_of = |epochs: &[EpochStart], epoch: i32, last_end: i64| {
+        let at = epochs.iter().position(|entry| entry.epoch == epoch)?;
+        Some(epochs.get(at + 1).map_or(last_end, |next| next.start_offset))
+    };
+    let shared_end = archived.iter().rev().find_map(|entry| {
+        Some(end_of(archived, entry.epoch, end)?.min(end_of(local, entry.epoch, log_end)?))
+    });
+    let first_known = local.first().map_or(log_end, |entry| entry.start_offset);
+    shared_end.unwrap_or(first_known).min(end).min(log_end)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn epochs(starts: &[(i32, i64)]) -> Vec<EpochStart> {
+        starts.iter().map(|&(epoch, start_offset)| EpochStart { epoch, start_offset }).collect()
+    }
+
+    #[test]
+    fn finds_the_end_of_the_last_shared_epoch() {
+        let archived = epochs(&[(0, 0), (2, 50)]);
+        for (local, log_end, expected) in [
+            (&[(0, 0), (2, 50), (3, 70)][..], 200, 70),
+            (&[(0, 0), (1, 40)], 200, 40),
+            (&[(0, 0), (3, 60)], 200, 50),
+            (&[(0, 0)], 30, 30),
+            (&[(3, 0)], 200, 0),
+            (&[(3, 80)], 200, 80),
+        ] {
+            assert_eq!(common_end(&archived, 100, &epochs(local), log_end), expected, "{local:?}");
+        }
+    }
+
+    #[test]
+    fn lost_epochs_are_not_a_divergence() {
+        assert!(ends_in(100, 2, &epochs(&[(5, 100)]), 120));
+        assert!(!ends_in(100, 2, &epochs(&[(5, 99)]), 120));
+        assert!(!ends_in(100, 2, &epochs(&[(2, 0)]), 99));
+    }
+}

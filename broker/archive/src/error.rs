@@ -1,0 +1,41 @@
+//! Errors of an archive.
+
+use archive_api::store::StoreError;
+
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum ArchiveError {
+    #[error("cannot {action} {object}: {reason}")]
+    Store { action: &'static str, object: String, reason: StoreError },
+    #[error("the object {object} is missing")]
+    Missing { object: String },
+    #[error("the object {object} is corrupt: {reason}")]
+    Corrupt { object: String, reason: String },
+    #[error("the object {object} has format version {version}; upgrade to read it")]
+    Version { object: String, version: u8 },
+    #[error("no object of restore point {point} has offset {offset} of {partition}")]
+    Gap { point: u64, partition: String, offset: i64 },
+    #[error(
+        "{object} is in the archive that this cluster was restored from: set archive.recovery.url"
+    )]
+    NoSource { object: String },
+    #[error(
+        "{url} is the archive of another cluster, or of an earlier one with the id {cluster_id}: \
+         choose an empty location"
+    )]
+    OtherOwner { url: String, cluster_id: String },
+    #[error("{url} has restore points but no owner object: choose an empty location")]
+    NoOwner { url: String },
+    #[error(
+        "the store of {url} ignores conditional writes (If-None-Match), which an archive needs"
+    )]
+    NoConditionalWrites { url: String },
+    #[error("another controller has written restore point {sequence}")]
+    Superseded { sequence: u64 },
+}
+
+impl ArchiveError {
+    /// Returns whether the store has failed, rather than its content being wrong.
+    pub fn is_transient(&self) -> bool {
+        matches!(self, Self::Store { .. } | Self::Superseded { .. })
+    }
+}

@@ -1,0 +1,167 @@
+//! Finds restore points.
+
+use archive_api::{PointId, Target};
+
+use crate::{ArchiveError, Bucket, Key, Point};
+
+/// The most points that expire per new point. After the clock jumps ahead, this leaves time to notice.
+const MAX_EXPIRED_POINTS: usize = 16;
+
+/// The reason that no point matches a [`Target`].
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum SelectError {
+    #[error(transparent)]
+    Archive(#[from] ArchiveError),
+    #[error("{url} has no restore point")]
+    Empty { url: String },
+    #[error("the archive has no backup named {0:?}")]
+    UnknownBackup(String),
+    #[error("select either a backup or a time")]
+    BackupAndTime,
+    #[error("no retained restore point is that old; `vltava backup list` shows the oldest")]
+    TooEarly,
+    #[error("no complete restore point matches, and the nearest one is partial: {reason}")]
+    OnlyPartial { reason: String },
+}
+
+impl Bucket {
+    /// Reads a point.
+    ///
+    /// # Errors
+    /// As [`Bucket::read`].
+    pub async fn point(&self, sequence: u64) -> Result<Point, ArchiveError> {
+        let key = Key::point(sequence);
+        let point: Point = self.read(&key, None).await?;
+        if point.id.sequence != sequence {
+            return Err(self.corrupt(&key, format!("it holds point {}", point.id.sequence)));
+        }
+        Ok(point)
+    }
+
+    /// Reads the newest point, if its number is above `known`.
+    ///
+    /// # Errors
+    /// As [`Bucket::read`].
+    pub async fn newest_after(&self, known: u64) -> Result<Option<Point>, ArchiveError> {
+        match self.points_after(known).await?.pop() {
+            Some(sequence) => Ok(Some(self.point(sequence).await?)),
+            None => Ok(None),
+        }
+    }
+
+    /// Returns the point that should become the oldest retained one, which is the last one at or
+    /// before `cutoff_ms`. `next` caches the successor of the oldest point between calls.
+    ///
+    /// # Errors
+    /// If the store fails.
+    pub async fn expire(
+        &self,
+        newest: &Point,
+        cutoff_ms: i64,
+        next: &mut Option<PointId>,
+    ) -> Result<PointId, ArchiveError> {
+        let mut oldest = newest.oldest;
+        for sequence in (oldest.sequence + 1..=newest.id.sequence).take(MAX_EXPIRED_POINTS) {
+            let candidate = match next.filter(|next| next.sequence == sequence) {
+                Some(cached) => cached,
+                None => match self.point(sequence).await {
+                    Ok(point) => *next.insert(point.id),
+                    Err(error) if error.is_transient() => return Err(error),
+                    // A damaged point must not retain all later ones indefinitely.
+                    Err(_) => continue,
+                },
+            };
+            if candidate.time_ms > cutoff_ms {
+                break;
+            }
+            oldest = candidate;
+        }
+        Ok(oldest)
+    }
+}
+
+/// Selects among the retained points of an archive.
+#[derive(Debug)]
+pub struct Selector<'a> {
+    bucket: &'a Bucket,
+    newest: Point,
+}
+
+impl<'a> Selector<'a> {
+    /// Reads the newest point.
+    ///
+    /// # Errors
+    /// If there is none, or it cannot be read.
+    pub async fn new(bucket: &'a Bucket) -> Result<Self, SelectError> {
+        let newest = bucket.newest_after(0).await?;
+        let newest = newest.ok_or_else(|| SelectError::Empty { url: bucket.url().to_owned() })?;
+        Ok(Self { bucket, newest })
+    }
+
+    pub fn newest(&self) -> &Point {
+        &self.newest
+    }
+
+    /// Returns the point for `target`.
+    ///
+    /// # Errors
+    /// If no point matches, or one cannot be read.
+    pub async fn select(&self, target: &Target) -> Result<Point, SelectError> {
+        let point = match (&target.backup, target.time_ms) {
+            (Some(_), Some(_)) => return Err(SelectError::BackupAndTime),
+            (Some(name), None) => {
+                let id = self.newest.backups.get(name);
+                let id = id.ok_or_else(|| SelectError::UnknownBackup(name.clone()))?;
+                self.bucket.point(id.sequence).await?
+            }
+            (None, Some(time_ms)) => self.bucket.point(self.last_before(time_ms).await?).await?,
+            (None, None) => self.newest.clone(),
+        };
+        let Some(reason) = point.partial_reason.clone().filter(|_| !target.allows_partial) else {
+            return Ok(point);
+        };
+        let complete = point.last_complete.filter(|id| self.newest.retains(id.sequence));
+        let complete = complete.ok_or(SelectError::OnlyPartial { reason })?;
+        Ok(self.bucket.point(complete.sequence).await?)
+    }
+
+    /// Like [`Selector::select`]. By default, it selects a point before the deletion of `topics`.
+    ///
+    /// # Errors
+    /// As [`Selector::select`].
+    pub async fn select_with(
+        &self,
+        target: &Target,
+        topics: &[&str],
+    ) -> Result<Point, SelectError> {
+        let last_point = |name: &&str| {
+            let deleted = self.newest.deleted_topics.iter().rfind(|topic| topic.name == *name)?;
+            self.newest.topic_named(name).is_none().then_some(deleted.point.sequence)
+        };
+        match topics.iter().filter_map(last_point).min() {
+            Some(sequence) if target.backup.is_none() && target.time_ms.is_none() => {
+                Ok(self.bucket.point(sequence).await?)
+            }
+            _ => self.select(target).await,
+        }
+    }
+
+    async fn last_before(&self, time_ms: i64) -> Result<u64, SelectError> {
+        let newest = &self.newest;
+        if time_ms < newest.oldest.time_ms {
+            let pinned = newest.backups.values().chain(&newest.last_complete);
+            let earlier = pinned.filter(|id| id.time_ms <= time_ms).map(|id| id.sequence);
+            return earlier.max().ok_or(SelectError::TooEarly);
+        }
+        let (mut low, mut high) = (newest.oldest.sequence, newest.id.sequence);
+        while low < high {
+            let middle = high - (high - low) / 2;
+            if self.bucket.point(middle).await?.id.time_ms <= time_ms {
+                low = middle;
+            } else {
+                high = middle - 1;
+            }
+        }
+        Ok(low)
+    }
+}

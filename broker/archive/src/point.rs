@@ -1,0 +1,97 @@
+//! Restore points.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use archive_api::PointId;
+use planted_bugs::planted;
+use protocol::Uuid;
+use serde::{Deserialize, Serialize};
+
+use crate::{Entry, Key, Tail};
+
+/// The state of a cluster at one time.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Point {
+    pub id: PointId,
+    pub archive_id: String,
+    pub cluster_id: String,
+    /// The reason that the point is partial. A complete point has every partition up to a consistent
+    /// cut: each transaction is whole, and no committed position is ahead of its records.
+    pub partial_reason: Option<String>,
+    /// The newest complete point, which may be this one.
+    pub last_complete: Option<PointId>,
+    /// All points from this one are retained.
+    pub oldest: PointId,
+    pub backups: BTreeMap<String, PointId>,
+    /// The points that restores have used, each with the last point that a restore was running at.
+    pub restore_sources: BTreeMap<u64, u64>,
+    /// The number of registered brokers.
+    pub brokers: usize,
+    /// The object with the metadata records.
+    pub metadata: Key,
+    pub topics: BTreeMap<TopicId, Topic>,
+    pub tails: Vec<Tail>,
+    /// The deleted topics that a retained point has, the most recent last.
+    pub deleted_topics: Vec<DeletedTopic>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Topic {
+    pub name: String,
+    pub replication_factor: usize,
+    /// The highest leader epoch of any partition.
+    pub leader_epoch: i32,
+    /// The last complete point that has the topic.
+    pub last_complete: Option<PointId>,
+    pub partitions: Vec<Entry>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct DeletedTopic {
+    pub name: String,
+    /// The last complete point that has the topic.
+    pub point: PointId,
+}
+
+/// A topic id, which is stored in Kafka's text form.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(into = "String", try_from = "String")]
+pub struct TopicId(pub Uuid);
+
+impl From<TopicId> for String {
+    fn from(id: TopicId) -> Self {
+        id.0.to_string()
+    }
+}
+
+impl TryFrom<String> for TopicId {
+    type Error = <Uuid as std::str::FromStr>::Err;
+
+    fn try_from(text: String) -> Result<Self, Self::Error> {
+        text.parse().map(Self)
+    }
+}
+
+impl Point {
+    pub fn entry(&self, topic: TopicId, partition: i32) -> Option<&Entry> {
+        self.topics.get(&topic)?.partitions.get(usize::try_from(partition).ok()?)
+    }
+
+    pub fn topic_named(&self, name: &str) -> Option<(TopicId, &Topic)> {
+        self.topics.iter().find(|(_, topic)| topic.name == name).map(|(id, topic)| (*id, topic))
+    }
+
+    /// Returns the retained points before [`Point::oldest`].
+    pub fn pinned(&self) -> BTreeSet<u64> {
+        planted!(PinnedPointCollected, return BTreeSet::new());
+        let named = self.backups.values().chain(&self.last_complete).map(|id| id.sequence);
+        let pinned = named.chain(self.restore_sources.keys().copied());
+        pinned.filter(|sequence| *sequence < self.oldest.sequence).collect()
+    }
+
+    /// Returns whether point `sequence` and its objects still exist, if this point is the newest.
+    pub fn retains(&self, sequence: u64) -> bool {
+        (self.oldest.sequence..=self.id.sequence).contains(&sequence)
+            || self.pinned().contains(&sequence)
+    }
+}

@@ -1,0 +1,144 @@
+//! Reads the partitions of a restore point.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use futures_util::stream::{self, BoxStream};
+use futures_util::{StreamExt, TryStreamExt};
+use protocol::records::{Batch, batches};
+
+use crate::{ArchiveError, Block, Bucket, Chunk, Entry, Key, Point, TopicId};
+
+/// The number of concurrent requests for the indexes of tails.
+const INDEX_REQUESTS: usize = 16;
+/// The number of blocks that a partition's reader requests in advance.
+const READ_AHEAD_BLOCKS: usize = 4;
+
+/// The batches of one block.
+#[derive(Debug)]
+pub struct Piece {
+    /// The first batch may begin before the requested offset.
+    pub batches: Vec<Batch>,
+    pub bytes: u64,
+}
+
+/// A point, with the locations of its partitions in the tails.
+#[derive(Debug)]
+pub struct PointReader {
+    bucket: Bucket,
+    point: Arc<Point>,
+    /// The index of the tail and the block, in the order of the offsets.
+    tail_blocks: BTreeMap<(TopicId, i32), Vec<(usize, Block)>>,
+}
+
+impl PointReader {
+    /// Reads the indexes of the tails.
+    ///
+    /// # Errors
+    /// As [`Bucket::read`].
+    pub async fn new(bucket: &Bucket, point: Arc<Point>) -> Result<Self, ArchiveError> {
+        let requests: Vec<_> = point.tails.iter().map(|tail| tail.index(bucket)).collect();
+        let indexes: Vec<_> = stream::iter(requests).buffered(INDEX_REQUESTS).try_collect().await?;
+        let mut tail_blocks: BTreeMap<_, Vec<_>> = BTreeMap::new();
+        for (at, index) in indexes.into_iter().enumerate() {
+            let sequence = point.tails[at].key.sequence();
+            for (topic, partition, block) in index {
+                let span = point.entry(topic, partition).and_then(|entry| entry.tail);
+                if span.is_some_and(|span| Some(span.since) <= sequence) {
+                    tail_blocks.entry((topic, partition)).or_default().push((at, block));
+                }
+            }
+        }
+        Ok(Self { bucket: bucket.clone(), point, tail_blocks })
+    }
+
+    pub fn point(&self) -> &Arc<Point> {
+        &self.point
+    }
+
+    /// Returns the batches of a partition from `offset` to its end, verified and in order.
+    pub fn read(
+        &self,
+        topic: TopicId,
+        partition: i32,
+        offset: i64,
+    ) -> BoxStream<'static, Result<Piece, ArchiveError>> {
+        let Some(entry) = self.point.entry(topic, partition) else {
+            return stream::empty().boxed();
+        };
+        let tail_blocks = self.tail_blocks.get(&(topic, partition)).into_iter().flatten();
+        let tail_blocks: Vec<_> = tail_blocks
+            .map(|(at, block)| Ok((self.point.tails[*at].key.clone(), *block)))
+            .collect();
+        let offset = offset.max(entry.start);
+        let bucket = self.bucket.clone();
+        let name = self.point.topics.get(&topic).map_or("", |topic| &topic.name);
+        let (point, partition) = (self.point.id.sequence, format!("{name}-{partition}"));
+        let (mut next, end) = (offset, entry.end);
+        // The last item checks that the blocks reach the end.
+        let check = move |located: Option<(Key, Block)>| {
+            let range = located.as_ref().map_or(end..end, |(_, block)| block.start..block.end);
+            if range.start > next {
+                return Err(ArchiveError::Gap {
+                    point,
+                    partition: partition.clone(),
+                    offset: next,
+                });
+            }
+            let from = next;
+            next = next.max(range.end);
+            Ok(located.filter(|_| range.end > from).map(|(key, block)| (key, block, from)))
+        };
+        chunk_blocks(&self.bucket, entry, offset)
+            .chain(stream::iter(tail_blocks))
+            .map_ok(Some)
+            .chain(stream::iter([Ok(None)]))
+            .map({
+                let mut check = check;
+                move |located| located.and_then(&mut check)
+            })
+            .try_filter_map(|needed| std::future::ready(Ok(needed)))
+            .map_ok(move |(key, block, from)| read_block(bucket.clone(), key, block, from))
+            .try_buffered(READ_AHEAD_BLOCKS)
+            .boxed()
+    }
+}
+
+/// Returns the blocks of the chunks that have `offset` or later ones.
+fn chunk_blocks(
+    bucket: &Bucket,
+    entry: &Entry,
+    offset: i64,
+) -> BoxStream<'static, Result<(Key, Block), ArchiveError>> {
+    let (for_pages, for_chunks) = (bucket.clone(), bucket.clone());
+    let chunks = stream::iter(entry.chunks.pages_from(offset).to_vec()).then(move |page| {
+        let bucket = for_pages.clone();
+        async move {
+            let chunks = page.load(&bucket).await?.into_iter();
+            let chunks: Vec<_> = chunks.filter(|chunk| chunk.end > offset).map(Ok).collect();
+            Ok::<_, ArchiveError>(stream::iter(chunks))
+        }
+    });
+    let blocks = chunks.try_flatten().and_then(move |chunk: Chunk| {
+        let bucket = for_chunks.clone();
+        async move {
+            let blocks = chunk.index(&bucket).await?.blocks.into_iter();
+            let blocks: Vec<_> = blocks.map(|block| Ok((chunk.key.clone(), block))).collect();
+            Ok(stream::iter(blocks))
+        }
+    });
+    blocks.try_flatten().boxed()
+}
+
+async fn read_block(
+    bucket: Bucket,
+    key: Key,
+    block: Block,
+    from: i64,
+) -> Result<Piece, ArchiveError> {
+    let parsed: Result<Vec<Batch>, _> = batches(bucket.block(&key, &block).await?).collect();
+    let mut batches = parsed.map_err(|error| bucket.corrupt(&key, error))?;
+    batches.retain(|batch| batch.header().next_offset() > from);
+    batches.retain(|batch| batch.header().base_offset < block.end);
+    Ok(Piece { batches, bytes: block.bytes })
+}

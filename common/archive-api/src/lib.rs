@@ -1,0 +1,16 @@
+//! The interfaces of a cluster's archive, without I/O.
+//!
+//! | module | purpose |
+//! |---|---|
+//! | [`store`] | the object store under an archive, which the cloud clients implement |
+//! | [`admin`] | requests that take backups, start restores and read the [`Status`] |
+
+#![doc(hidden)]
+
+pub mod admin;
+mod restore;
+mod status;
+pub mod store;
+
+pub use restore::{RestoreRequest, Source, Target, TopicSelection};
+pub use status::{Phase, PointId, RECOVERY, RestoreStatus, Status};

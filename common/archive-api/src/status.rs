@@ -1,0 +1,62 @@
+//! The state of an archive, as the active controller last reported it.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+/// The name of the restore that bootstraps a whole cluster. It is not valid for other restores.
+pub const RECOVERY: &str = "(cluster)";
+
+/// Identifies a restore point.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PointId {
+    /// The point's number, from 1.
+    pub sequence: u64,
+    /// A Unix time. The point has nothing that was written later.
+    pub time_ms: i64,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Status {
+    /// Whether the controller has reported to this broker. If not, the other fields are unknown.
+    pub is_known: bool,
+    /// The URL of the cluster's own archive, if it has one.
+    pub location: Option<String>,
+    /// The newest complete restore point.
+    pub newest_point: Option<PointId>,
+    /// The start of the period in which every restore point is retained.
+    pub oldest_point: Option<PointId>,
+    /// The reason that the last restore point is partial, if it is.
+    pub partial_reason: Option<String>,
+    /// The reason that the controller cannot use the archive, if any.
+    pub error: Option<String>,
+    /// The point of each backup, or `None` until the next complete one.
+    pub backups: BTreeMap<String, Option<PointId>>,
+    /// The restores by name, including [`RECOVERY`].
+    pub restores: BTreeMap<String, RestoreStatus>,
+}
+
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct RestoreStatus {
+    pub phase: Phase,
+    /// The selected point, once the restore is running.
+    pub point: Option<PointId>,
+    /// The reason that the restore has failed or is waiting.
+    pub message: Option<String>,
+    /// The bytes that all replicas have to copy.
+    pub total_bytes: u64,
+    pub copied_bytes: u64,
+}
+
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Phase {
+    /// The topics do not exist yet.
+    #[default]
+    Pending,
+    /// Replicas are copying records. A partition serves clients once its leader has finished.
+    Running,
+    Completed,
+    Failed,
+}
