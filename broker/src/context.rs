@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use quorum::MetadataImage;
 
+use crate::archiving::Archiver;
 use crate::authentication::Authenticator;
 use crate::authorization::Authorization;
 use crate::clock::Clock;
@@ -40,6 +41,7 @@ pub struct Broker {
     pub(crate) first_batches: FirstBatches,
     pub(crate) groups: GroupCoordinator,
     pub(crate) transactions: TransactionCoordinator,
+    pub(crate) archiver: Option<Arc<Archiver>>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) monitor: Arc<Monitor>,

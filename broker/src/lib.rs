@@ -29,6 +29,7 @@
 //! | [`producer_ids`] | ids for idempotent producers |
 //! | [`traffic`] | bytes in and out of each partition, as averages |
 //! | [`compaction`] | compacts the logs of compacted topics, one at a time |
+//! | [`archiving`] | tiered storage, backup and restore |
 //! | [`housekeeping`] | periodic retention, expiry and checkpoints |
 //! | [`safety`] | safety checks for the operator |
 //! | [`admin`], [`metrics`] | probes and metrics |
@@ -53,6 +54,7 @@
 //!   a record, so a replaced disk is never treated as new.
 //! - `metadata.reserve`: 4 MiB that is released to the metadata log when the disk is full.
 //! - `folder-mark` detects a copied directory, and `.write-failed` requests a repair at startup.
+//! - `archived-below-N` is per partition, and shows that earlier segments are in the archive.
 //! - `compacted-offset`, `.index` and `.timeindex` are per partition, and are rebuilt if missing.
 
 // The simulated runtime has the same paths as the crates that it replaces.
@@ -65,6 +67,7 @@ extern crate sim_runtime as tokio_util;
 
 mod admin;
 mod api;
+mod archiving;
 mod authentication;
 mod authorization;
 mod broker_config;

@@ -51,10 +51,10 @@ pub struct Commit {
     pub metadata: Key,
     pub topics: Vec<TopicState>,
     pub reports: Vec<Report>,
-    /// The backups that should exist.
-    pub backups: BTreeSet<String>,
-    /// The backups that were requested before the cut, so that this point may become theirs.
-    pub due_backups: BTreeSet<String>,
+    /// The backups that should exist, each with the Unix time of its request.
+    pub backups: BTreeMap<String, i64>,
+    /// The Unix time at which the cut was begun. Later backups wait for the next point.
+    pub started_ms: i64,
     /// The points of this archive that running restores read.
     pub restore_sources: BTreeSet<u64>,
     /// The new start of the retained points, if it moves.
@@ -89,9 +89,9 @@ impl Commit {
         planted!(TailDroppedEarly, first_tail => first_tail.map(|since| since + 1));
         tails.retain(|tail| first_tail.is_some() && tail.key.sequence() >= first_tail);
 
-        let backups = self.backups.into_iter().filter_map(|name| {
-            let new = (is_complete && self.due_backups.contains(&name)).then_some(id);
-            let point = previous.backups.get(&name).copied().or(new)?;
+        let backups = self.backups.into_iter().filter_map(|(name, requested_ms)| {
+            let new = (is_complete && requested_ms <= self.started_ms).then_some(id);
+            let point = previous.backup(&name, requested_ms).or(new)?;
             Some((name, point))
         });
         // The oldest point protects the chunks of a restored topic only once it has that topic.

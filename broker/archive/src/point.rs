@@ -81,6 +81,11 @@ impl Point {
         self.topics.iter().find(|(_, topic)| topic.name == name).map(|(id, topic)| (*id, topic))
     }
 
+    /// Returns the point of a backup, unless it belongs to an earlier backup of the same name.
+    pub fn backup(&self, name: &str, requested_ms: i64) -> Option<PointId> {
+        self.backups.get(name).copied().filter(|point| point.time_ms >= requested_ms)
+    }
+
     /// Returns the retained points before [`Point::oldest`].
     pub fn pinned(&self) -> BTreeSet<u64> {
         planted!(PinnedPointCollected, return BTreeSet::new());

@@ -76,7 +76,7 @@ impl PointReader {
         let (point, partition) = (self.point.id.sequence, format!("{name}-{partition}"));
         let (mut next, end) = (offset, entry.end);
         // The last item checks that the blocks reach the end.
-        let check = move |located: Option<(Key, Block)>| {
+        let mut check = move |located: Option<(Key, Block)>| {
             let range = located.as_ref().map_or(end..end, |(_, block)| block.start..block.end);
             if range.start > next {
                 return Err(ArchiveError::Gap {
@@ -93,10 +93,7 @@ impl PointReader {
             .chain(stream::iter(tail_blocks))
             .map_ok(Some)
             .chain(stream::iter([Ok(None)]))
-            .map({
-                let mut check = check;
-                move |located| located.and_then(&mut check)
-            })
+            .map(move |located| located.and_then(&mut check))
             .try_filter_map(|needed| std::future::ready(Ok(needed)))
             .map_ok(move |(key, block, from)| read_block(bucket.clone(), key, block, from))
             .try_buffered(READ_AHEAD_BLOCKS)

@@ -47,3 +47,8 @@ pub(crate) fn is_any_unknown(
 pub fn supported(name: &str) -> Option<&'static Feature> {
     SUPPORTED.iter().find(|feature| feature.name == name)
 }
+
+/// The feature that is on while a topic is tiered or being restored. The controller sets it, and only
+/// brokers with an archive support it.
+#[doc(hidden)]
+pub const ARCHIVE: &str = "archive.version";

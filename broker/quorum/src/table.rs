@@ -18,16 +18,18 @@ pub(crate) enum Table {
     Tokens = 3,
     Quotas = 4,
     ClientMetrics = 5,
+    Archive = 6,
 }
 
 impl Table {
-    const ALL: [Self; 6] = [
+    const ALL: [Self; 7] = [
         Self::Endpoints,
         Self::Acls,
         Self::Credentials,
         Self::Tokens,
         Self::Quotas,
         Self::ClientMetrics,
+        Self::Archive,
     ];
 
     /// Returns the table that `resource` represents, if any.

@@ -226,7 +226,9 @@ impl Replica {
         }
         let base_offset = header.base_offset;
         let spans_end = base_offset < end && header.next_offset() > end;
-        let is_fresh = self.log.size() == 0 && self.log.recovery_point() <= base_offset;
+        let is_fresh = self.log.size() == 0
+            && !self.log.is_offloaded()
+            && self.log.recovery_point() <= base_offset;
         let committed = self.high_watermark.offset;
         if spans_end && is_fresh {
             // The leader's log starts mid-batch (DeleteRecords), so start with that whole batch
@@ -279,7 +281,9 @@ impl Replica {
             let offset = offset.clamp(0, end);
             // An ISR member may be elected at any time, so it must not be emptied.
             let lacks_records = offset < self.log.superseded_by() && !self.is_in_sync();
-            let kind = if lacks_records {
+            // The producer state at an offloaded offset is only in the archive.
+            let is_offloaded = self.log.is_offloaded() && offset < self.log.local_start_offset();
+            let kind = if lacks_records || is_offloaded {
                 TruncationKind::Reset(self.log.start_offset().min(offset))
             } else {
                 TruncationKind::From(offset)
@@ -344,14 +348,15 @@ impl Replica {
     }
 
     /// Moves the durable offset and the high watermark into the log after a truncation.
-    fn clamp_to_log(&mut self) {
+    pub(crate) fn clamp_to_log(&mut self) {
         let end = self.log.end();
         if self.durable.offset >= end.offset {
             self.durable = end;
         }
         // Recompute the position even if the offset is unchanged. Its segment may be gone, and
         // later appends would be read as committed.
-        let committed = self.high_watermark.offset.min(end.offset).max(self.log.start_offset());
+        let committed =
+            self.high_watermark.offset.min(end.offset).max(self.log.local_start_offset());
         self.set_high_watermark(self.log.bound(committed));
     }
 

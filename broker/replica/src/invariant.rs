@@ -12,7 +12,7 @@ use crate::replica::Role;
 impl Replica {
     /// Checks the order of the replica's offsets.
     pub(crate) fn check_offsets(&mut self) -> bool {
-        let (start, end) = (self.log.start_offset(), self.log.end_offset());
+        let (start, end) = (self.log.local_start_offset(), self.log.end_offset());
         let (committed, durable) = (self.high_watermark.offset, self.durable.offset);
         invariant!(
             self.log,

@@ -183,7 +183,7 @@ impl Replica {
     pub fn last_stable(&self) -> OffsetPosition {
         let committed = self.high_watermark;
         let unstable = self.log.producers().first_unstable(committed.offset);
-        match unstable.map(|offset| offset.max(self.log.start_offset())) {
+        match unstable.map(|offset| offset.max(self.log.local_start_offset())) {
             Some(offset) if offset < committed.offset => self.log.bound(offset),
             _ => committed,
         }

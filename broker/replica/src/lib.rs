@@ -10,6 +10,7 @@
 //! | `isr` | [`IsrProposal`]: ISR changes and the high watermark |
 //! | `fetch` | consumer and follower reads, divergence detection |
 //! | `follower` | fetching from the leader and truncation |
+//! | `archived` | records that come from the archive instead of a leader |
 //! | `invariant` | run-time checks of the invariants below |
 //! | [`throttle`] | replication throttling |
 //!
@@ -27,6 +28,7 @@
 //!
 //! `now_ms` is monotonic time. `wall_ms` is Unix time, as used in records.
 
+mod archived;
 mod assignment;
 mod compat;
 mod fetch;

@@ -112,7 +112,7 @@ impl Replica {
         now_ms: i64,
     ) -> Self {
         let end = log.end();
-        let start = log.start_offset();
+        let start = log.local_start_offset();
         let committed = if *assignment.replicas == [node_id] {
             end
         } else {
@@ -428,7 +428,7 @@ impl Replica {
         // The new log may have different segment boundaries. It starts later if compaction removed
         // the first records, which were committed even if the checkpoint did not show that.
         self.high_watermark =
-            self.log.bound(self.high_watermark.offset.max(self.log.start_offset()));
+            self.log.bound(self.high_watermark.offset.max(self.log.local_start_offset()));
         (old, Changed { committed: self.advance_high_watermark(), ..Changed::default() })
     }
 }

@@ -1,6 +1,7 @@
 //! DescribeConfigs: each config's value, source and synonyms.
 
 use std::collections::HashSet;
+use std::sync::Arc;
 
 use protocol::messages::describe_configs_request::DescribeConfigsResource;
 use protocol::messages::describe_configs_response::{
@@ -14,6 +15,7 @@ use security::acl::{Operation, ResourceType};
 
 use super::resource::{self, Resource};
 use super::{health_report, missing_topic};
+use crate::archiving::Archiver;
 use crate::authorization::Authorization;
 use crate::cluster::Cluster;
 use crate::config::{
@@ -27,6 +29,7 @@ use crate::session::RequestContext;
 pub(crate) async fn handle(
     cluster: &Cluster,
     monitor: &Monitor,
+    archiver: &Option<Arc<Archiver>>,
     authorization: &Authorization,
     ctx: &RequestContext,
     request: DescribeConfigsRequest,
@@ -37,17 +40,21 @@ pub(crate) async fn handle(
     let may_describe = |topic: &str| {
         authorization.allows(&ctx.identity, Operation::Describe, ResourceType::Topic, topic)
     };
-    let mut has_report = false;
+    let mut reports = HashSet::new();
     let results = request
         .resources
         .iter()
         .map(|requested| {
-            let described = if requested.resource_type != health::report::RESOURCE_TYPE {
-                describe(cluster, &image, requested, synonyms, docs)
-            } else if std::mem::replace(&mut has_report, true) {
-                Err((ErrorCode::INVALID_REQUEST, "request the health report only once".to_owned()))
-            } else {
-                health_report::describe(monitor, cluster.node_id, requested, may_describe)
+            let described = match requested.resource_type {
+                health::report::RESOURCE_TYPE | resource::ARCHIVE
+                    if !reports.insert(requested.resource_type) =>
+                {
+                    Err((ErrorCode::INVALID_REQUEST, "request each report only once".to_owned()))
+                }
+                health::report::RESOURCE_TYPE => {
+                    health_report::describe(monitor, cluster.node_id, requested, may_describe)
+                }
+                _ => describe(cluster, archiver.as_deref(), &image, requested, synonyms, docs),
             };
             let (error, configs) = match described {
                 Ok(found) => (None, found),
@@ -66,6 +73,20 @@ pub(crate) async fn handle(
     DescribeConfigsResponse { results, ..Default::default() }
 }
 
+fn archive_status(
+    archiver: Option<&Archiver>,
+) -> Result<Vec<DescribeConfigsResourceResult>, (ErrorCode, String)> {
+    let no_archive = || (ErrorCode::INVALID_REQUEST, "this broker has no archive.url".to_owned());
+    let entries = archive_api::admin::status_entries(archiver.ok_or_else(no_archive)?.status());
+    let result = |(name, value): (String, String)| DescribeConfigsResourceResult {
+        name: name.into(),
+        value: Some(value.into()),
+        read_only: true,
+        ..Default::default()
+    };
+    Ok(entries.into_iter().map(result).collect())
+}
+
 struct Described {
     name: Str,
     def: &'static ConfigDef,
@@ -78,6 +99,7 @@ struct Described {
 
 fn describe(
     cluster: &Cluster,
+    archiver: Option<&Archiver>,
     image: &MetadataImage,
     requested: &DescribeConfigsResource,
     synonyms: bool,
@@ -97,6 +119,7 @@ fn describe(
             described
         }
         Resource::ClientMetrics(name) => subscription(image, &name),
+        Resource::Archive => return archive_status(archiver),
         Resource::Loggers => {
             return Ok(loggers::levels()
                 .into_iter()

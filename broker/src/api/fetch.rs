@@ -27,7 +27,8 @@ use crate::context::Broker;
 use crate::fetch_sessions::FIRST_EPOCH;
 use crate::metrics::requests::Phase;
 use crate::partition::{
-    FetchWait, HostedTopic, Partition, PartitionRead, PartitionsView, Reader, read_request_for,
+    FetchWait, HostedTopic, Partition, PartitionRead, PartitionsView, ReadRequest, Reader,
+    read_request_for,
 };
 use crate::replication::preferred_replica;
 use crate::session::{CloseReason, RequestContext};
@@ -250,7 +251,8 @@ impl Fetch {
                     Ok(partition) if self.is_codec_unsupported(partition) => {
                         PartitionRead::failed(ErrorCode::UNSUPPORTED_COMPRESSION_TYPE)
                     }
-                    Ok(partition) => partition.read(
+                    Ok(partition) => self.read_partition(
+                        partition,
                         &read_request_for(requested, self.reader, max_bytes, result.bytes),
                         cached,
                     ),
@@ -268,6 +270,22 @@ impl Fetch {
             result.response.responses.push(FetchableTopicResponse { topic, topic_id, partitions });
         }
         result
+    }
+
+    fn read_partition(
+        &self,
+        partition: &Arc<Partition>,
+        request: &ReadRequest,
+        cached: bool,
+    ) -> PartitionRead {
+        let mut read = partition.read(request, cached);
+        if read.is_offloaded {
+            match &self.broker.archiver {
+                Some(archiver) => archiver.read(partition, request, &mut read),
+                None => read.error = ErrorCode::KAFKA_STORAGE_ERROR,
+            }
+        }
+        read
     }
 
     fn is_codec_unsupported(&self, partition: &Partition) -> bool {

@@ -8,6 +8,7 @@ use quorum::controller::{AlterClientMetrics, AlterConfigs, ConfigError, ConfigOp
 
 use super::resource::{self, Resource};
 use super::submit_error_response;
+use crate::archiving::admin::{self, AdminError};
 use crate::cluster::{Cluster, ControllerHandle};
 use crate::config::client_metrics;
 use crate::loggers;
@@ -21,7 +22,7 @@ pub(crate) async fn handle(
 ) -> IncrementalAlterConfigsResponse {
     let changes =
         request.resources.iter().map(|requested| parse(requested, cluster.node_id)).collect();
-    let results = alter(&cluster.controller, changes, request.validate_only).await;
+    let results = alter(cluster, changes, request.validate_only).await;
     let responses = request
         .resources
         .into_iter()
@@ -54,10 +55,11 @@ type Outcome = (i16, Option<Str>);
 /// Applies the valid edits and returns all outcomes in order. Topics, brokers and groups share one
 /// controller command.
 pub(super) async fn alter(
-    controller: &ControllerHandle,
+    cluster: &Cluster,
     edits: Vec<Result<Edit, ConfigError>>,
     validate_only: bool,
 ) -> Vec<Outcome> {
+    let controller = &cluster.controller;
     let (mut outcomes, mut resources) = (Vec::new(), Vec::new());
     for edit in edits {
         outcomes.push(match edit {
@@ -68,6 +70,13 @@ pub(super) async fn alter(
             Ok(Edit { resource: Resource::ClientMetrics(name), changes, replace_all }) => Some(
                 alter_subscription(controller, name, changes, replace_all, validate_only).await,
             ),
+            Ok(Edit { resource: Resource::Archive, changes, .. }) => {
+                Some(match admin::alter(cluster, &changes, validate_only).await {
+                    Ok(()) => outcome(Ok(())),
+                    Err(AdminError::Submit(error)) => submit_error_response(&error),
+                    Err(error) => (error.code().0, Some(error.to_string().into())),
+                })
+            }
             Ok(Edit { resource: Resource::Configs(resource), changes, replace_all }) => {
                 resources.push(ResourceChange { resource, changes, replace_all });
                 None

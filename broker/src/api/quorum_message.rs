@@ -1,5 +1,6 @@
-//! QuorumMessage: a custom API that carries Raft messages (see `common/protocol/schemas/own`).
+//! QuorumMessage: a custom API that carries Raft messages and the archive's (see `common/protocol/schemas/own`).
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use protocol::ErrorCode;
@@ -7,6 +8,7 @@ use protocol::messages::{QuorumMessageRequest, QuorumMessageResponse};
 use quorum::raft::{Request, Response};
 
 use super::describe_cluster::voter_address;
+use crate::archiving::{Archiver, messages};
 use crate::cluster::Cluster;
 use crate::listener::Listeners;
 use crate::session::RequestContext;
@@ -17,6 +19,7 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 pub(crate) async fn handle(
     cluster: &Cluster,
     listeners: &Listeners,
+    archiver: &Option<Arc<Archiver>>,
     ctx: &RequestContext,
     request: QuorumMessageRequest,
     _version: i16,
@@ -29,6 +32,12 @@ pub(crate) async fn handle(
             "rejected a quorum message from another cluster"
         );
         return failed(ErrorCode::INCONSISTENT_CLUSTER_ID);
+    }
+    if messages::is_for_archive(&request) {
+        let Some(archiver) = archiver else { return failed(ErrorCode::INVALID_REQUEST) };
+        // Boxed, so that Raft's frequent messages do not pay for this large future.
+        let message = Box::pin(archiver.serve(&request.message)).await;
+        return QuorumMessageResponse { message, ..Default::default() };
     }
     let message = match Request::from_bytes(&request.message) {
         Ok(message) => message,

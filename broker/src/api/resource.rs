@@ -13,6 +13,7 @@ pub(super) const LOGGERS: i8 = 8;
 pub(super) const CLIENT_METRICS: i8 = 16;
 /// `ConfigResource.Type.GROUP`.
 pub(crate) const GROUP: i8 = 32;
+pub(super) const ARCHIVE: i8 = archive_api::admin::RESOURCE_TYPE;
 
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Resource {
@@ -20,6 +21,8 @@ pub(super) enum Resource {
     /// The log levels of this node.
     Loggers,
     ClientMetrics(String),
+    /// The backups and restores. See [`archive_api::admin`].
+    Archive,
 }
 
 /// Parses a resource that the node `node_id` was asked about.
@@ -37,6 +40,7 @@ pub(super) fn parse(resource_type: i8, name: &str, node_id: i32) -> Result<Resou
         }
         (CLIENT_METRICS, _) if name.is_empty() => Err("a subscription needs a name".to_owned()),
         (CLIENT_METRICS, _) => Ok(Resource::ClientMetrics(name.to_owned())),
+        (ARCHIVE, _) => Ok(Resource::Archive),
         (other, _) => Err(format!("unknown config resource type {other}")),
     };
     parsed.map_err(ConfigError::Request)

@@ -206,6 +206,12 @@ impl Lifecycle {
             min_supported_version: feature.min,
             max_supported_version: feature.max,
         });
+        let archive = self.cluster.configs.has_archive().then(|| Feature {
+            name: Str::from(quorum::features::ARCHIVE),
+            min_supported_version: 1,
+            max_supported_version: 1,
+        });
+        let features = features.chain(archive);
         // The inter-broker listener comes first: it is the address in the registration.
         let listeners = self.listeners.iter().map(|listener| Listener {
             name: listener.name.clone(),

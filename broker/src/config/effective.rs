@@ -142,6 +142,11 @@ impl Configs {
         self.statics.get(key).map(String::as_str).or(default).unwrap_or_default().trim().to_owned()
     }
 
+    /// Returns whether this node has an archive to write or to restore from.
+    pub(crate) fn has_archive(&self) -> bool {
+        ["archive.url", "archive.recovery.url"].iter().any(|key| !self.static_text(key).is_empty())
+    }
+
     /// A broker config of type BOOLEAN that cannot change while running.
     pub(crate) fn static_bool(&self, key: &str) -> bool {
         let default = broker_config(key).and_then(|def| def.default);

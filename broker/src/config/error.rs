@@ -41,7 +41,7 @@ pub(crate) enum ValueError {
     Secret,
     #[error("set it in the broker's properties file, and restart the broker")]
     RequiresRestart,
-    #[error("Tiered Storage functionality is disabled in the broker")]
+    #[error("Tiered Storage functionality is disabled in the broker: set archive.url")]
     TieredStorage,
     #[error("must not be 0: use -1 to keep records indefinitely")]
     ZeroRetention,

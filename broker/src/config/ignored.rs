@@ -36,8 +36,8 @@ pub(super) const GROUPS: &[Group] = &[
         keys: &["log.dir.failure.timeout.ms"],
     },
     Group {
-        reason: "There is no tiered storage.",
-        keys: &["remote.", "local.retention.", "log.local.retention.", "follower.fetch.last.tiered.offset.enable"],
+        reason: "Tiered storage is built in, and archive.url enables it.",
+        keys: &["remote."],
     },
     Group {
         reason: "Share groups are not served yet.",

@@ -34,6 +34,7 @@ mod schema;
 mod support;
 mod synonyms;
 mod table;
+mod tiering;
 
 pub(crate) use accepted::listener_config;
 pub(crate) use def::{ConfigDef, Kind, Update, list_items};

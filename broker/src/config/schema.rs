@@ -14,7 +14,7 @@ use super::nearest::nearest;
 use super::table::{
     broker_config, broker_configs, group_config, group_configs, topic_config, topic_configs,
 };
-use super::{conflicts, group_rules};
+use super::{conflicts, group_rules, tiering};
 
 /// A topic config that the controller would reject.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -36,7 +36,8 @@ pub fn check_topic_configs(
     is_set: impl Fn(&str) -> bool,
 ) -> Result<(), TopicConfigError> {
     let resource = ConfigResource::Topic(String::new());
-    let schema = TableSchema::default();
+    // Only the cluster knows whether it has an archive.
+    let schema = TableSchema { has_archive: true, ..TableSchema::default() };
     let topic_error = |key: &str, error: ConfigError| TopicConfigError {
         key: key.to_owned(),
         message: error.to_string(),
@@ -56,11 +57,12 @@ pub fn check_topic_configs(
 pub(crate) struct TableSchema {
     /// This node's configs, which bound group overrides.
     configs: Arc<Configs>,
+    has_archive: bool,
 }
 
 impl TableSchema {
     pub(crate) fn new(configs: Arc<Configs>) -> Self {
-        Self { configs }
+        Self { has_archive: !configs.static_text("archive.url").is_empty(), configs }
     }
 
     /// Rejects limits that would block the connections needed to revert them.
@@ -94,6 +96,9 @@ impl ConfigSchema for TableSchema {
         )?;
         let allowed = match resource {
             ConfigResource::Group(_) => group_rules::check(&self.configs, key, value),
+            _ if !self.has_archive && tiering::enables(key, value) => {
+                Err(ValueError::TieredStorage)
+            }
             _ => check_storable(def).and_then(|()| check_supported(def, value)),
         };
         allowed.map_err(invalid)
@@ -105,7 +110,7 @@ impl ConfigSchema for TableSchema {
 
     fn check_all(&self, resource: &ConfigResource, configs: &ConfigMap) -> Result<(), ConfigError> {
         match resource {
-            ConfigResource::Topic(_) => {}
+            ConfigResource::Topic(_) => tiering::check_all(configs)?,
             ConfigResource::Group(_) => return group_rules::check_all(&self.configs, configs),
             ConfigResource::Broker(_) => return self.check_connections(configs),
         }
@@ -118,6 +123,15 @@ impl ConfigSchema for TableSchema {
             }),
             _ => Ok(()),
         }
+    }
+
+    fn check_change(
+        &self,
+        _: &ConfigResource,
+        old: &ConfigMap,
+        new: &ConfigMap,
+    ) -> Result<(), ConfigError> {
+        tiering::check_change(old, new)
     }
 
     fn list_default(&self, resource: &ConfigResource, key: &str) -> Option<String> {
@@ -185,9 +199,6 @@ fn check_storable(def: &ConfigDef) -> Result<(), ValueError> {
 /// Rejects values that Kafka allows but that would be harmful to accept silently.
 pub(super) fn check_supported(def: &ConfigDef, value: &str) -> Result<(), ValueError> {
     match def.name {
-        "remote.storage.enable" if value.trim().eq_ignore_ascii_case("true") => {
-            Err(ValueError::TieredStorage)
-        }
         // It would delete everything, and is easily written for "no limit".
         "log.retention.hours" | "log.retention.minutes" | "log.retention.ms"
             if value.trim().parse() == Ok(0) =>

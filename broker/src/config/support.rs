@@ -3,7 +3,7 @@
 
 /// Whether setting a broker config changes what the broker does.
 pub(super) fn has_effect(key: &str) -> bool {
-    BROKER.contains(&key)
+    BROKER.contains(&key) || key.starts_with("archive.")
 }
 
 /// Whether setting a topic config changes what the broker does.
@@ -49,6 +49,7 @@ const BROKER: &[&str] = &[
     "delegation.token.secret.key",
     "delete.topic.enable",
     "fetch.max.bytes",
+    "follower.fetch.last.tiered.offset.enable",
     "follower.replication.throttled.rate",
     "group.consumer.assignment.interval.ms",
     "group.consumer.assignors",
@@ -106,6 +107,8 @@ const BROKER: &[&str] = &[
     "log.flush.scheduler.interval.ms",
     "log.index.interval.bytes",
     "log.index.size.max.bytes",
+    "log.local.retention.bytes",
+    "log.local.retention.ms",
     "log.message.timestamp.after.max.ms",
     "log.message.timestamp.before.max.ms",
     "log.message.timestamp.type",
@@ -149,6 +152,9 @@ const BROKER: &[&str] = &[
     "quota.window.size.seconds",
     "queued.max.request.bytes",
     "reassignment.replication.throttled.rate",
+    "remote.list.offsets.request.timeout.ms",
+    "remote.log.manager.copy.max.bytes.per.second",
+    "remote.log.manager.fetch.max.bytes.per.second",
     "replica.alter.log.dirs.io.max.bytes.per.second",
     "replica.fetch.backoff.ms",
     "replica.fetch.max.bytes",
@@ -229,6 +235,8 @@ const TOPIC: &[&str] = &[
     "import.source",
     "index.interval.bytes",
     "leader.replication.throttled.replicas",
+    "local.retention.bytes",
+    "local.retention.ms",
     "max.compaction.lag.ms",
     "max.message.bytes",
     "message.timestamp.after.max.ms",
@@ -237,6 +245,9 @@ const TOPIC: &[&str] = &[
     "min.cleanable.dirty.ratio",
     "min.compaction.lag.ms",
     "min.insync.replicas",
+    "remote.log.copy.disable",
+    "remote.log.delete.on.disable",
+    "remote.storage.enable",
     "retention.bytes",
     "retention.ms",
     "segment.bytes",

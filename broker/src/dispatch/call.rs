@@ -10,6 +10,7 @@ use protocol::{ApiKey, DecodeError, Decoder, Message, Request};
 use super::table::Api;
 use crate::api::rules::{Access, Decision, Rule};
 use crate::api::{audit, incremental_alter_configs};
+use crate::archiving::messages;
 use crate::connection::{Reply, encode};
 use crate::context::Broker;
 use crate::session::{CloseReason, Identity, RequestContext};
@@ -47,6 +48,14 @@ impl<'a> Call<'a> {
         self.key == ApiKey::IncrementalAlterConfigs
             && Message::decode(&mut self.decoder.clone(), self.header.api_version)
                 .is_ok_and(|request| incremental_alter_configs::is_local(&request))
+    }
+
+    /// Returns whether this is a QuorumMessage for the archive, which the inter-broker listener serves.
+    pub(super) fn is_for_archive(&self) -> bool {
+        self.key == ApiKey::QuorumMessage
+            && self.identity.listener == self.broker.listeners.primary().name
+            && Message::decode(&mut self.decoder.clone(), self.header.api_version)
+                .is_ok_and(|request| messages::is_for_archive(&request))
     }
 
     pub(super) fn context(&self) -> RequestContext {

@@ -92,7 +92,7 @@ fn receive(
     let call = Call::read(broker, session.identity(), frame.clone())?;
     broker.metrics.request(call.key);
     let api = call.api()?;
-    if !api.is_enabled_for(broker, call.identity) {
+    if !api.is_enabled_for(broker, call.identity) && !call.is_for_archive() {
         return Err(call.unsupported_api());
     }
     let should_forward = api.is_forwarded() && !broker.cluster.quorum.leads() && !call.is_local();

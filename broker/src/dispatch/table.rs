@@ -122,7 +122,7 @@ macro_rules! table {
 const TABLE: &[Api] = table! {
     Produce, CLIENTS, (records::produce), (hot produce::handle);
     Fetch, CLIENTS, (records::fetch), (hot fetch::handle);
-    ListOffsets, CLIENTS, (partitions::list_offsets), (async list_offsets::handle(partitions));
+    ListOffsets, CLIENTS, (partitions::list_offsets), (async list_offsets::handle(cluster, partitions, archiver));
     Metadata, CLIENTS, (metadata::topics), (async metadata::handle);
     OffsetCommit, CLIENTS, (offsets::commit), (async offset_commit::handle(groups, image, configs));
     OffsetFetch, CLIENTS, (offset_fetch::fetch), (async offset_fetch::handle(groups, image));
@@ -147,7 +147,7 @@ const TABLE: &[Api] = table! {
     EndTxn, CLIENTS, (transactions::end), (async end_txn::handle(transactions));
     TxnOffsetCommit, CLIENTS, (offsets::commit_in_transaction), (async txn_offset_commit::handle);
     OffsetForLeaderEpoch, CLIENTS, (partitions::offset_for_leader_epoch), (async offset_for_leader_epoch::handle(partitions));
-    DescribeConfigs, CLIENTS | TOOLS, (configs::describe), (async describe_configs::handle(cluster, monitor, authorization));
+    DescribeConfigs, CLIENTS | TOOLS, (configs::describe), (async describe_configs::handle(cluster, monitor, archiver, authorization));
     AlterConfigs, CLIENTS | TOOLS | CONTROLLER, (configs::alter), (async alter_configs::handle(cluster));
     CreatePartitions, CLIENTS | TOOLS | CONTROLLER, (topics::create_partitions), (async mutations::create_partitions);
     DeleteGroups, CLIENTS, (group_listings::delete), (async delete_groups::handle(groups));
@@ -184,7 +184,7 @@ const TABLE: &[Api] = table! {
     ExpireDelegationToken, CLIENTS | TOOLS | CONTROLLER, (unrestricted), (async delegation_tokens::expire(cluster, authenticator));
     DescribeDelegationToken, CLIENTS | TOOLS, (tokens::describe), (async describe_delegation_token::handle(image, authenticator));
     PartitionTraffic, BROKERS, (cluster ClusterAction), (async partition_traffic::handle(cluster, partitions));
-    QuorumMessage, NODES, (cluster ClusterAction), (async quorum_message::handle(cluster, listeners));
+    QuorumMessage, NODES, (cluster ClusterAction), (async quorum_message::handle(cluster, listeners, archiver));
     BrokerRegistration, NODES, (cluster ClusterAction), (async broker_registration::handle(cluster));
     BrokerHeartbeat, NODES, (cluster ClusterAction), (async broker_heartbeat::handle(cluster));
     AlterPartition, NODES, (cluster ClusterAction), (async alter_partition::handle(cluster.controller));

@@ -39,6 +39,7 @@ impl Monitor {
         self.encode_latency(out)?;
         self.encode_topics(out)?;
         self.encode_principals(out)?;
+        self.archiver.iter().try_for_each(|archiver| archiver.encode(out))?;
         self.encode_health(out)
     }
 

@@ -33,6 +33,7 @@ use self::history::History;
 use self::scan::ReplicaLag;
 use self::slow_requests::SlowRequests;
 use self::topics::Topics;
+use crate::archiving::Archiver;
 use crate::cluster::Cluster;
 use crate::metrics::Metrics;
 use crate::metrics::requests::PhaseTimes;
@@ -46,6 +47,7 @@ pub(crate) struct Monitor {
     cluster: Arc<Cluster>,
     partitions: Arc<Partitions>,
     metrics: Arc<Metrics>,
+    archiver: Option<Arc<Archiver>>,
     slow_requests: SlowRequests,
     clients: Mutex<Clients>,
     topics: Mutex<Topics>,
@@ -69,12 +71,14 @@ impl Monitor {
         cluster: Arc<Cluster>,
         partitions: Arc<Partitions>,
         metrics: Arc<Metrics>,
+        archiver: Option<Arc<Archiver>>,
     ) -> Self {
         let threshold_ms = cluster.configs.static_long(slow_requests::THRESHOLD_CONFIG);
         Self {
             cluster,
             partitions,
             metrics,
+            archiver,
             slow_requests: SlowRequests::new(threshold_ms.unsigned_abs()),
             clients: Mutex::default(),
             topics: Mutex::default(),

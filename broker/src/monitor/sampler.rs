@@ -140,7 +140,8 @@ impl Sampler {
             clients,
             certificates: remaining.collect(),
         };
-        let findings = self.detector.observe(observation);
+        let mut findings = self.detector.observe(observation);
+        findings.extend(monitor.archiver.iter().flat_map(|archiver| archiver.sample()));
         log_changes(&monitor.latest().findings, &findings);
         *monitor.latest.lock() = Arc::new(Latest {
             findings,

@@ -110,7 +110,8 @@ impl Partition {
         let settings = self.settings();
         let rules = settings.compaction.filter(|_| !settings.is_frozen)?;
         let inner = self.inner.lock();
-        if inner.has_future_log() || inner.replica.log().is_failed() {
+        let is_paused = inner.archive.pauses_compaction(now_ms);
+        if is_paused || inner.has_future_log() || inner.replica.log().is_failed() {
             return None;
         }
         let replica = &inner.replica;
@@ -142,6 +143,7 @@ impl Partition {
             if inner.has_future_log() || !inner.replica.log_mut().take_compacted(&compacted)? {
                 return Ok((before, after));
             }
+            inner.archive.log_version += 1;
             observe!(replica(Compacted, self.id(), &inner.replica));
             drop(inner);
             before += compacted.bytes().0;

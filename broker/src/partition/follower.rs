@@ -160,6 +160,9 @@ impl Partition {
             inner.replica.truncate(truncation, now_ms).map_err(TruncateError::Truncate)?;
         observe!(replica(Changed, (self.topic_id, self.index), &inner.replica));
         let after = inner.replica.log().end_offset();
+        if before != after {
+            inner.archive.on_truncation(after);
+        }
         if let Some(active_move) = &inner.active_move {
             active_move.record_truncation(after);
         }

@@ -45,9 +45,7 @@ impl Partition {
                 && !next.has_more
                 && !next.must_block;
             if is_at_end || (next.has_empty_batch && reads == MAX_READS) {
-                let marker =
-                    EMPTY_COMMIT.for_import(&gap).map_err(|_| ErrorCode::UNKNOWN_SERVER_ERROR)?;
-                let slice = slice_of(marker.bytes().clone());
+                let slice = slice_of(end_of_gap(&gap)?);
                 return Ok(PartitionRead { slice, aborted: Vec::new(), ..read });
             }
             if !next.has_empty_batch {
@@ -57,6 +55,12 @@ impl Partition {
             reads += 1;
         }
     }
+}
+
+/// Returns the batch that moves a consumer past the empty batch `gap`.
+pub(crate) fn end_of_gap(gap: &BatchHeader) -> Result<Bytes, ErrorCode> {
+    let marker = EMPTY_COMMIT.for_import(gap).map_err(|_| ErrorCode::UNKNOWN_SERVER_ERROR)?;
+    Ok(marker.bytes().clone())
 }
 
 /// Returns the batches that have records, and the header of the last one that has none. It stops at
@@ -73,6 +77,6 @@ fn without_empty(bytes: Bytes) -> (Bytes, Option<BatchHeader>) {
     (records.freeze(), last_empty)
 }
 
-fn slice_of(bytes: Bytes) -> LogSlice {
+pub(crate) fn slice_of(bytes: Bytes) -> LogSlice {
     LogSlice { len: bytes.len(), segments: vec![Segment::Bytes(bytes)] }
 }

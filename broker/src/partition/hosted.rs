@@ -13,6 +13,7 @@ use storage::producers::{SequenceCheck, Verification};
 use storage::{DiskError, Log};
 use tokio::sync::Notify;
 
+use super::archived::ArchiveState;
 use super::commit::Deferred;
 use super::directories::Directory;
 use super::flush::Unflushed;
@@ -73,6 +74,7 @@ pub(super) struct Inner {
     pub(super) is_flushing: bool,
     /// The log is being copied to another directory.
     pub(super) active_move: Option<Arc<Move>>,
+    pub(super) archive: ArchiveState,
     /// Whether the current disk error has been logged.
     reported: bool,
 }
@@ -129,6 +131,7 @@ impl Partition {
         observe!(replica(Opened, (topic_id, index), &replica));
         let mut measurements = Measurements::default();
         measurements.followers.update(&replica);
+        let archive = ArchiveState { is_restoring: settings.is_restoring, ..Default::default() };
         Self {
             topic,
             topic_id,
@@ -146,6 +149,7 @@ impl Partition {
                 measurements,
                 is_flushing: false,
                 active_move: None,
+                archive,
                 reported: false,
             }),
             traffic: PartitionTraffic::default(),
@@ -336,9 +340,9 @@ impl Partition {
 
     /// Applies the leader and replicas from the metadata image.
     pub(super) fn assign(&self, partition: &PartitionImage, monotonic_ms: i64) {
-        let (assignment, eligible) = (assignment(partition), &partition.elr);
         let mut inner = self.inner.lock();
-        let changed = inner.replica.assign_with_eligible(assignment, eligible, monotonic_ms);
+        let assignment = assignment(partition, inner.archive.is_restoring);
+        let changed = inner.replica.assign_with_eligible(assignment, &partition.elr, monotonic_ms);
         planted!(ProducersLost if changed.role => inner.replica.log_mut().expire_producers(i64::MAX, 0));
         let wakeups = inner.wakeups_for(changed);
         drop(inner);

@@ -1,19 +1,57 @@
 //! Periodic retention, checkpoints and expiry, run on a blocking thread.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
 
+use planted_bugs::planted;
 use storage::{DiskError, FlushTarget, LogDir};
 
 use super::directories::Directory;
 use super::registry::Partitions;
 
+/// Keeps segments between the cut of a restore point and their upload.
+#[derive(Debug, Default)]
+pub(super) struct RetentionPause {
+    /// A monotonic time.
+    until_ms: AtomicU64,
+    /// Whether retention has skipped a partition.
+    is_due: AtomicBool,
+}
+
 impl Partitions {
+    /// Stops retention from deleting segments, for at most `duration`.
+    pub(crate) fn pause_retention(&self, duration: Duration) {
+        let until_ms = self.clock.monotonic_ms() + duration.as_millis() as u64;
+        self.retention_pause.until_ms.store(until_ms, Ordering::SeqCst);
+    }
+
+    /// Ends the pause, and applies retention if it was skipped. Blocks.
+    pub(crate) fn resume_retention(&self, producer_expiration_ms: i64) {
+        self.retention_pause.until_ms.store(0, Ordering::SeqCst);
+        if self.retention_pause.is_due.swap(false, Ordering::SeqCst) {
+            self.clean_up(self.now_ms(), producer_expiration_ms);
+        }
+    }
+
+    fn skips_retention(&self) -> bool {
+        planted!(RetentionNotPaused, return false);
+        let pause = &self.retention_pause;
+        let is_paused = self.clock.monotonic_ms() < pause.until_ms.load(Ordering::SeqCst);
+        pause.is_due.fetch_or(is_paused, Ordering::SeqCst);
+        is_paused
+    }
+
     /// Applies retention, expires idle producers and releases idle partitions' memory.
     pub(crate) fn clean_up(&self, now_ms: i64, producer_expiration_ms: i64) {
         let mut has_removed = false;
         for partition in self.view().online() {
-            let compaction = partition.settings().compaction;
+            let settings = partition.settings();
+            let compaction = settings.compaction;
             let inner = &mut *partition.inner.lock();
+            if inner.archive.is_restoring {
+                continue;
+            }
             let high_watermark = inner.replica.high_watermark().offset;
             // Only closed segments are compacted, and no append may come to roll this one.
             if let Some(rules) = compaction
@@ -22,7 +60,15 @@ impl Partitions {
                 tracing::warn!(%partition, "cannot close a segment for compaction: {error}");
             }
             let log = inner.replica.log_mut();
-            match log.apply_retention(high_watermark, now_ms) {
+            if settings.tiering.is_none() && log.is_offloaded() {
+                let start = log.advance_start(log.local_start_offset());
+                tracing::info!(%partition, start, "tiering is off: deleted the archived records");
+            }
+            let removed = match self.skips_retention() {
+                true => Ok(0),
+                false => log.apply_retention(high_watermark, now_ms),
+            };
+            match removed {
                 Ok(0) => {}
                 Ok(removed) => {
                     has_removed = true;
@@ -37,8 +83,14 @@ impl Partitions {
                 log.cool();
             }
         }
-        // The journal keeps its segments open, and with them the space of deleted ones.
-        if has_removed && let Err(error) = self.for_each_directory(checkpoint_journal) {
+        if has_removed {
+            self.free_removed_segments();
+        }
+    }
+
+    /// Checkpoints the journals, which keep their segments open, and with them the space of removed ones.
+    pub(super) fn free_removed_segments(&self) {
+        if let Err(error) = self.for_each_directory(checkpoint_journal) {
             tracing::error!("cannot checkpoint the journal: {error}");
         }
     }

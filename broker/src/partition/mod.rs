@@ -20,6 +20,8 @@
 //! | [`resignations`] | how others take over from replicas whose logs are gone, or cannot be opened or read; replicas whose logs are gone; what follows when a log directory closes, or opens again |
 //! | [`housekeeping`] | retention, checkpoints, expiry; the clean stop |
 //! | [`compaction`] | of compacted topics only the newest record of each key stays; how fast a compaction may read and write |
+//! | [`archived`], [`offload`] | a replica's part in the archive; the removal of archived segments |
+//! | [`resume`], [`restore`] | replicas that start from the archive |
 //! | [`settings`] | a topic's configs as the partition needs them |
 //! | [`sample`], [`follower_lag`], [`commit_timer`] | measurements for health and latency metrics |
 //! | [`reports`] | disk usage and traffic of the local replicas |
@@ -28,6 +30,7 @@
 //! it. With `log.flush.before.ack` it must also be flushed, so consumed records survive a power
 //! failure.
 
+mod archived;
 mod commit;
 mod commit_timer;
 mod compaction;
@@ -41,11 +44,14 @@ mod hosted;
 mod housekeeping;
 mod import;
 mod moves;
+mod offload;
 mod offset_lookups;
 mod read;
 mod registry;
 pub(crate) mod reports;
 mod resignations;
+mod restore;
+mod resume;
 mod sample;
 mod settings;
 mod transactions;
@@ -53,6 +59,7 @@ mod unconsumed;
 mod validate;
 mod waiters;
 
+pub(crate) use archived::{Cut, LogView};
 pub(crate) use commit::PendingCommit;
 pub(crate) use compaction::Compactor;
 pub(crate) use directories::{
@@ -61,11 +68,14 @@ pub(crate) use directories::{
 pub(crate) use flush::FlushRequests;
 pub(crate) use follower::{PartitionProposal, TruncateError};
 pub(crate) use follower_lag::FollowerLag;
+pub(crate) use gaps::{end_of_gap, slice_of};
 pub(crate) use gate::{LogDirGate, Probe};
 pub(crate) use hosted::{Accepted, Partition, Produce, ProduceError};
 pub(crate) use offset_lookups::ClientKey;
 pub(crate) use read::{OffsetQuery, PartitionRead, ReadRequest, Reader, read_request_for};
 pub(crate) use registry::{HostedTopic, Partitions, PartitionsView};
+pub(crate) use restore::{RestoreError, placed};
+pub(crate) use resume::ResumeRequest;
 pub(crate) use sample::Appends;
 pub(crate) use settings::is_internal;
 pub(crate) use storage::producers::Verification;

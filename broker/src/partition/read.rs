@@ -100,6 +100,8 @@ pub(crate) struct PartitionRead {
     pub(crate) leader: Option<(i32, i32)>,
     /// Whether the read needs disk I/O and must be retried on a blocking thread.
     pub(crate) must_block: bool,
+    /// Whether a consumer's offset is only in the archive. The slice is then empty.
+    pub(crate) is_offloaded: bool,
     /// Whether a consumer's slice includes a batch without records.
     pub(super) has_empty_batch: bool,
 }
@@ -117,6 +119,7 @@ impl PartitionRead {
             diverging: None,
             leader: None,
             must_block: false,
+            is_offloaded: false,
             has_empty_batch: false,
         }
     }
@@ -162,10 +165,20 @@ impl PartitionRead {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum OffsetQuery {
     Earliest,
+    /// The first offset on this broker's disk.
+    EarliestLocal,
+    /// The last offset of a tiered topic that is in a chunk of the archive.
+    LatestTiered,
+    /// The first offset of a tiered topic that is not.
+    EarliestPendingUpload,
     Latest,
     MaxTimestamp,
-    /// The first record at or after this Unix time in milliseconds.
-    AtTime(i64),
+    /// The first record at or after a Unix time in milliseconds. The caller has found none in the
+    /// archive before the offset `searched_to`.
+    AtTime {
+        timestamp: i64,
+        searched_to: i64,
+    },
 }
 
 impl Partition {
@@ -204,6 +217,13 @@ impl Partition {
             out.diverging =
                 inner.replica.divergence(request.last_fetched_epoch, request.range.offset);
             if out.diverging.is_some() {
+                return out;
+            }
+            if self.must_read_archive(&inner, request) {
+                match request.reader {
+                    Reader::Consumer { .. } => out.is_offloaded = true,
+                    _ => out.error = ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE,
+                }
                 return out;
             }
             let mut aborted = None;
@@ -362,8 +382,20 @@ impl Partition {
                     .epoch_of(offset)
                     .unwrap_or_else(|| inner.replica.assignment().leader_epoch),
             };
-            if query == OffsetQuery::Earliest {
-                return Ok(Some(plain(log.start_offset())));
+            let (start, local_start) = (log.start_offset(), log.local_start_offset());
+            let is_tiered = self.settings().tiering.is_some();
+            let pending = inner.archive.archived_end.unwrap_or(start).max(local_start);
+            match query {
+                OffsetQuery::Earliest => return Ok(Some(plain(start))),
+                OffsetQuery::EarliestLocal => return Ok(Some(plain(local_start))),
+                OffsetQuery::LatestTiered => {
+                    return Ok((is_tiered && pending > start).then(|| plain(pending - 1)));
+                }
+                OffsetQuery::EarliestPendingUpload => return Ok(is_tiered.then(|| plain(pending))),
+                OffsetQuery::AtTime { searched_to, .. } if searched_to.max(start) < local_start => {
+                    return Err(ErrorCode::OFFSET_NOT_AVAILABLE);
+                }
+                _ => {}
             }
             let committed = inner.replica.committed_end(leader_epoch);
             let mut end = committed.map_err(ServeError::code)?;
@@ -376,7 +408,7 @@ impl Partition {
             (log.time_search(), end)
         };
         let found = match query {
-            OffsetQuery::AtTime(timestamp) => search.first_at(timestamp),
+            OffsetQuery::AtTime { timestamp, .. } => search.first_at(timestamp),
             _ => search.latest(),
         };
         let found = found.map_err(|error| self.read_failed(&error))?;

@@ -35,8 +35,10 @@ use tokio::sync::{Notify, watch};
 
 use super::directories::{Directories, Directory, Key, Placement};
 use super::hosted::Partition;
+use super::housekeeping::RetentionPause;
 use super::moves::Moves;
 use super::resignations::is_leader_or_candidate;
+use super::resume::ResumeQueue;
 use super::settings::TopicSettings;
 use crate::clock::Clock;
 use crate::config::Configs;
@@ -53,8 +55,10 @@ pub(crate) struct Partitions {
     pub(super) node_id: i32,
     directories: Directories,
     pub(super) moves: Moves,
+    pub(crate) resumes: ResumeQueue,
+    pub(super) retention_pause: RetentionPause,
     configs: Arc<Configs>,
-    clock: Arc<dyn Clock>,
+    pub(super) clock: Arc<dyn Clock>,
     metrics: Arc<Metrics>,
     throttles: Throttles,
     view: RwLock<Arc<PartitionsView>>,
@@ -90,6 +94,8 @@ impl Partitions {
             node_id,
             directories,
             moves: Moves::default(),
+            resumes: ResumeQueue::default(),
+            retention_pause: RetentionPause::default(),
             configs,
             clock,
             throttles: Throttles::new(&metrics),
@@ -162,6 +168,22 @@ impl Partitions {
     pub(super) fn with_image_lock(&self, work: impl FnOnce()) {
         let _applying = self.applied.lock();
         work();
+    }
+
+    /// Returns the image that the partitions follow. Blocks while one is being applied.
+    pub(crate) fn applied_image(&self) -> Arc<MetadataImage> {
+        Arc::clone(&self.applied.lock())
+    }
+
+    /// Gives a replica that has finished its restore the role that the metadata assigns. Blocks.
+    pub(crate) fn finish_restore(&self, partition: &Partition) {
+        let applied = self.applied.lock();
+        partition.inner.lock().archive.is_restoring = false;
+        let topic = applied.topic_by_id(&partition.topic_id);
+        if let Some(state) = topic.and_then(|topic| topic.partition(partition.index)) {
+            partition.assign(state, self.clock.monotonic_ms() as i64);
+        }
+        self.notify_of_change();
     }
 
     /// Opens logs that lacked space or descriptors, or have since withdrawn. Blocks on disk.
@@ -358,7 +380,7 @@ impl Partitions {
                     self.node_id,
                     log,
                     rules(settings, partition),
-                    assignment(partition),
+                    assignment(partition, settings.is_restoring),
                     &partition.elr,
                     high_watermark,
                     self.clock.monotonic_ms() as i64,
@@ -631,9 +653,13 @@ fn rules(settings: &TopicSettings, partition: &PartitionImage) -> Rules {
     Rules { min_insync_replicas: partition.effective_min_isr(configured), ..settings.rules }
 }
 
-pub(in crate::partition) fn assignment(partition: &PartitionImage) -> Assignment {
+/// Returns a replica's assignment. It neither leads nor follows while it `is_restoring`.
+pub(in crate::partition) fn assignment(
+    partition: &PartitionImage,
+    is_restoring: bool,
+) -> Assignment {
     Assignment {
-        leader: partition.leader,
+        leader: if is_restoring { -1 } else { partition.leader },
         leader_epoch: partition.leader_epoch,
         partition_epoch: partition.partition_epoch,
         replicas: Arc::clone(&partition.replicas),

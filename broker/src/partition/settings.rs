@@ -6,7 +6,7 @@ use quorum::MetadataImage;
 use quorum::image::TopicImage;
 use replica::Rules;
 use storage::LogConfig;
-use storage::log::CompactionRules;
+use storage::log::{CompactionRules, LocalRetention};
 
 use crate::config::Configs;
 use crate::throttle::ThrottledReplicas;
@@ -48,11 +48,44 @@ pub(crate) struct TopicSettings {
     pub(crate) is_importing: bool,
     /// `import.source` has [`FROZEN_PREFIX`]: the topic also rejects imports, and is not compacted.
     pub(crate) is_frozen: bool,
+    /// `None` unless `remote.storage.enable` is set.
+    pub(crate) tiering: Option<Tiering>,
+    /// Whether new replicas first copy their records from an archive.
+    pub(crate) is_restoring: bool,
     pub(crate) rules: Rules,
     /// `leader.replication.throttled.replicas`.
     pub(crate) throttled_leaders: ThrottledReplicas,
     /// `follower.replication.throttled.replicas`.
     pub(crate) throttled_followers: ThrottledReplicas,
+}
+
+/// The settings of a tiered topic.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) struct Tiering {
+    /// `None` if no further segments may be removed (`remote.log.copy.disable`).
+    pub(crate) local_retention: Option<LocalRetention>,
+    /// `follower.fetch.last.tiered.offset.enable`.
+    pub(crate) empty_followers_skip_archived: bool,
+}
+
+impl Tiering {
+    fn resolve(configs: &Configs, image: &MetadataImage, topic: &TopicImage) -> Self {
+        let local = |key: &str| match configs.topic_long(image, topic, &format!("local.{key}")) {
+            -2 => configs.topic_long(image, topic, key),
+            limit => limit,
+        };
+        let copy_disable = configs.topic(image, topic, "remote.log.copy.disable");
+        let retention = LocalRetention {
+            max_age_ms: local("retention.ms"),
+            max_bytes: local("retention.bytes"),
+        };
+        Self {
+            local_retention: (!copy_disable.trim().eq_ignore_ascii_case("true"))
+                .then_some(retention),
+            empty_followers_skip_archived: configs
+                .broker_bool(image, "follower.fetch.last.tiered.offset.enable"),
+        }
+    }
 }
 
 impl TopicSettings {
@@ -75,7 +108,9 @@ impl TopicSettings {
             "LogAppendTime" => TimestampType::LogAppendTime,
             _ => TimestampType::CreateTime,
         };
-        let compaction = has_policy("compact").then(|| CompactionRules {
+        // The broker's default policy may change, but must not compact a log that starts in the archive.
+        let is_tiered = topic.is_tiered() && !is_internal(&topic.name);
+        let compaction = (has_policy("compact") && !is_tiered).then(|| CompactionRules {
             min_dirty_ratio: text("min.cleanable.dirty.ratio").trim().parse().unwrap_or(0.5),
             min_lag_ms: long("min.compaction.lag.ms"),
             max_lag_ms: long("max.compaction.lag.ms"),
@@ -123,6 +158,8 @@ impl TopicSettings {
             compaction,
             is_importing,
             is_frozen: import_source.starts_with(FROZEN_PREFIX),
+            tiering: is_tiered.then(|| Tiering::resolve(configs, image, topic)),
+            is_restoring: image.is_restoring(&topic.id),
             throttled_leaders: ThrottledReplicas::parse(&text(
                 "leader.replication.throttled.replicas",
             )),
@@ -175,6 +212,8 @@ impl Default for TopicSettings {
             compaction: None,
             is_importing: false,
             is_frozen: false,
+            tiering: None,
+            is_restoring: false,
             throttled_leaders: ThrottledReplicas::parse(""),
             throttled_followers: ThrottledReplicas::parse(""),
             rules: Rules {

@@ -38,6 +38,13 @@ impl Partition {
         &self,
         range: Range<i64>,
     ) -> Result<Option<Unconsumed>, ErrorCode> {
+        let local_start = self.inner.lock().replica.log().local_start_offset();
+        if (self.start_offset()..local_start).contains(&range.start) {
+            // The first local record is younger, so its timestamp does not overstate the lag.
+            let local = self.first_unconsumed(local_start..range.end)?;
+            let timestamp = local.map_or(-1, |record| record.timestamp);
+            return Ok(Some(Unconsumed { offset: range.start, timestamp, is_stable: true }));
+        }
         let stable = self.read_offsets().last_stable_offset;
         let (mut offset, mut skipped) = (range.start, 0);
         while offset < range.end {

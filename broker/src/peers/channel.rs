@@ -21,6 +21,8 @@ pub(crate) enum Channel {
     Verification,
     /// One request that adds partitions to a transaction and may wait, by its index in a pool.
     AddPartitions(u8),
+    /// The controller's requests for restore points, which wait for uploads.
+    Archive,
     /// Metadata log fetches.
     Quorum,
     /// The fetches of one of this broker's fetchers, by its number.

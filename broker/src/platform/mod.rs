@@ -28,6 +28,8 @@ pub(crate) fn disk() -> Arc<dyn Disk> {
     Arc::new(OsDisk)
 }
 
+pub(crate) use archive::open_store as archive_store;
+
 pub(crate) fn metadata_limits() -> Limits {
     Limits::default()
 }

@@ -4,6 +4,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use archive_api::store::{Store, StoreError, StoreSettings};
 use quorum::node::Limits;
 use security::Principal;
 pub(crate) use sim_runtime::net::TcpStream as Stream;
@@ -17,8 +18,10 @@ use transport::{ClientSecurity, ConnectError, SecurityProtocol};
 
 /// The interface between a simulated broker and its scenario.
 pub mod simulation {
+    use std::collections::BTreeMap;
     use std::sync::Arc;
 
+    use archive_api::store::Store;
     use protocol::Uuid;
     use quorum::MetadataImage;
     use quorum::node::{Limits, QuorumNode};
@@ -30,6 +33,8 @@ pub mod simulation {
     #[allow(missing_debug_implementations)]
     pub struct Environment {
         pub disk: Arc<dyn Disk>,
+        /// The object stores, by URL.
+        pub stores: BTreeMap<String, Arc<dyn Store>>,
         pub observer: Box<dyn Observer>,
         pub metadata_limits: Limits,
         pub journal_limits: JournalLimits,
@@ -62,6 +67,10 @@ pub(crate) fn environment() -> Rc<simulation::Environment> {
 
 pub(crate) fn disk() -> Arc<dyn Disk> {
     Arc::clone(&environment().disk)
+}
+
+pub(crate) fn archive_store(settings: &StoreSettings) -> Result<Arc<dyn Store>, StoreError> {
+    environment().stores.get(&settings.url).cloned().ok_or(StoreError::NotFound)
 }
 
 pub(crate) fn metadata_limits() -> Limits {

@@ -13,9 +13,9 @@ use tokio::sync::watch;
 use tokio::time::Instant;
 
 use super::manager::Replication;
-use super::response::{PartitionResponse, apply_all};
+use super::response::{ApplyError, PartitionResponse, apply_all};
 use super::session::{PartitionUpdate, Session};
-use crate::partition::{FetchWait, Partition};
+use crate::partition::{FetchWait, Partition, ResumeRequest};
 use crate::peers::{Channel, PeerError};
 use crate::throttle::Allowance;
 
@@ -400,12 +400,15 @@ impl Fetcher {
         tokio::time::sleep(self.replication.settings.backoff).await;
     }
 
-    fn on_partition_error(
-        &mut self,
-        key: Key,
-        partition: &Partition,
-        error: &super::response::ApplyError,
-    ) {
+    fn on_partition_error(&mut self, key: Key, partition: &Arc<Partition>, error: &ApplyError) {
+        if let ApplyError::Offloaded { position, leader_start } = *error {
+            let partition = Arc::clone(partition);
+            self.replication.partitions.resumes.push(ResumeRequest {
+                partition,
+                position,
+                leader_start,
+            });
+        }
         // It is added again after its backoff, regardless of the leader's session state.
         self.session.drop(&key);
         let (failures, until) = self.failing.entry(key).or_insert((0, Instant::now()));

@@ -22,6 +22,9 @@ pub(super) enum ApplyError {
     /// The leader has answered with an error.
     #[error("the leader returned {}: {}", .0.name(), .0.message())]
     Leader(ErrorCode),
+    /// The log is empty, and must continue after the archived records.
+    #[error("the leader has the next records only in the archive")]
+    Offloaded { position: FetchPosition, leader_start: i64 },
     #[error(transparent)]
     Append(#[from] TakeError),
     #[error(transparent)]
@@ -29,9 +32,9 @@ pub(super) enum ApplyError {
 }
 
 impl ApplyError {
-    /// Returns whether this is a transient metadata mismatch, normal during leader changes.
+    /// Returns whether the error is normal during a leader change, or for a new replica.
     pub(super) fn is_transient(&self) -> bool {
-        let Self::Leader(code) = self else { return false };
+        let Self::Leader(code) = self else { return matches!(self, Self::Offloaded { .. }) };
         matches!(
             *code,
             ErrorCode::NOT_LEADER_OR_FOLLOWER
@@ -43,8 +46,12 @@ impl ApplyError {
     }
 
     pub(super) fn max_backoff(&self) -> Duration {
-        // The other side's metadata comes within a round trip or two.
-        if self.is_transient() { Duration::from_millis(50) } else { Duration::MAX }
+        match self {
+            Self::Offloaded { .. } => Duration::from_millis(200),
+            // The other side's metadata comes within a round trip or two.
+            _ if self.is_transient() => Duration::from_millis(50),
+            _ => Duration::MAX,
+        }
     }
 }
 
@@ -83,7 +90,13 @@ impl PartitionResponse {
         let Self { partition, position, data } = self;
         match ErrorCode(data.error_code) {
             ErrorCode::NONE => {}
-            code @ ErrorCode::OFFSET_OUT_OF_RANGE => {
+            ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE if partition.size_and_lag().0 == 0 => {
+                return Err(ApplyError::Offloaded {
+                    position,
+                    leader_start: data.log_start_offset,
+                });
+            }
+            code @ (ErrorCode::OFFSET_OUT_OF_RANGE | ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE) => {
                 let truncation = partition.out_of_range(&position, data.log_start_offset);
                 let truncation = truncation.ok_or(ApplyError::Leader(code))?;
                 partition.truncate(&truncation, now_ms)?;

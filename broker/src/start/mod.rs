@@ -20,6 +20,7 @@ use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
 use crate::admin::{self, Readiness};
+use crate::archiving::Stores;
 use crate::authentication::{self, SaslSettings};
 use crate::authorization;
 use crate::broker_config::BrokerConfig;
@@ -63,6 +64,7 @@ impl Broker {
         let descriptors = descriptors::raise_limit();
         let mut configs = Configs::new(config.node_id, &config.properties)?;
         let roles = Roles::from_configs(&configs);
+        let stores = Stores::open(&configs)?;
         let voters = StaticVoters::from_configs(&configs)?;
         let (listeners, sockets) = listener::open(&config, roles, &voters).await?;
         let (addr, listeners) = (listeners.primary().addr, Arc::new(listeners));
@@ -113,6 +115,7 @@ impl Broker {
         let parts = Parts {
             roles,
             sasl,
+            stores,
             startup_mode,
             voters,
             servers: servers.clone(),
@@ -175,6 +178,9 @@ impl Broker {
             Arc::clone(&broker.listeners),
             shutdown.clone(),
         ));
+        if let Some(archiver) = &broker.archiver {
+            tasks.spawn(Arc::clone(archiver).run(shutdown.clone()));
+        }
         tasks.spawn(serve_when_ready(Arc::clone(&broker), readiness, shutdown.clone()));
         let handle = BrokerHandle {
             broker,

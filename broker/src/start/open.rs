@@ -18,6 +18,7 @@ use super::directories::{self, Opener};
 use super::error::BootstrapError;
 use super::handle::Threads;
 use super::settings::{controller_settings, millis, peer_settings, quorum_timing};
+use crate::archiving::{Archiver, Stores};
 use crate::authentication::{Authenticator, SaslSettings};
 use crate::authorization::Authorization;
 use crate::broker_config::BrokerConfig;
@@ -58,6 +59,7 @@ pub(super) struct Parts {
     pub(super) configs: Arc<Configs>,
     pub(super) roles: Roles,
     pub(super) sasl: SaslSettings,
+    pub(super) stores: Option<Stores>,
     pub(super) startup_mode: StartupMode,
     pub(super) voters: StaticVoters,
     /// The additional log directories.
@@ -159,7 +161,7 @@ impl Parts {
         partitions: Arc<Partitions>,
         lifecycle: Arc<Lifecycle>,
     ) -> Broker {
-        let Self { configs, listeners, sasl, metrics, background, .. } = self;
+        let Self { configs, listeners, sasl, stores, metrics, background, .. } = self;
         let (image, clock) = (Arc::clone(&cluster.image), Arc::clone(&cluster.clock));
         let authorization = Arc::new(Authorization::from_configs(&configs, Arc::clone(&image)));
         let authenticator = Arc::new(Authenticator {
@@ -174,26 +176,32 @@ impl Parts {
             cluster: Arc::clone(&cluster),
             producer_ids: Arc::clone(&producer_ids),
         };
+        let groups = GroupCoordinator::new(
+            cluster.node_id,
+            &configs,
+            Arc::clone(&partitions) as Arc<dyn CoordinatorLog>,
+            Arc::clone(&clock),
+            Arc::clone(&image),
+            Arc::clone(&metrics),
+            background.clone(),
+        );
+        let transactions = TransactionCoordinator::new(
+            cluster.node_id,
+            &configs,
+            Arc::clone(&partitions) as Arc<dyn CoordinatorLog>,
+            Arc::clone(&clock),
+            (Arc::clone(&image), Arc::clone(&metrics)),
+            Box::new(client),
+            background,
+        );
+        let archiver = stores.map(|stores| {
+            let (cluster, partitions) = (Arc::clone(&cluster), Arc::clone(&partitions));
+            Arc::new(Archiver::new(stores, cluster, partitions, transactions.clone()))
+        });
         Broker {
             first_batches: FirstBatches::default(),
-            groups: GroupCoordinator::new(
-                cluster.node_id,
-                &configs,
-                Arc::clone(&partitions) as Arc<dyn CoordinatorLog>,
-                Arc::clone(&clock),
-                Arc::clone(&image),
-                Arc::clone(&metrics),
-                background.clone(),
-            ),
-            transactions: TransactionCoordinator::new(
-                cluster.node_id,
-                &configs,
-                Arc::clone(&partitions) as Arc<dyn CoordinatorLog>,
-                Arc::clone(&clock),
-                (Arc::clone(&image), Arc::clone(&metrics)),
-                Box::new(client),
-                background,
-            ),
+            groups,
+            transactions,
             usage: Arc::new(Usage::new(
                 &configs,
                 Arc::clone(&image),
@@ -211,7 +219,9 @@ impl Parts {
                 Arc::clone(&cluster),
                 Arc::clone(&partitions),
                 Arc::clone(&metrics),
+                archiver.clone(),
             )),
+            archiver,
             sessions: Sessions::default(),
             fetch_from_follower: fetch_from_follower(&configs, &image.load()),
             cluster,

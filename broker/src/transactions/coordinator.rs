@@ -26,6 +26,7 @@ use transactions::{
 use super::channels::ChannelPool;
 use super::client::CoordinatorClient;
 use super::features::version;
+use super::hold::CommitHold;
 use super::markers::QueuedMarkers;
 use super::queues::NodeQueues;
 use super::verify::Verification;
@@ -89,6 +90,7 @@ pub(super) struct Inner {
     pub(super) markers: NodeQueues<QueuedMarkers>,
     pub(super) verifications: NodeQueues<Verification>,
     pub(super) channels: Arc<ChannelPool>,
+    pub(super) hold: CommitHold,
     tasks: TaskTracker,
     stop: CancellationToken,
 }
@@ -134,6 +136,7 @@ impl TransactionCoordinator {
             markers: NodeQueues::default(),
             verifications: NodeQueues::default(),
             channels: Arc::default(),
+            hold: CommitHold::default(),
             tasks,
             stop,
         };
@@ -240,12 +243,21 @@ impl TransactionCoordinator {
     /// # Errors
     /// If the request is rejected.
     pub(crate) async fn end(&self, id: &Str, end: End) -> Result<Option<Producer>, ErrorCode> {
-        match self
-            .submit(id, |coordinator, reply_to, now| coordinator.end(id, end, reply_to, now))
-            .await?
-        {
-            Answer::Ended(ended) => ended,
-            _ => Err(ErrorCode::UNKNOWN_SERVER_ERROR),
+        let hold = &self.inner.hold;
+        loop {
+            let mut is_held = false;
+            // The slot's lock orders this check with a drain.
+            let response = self.submit(id, |coordinator, reply_to, now| {
+                is_held = end.commit && hold.is_active(now.monotonic_ms);
+                planted!(CommitsNotHeld, is_held = false);
+                if is_held { Vec::new() } else { coordinator.end(id, end, reply_to, now) }
+            });
+            match response.await {
+                _ if is_held => hold.ended(&*self.inner.clock).await,
+                Ok(Answer::Ended(ended)) => return ended,
+                Ok(_) => return Err(ErrorCode::UNKNOWN_SERVER_ERROR),
+                Err(error) => return Err(error),
+            }
         }
     }
 

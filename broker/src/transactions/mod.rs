@@ -4,6 +4,7 @@
 //! |---|---|
 //! | [`coordinator`] | leadership, loading, requests and log writes |
 //! | [`features`] | the `transaction.version` feature |
+//! | [`hold`] | delays commits while a restore point is cut |
 //! | [`markers`] | sends markers to partition leaders |
 //! | [`verify`] | verifies that local partitions were added to a transaction |
 //! | [`retry`] | verification retries |
@@ -24,6 +25,7 @@ mod channels;
 mod client;
 mod coordinator;
 mod features;
+mod hold;
 mod markers;
 mod queues;
 mod retry;

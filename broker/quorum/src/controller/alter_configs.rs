@@ -121,6 +121,7 @@ fn alter(
         }
     }
     controller.schema.check_all(resource, &new)?;
+    controller.schema.check_change(resource, &old, &new)?;
     Ok(difference(resource, &old, &new))
 }
 

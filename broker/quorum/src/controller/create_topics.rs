@@ -144,7 +144,7 @@ impl Command for CreateTopics {
     }
 }
 
-fn create(
+pub(super) fn create(
     controller: &Controller,
     image: &MetadataImage,
     topic: &NewTopic,

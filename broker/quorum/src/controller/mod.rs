@@ -8,6 +8,7 @@ mod acls;
 mod alter_configs;
 mod alter_partition;
 mod alter_quotas;
+mod archive;
 mod balance_leaders;
 mod brokers;
 mod client_metrics;
@@ -47,6 +48,11 @@ pub use acls::{AclError, CreateAcls, DeleteAcls};
 pub use alter_configs::{AlterConfigs, ConfigOp, ConfigsAnswer, ResourceChange};
 pub use alter_partition::{AlterPartition, IsrChange, IsrError, StaleBrokerEpoch};
 pub use alter_quotas::{AlterQuotas, QuotaChange};
+#[doc(hidden)]
+pub use archive::{
+    ArchiveRowEdit, EditArchiveRows, RestoreError, RestoreTopics, RestoredTopic,
+    UpdateArchiveFeature,
+};
 pub use balance_leaders::{BalanceLeaders, ElectMissingLeaders, MAX_ELECTIONS_PER_ROUND};
 pub use brokers::{RegisterBroker, RegisterError};
 pub use client_metrics::AlterClientMetrics;

@@ -30,6 +30,19 @@ pub trait ConfigSchema: Send + Sync + Debug {
     /// If two values conflict.
     fn check_all(&self, resource: &ConfigResource, configs: &ConfigMap) -> Result<(), ConfigError>;
 
+    /// Checks that a resource may go from the configs `old` to `new`.
+    ///
+    /// # Errors
+    /// If the change would lose data without the user's consent.
+    fn check_change(
+        &self,
+        _resource: &ConfigResource,
+        _old: &ConfigMap,
+        _new: &ConfigMap,
+    ) -> Result<(), ConfigError> {
+        Ok(())
+    }
+
     /// Returns the default of a LIST config, or `None` for other types.
     fn list_default(&self, resource: &ConfigResource, key: &str) -> Option<String>;
 }

@@ -3,7 +3,7 @@
 //! A release without transactions would treat aborted records as committed. Its metadata does not
 //! prevent that, and only a newer active controller rejects it. Every release does reject an
 //! unknown file version. The file therefore has version 2 from before such a feature's first record
-//! is written until the feature is disabled.
+//! is written until the feature is disabled. Version 3 does the same for tiered storage.
 //!
 //! Kafka's tools reject version 2, so [`FOR_KAFKA_TOOLS`] follows it. Java uses the last value of a
 //! key, whereas every Vltava release ignores a line without `=`.
@@ -22,6 +22,8 @@ use crate::record::MetadataRecord;
 pub(super) const FIRST: u8 = 1;
 /// Readable by releases that support the optional features.
 pub(super) const WITH_FEATURES: u8 = 2;
+/// Readable by releases that know that a log may start in the archive.
+pub(super) const WITH_ARCHIVE: u8 = 3;
 
 const FOR_KAFKA_TOOLS: [&str; 2] =
     ["# Only Apache Kafka's tools read the next line.", "version: 1"];
@@ -46,7 +48,10 @@ impl DirectoryVersion {
         disk: &dyn Disk,
         records: &[MetadataRecord],
     ) -> Result<(), DiskError> {
-        if records.iter().any(enables_feature) { self.write(disk, WITH_FEATURES) } else { Ok(()) }
+        match records.iter().map(required_by_record).max() {
+            Some(version) if version > self.written.unwrap_or(FIRST) => self.write(disk, version),
+            _ => Ok(()),
+        }
     }
 
     /// Must be called before a committed image is used. `tail` holds the uncommitted records.
@@ -54,16 +59,14 @@ impl DirectoryVersion {
         &mut self,
         disk: &dyn Disk,
         image: &MetadataImage,
-        mut tail: impl Iterator<Item = &'a MetadataRecord>,
+        tail: impl Iterator<Item = &'a MetadataRecord>,
     ) -> Result<(), DiskError> {
-        let is_enabled = image.features().iter().any(|(name, level)| is_enabled(name, *level));
-        if is_enabled {
-            self.write(disk, WITH_FEATURES)
-        } else if self.written != Some(FIRST) && !tail.any(enables_feature) {
-            self.write(disk, FIRST)
-        } else {
-            Ok(())
+        let features = image.features().iter().map(|(name, level)| required(name, *level));
+        let committed = features.fold(FIRST, u8::max);
+        if self.written == Some(committed) {
+            return Ok(());
         }
+        self.write(disk, tail.map(required_by_record).fold(committed, u8::max))
     }
 
     fn write(&mut self, disk: &dyn Disk, version: u8) -> Result<(), DiskError> {
@@ -77,12 +80,21 @@ impl DirectoryVersion {
     }
 }
 
-fn enables_feature(record: &MetadataRecord) -> bool {
-    matches!(record, MetadataRecord::FeatureLevel { name, level } if is_enabled(name, *level))
+fn required_by_record(record: &MetadataRecord) -> u8 {
+    match record {
+        MetadataRecord::FeatureLevel { name, level } => required(name, *level),
+        _ => FIRST,
+    }
 }
 
-fn is_enabled(feature: &str, level: i16) -> bool {
-    level > 0 && features::supported(feature).is_some_and(|known| known.may_be_off)
+/// Returns the version that a feature level requires.
+fn required(feature: &str, level: i16) -> u8 {
+    match feature {
+        _ if level <= 0 => FIRST,
+        features::ARCHIVE => WITH_ARCHIVE,
+        _ if features::supported(feature).is_some_and(|known| known.may_be_off) => WITH_FEATURES,
+        _ => FIRST,
+    }
 }
 
 /// Returns `text` with only the version replaced. The journal's version stays.

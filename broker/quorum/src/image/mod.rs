@@ -1,6 +1,7 @@
 //! The metadata image: cluster state at an offset of the metadata log.
 
 mod acls;
+mod archive;
 mod credentials;
 mod endpoints;
 mod hosting;
@@ -16,6 +17,8 @@ use protocol::{Str, Uuid};
 use thiserror::Error;
 
 pub use acls::AclsImage;
+#[doc(hidden)]
+pub use archive::{RESTORING_PREFIX, TIERING_CONFIG};
 pub use credentials::CredentialsImage;
 pub use endpoints::{Endpoint, EndpointsImage};
 pub use quotas::QuotasImage;

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use serde_json::Value;
+
 use super::{
     AclsImage, ConfigMap, CredentialsImage, EndpointsImage, MetadataImage, QuotasImage, TokensImage,
 };
@@ -18,6 +20,7 @@ pub(super) struct Tables {
     tokens: Arc<TokensImage>,
     quotas: Arc<QuotasImage>,
     client_metrics: Arc<BTreeMap<String, ConfigMap>>,
+    archive: Arc<BTreeMap<String, Value>>,
 }
 
 impl Tables {
@@ -35,6 +38,13 @@ impl Tables {
                     None => all.remove(key),
                 };
             }
+            Table::Archive => {
+                let rows = Arc::make_mut(&mut self.archive);
+                match value.and_then(Table::read) {
+                    Some(row) => rows.insert(key.to_owned(), row),
+                    None => rows.remove(key),
+                };
+            }
         }
     }
 
@@ -47,6 +57,7 @@ impl Tables {
         for (name, configs) in self.client_metrics.iter() {
             records.push(Table::ClientMetrics.set(name.clone(), configs));
         }
+        records.extend(self.archive.iter().map(|(key, row)| Table::Archive.set(key.clone(), row)));
     }
 }
 
@@ -79,6 +90,12 @@ impl MetadataImage {
     /// The configs of client metrics subscriptions, by name.
     pub fn client_metrics(&self) -> &BTreeMap<String, ConfigMap> {
         &self.tables.client_metrics
+    }
+
+    /// The identity, backups and restores of the cluster's archive. The broker defines the rows.
+    #[doc(hidden)]
+    pub fn archive_rows(&self) -> &BTreeMap<String, Value> {
+        &self.tables.archive
     }
 
     /// Returns this image with the rows that only `older` has.

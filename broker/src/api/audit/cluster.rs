@@ -4,7 +4,7 @@ use protocol::Str;
 use protocol::messages::*;
 
 use super::{Audited, Changes};
-use crate::api::resource::{CLIENT_METRICS, GROUP, LOGGERS, TOPIC};
+use crate::api::resource::{ARCHIVE, CLIENT_METRICS, GROUP, LOGGERS, TOPIC};
 use crate::context::Broker;
 
 impl Audited for AlterConfigsRequest {
@@ -47,6 +47,7 @@ fn config_resource(resource_type: i8, name: &str) -> String {
         GROUP => "Group",
         LOGGERS => "BrokerLogger",
         CLIENT_METRICS => "ClientMetrics",
+        ARCHIVE => "Archive",
         _ => "Broker",
     };
     format!("{kind}:{name}")

@@ -1,6 +1,7 @@
 //! The definitions, as Apache Kafka 4.3's `ConfigDef`s have them (its internal configs left out),
 //! with its documentation (Apache License 2.0), shortened. Sorted by name within a file.
 
+mod archive;
 mod group;
 mod groups;
 mod log;
@@ -17,7 +18,8 @@ use std::sync::LazyLock;
 
 use super::def::ConfigDef;
 
-const BROKER: [&[ConfigDef]; 8] = [
+const BROKER: [&[ConfigDef]; 9] = [
+    archive::CONFIGS,
     groups::CONFIGS,
     log::CONFIGS,
     monitoring::CONFIGS,

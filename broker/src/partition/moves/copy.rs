@@ -199,7 +199,7 @@ impl Copier {
                     .inspect_err(|_| self.active_move.record_truncation(truncation))?;
                 return Ok(Some((0, false)));
             }
-            (read_next(log, copy)?, log.end_offset())
+            (read_next(log, copy, now_ms)?, log.end_offset())
         };
         let bytes = append(copy, into_bytes(read)?, now_ms)?;
         self.unsynced += bytes;
@@ -315,11 +315,16 @@ fn source(error: &CopyError) -> String {
 }
 
 /// Reads the next chunk to copy.
-fn read_next(log: &Log, copy: &Log) -> Result<Read, ReadError> {
+fn read_next(log: &Log, copy: &mut Log, now_ms: i64) -> Result<Read, CopyError> {
     // Retention may have been faster than the copy.
-    let is_behind = copy.size() == 0 || copy.end_offset() < log.start_offset();
-    let offset = if is_behind { log.start_offset() } else { copy.end_offset() };
-    log.read(offset, log.end(), CHUNK_BYTES, true)
+    let start = log.local_start_offset();
+    let is_behind = copy.size() == 0 || copy.end_offset() < start;
+    if is_behind && copy.size() > 0 && log.is_offloaded() {
+        // The gap would be above the log start, where it hides archived records.
+        copy.reset_to(start, now_ms)?;
+    }
+    let offset = if is_behind { start } else { copy.end_offset() };
+    Ok(log.read(offset, log.end(), CHUNK_BYTES, true)?)
 }
 
 fn into_bytes(read: Read) -> Result<Bytes, CopyError> {
@@ -360,7 +365,8 @@ fn copy_rest(log: &Log, copy: &mut Log, now_ms: i64) -> Result<bool, CopyError> 
         if copy.size() > 0 && copy.end_offset() == log.end_offset() {
             return Ok(true);
         }
-        if append(copy, into_bytes(read_next(log, copy)?)?, now_ms)? == 0 {
+        let read = read_next(log, copy, now_ms)?;
+        if append(copy, into_bytes(read)?, now_ms)? == 0 {
             return Err(CopyError::Unreadable);
         }
     }

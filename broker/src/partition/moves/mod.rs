@@ -153,7 +153,7 @@ impl Partitions {
         if inner.active_move.as_ref().is_some_and(|active_move| Arc::ptr_eq(&active_move.to, to)) {
             return;
         }
-        let active_move = Move::new(to, inner.replica.log().start_offset());
+        let active_move = Move::new(to, inner.replica.log().local_start_offset());
         inner.active_move = Some(Arc::clone(&active_move));
         drop(inner);
         tracing::info!(%partition, to = %to.name, "moving the replica to another log directory");

@@ -15,6 +15,7 @@ use super::index::{Entry, SparseIndex};
 use super::open::open_error;
 use super::read::{find, read_error};
 use super::segment::Segment;
+use super::snapshot::segments_from;
 use super::walk::Walk;
 use crate::producers::{EndedTransaction, Producers};
 use crate::{Disk, DiskError, OpenMode};
@@ -243,13 +244,16 @@ impl Log {
     /// Prepares a search for the aborted transactions that have records from `from` on and before
     /// `to`.
     pub fn aborted_between(&self, from: i64, to: i64) -> AbortedSearch {
-        let at = self.segments.partition_point(|s| s.base_offset() <= from).saturating_sub(1);
-        let segments = self.segments[at..].iter().filter(|s| s.first_aborted() < to);
-        AbortedSearch { segments: segments.cloned().collect(), from, to }
+        AbortedSearch::new(&self.segments, from, to)
     }
 }
 
 impl AbortedSearch {
+    pub(super) fn new(segments: &[Arc<Segment>], from: i64, to: i64) -> Self {
+        let segments = segments_from(segments, from).iter().filter(|s| s.first_aborted() < to);
+        Self { segments: segments.cloned().collect(), from, to }
+    }
+
     /// Returns whether the result is known to be empty.
     pub fn is_empty(&self) -> bool {
         self.segments.is_empty()

@@ -13,11 +13,13 @@ mod flush;
 mod hot;
 mod index;
 mod invariant;
+mod offload;
 mod open;
 mod read;
 mod segment;
 mod segments;
 mod shared;
+mod snapshot;
 mod timestamps;
 mod truncate;
 mod walk;
@@ -46,10 +48,14 @@ pub use compaction::{Compacted, Compaction, CompactionRules, KeyOffsets};
 pub use config::{HOT_TAIL_BYTES, HOT_TAIL_TOTAL_BYTES, HotBudget, LogConfig};
 pub use error::{AppendError, OpenError, ReadError};
 pub use flush::FlushPlan;
+#[doc(hidden)]
+pub use offload::{ArchivedPrefix, LocalRetention};
 pub use open::{OpenState, RecoveryReport};
 pub use read::{ColdRead, FoundBatches, LogSlice, Read, SENDFILE_FROM_BYTES};
 pub(crate) use segment::{LOG_SUFFIX, file_name};
 pub(crate) use shared::LogShared;
+#[doc(hidden)]
+pub use snapshot::LogSnapshot;
 pub use timestamps::{TimeSearch, TimestampedOffset};
 
 /// An offset and its physical position.
@@ -106,6 +112,8 @@ pub struct Log {
     /// Base offset of the first segment with a transaction index, or `i64::MAX`.
     first_txn_index_base: i64,
     epochs: LeaderEpochs,
+    /// The offset in the name of the file that marks an offloaded log, if there is one.
+    archived_below: Option<i64>,
     /// The truncation count, used to invalidate flushes planned earlier.
     truncations: u64,
     /// See [`Log::set_acks_after_flush`].
@@ -114,7 +122,7 @@ pub struct Log {
 }
 
 impl Log {
-    /// Returns the first readable offset.
+    /// Returns the first readable offset. With tiered storage, it may be only in the archive.
     pub fn start_offset(&self) -> i64 {
         self.shared.start_offset()
     }
@@ -442,7 +450,7 @@ impl Log {
         max_bytes: usize,
         min_one: bool,
     ) -> Result<Read, ReadError> {
-        let start = self.start_offset();
+        let start = self.local_start_offset();
         if offset < start || offset > self.end_offset {
             let end = self.end_offset;
             return Err(ReadError::OutOfRange { offset, start, end });

@@ -12,7 +12,7 @@ use super::error::OpenError;
 use super::hot::HotTail;
 use super::read::{find, read_error};
 use super::segment::{LOG_SUFFIX, Segment, file_name};
-use super::segments::{Opener, clean_up_dir};
+use super::segments::{Listing, Opener, clean_up_dir};
 use super::walk::Walk;
 use super::{Log, LogShared, ReadError};
 use crate::epochs::LeaderEpochs;
@@ -78,8 +78,8 @@ impl Log {
     ) -> Result<(Self, RecoveryReport), OpenError> {
         let mut report = RecoveryReport::default();
         // Skip listing a new directory, since a topic may have thousands.
-        let (bases, first_txn_index_base) =
-            if state.is_new { (Vec::new(), i64::MAX) } else { clean_up_dir(&*disk, dir)? };
+        let Listing { bases, first_txn_index_base, archived_below } =
+            if state.is_new { Listing::default() } else { clean_up_dir(&*disk, dir)? };
         // Before anything is repaired.
         let written_before_ms = written_before(&*disk, dir, &bases)?;
         // After a writeback error, the kernel may have marked unwritten pages clean.
@@ -100,7 +100,10 @@ impl Log {
             segments.push(Arc::new(make(&disk, dir, end_offset)?));
         }
         let recovered = !state.clean && report.scanned_bytes > 0;
-        shared.set_start_offset(state.start_offset.max(segments[0].base_offset()));
+        let first = segments[0].base_offset();
+        let is_offloaded = archived_below.is_some_and(|end| first <= end);
+        planted!(ArchivedStartForgotten, is_offloaded => false);
+        shared.set_start_offset(state.start_offset.max(if is_offloaded { 0 } else { first }));
         let is_empty = segments.iter().all(|segment| segment.len() == 0);
         shared.set_recovery_point(if is_empty {
             // As after `Log::reset_to`: the log may yet begin at a smaller offset.
@@ -132,6 +135,7 @@ impl Log {
             producers: Producers::default(),
             first_txn_index_base,
             epochs: LeaderEpochs::default(),
+            archived_below,
             truncations: 0,
             acks_after_flush: false,
             failed: false,
@@ -213,6 +217,9 @@ impl Log {
         self.epochs.copy_from(&other.epochs);
         self.has_epochs_file = true;
         self.advance_start(other.start_offset());
+        if other.is_offloaded() {
+            self.shared.set_start_offset(other.start_offset());
+        }
         self.shared.set_compacted(other.shared.compacted());
     }
 

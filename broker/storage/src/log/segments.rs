@@ -10,14 +10,29 @@ use super::aborted::{AbortedState, first_txn_index_base};
 use super::compaction::swap;
 use super::config::LogConfig;
 use super::error::OpenError;
+use super::offload::archived_below;
 use super::open::{OpenState, RecoveryReport, open_error};
 use super::read::{find, read_error};
 use super::segment::{INDEX_SUFFIXES, LOG_SUFFIX, Scan, Segment, file_name};
 use crate::{Disk, DiskError};
 
-/// Cleans up interrupted operations. Returns the sorted base offsets and that of the first segment
-/// with a transaction index.
-pub(super) fn clean_up_dir(disk: &dyn Disk, dir: &Path) -> Result<(Vec<i64>, i64), DiskError> {
+/// The facts that the names of a log's files record.
+pub(super) struct Listing {
+    /// The sorted base offsets.
+    pub(super) bases: Vec<i64>,
+    /// The base offset of the first segment with a transaction index.
+    pub(super) first_txn_index_base: i64,
+    pub(super) archived_below: Option<i64>,
+}
+
+impl Default for Listing {
+    fn default() -> Self {
+        Self { bases: Vec::new(), first_txn_index_base: i64::MAX, archived_below: None }
+    }
+}
+
+/// Cleans up interrupted operations.
+pub(super) fn clean_up_dir(disk: &dyn Disk, dir: &Path) -> Result<Listing, DiskError> {
     let mut names = disk.list(dir)?;
     if swap::finish(disk, dir, &names)? {
         names = disk.list(dir)?;
@@ -33,7 +48,8 @@ pub(super) fn clean_up_dir(disk: &dyn Disk, dir: &Path) -> Result<(Vec<i64>, i64
             disk.remove(&dir.join(name))?;
         }
     }
-    Ok((bases, first_txn_index_base(&names)))
+    let first_txn_index_base = first_txn_index_base(&names);
+    Ok(Listing { bases, first_txn_index_base, archived_below: archived_below(&names) })
 }
 
 /// Opens and recovers a log's segments.

@@ -11,6 +11,14 @@ use super::{Log, OffsetPosition};
 use crate::DiskError;
 use crate::producers::Producers;
 
+/// The fate of the records in a removed segment.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Removal {
+    Delete,
+    /// They stay readable in the archive.
+    Offload,
+}
+
 impl Log {
     /// Caps the recovery point and log start for a coming [`Log::truncate_to`] or
     /// [`Log::reset_to`], so that flushes cannot raise them. The caller then writes the checkpoints
@@ -90,7 +98,7 @@ impl Log {
         reset.inspect_err(|error| self.failed_permanently(error))
     }
 
-    fn lock_dir_for_truncation<'a>(
+    pub(super) fn lock_dir_for_truncation<'a>(
         &self,
         shared: &'a LogShared,
     ) -> Result<DirGuard<'a>, DiskError> {
@@ -146,6 +154,7 @@ impl Log {
         self.epochs.clear();
         self.producers = Producers::default();
         Producers::remove_all_snapshots(&*self.disk, &self.dir)?;
+        self.remove_archived_mark()?;
         if let Some(epochs) = self.epochs.unwritten(self.shared.epochs_written(), offset) {
             self.shared.write_epochs(files, &epochs, &*self.disk, &self.dir)?;
         }
@@ -247,16 +256,26 @@ impl Log {
     ) -> Result<usize, DiskError> {
         // Delete first, to free space for a new segment on a full disk.
         let mut removed = self.remove_closed(dir_guard, high_watermark, now_ms)?;
-        if self.config.delete && self.is_fully_expired(now_ms) {
-            ignore_disk_full(self.producers.write_snapshot(
-                &*self.disk,
-                &self.dir,
-                self.end_offset,
-            ))?;
-            self.begin_segment(dir_guard, now_ms)?;
+        if self.applies_retention() && self.is_fully_expired(now_ms) {
+            self.roll_for_deletion(dir_guard, now_ms)?;
             removed += self.remove_closed(dir_guard, high_watermark, now_ms)?;
         }
         Ok(removed)
+    }
+
+    /// Returns whether the retention limits apply to the segments. While older records are in the
+    /// archive, the log start passes those first.
+    fn applies_retention(&self) -> bool {
+        self.config.delete && !self.is_offloaded()
+    }
+
+    pub(super) fn roll_for_deletion(
+        &mut self,
+        dir_guard: &DirGuard<'_>,
+        now_ms: i64,
+    ) -> Result<(), DiskError> {
+        ignore_disk_full(self.producers.write_snapshot(&*self.disk, &self.dir, self.end_offset))?;
+        self.begin_segment(dir_guard, now_ms)
     }
 
     fn remove_closed(
@@ -272,7 +291,8 @@ impl Log {
             let len = self.segments[count].len();
             let too_big = self.config.retention_bytes >= 0
                 && size.saturating_sub(len) >= self.config.retention_bytes as u64;
-            let policy = self.config.delete && (too_big || self.is_expired(count, now_ms));
+            let is_expired = self.is_expired(count, self.config.retention_ms, now_ms);
+            let policy = self.applies_retention() && (too_big || is_expired);
             let deleted = next_base <= self.start_offset();
             if next_base > high_watermark || !(policy || deleted) {
                 break;
@@ -280,7 +300,7 @@ impl Log {
             size -= len;
             count += 1;
         }
-        self.remove_first(dir_guard, count)?;
+        self.remove_first(dir_guard, count, Removal::Delete)?;
         Ok(count)
     }
 
@@ -288,23 +308,29 @@ impl Log {
     fn is_fully_expired(&self, now_ms: i64) -> bool {
         let last = self.segments.len() - 1;
         let has_records = self.segments[last].len() > 0;
-        (has_records && self.config.retention_bytes == 0) || self.is_expired(last, now_ms)
+        (has_records && self.config.retention_bytes == 0)
+            || self.is_expired(last, self.config.retention_ms, now_ms)
     }
 
     /// Checks the max timestamp, or the modification time if there is none.
-    fn is_expired(&self, index: usize, now_ms: i64) -> bool {
+    pub(super) fn is_expired(&self, index: usize, retention_ms: i64, now_ms: i64) -> bool {
         let segment = &self.segments[index];
-        if self.config.retention_ms < 0 || segment.len() == 0 {
+        if retention_ms < 0 || segment.len() == 0 {
             return false;
         }
         let newest = match segment.max_timestamp() {
             0.. => Some(segment.max_timestamp()),
             _ => segment.file().inner().modified_ms().ok().flatten(),
         };
-        newest.is_some_and(|newest| now_ms.saturating_sub(newest) > self.config.retention_ms)
+        newest.is_some_and(|newest| now_ms.saturating_sub(newest) > retention_ms)
     }
 
-    fn remove_first(&mut self, dir_guard: &DirGuard<'_>, count: usize) -> Result<(), DiskError> {
+    pub(super) fn remove_first(
+        &mut self,
+        dir_guard: &DirGuard<'_>,
+        count: usize,
+        removal: Removal,
+    ) -> Result<(), DiskError> {
         let Some(first_retained) = self.segments.get(count).map(|s| s.base_offset()) else {
             return Ok(());
         };
@@ -315,7 +341,9 @@ impl Log {
         ignore_disk_full(self.persist_producers(first_retained))?;
         // One by one, oldest first: a crash or an error in between leaves a log without a gap.
         for _ in 0..count {
-            self.shared.raise_start_offset(self.segments[1].base_offset());
+            if removal == Removal::Delete {
+                self.shared.raise_start_offset(self.segments[1].base_offset());
+            }
             let old = self.segments.remove(0);
             self.unsynced.retain(|s| s.base_offset() != old.base_offset());
             old.remove(&*self.disk)?;

@@ -98,6 +98,7 @@ impl LogDir {
     ) -> Result<Log, OpenError> {
         let FutureLog { mut log, partition_dir } = future;
         log.write_compaction_progress()?;
+        log.mark_if_offloaded()?;
         log.close()?;
         let state = OpenState {
             recovery_point: log.end_offset(),

@@ -20,7 +20,7 @@ mod verification;
 use std::collections::HashMap;
 use std::path::Path;
 
-use protocol::records::{BatchHeader, TransactionMarker};
+use protocol::records::{Batch, BatchHeader, TransactionMarker};
 
 pub use check::{MarkerError, SequenceCheck, SequenceError};
 pub(crate) use producer::LastBatch;
@@ -115,6 +115,31 @@ impl Producers {
         let verifying = self.verifying.entry(producer_id).or_insert_with(new);
         verifying.join(epoch, base_sequence);
         Ok(Some(verifying.verification))
+    }
+
+    /// Reads the content of a snapshot file. Returns `None` if it is corrupt.
+    #[doc(hidden)]
+    pub fn from_snapshot(content: &[u8], now_ms: i64) -> Option<Self> {
+        snapshot::decode(content, now_ms)
+    }
+
+    /// Returns the content of a snapshot file.
+    #[doc(hidden)]
+    pub fn to_snapshot(&self) -> Vec<u8> {
+        snapshot::encode(self)
+    }
+
+    /// Applies a committed batch to a state that belongs to no log.
+    #[doc(hidden)]
+    pub fn replay(&mut self, batch: &Batch, now_ms: i64) {
+        self.update(batch.header(), TransactionMarker::of(batch), now_ms);
+        self.committed(i64::MAX);
+    }
+
+    /// Forgets the producers that fail `is_active`, unless they have an open transaction.
+    #[doc(hidden)]
+    pub fn retain(&mut self, is_active: impl Fn(i64) -> bool) {
+        self.by_id.retain(|id, producer| producer.transaction.is_some() || is_active(*id));
     }
 
     pub(crate) fn last_batches(&self) -> HashMap<i64, LastBatch> {

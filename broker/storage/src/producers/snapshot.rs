@@ -137,7 +137,7 @@ fn snapshots(disk: &dyn Disk, dir: &Path) -> Result<Vec<i64>, DiskError> {
     Ok(names.iter().filter_map(|name| name.strip_suffix(SUFFIX)?.parse().ok()).collect())
 }
 
-fn encode(producers: &Producers) -> Vec<u8> {
+pub(super) fn encode(producers: &Producers) -> Vec<u8> {
     let count: usize = producers.by_id.values().map(|producer| producer.batches.len().max(1)).sum();
     let mut out = Vec::with_capacity(10 + count * ENTRY_BYTES);
     out.extend_from_slice(&VERSION.to_be_bytes());
@@ -174,7 +174,7 @@ fn put(id: i64, producer: &Producer, batch: &SeenBatch, out: &mut Vec<u8>) {
     out.extend_from_slice(&transaction.unwrap_or(NO_TRANSACTION).to_be_bytes());
 }
 
-fn decode(content: &[u8], now_ms: i64) -> Option<Producers> {
+pub(super) fn decode(content: &[u8], now_ms: i64) -> Option<Producers> {
     let (version, rest) = content.split_first_chunk::<2>()?;
     let (crc, covered) = rest.split_first_chunk::<4>()?;
     if i16::from_be_bytes(*version) != VERSION

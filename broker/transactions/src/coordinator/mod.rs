@@ -21,7 +21,7 @@ use std::panic::UnwindSafe;
 
 use protocol::{ErrorCode, Str};
 
-use crate::transaction::{Producer, Transaction};
+use crate::transaction::{Producer, State, Transaction};
 use crate::{Now, Replay, TransactionVersion};
 use queue::QueuedAdd;
 use requests::PendingOperation;
@@ -173,6 +173,17 @@ impl<W> Coordinator<W> {
     /// Updates the finalized level of `transaction.version`.
     pub fn finalize(&mut self, cluster: TransactionVersion) {
         self.cluster = cluster;
+    }
+
+    /// Returns whether a commit has been requested and some of its markers may be missing.
+    #[doc(hidden)]
+    pub fn is_committing(&self) -> bool {
+        let is_prepared = |entry: &IdState<W>| {
+            let latest = entry.change.as_ref().map_or(&entry.committed, |change| &change.to);
+            latest.as_ref().is_some_and(|it| it.state == State::PrepareCommit)
+        };
+        self.pending.values().any(|pending| matches!(pending, PendingOperation::End(..)))
+            || self.ids.values().any(is_prepared)
     }
 
     /// Resigns after a leader or epoch change, redirecting pending requests to the new coordinator.

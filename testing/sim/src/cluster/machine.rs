@@ -189,6 +189,7 @@ impl World {
         let snapshot_bytes = self.plan.snapshot_bytes;
         process.set_local(Environment {
             disk: Arc::new(ProcessDisk { disk, controls: Arc::clone(&machine.controls) }),
+            stores: Default::default(),
             observer: Box::new(Observer { world: Rc::clone(self), machine: id }),
             journal_limits: crate::journal_limits(&mut fastrand::Rng::new()),
             metadata_limits: Limits {

@@ -1,0 +1,214 @@
+//! Commands of the archive: its rows, its feature, and the creation of restored topics.
+
+use std::collections::HashSet;
+
+use protocol::Uuid;
+use serde_json::Value;
+
+use super::create_topics::create;
+use super::{Command, Controller, CreateTopicError, Decision, Draft, Entropy, NewTopic};
+use crate::features::ARCHIVE;
+use crate::image::{ConfigMap, MetadataImage, RESTORING_PREFIX};
+use crate::record::{ConfigResource, MetadataRecord, PartitionRecord};
+use crate::table::Table;
+
+/// Replaces a row if it still has the value `old`. `None` is a missing row.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ArchiveRowEdit {
+    pub key: String,
+    pub old: Option<Value>,
+    pub new: Option<Value>,
+}
+
+/// Applies all edits or none, and responds with whether it did.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct EditArchiveRows(pub Vec<ArchiveRowEdit>);
+
+/// Turns [`ARCHIVE`] on or off, as the topics require.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct UpdateArchiveFeature;
+
+/// Creates the topics of a restore, whose replicas then copy their records.
+#[derive(Debug, Clone, PartialEq)]
+pub struct RestoreTopics {
+    /// The change of the restore's own row.
+    pub edit: ArchiveRowEdit,
+    pub topics: Vec<RestoredTopic>,
+    /// For a whole cluster, its [`MetadataImage::restorable_records`]. It must have no topics yet.
+    pub cluster: Option<Vec<MetadataRecord>>,
+}
+
+#[derive(Debug, Clone, PartialEq)]
+pub struct RestoredTopic {
+    /// The topic, with only the configs that override the archived ones.
+    pub topic: NewTopic,
+    pub archived_configs: ConfigMap,
+    /// The original id, or `None` for a new one.
+    pub id: Option<Uuid>,
+    /// The first leader epoch, which must be above that of every restored batch.
+    pub leader_epoch: i32,
+    /// The row that tells the replicas what to copy.
+    pub row: Value,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
+pub enum RestoreError {
+    #[error("the restore has changed")]
+    Changed,
+    #[error("the cluster already has topics")]
+    NotEmpty,
+    #[error("broker {0} has no archive configured, or runs an earlier release")]
+    Unsupported(i32),
+    #[error("cannot create the topic {name}: {reason}")]
+    Topic { name: String, reason: CreateTopicError },
+}
+
+impl ArchiveRowEdit {
+    fn applies_to(&self, image: &MetadataImage) -> bool {
+        image.archive_rows().get(&self.key) == self.old.as_ref()
+    }
+
+    fn into_record(self) -> MetadataRecord {
+        match self.new {
+            Some(row) => Table::Archive.set(self.key, &row),
+            None => Table::Archive.remove(self.key),
+        }
+    }
+}
+
+impl Command for EditArchiveRows {
+    type Answer = bool;
+
+    fn decide(self, controller: &mut Controller, _: &mut dyn Entropy) -> Decision<bool> {
+        if !self.0.iter().all(|edit| edit.applies_to(&controller.image)) {
+            return Decision::rejection(false);
+        }
+        Decision {
+            records: self.0.into_iter().map(ArchiveRowEdit::into_record).collect(),
+            answer: true,
+        }
+    }
+}
+
+impl Command for UpdateArchiveFeature {
+    type Answer = Result<(), RestoreError>;
+
+    fn decide(self, controller: &mut Controller, _: &mut dyn Entropy) -> Decision<Self::Answer> {
+        let mut draft = Draft::of(controller);
+        let updated = update_feature(&mut draft);
+        draft.decision(false, updated)
+    }
+}
+
+fn update_feature(draft: &mut Draft) -> Result<(), RestoreError> {
+    let level = i16::from(draft.image.needs_archive());
+    if level == draft.image.feature_level(ARCHIVE) {
+        return Ok(());
+    }
+    let live = draft.image.brokers().filter(|broker| !broker.fenced);
+    let unsupported = live.filter(|it| !it.features.contains_key(ARCHIVE)).map(|it| it.id).min();
+    if let Some(broker) = unsupported.filter(|_| level > 0) {
+        return Err(RestoreError::Unsupported(broker));
+    }
+    draft.add(vec![MetadataRecord::FeatureLevel { name: ARCHIVE.to_owned(), level }]);
+    Ok(())
+}
+
+impl Command for RestoreTopics {
+    type Answer = Result<(), RestoreError>;
+
+    fn decide(
+        self,
+        controller: &mut Controller,
+        entropy: &mut dyn Entropy,
+    ) -> Decision<Self::Answer> {
+        let mut draft = Draft::of(controller);
+        let restored = self.add_to(&mut draft, controller, entropy);
+        draft.decision(restored.is_err(), restored)
+    }
+}
+
+impl RestoreTopics {
+    fn add_to(
+        self,
+        draft: &mut Draft,
+        controller: &Controller,
+        entropy: &mut dyn Entropy,
+    ) -> Result<(), RestoreError> {
+        if !self.edit.applies_to(&draft.image) {
+            return Err(RestoreError::Changed);
+        }
+        if let Some(records) = self.cluster {
+            if !draft.image.topics().is_empty() {
+                return Err(RestoreError::NotEmpty);
+            }
+            draft.add(missing_settings(&controller.image, records));
+        }
+        for topic in self.topics {
+            let name = topic.topic.name.clone();
+            let records = topic.into_records(controller, &draft.image, entropy);
+            draft.add(records.map_err(|reason| RestoreError::Topic { name, reason })?);
+        }
+        draft.add(vec![self.edit.into_record()]);
+        update_feature(draft)
+    }
+}
+
+/// Returns the records that are not topic configs and overwrite nothing. The new cluster's own users,
+/// for example, keep their passwords.
+fn missing_settings(
+    image: &MetadataImage,
+    mut records: Vec<MetadataRecord>,
+) -> Vec<MetadataRecord> {
+    let existing = image.restorable_records().into_iter().filter_map(|record| match record {
+        MetadataRecord::Config { resource, key, .. } => Some((resource, key)),
+        _ => None,
+    });
+    let existing: HashSet<_> = existing.collect();
+    records.retain(|record| match record {
+        MetadataRecord::Config { resource: ConfigResource::Topic(_), .. } => false,
+        MetadataRecord::Config { resource, key, .. } => {
+            !existing.contains(&(resource.clone(), key.clone()))
+        }
+        record => matches!(record, MetadataRecord::ProducerIds { .. }),
+    });
+    records
+}
+
+impl RestoredTopic {
+    fn into_records(
+        self,
+        controller: &Controller,
+        image: &MetadataImage,
+        entropy: &mut dyn Entropy,
+    ) -> Result<Vec<MetadataRecord>, CreateTopicError> {
+        let (records, created) = create(controller, image, &self.topic, 0, entropy)?;
+        let (name, topic_id) = (self.topic.name, self.id.unwrap_or(created.topic_id));
+        let resource = ConfigResource::Topic(name.clone());
+        // The archived configs are not validated, so that a stricter release can still restore them.
+        let mut configs = self.archived_configs;
+        if !created.configs.is_empty() {
+            configs.extend(created.configs);
+            controller.schema.check_all(&resource, &configs)?;
+        }
+        let leader_epoch = self.leader_epoch;
+        let partitions = records.into_iter().filter_map(|record| match record {
+            MetadataRecord::Partition(partition) => {
+                Some(MetadataRecord::Partition(PartitionRecord {
+                    topic_id,
+                    leader_epoch,
+                    ..partition
+                }))
+            }
+            _ => None,
+        });
+        let configs = configs.into_iter().map(|(key, value)| MetadataRecord::Config {
+            resource: resource.clone(),
+            key,
+            value: Some(value),
+        });
+        let row = Table::Archive.set(format!("{RESTORING_PREFIX}{topic_id}"), &self.row);
+        let topic = MetadataRecord::Topic { name, topic_id };
+        Ok([row, topic].into_iter().chain(partitions).chain(configs).collect())
+    }
+}

@@ -1,0 +1,137 @@
+//! Requests that create and delete backups and restores. They change rows, on which the active
+//! controller then acts.
+
+use archive_api::admin::{BACKUP_PREFIX, RESTORE_PREFIX};
+use archive_api::{Phase, RECOVERY, RestoreRequest, Source};
+use protocol::ErrorCode;
+use quorum::MetadataImage;
+use quorum::controller::{ArchiveRowEdit, ConfigOp, EditArchiveRows};
+
+use super::rows::{self, BackupRow, RestoreRow};
+use crate::cluster::{Cluster, SubmitError};
+use crate::config::Configs;
+
+const MAX_BACKUPS: usize = 1_000;
+const MAX_RESTORES: usize = 100;
+const MAX_NAME_BYTES: usize = 253;
+
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum AdminError {
+    #[error("the cluster has no archive: {0} is not set")]
+    NoArchive(&'static str),
+    #[error(
+        "expected a key that starts with {BACKUP_PREFIX} or {RESTORE_PREFIX}, to set or delete"
+    )]
+    UnknownOperation,
+    #[error("a name must have 1 to {MAX_NAME_BYTES} letters, digits, dots, dashes and underscores")]
+    InvalidName,
+    #[error("the restore cannot be read: {0}")]
+    Malformed(#[from] serde_json::Error),
+    #[error("a restore needs at least one topic")]
+    NoTopics,
+    #[error("the restore {0} exists with other settings")]
+    Exists(String),
+    #[error("the restore {0} is running; to cancel it, delete its topics")]
+    Running(String),
+    #[error("there are already {limit} {kind}; delete some first")]
+    TooMany { kind: &'static str, limit: usize },
+    #[error("another request has changed the archive; try again")]
+    Conflict,
+    #[error(transparent)]
+    Submit(#[from] SubmitError),
+}
+
+impl AdminError {
+    pub(crate) fn code(&self) -> ErrorCode {
+        match self {
+            Self::TooMany { .. } => ErrorCode::POLICY_VIOLATION,
+            Self::Conflict => ErrorCode::REQUEST_TIMED_OUT,
+            _ => ErrorCode::INVALID_REQUEST,
+        }
+    }
+}
+
+/// Applies the changes of one request on the active controller.
+///
+/// # Errors
+/// [`AdminError`]. Nothing is changed.
+pub(crate) async fn alter(
+    cluster: &Cluster,
+    changes: &[(String, ConfigOp)],
+    validate_only: bool,
+) -> Result<(), AdminError> {
+    let (image, now_ms) = (cluster.image(), cluster.clock.now_ms());
+    let mut edits = Vec::new();
+    for (key, op) in changes {
+        edits.extend(edit(&cluster.configs, &image, key, op, now_ms)?);
+    }
+    if validate_only || cluster.controller.submit(EditArchiveRows(edits)).await? {
+        return Ok(());
+    }
+    Err(AdminError::Conflict)
+}
+
+/// Returns whether the cluster is about to be restored, so that no topic may be created.
+pub(crate) fn awaits_recovery(configs: &Configs, image: &MetadataImage) -> bool {
+    image.topics().is_empty()
+        && !configs.static_text("archive.recovery.url").is_empty()
+        && !image.archive_rows().contains_key(&rows::restore_key(RECOVERY))
+}
+
+fn edit(
+    configs: &Configs,
+    image: &MetadataImage,
+    key: &str,
+    op: &ConfigOp,
+    now_ms: i64,
+) -> Result<Option<ArchiveRowEdit>, AdminError> {
+    let name = key.strip_prefix(BACKUP_PREFIX).or_else(|| key.strip_prefix(RESTORE_PREFIX));
+    let name = name.ok_or(AdminError::UnknownOperation)?;
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || "._-".contains(c);
+    if !(1..=MAX_NAME_BYTES).contains(&name.len()) || !name.chars().all(is_allowed) {
+        return Err(AdminError::InvalidName);
+    }
+    let require = |url: &'static str| match configs.static_text(url).is_empty() {
+        true => Err(AdminError::NoArchive(url)),
+        false => Ok(()),
+    };
+    let restore = rows::get::<RestoreRow>(image, key).filter(|_| key.starts_with(RESTORE_PREFIX));
+    match op {
+        ConfigOp::Delete
+            if restore.as_ref().is_some_and(|it| it.status.phase == Phase::Running) =>
+        {
+            Err(AdminError::Running(name.to_owned()))
+        }
+        ConfigOp::Delete => Ok(Some(rows::remove(image, key)).filter(|edit| edit.old.is_some())),
+        ConfigOp::Set(_) if key.starts_with(BACKUP_PREFIX) => {
+            require("archive.url")?;
+            if image.archive_rows().contains_key(key) {
+                return Ok(None);
+            }
+            check_count("backups", rows::backups(image).count(), MAX_BACKUPS)?;
+            Ok(Some(rows::set(image, key, &BackupRow { requested_ms: now_ms })))
+        }
+        ConfigOp::Set(json) => {
+            let request: RestoreRequest = serde_json::from_str(json)?;
+            require(if request.source == Source::Own {
+                "archive.url"
+            } else {
+                "archive.recovery.url"
+            })?;
+            match restore {
+                Some(existing) if existing.request == request => Ok(None),
+                Some(_) => Err(AdminError::Exists(name.to_owned())),
+                None if request.topics.is_empty() => Err(AdminError::NoTopics),
+                None => {
+                    check_count("restores", rows::restores(image).count(), MAX_RESTORES)?;
+                    Ok(Some(rows::set(image, key, &RestoreRow { request, ..Default::default() })))
+                }
+            }
+        }
+        _ => Err(AdminError::UnknownOperation),
+    }
+}
+
+fn check_count(kind: &'static str, count: usize, limit: usize) -> Result<(), AdminError> {
+    if count < limit { Ok(()) } else { Err(AdminError::TooMany { kind, limit }) }
+}

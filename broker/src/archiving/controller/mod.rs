@@ -1,0 +1,283 @@
+//! The active controller's work on the archive. All of it restarts from the metadata and the newest
+//! point, so a controller may fail at any time.
+
+mod restores;
+mod round;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use archive::{ArchiveError, Bucket, Key, Point};
+use archive_api::{Phase, PointId, Status};
+use futures_util::future::join_all;
+use quorum::controller::{EditArchiveRows, Entropy, RestoreError, UpdateArchiveFeature};
+use quorum::features::ARCHIVE;
+use quorum::{MetadataImage, MetadataRecord};
+use serde::de::DeserializeOwned;
+use tokio::task::JoinHandle;
+use tokio::time::Instant;
+
+use super::Archiver;
+use super::messages::{self, CallError, Request, Unrestored};
+use super::rows::{self, IDENTITY_KEY, Identity};
+use super::stores::NotConfigured;
+use crate::cluster::SubmitError;
+use crate::entropy::SystemEntropy;
+
+/// The number of partial points or errors in a row that are followed sooner than after an interval.
+const QUICK_RETRIES: u32 = 4;
+/// The share of the interval after which such a retry follows.
+const RETRY_SHARE: u32 = 8;
+
+#[derive(Debug, thiserror::Error)]
+enum ControllerError {
+    #[error(transparent)]
+    Archive(#[from] ArchiveError),
+    #[error(transparent)]
+    NotConfigured(#[from] NotConfigured),
+    #[error(transparent)]
+    Metadata(#[from] SubmitError),
+    #[error(transparent)]
+    Feature(#[from] RestoreError),
+    #[error(
+        "{0} is empty, but this cluster has tiered topics in an archive: correct archive.url, or turn \
+         their tiering off"
+    )]
+    Emptied(String),
+}
+
+/// The state of one term as the active controller.
+struct Term<'a> {
+    archiver: &'a Arc<Archiver>,
+    /// The archive's id, once this term has confirmed that it owns it.
+    archive_id: Option<String>,
+    /// The default point while the archive has none.
+    newest: Arc<Point>,
+    /// The successor of the oldest point.
+    next_to_expire: Option<PointId>,
+    /// The content and key of the last metadata object.
+    metadata: (Vec<MetadataRecord>, Key),
+    next_round: Instant,
+    /// The number of rounds since the last complete point.
+    failures: u32,
+    next_sweep: Instant,
+    sweep: Option<JoinHandle<()>>,
+    error: Option<String>,
+    /// The last status that was sent, with the offset of its metadata and its time.
+    sent: Option<(Status, u64, Instant)>,
+    restores: restores::Tracker,
+}
+
+/// Does the work whenever this node is the active controller.
+pub(super) async fn run(archiver: &Arc<Archiver>) {
+    let mut term = None;
+    loop {
+        tokio::time::sleep(archiver.settings.tick()).await;
+        if archiver.cluster.quorum.leads() {
+            term.get_or_insert_with(|| Term::new(archiver)).step().await;
+        } else {
+            term = None;
+        }
+    }
+}
+
+impl<'a> Term<'a> {
+    fn new(archiver: &'a Arc<Archiver>) -> Self {
+        Self {
+            archiver,
+            archive_id: None,
+            newest: Arc::default(),
+            next_to_expire: None,
+            metadata: Default::default(),
+            next_round: Instant::now(),
+            failures: 0,
+            next_sweep: Instant::now(),
+            sweep: None,
+            error: None,
+            sent: None,
+            restores: restores::Tracker::default(),
+        }
+    }
+
+    async fn step(&mut self) {
+        if let Err(error) = self.update_feature().await {
+            self.archiver.record_error(&error);
+        }
+        if let Some(bucket) = &self.archiver.stores.own
+            && (Instant::now() >= self.next_round || self.is_point_requested())
+        {
+            self.maintain(bucket).await;
+        }
+        if self.archive_id.is_some() || self.archiver.stores.own.is_none() {
+            self.start_restores().await;
+        }
+        self.sync().await;
+    }
+
+    async fn update_feature(&self) -> Result<(), ControllerError> {
+        let cluster = &self.archiver.cluster;
+        let image = cluster.image();
+        if image.needs_archive() != (image.feature_level(ARCHIVE) > 0) {
+            cluster.controller.submit(UpdateArchiveFeature).await??;
+        }
+        Ok(())
+    }
+
+    /// Returns whether a new backup or a restored topic waits for a point.
+    fn is_point_requested(&self) -> bool {
+        let image = self.archiver.cluster.image();
+        let is_missing = |(name, row): (&str, rows::BackupRow)| {
+            self.newest.backup(name, row.requested_ms).is_none()
+        };
+        let is_new = |id: archive::TopicId| {
+            image.topic_by_id(&id.0).is_some() && !self.newest.topics.contains_key(&id)
+        };
+        (self.failures == 0 && rows::backups(&image).any(is_missing))
+            || (self.error.is_none() && rows::topics(&image).any(|(id, _)| is_new(id)))
+    }
+
+    /// Takes a point, and schedules the next.
+    async fn maintain(&mut self, bucket: &Bucket) {
+        let (started, interval) = (Instant::now(), self.archiver.settings.interval);
+        let result = self.claim_and_take_point(bucket).await;
+        let is_complete = result.is_ok() && self.newest.partial_reason.is_none();
+        self.failures = if is_complete { 0 } else { self.failures.saturating_add(1) };
+        let is_retry = (1..=QUICK_RETRIES).contains(&self.failures);
+        self.next_round = started + if is_retry { interval / RETRY_SHARE } else { interval };
+        self.error = result.as_ref().err().map(ToString::to_string);
+        match result {
+            Ok(()) => self.start_sweep(bucket),
+            Err(error) => {
+                self.archiver.record_error(&error);
+                // The point may have been written after all.
+                self.archive_id = None;
+            }
+        }
+    }
+
+    async fn claim_and_take_point(&mut self, bucket: &Bucket) -> Result<(), ControllerError> {
+        let archive_id = match self.archive_id.clone() {
+            Some(archive_id) => archive_id,
+            None => self.claim(bucket).await?,
+        };
+        self.archive_id = Some(archive_id.clone());
+        let cluster = &self.archiver.cluster;
+        // A point of the empty cluster would look like a successful backup.
+        if super::admin::awaits_recovery(&cluster.configs, &cluster.image()) {
+            return Ok(());
+        }
+        self.newest = Arc::new(self.take_point(bucket, archive_id.clone()).await?);
+        let image = cluster.image();
+        if rows::identity(&image).is_some_and(|identity| !identity.has_points) {
+            let edit = rows::set(&image, IDENTITY_KEY, &Identity { archive_id, has_points: true });
+            cluster.controller.submit(EditArchiveRows(vec![edit])).await?;
+        }
+        Ok(())
+    }
+
+    /// Confirms that the archive is this cluster's and usable, and reads its newest point.
+    async fn claim(&mut self, bucket: &Bucket) -> Result<String, ControllerError> {
+        let cluster = &self.archiver.cluster;
+        let identity = loop {
+            let image = cluster.image();
+            if let Some(identity) = rows::identity(&image) {
+                break identity;
+            }
+            let new = Identity { archive_id: SystemEntropy.uuid().to_string(), has_points: false };
+            cluster
+                .controller
+                .submit(EditArchiveRows(vec![rows::set(&image, IDENTITY_KEY, &new)]))
+                .await?;
+        };
+        bucket.claim(&identity.archive_id, &cluster.id).await?;
+        if let Some(point) = bucket.newest_after(self.newest.id.sequence).await? {
+            self.newest = Arc::new(point);
+        }
+        let has_tiered = cluster.image().topics().iter().any(|topic| topic.is_tiered());
+        if self.newest.id.sequence == 0 && identity.has_points && has_tiered {
+            return Err(ControllerError::Emptied(bucket.url().to_owned()));
+        }
+        Ok(identity.archive_id)
+    }
+
+    fn start_sweep(&mut self, bucket: &Bucket) {
+        let is_running = self.sweep.as_ref().is_some_and(|sweep| !sweep.is_finished());
+        if is_running || Instant::now() < self.next_sweep || self.newest.id.sequence == 0 {
+            return;
+        }
+        self.next_sweep = Instant::now() + self.archiver.settings.sweep_interval();
+        let (bucket, newest) = (bucket.clone(), Arc::clone(&self.newest));
+        let archiver = Arc::downgrade(self.archiver);
+        self.sweep = Some(tokio::spawn(async move {
+            match (archive::sweep(&bucket, &newest).await, archiver.upgrade()) {
+                (Ok(deleted), _) => tracing::debug!(deleted, "swept the archive"),
+                (Err(error), Some(archiver)) => archiver.record_error(&error),
+                (Err(_), None) => {}
+            }
+        }));
+    }
+
+    /// Sends the status to the brokers if it may have changed, and ends the restores that they finished.
+    async fn sync(&mut self) {
+        let archiver = self.archiver;
+        let image = archiver.cluster.image();
+        let status = self.status(&image);
+        let is_restoring = status.restores.values().any(|it| it.phase == Phase::Running);
+        let is_current = self.sent.as_ref().is_some_and(|(sent, offset, at)| {
+            (sent, *offset) == (&status, image.offset())
+                && at.elapsed() < archiver.settings.interval
+        });
+        if is_current && !is_restoring {
+            return;
+        }
+        *archiver.status.lock() = status.clone();
+        self.sent = Some((status.clone(), image.offset(), Instant::now()));
+        let (newest, metadata_offset) = (self.newest.id.sequence, image.offset());
+        let request = Request::Sync { newest, metadata_offset, status };
+        let timeout = archiver.settings.commit_hold;
+        let responses =
+            self.call_all::<Vec<Unrestored>>(&live_brokers(&image), &request, timeout).await;
+        let responses = responses.into_iter().filter_map(|(id, result)| Some((id, result.ok()?)));
+        self.end_restores(&image, &responses.collect()).await;
+    }
+
+    fn status(&self, image: &MetadataImage) -> Status {
+        let newest = &self.newest;
+        let backups = rows::backups(image)
+            .map(|(name, row)| (name.to_owned(), newest.backup(name, row.requested_ms)));
+        Status {
+            is_known: true,
+            location: self.archiver.stores.own.as_ref().map(|bucket| bucket.url().to_owned()),
+            newest_point: newest.last_complete,
+            oldest_point: Some(newest.oldest).filter(|point| point.sequence > 0),
+            partial_reason: newest.partial_reason.clone(),
+            error: self.error.clone(),
+            backups: backups.collect(),
+            restores: self.restore_statuses(image),
+        }
+    }
+
+    async fn call_all<T: DeserializeOwned>(
+        &self,
+        brokers: &[i32],
+        request: &Request,
+        timeout: Duration,
+    ) -> BTreeMap<i32, Result<T, CallError>> {
+        let cluster = &self.archiver.cluster;
+        let calls = brokers.iter().map(|broker| messages::call(cluster, *broker, request, timeout));
+        brokers.iter().copied().zip(join_all(calls.collect::<Vec<_>>()).await).collect()
+    }
+}
+
+impl Drop for Term<'_> {
+    fn drop(&mut self) {
+        if let Some(sweep) = &self.sweep {
+            sweep.abort();
+        }
+    }
+}
+
+fn live_brokers(image: &MetadataImage) -> Vec<i32> {
+    image.brokers().filter(|broker| !broker.fenced).map(|broker| broker.id).collect()
+}

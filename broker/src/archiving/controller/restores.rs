@@ -1,0 +1,338 @@
+//! Starts requested restores by creating their topics, and ends them when the replicas have finished.
+
+use std::collections::BTreeMap;
+
+use archive::{ArchiveError, Point, SelectError, Selector, Topic, TopicId};
+use archive_api::{Phase, RECOVERY, RestoreRequest, RestoreStatus, Source, TopicSelection};
+use planted_bugs::planted;
+use quorum::controller::{EditArchiveRows, NewTopic, RestoreError, RestoreTopics, RestoredTopic};
+use quorum::image::{ConfigMap, PartitionImage, TIERING_CONFIG};
+use quorum::record::ConfigResource;
+use quorum::{MetadataImage, MetadataRecord};
+use tokio::time::Instant;
+
+use super::{Term, live_brokers};
+use crate::archiving::admin::awaits_recovery;
+use crate::archiving::messages::Unrestored;
+use crate::archiving::restorer::bytes_to_copy;
+use crate::archiving::rows::{self, RestoreRow, TopicRow};
+use crate::archiving::stores::NotConfigured;
+use crate::cluster::SubmitError;
+use crate::partition::is_internal;
+
+/// The number of ticks between two attempts to start a restore.
+const RETRY_TICKS: u32 = 3;
+
+/// The parts of the restores' status that are not in the metadata.
+#[derive(Debug, Default)]
+pub(super) struct Tracker {
+    messages: BTreeMap<String, String>,
+    remaining_bytes: BTreeMap<String, u64>,
+    retry_at: Option<Instant>,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum StartError {
+    #[error(transparent)]
+    NotConfigured(#[from] NotConfigured),
+    #[error(transparent)]
+    Select(#[from] SelectError),
+    #[error(transparent)]
+    Metadata(#[from] SubmitError),
+    #[error(transparent)]
+    Rejected(#[from] RestoreError),
+    #[error(
+        "waiting for {expected} brokers, of which {live} are live; archive.recovery.brokers sets the number"
+    )]
+    TooFewBrokers { live: usize, expected: usize },
+    #[error(
+        "the selected restore point has no topic {0}; `vltava backup list` shows the deleted topics"
+    )]
+    UnknownTopic(String),
+    #[error("the internal topic {0} can be restored only with the whole cluster")]
+    InternalTopic(String),
+    #[error("the topic {0} is tiered, so the restored cluster needs an archive.url")]
+    NeedsArchive(String),
+    #[error("the topic {0} is still partly in the archive that its own cluster was restored from")]
+    Attached(String),
+    #[error("the selected restore point has expired")]
+    Expired,
+}
+
+impl From<ArchiveError> for StartError {
+    fn from(error: ArchiveError) -> Self {
+        Self::Select(error.into())
+    }
+}
+
+impl StartError {
+    fn is_transient(&self) -> bool {
+        match self {
+            Self::Select(SelectError::Archive(error)) => error.is_transient(),
+            Self::Metadata(_)
+            | Self::TooFewBrokers { .. }
+            | Self::Rejected(RestoreError::Changed) => true,
+            _ => false,
+        }
+    }
+}
+
+impl Term<'_> {
+    pub(super) async fn start_restores(&mut self) {
+        if self.restores.retry_at.is_some_and(|at| Instant::now() < at) {
+            return;
+        }
+        let (cluster, image) = (&self.archiver.cluster, self.archiver.cluster.image());
+        for (name, row) in self.pending_restores(&image) {
+            self.restores.messages.remove(&name);
+            let Err(error) = self.start(&image, &name, row.request.clone()).await else { continue };
+            tracing::warn!(restore = name, %error, "cannot start a restore");
+            let message = error.to_string();
+            // A failed recovery would let clients create topics in the empty cluster.
+            if error.is_transient() || name == RECOVERY {
+                self.restores.messages.insert(name, message);
+                self.restores.retry_at =
+                    Some(Instant::now() + self.archiver.settings.tick() * RETRY_TICKS);
+                continue;
+            }
+            let status =
+                RestoreStatus { phase: Phase::Failed, message: Some(message), ..row.status };
+            let edit = rows::set(&image, &rows::restore_key(&name), &RestoreRow { status, ..row });
+            // The next step tries again.
+            cluster.controller.submit(EditArchiveRows(vec![edit])).await.ok();
+        }
+    }
+
+    fn pending_restores(&self, image: &MetadataImage) -> Vec<(String, RestoreRow)> {
+        if awaits_recovery(&self.archiver.cluster.configs, image) {
+            let target = self.archiver.settings.recovery_target.clone();
+            let request = RestoreRequest { source: Source::Recovery, target, topics: Vec::new() };
+            return vec![(RECOVERY.to_owned(), RestoreRow { request, ..Default::default() })];
+        }
+        let pending = rows::restores(image).filter(|(_, row)| row.status.phase == Phase::Pending);
+        pending.map(|(name, row)| (name.to_owned(), row)).collect()
+    }
+
+    async fn start(
+        &self,
+        image: &MetadataImage,
+        name: &str,
+        request: RestoreRequest,
+    ) -> Result<(), StartError> {
+        let (archiver, is_cluster) = (self.archiver, name == RECOVERY);
+        let bucket = archiver.stores.get(request.source)?;
+        let names: Vec<&str> = request.topics.iter().map(|topic| &*topic.name).collect();
+        let point = Selector::new(bucket).await?.select_with(&request.target, &names).await?;
+        if request.source == Source::Own && !self.newest.retains(point.id.sequence) {
+            return Err(StartError::Expired);
+        }
+        let live = live_brokers(&archiver.cluster.image()).len();
+        let expected = archiver.settings.recovery_brokers.unwrap_or(point.brokers);
+        let expected = if is_cluster { expected.max(1) } else { 1 };
+        if live < expected {
+            return Err(StartError::TooFewBrokers { live, expected });
+        }
+        let records: Vec<MetadataRecord> = bucket.read(&point.metadata, None).await?;
+        let plan = Plan {
+            name,
+            source: request.source,
+            point: &point,
+            configs: topic_configs(&records),
+            brokers: archiver.cluster.image().brokers().len(),
+            has_archive: archiver.stores.own.is_some(),
+        };
+        let all = point.topics.values().filter(|_| is_cluster);
+        let all =
+            all.map(|topic| TopicSelection { name: topic.name.clone(), ..Default::default() });
+        let (mut topics, mut total_bytes) = (Vec::new(), 0);
+        for selection in all.chain(request.topics.iter().cloned()) {
+            let (topic, bytes) = plan.topic(selection)?;
+            topics.push(topic);
+            total_bytes += bytes;
+        }
+        let status = RestoreStatus {
+            phase: Phase::Running,
+            point: Some(point.id),
+            total_bytes,
+            ..Default::default()
+        };
+        let edit = rows::set(image, &rows::restore_key(name), &RestoreRow { request, status });
+        let command = RestoreTopics { edit, topics, cluster: is_cluster.then_some(records) };
+        archiver.cluster.controller.submit(command).await??;
+        tracing::info!(restore = name, point = point.id.sequence, total_bytes, "started a restore");
+        Ok(())
+    }
+
+    /// Ends the restores that no possible leader is still copying. `unrestored` has the responses of the
+    /// brokers, which knew `image`.
+    pub(super) async fn end_restores(
+        &mut self,
+        image: &MetadataImage,
+        unrestored: &BTreeMap<i32, Vec<Unrestored>>,
+    ) {
+        let all_topics: Vec<_> = rows::topics(image).collect();
+        let mut lagging = BTreeMap::<_, Vec<_>>::new();
+        for (broker, replicas) in unrestored {
+            replicas.iter().for_each(|it| lagging.entry(it.topic).or_default().push((*broker, it)));
+        }
+        for (name, mut row) in
+            rows::restores(image).filter(|(_, it)| it.status.phase == Phase::Running)
+        {
+            let topics: Vec<_> =
+                all_topics.iter().filter(|(_, it)| it.restore == name).map(|it| it.0).collect();
+            let replicas = topics.iter().filter_map(|id| lagging.get(id)).flatten();
+            self.restores.observe(name, replicas.map(|(_, replica)| *replica));
+            let is_done = |id: &TopicId| {
+                let Some(topic) = image.topic_by_id(&id.0) else { return true };
+                let has_records = |broker: &i32, index: i32| {
+                    let mut lagging = lagging.get(id).into_iter().flatten();
+                    unrestored.contains_key(broker)
+                        && !lagging.any(|(other, it)| other == broker && it.partition == index)
+                };
+                // The row also tells the next point which chunks the topic inherits.
+                let is_archived =
+                    self.archiver.stores.own.is_none() || self.newest.topics.contains_key(id);
+                is_archived
+                    && topic
+                        .iter()
+                        .all(|(index, it)| all_candidates(it, |id| has_records(id, index)))
+            };
+            if !topics.iter().all(is_done) {
+                continue;
+            }
+            row.status.phase = Phase::Completed;
+            row.status.copied_bytes = row.status.total_bytes;
+            if name != RECOVERY && topics.iter().any(|id| image.topic_by_id(&id.0).is_none()) {
+                row.status.phase = Phase::Failed;
+                row.status.message = Some("a topic was deleted during the restore".to_owned());
+            }
+            let mut edits = vec![rows::set(image, &rows::restore_key(name), &row)];
+            edits.extend(topics.iter().map(|id| rows::remove(image, &rows::topic_key(*id))));
+            if let Ok(true) = self.archiver.cluster.controller.submit(EditArchiveRows(edits)).await
+            {
+                tracing::info!(restore = name, phase = ?row.status.phase, "a restore has ended");
+                self.restores.messages.remove(name);
+                self.restores.remaining_bytes.remove(name);
+            }
+        }
+    }
+
+    pub(super) fn restore_statuses(
+        &self,
+        image: &MetadataImage,
+    ) -> BTreeMap<String, RestoreStatus> {
+        let stored = rows::restores(image).map(|(name, row)| (name.to_owned(), row));
+        let with_progress = |(name, row): (String, RestoreRow)| {
+            let mut status = row.status;
+            let message = self.restores.messages.get(&name).cloned();
+            match status.phase {
+                Phase::Pending => status.message = message.or_else(|| self.error.clone()),
+                Phase::Running => {
+                    let remaining = self.restores.remaining_bytes.get(&name);
+                    status.copied_bytes =
+                        remaining.map_or(0, |it| status.total_bytes.saturating_sub(*it));
+                    status.message = message;
+                }
+                Phase::Completed | Phase::Failed => {}
+            }
+            (name, status)
+        };
+        stored.chain(self.pending_restores(image)).map(with_progress).collect()
+    }
+}
+
+impl Tracker {
+    fn observe<'a>(&mut self, name: &str, replicas: impl Iterator<Item = &'a Unrestored> + Clone) {
+        if let Some(bytes) = replicas.clone().map(|replica| replica.remaining_bytes).sum() {
+            self.remaining_bytes.insert(name.to_owned(), bytes);
+        }
+        match replicas.filter_map(|replica| replica.error.clone()).next() {
+            Some(error) => self.messages.insert(name.to_owned(), error),
+            None => self.messages.remove(name),
+        };
+    }
+}
+
+/// Returns whether the partition has a leader, and every replica that could be elected satisfies `test`.
+fn all_candidates(partition: &PartitionImage, test: impl Fn(&i32) -> bool) -> bool {
+    planted!(RestoreEndedEarly, return test(&partition.leader));
+    let lists = [&partition.isr, &partition.elr, &partition.last_known_elr];
+    partition.leader >= 0 && lists.iter().all(|brokers| brokers.iter().all(&test))
+}
+
+/// The inputs that all topics of a restore share.
+struct Plan<'a> {
+    name: &'a str,
+    source: Source,
+    point: &'a Point,
+    configs: BTreeMap<String, ConfigMap>,
+    brokers: usize,
+    has_archive: bool,
+}
+
+impl Plan<'_> {
+    /// Returns the topic to create, and the bytes that its replicas copy.
+    fn topic(&self, selection: TopicSelection) -> Result<(RestoredTopic, u64), StartError> {
+        let TopicSelection { name, new_name, configs: overrides } = selection;
+        let is_cluster = self.name == RECOVERY;
+        let new_name = new_name.unwrap_or_else(|| name.clone());
+        if !is_cluster && (is_internal(&name) || is_internal(&new_name)) {
+            return Err(StartError::InternalTopic(if is_internal(&name) {
+                name
+            } else {
+                new_name
+            }));
+        }
+        let Some((id, topic)) = self.point.topic_named(&name) else {
+            return Err(StartError::UnknownTopic(name));
+        };
+        let Topic { partitions, replication_factor, leader_epoch, .. } = topic;
+        let archived_configs = self.configs.get(&name).cloned().unwrap_or_default();
+        let tiering = overrides.get(TIERING_CONFIG).or(archived_configs.get(TIERING_CONFIG));
+        let is_attached = tiering.is_some_and(|value| value.trim().eq_ignore_ascii_case("true"));
+        if is_attached && !self.has_archive {
+            return Err(StartError::NeedsArchive(name));
+        }
+        if self.source == Source::Recovery && partitions.iter().any(|it| it.chunks.has_attached()) {
+            return Err(StartError::Attached(name));
+        }
+        let replicas = (*replication_factor).min(self.brokers);
+        let bytes: u64 = partitions.iter().map(|entry| bytes_to_copy(entry, is_attached)).sum();
+        let row = TopicRow {
+            restore: self.name.to_owned(),
+            source: self.source,
+            point: self.point.id.sequence,
+            source_topic: id,
+            is_attached,
+        };
+        let restored = RestoredTopic {
+            topic: NewTopic {
+                num_partitions: i32::try_from(partitions.len()).unwrap_or(i32::MAX),
+                replication_factor: i16::try_from(replicas).unwrap_or(i16::MAX),
+                configs: overrides.into_iter().map(|(key, value)| (key, Some(value))).collect(),
+                ..NewTopic::with_defaults(new_name)
+            },
+            archived_configs,
+            // Committed offsets belong to a topic id.
+            id: is_cluster.then_some(id.0),
+            leader_epoch: leader_epoch.saturating_add(1),
+            row: rows::value(&row),
+        };
+        Ok((restored, bytes * replicas as u64))
+    }
+}
+
+fn topic_configs(records: &[MetadataRecord]) -> BTreeMap<String, ConfigMap> {
+    let mut configs = BTreeMap::<String, ConfigMap>::new();
+    for record in records {
+        if let MetadataRecord::Config {
+            resource: ConfigResource::Topic(topic),
+            key,
+            value: Some(value),
+        } = record
+        {
+            configs.entry(topic.clone()).or_default().insert(key.clone(), value.clone());
+        }
+    }
+    configs
+}

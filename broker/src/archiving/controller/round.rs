@@ -1,0 +1,216 @@
+//! One round, which ends with a restore point.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use archive::{Bucket, Commit, Entry, Key, Kind, Point, Report, TopicId, TopicState};
+use archive_api::Source;
+use futures_util::future::join_all;
+use planted_bugs::planted;
+use quorum::MetadataImage;
+use quorum::controller::ReadBarrier;
+use quorum::image::TopicImage;
+use transactions::TRANSACTIONS_TOPIC;
+
+use super::{ControllerError, Term, live_brokers};
+use crate::archiving::messages::{self, CallError, Request, Stage};
+use crate::archiving::rows;
+
+/// The brokers that still take part in a round.
+struct Participants {
+    round: u64,
+    brokers: Vec<i32>,
+    /// The first error of each of the others.
+    failures: BTreeMap<i32, CallError>,
+}
+
+impl Participants {
+    /// Returns the successful responses, and excludes the other brokers.
+    fn keep<T>(&mut self, responses: BTreeMap<i32, Result<T, CallError>>) -> Vec<T> {
+        let mut successes = Vec::new();
+        for (broker, response) in responses {
+            match response {
+                Ok(response) => successes.push(response),
+                Err(error) => drop(self.failures.entry(broker).or_insert(error)),
+            }
+        }
+        self.brokers.retain(|broker| !self.failures.contains_key(broker));
+        successes
+    }
+}
+
+impl Term<'_> {
+    /// Cuts the cluster, has the brokers upload, and commits the point.
+    pub(super) async fn take_point(
+        &mut self,
+        bucket: &Bucket,
+        archive_id: String,
+    ) -> Result<Point, ControllerError> {
+        let (cluster, settings) = (&self.archiver.cluster, &self.archiver.settings);
+        let started_ms = cluster.clock.now_ms();
+        let (mut participants, coordinators) = self.cut().await;
+        // Every leader change before the end of the cut is in this image.
+        let barrier = cluster.controller.submit(ReadBarrier).await;
+        let (image, time_ms) = (cluster.image(), cluster.clock.now_ms());
+        // Without partitions, this only ends the round.
+        let led = if barrier.is_ok() { &image } else { &Default::default() };
+        let reports = self.upload(&mut participants, led, time_ms).await;
+        barrier?;
+
+        let own_sources = rows::topics(&image).filter(|(_, row)| row.source == Source::Own);
+        let restore_sources = own_sources.map(|(_, row)| row.point).collect();
+        let cutoff_ms = time_ms.saturating_sub(settings.retention_ms);
+        let oldest = bucket.expire(&self.newest, cutoff_ms, &mut self.next_to_expire).await?;
+        let commit = Commit {
+            archive_id,
+            cluster_id: cluster.id.to_string(),
+            time_ms,
+            problem: unheld_coordinator(&image, &coordinators),
+            brokers: image.brokers().len(),
+            metadata: self.write_metadata(bucket, &image).await?,
+            topics: self.topic_states(&image).await?,
+            reports,
+            backups: rows::backups(&image)
+                .map(|(name, row)| (name.into(), row.requested_ms))
+                .collect(),
+            started_ms,
+            restore_sources,
+            oldest: Some(oldest).filter(|point| point.sequence > 0),
+        };
+        let mut point = commit.apply_to(&self.newest);
+        if let Some((reason, (broker, error))) =
+            point.partial_reason.as_mut().zip(participants.failures.first_key_value())
+        {
+            *reason += &format!(" (broker {broker}: {error})");
+        }
+        bucket.commit(&point).await?;
+        Ok(point)
+    }
+
+    /// Returns the brokers that have made their cuts, and the coordinators that held their commits.
+    async fn cut(&self) -> (Participants, BTreeSet<(i32, i32)>) {
+        let (image, hold) = (self.archiver.cluster.image(), self.archiver.settings.commit_hold);
+        let (round, metadata_offset) = (fastrand::u64(..), image.offset());
+        let mut all =
+            Participants { round, brokers: live_brokers(&image), failures: BTreeMap::new() };
+        let request = Request::Hold { round, metadata_offset };
+        all.keep(self.call_all::<()>(&all.brokers, &request, hold / 2).await);
+        let stages = Stage::ALL;
+        planted!(PositionsCutLast, mut stages => stages.reverse());
+        for stage in stages {
+            all.keep(self.call_all::<()>(&all.brokers, &Request::Cut { round, stage }, hold).await);
+        }
+        let released =
+            self.call_all::<Vec<_>>(&all.brokers, &Request::Release { round }, hold).await;
+        let coordinators = all.keep(released).into_iter().flatten().collect();
+        (all, coordinators)
+    }
+
+    /// Asks each broker to upload the partitions that it leads in `image`.
+    async fn upload(
+        &self,
+        all: &mut Participants,
+        image: &MetadataImage,
+        time_ms: i64,
+    ) -> Vec<Report> {
+        let mut led: BTreeMap<i32, Vec<_>> = BTreeMap::new();
+        // A restored topic gets its first entries from its source.
+        let is_new_restore = |topic: &TopicImage| {
+            image.is_restoring(&topic.id) && !self.newest.topics.contains_key(&TopicId(topic.id))
+        };
+        for topic in archived_topics(image).filter(|topic| !is_new_restore(topic)) {
+            for (index, partition) in topic.iter() {
+                let entry = (TopicId(topic.id), index, partition.leader_epoch);
+                led.entry(partition.leader).or_default().push(entry);
+            }
+        }
+        let (round, previous) = (all.round, self.newest.id.sequence);
+        let requests = all.brokers.iter().map(|broker| {
+            let partitions = led.remove(broker).unwrap_or_default();
+            (*broker, Request::Upload { round, previous, time_ms, partitions })
+        });
+        let requests: Vec<_> = requests.collect();
+        let (cluster, timeout) = (&self.archiver.cluster, self.archiver.settings.upload_timeout());
+        let calls =
+            requests.iter().map(|(broker, it)| messages::call(cluster, *broker, it, timeout));
+        let responses = join_all(calls.collect::<Vec<_>>()).await;
+        all.keep(all.brokers.iter().copied().zip(responses).collect())
+    }
+
+    /// Returns the object with the image's settings, which is the previous point's if they are the same.
+    async fn write_metadata(
+        &mut self,
+        bucket: &Bucket,
+        image: &MetadataImage,
+    ) -> Result<Key, ControllerError> {
+        let records = image.restorable_records();
+        let (written, key) = &self.metadata;
+        if *written != records || *key != self.newest.metadata || self.newest.id.sequence == 0 {
+            let key = bucket.write(self.newest.id.sequence + 1, Kind::Metadata, &records).await?;
+            self.metadata = (records, key);
+        }
+        Ok(self.metadata.1.clone())
+    }
+
+    async fn topic_states(
+        &self,
+        image: &MetadataImage,
+    ) -> Result<Vec<TopicState>, ControllerError> {
+        let (mut states, mut sources) = (Vec::new(), BTreeMap::new());
+        for topic in archived_topics(image) {
+            let replicas = topic.partitions.iter().map(|it| it.target_replicas().len());
+            states.push(TopicState {
+                id: TopicId(topic.id),
+                name: topic.name.to_string(),
+                partitions: topic.partitions.len(),
+                replication_factor: replicas.max().unwrap_or(1),
+                leader_epoch: topic.partitions.iter().map(|it| it.leader_epoch).max().unwrap_or(0),
+                inherited: self.inherited(image, TopicId(topic.id), &mut sources).await?,
+            });
+        }
+        Ok(states)
+    }
+
+    /// Returns the entries with which a restored topic shares its source's chunks, if it is new and does.
+    async fn inherited(
+        &self,
+        image: &MetadataImage,
+        topic: TopicId,
+        sources: &mut BTreeMap<(Source, u64), Point>,
+    ) -> Result<Vec<Entry>, ControllerError> {
+        if self.newest.topics.contains_key(&topic) {
+            return Ok(Vec::new());
+        }
+        let row = rows::get::<rows::TopicRow>(image, &rows::topic_key(topic));
+        let Some(row) = row.filter(|row| row.is_attached || row.source == Source::Own) else {
+            return Ok(Vec::new());
+        };
+        if !sources.contains_key(&(row.source, row.point)) {
+            let point = self.archiver.stores.get(row.source)?.point(row.point).await?;
+            sources.insert((row.source, row.point), point);
+        }
+        let source =
+            sources.get(&(row.source, row.point)).and_then(|it| it.topics.get(&row.source_topic));
+        let inherit = |entry: &Entry| {
+            let mut entry = entry.for_restored();
+            if row.source == Source::Recovery {
+                entry.chunks.attach();
+            }
+            entry
+        };
+        Ok(source.into_iter().flat_map(|topic| &topic.partitions).map(inherit).collect())
+    }
+}
+
+/// Returns all topics but `__transaction_state`. A restore aborts the transactions that were open.
+fn archived_topics(image: &MetadataImage) -> impl Iterator<Item = &TopicImage> {
+    image.topics().iter().map(|topic| &**topic).filter(|topic| topic.name != TRANSACTIONS_TOPIC)
+}
+
+/// Describes a current coordinator that is not among those that `held` their commits.
+fn unheld_coordinator(image: &MetadataImage, held: &BTreeSet<(i32, i32)>) -> Option<String> {
+    let mut partitions = image.topic(TRANSACTIONS_TOPIC)?.iter();
+    let (index, _) = partitions.find(|(index, it)| !held.contains(&(*index, it.leader_epoch)))?;
+    Some(format!(
+        "the coordinator of {TRANSACTIONS_TOPIC}-{index} did not pause its commits in time"
+    ))
+}

@@ -1,0 +1,125 @@
+//! Tiered storage, continuous backup and restore: the executor around the [`archive`] crate.
+//!
+//! The active controller leads a round for each restore point:
+//!
+//! 1. **Hold.** Coordinators delay new commits and finish the markers of earlier ones.
+//! 2. **Cut.** Leaders note their offsets: first of the topics that hold positions, then of the records.
+//! 3. **Release.** Commits continue. The controller confirms that no leader has changed.
+//! 4. **Upload.** Leaders copy their logs up to the cut, and report the new objects.
+//! 5. **Commit.** The controller writes the point. Only now may replicas remove what it has.
+//!
+//! If any step fails for a partition, the point is partial. It still commits the uploads.
+//!
+//! | module | purpose |
+//! |---|---|
+//! | [`settings`], [`stores`] | configs; the buckets, with deadlines and counters |
+//! | [`controller`] | rounds, the start and end of restores, and sweeps |
+//! | [`messages`], [`participant`] | the controller's requests, and a broker's side of them |
+//! | [`upload`], [`pacer`] | chunks and tails; bandwidth quotas |
+//! | [`newest`] | the newest point, as this broker's replicas know it |
+//! | [`reads`] | fetches and time searches below the local log start |
+//! | [`resume`], [`restorer`] | replicas that start from an archive |
+//! | [`rows`], [`admin`] | backups and restores in the cluster's metadata; requests that change them |
+//! | [`report`] | findings and metrics |
+
+pub(crate) mod admin;
+mod controller;
+pub(crate) mod messages;
+mod newest;
+mod pacer;
+mod participant;
+mod reads;
+mod report;
+mod restorer;
+mod resume;
+mod rows;
+mod settings;
+mod stores;
+mod upload;
+
+use std::sync::Arc;
+
+use archive_api::Status;
+use parking_lot::Mutex;
+use tokio_util::sync::CancellationToken;
+
+use self::newest::Newest;
+use self::pacer::Pacer;
+use self::participant::Round;
+use self::reads::Reads;
+use self::restorer::Restores;
+use self::settings::Settings;
+pub(crate) use self::stores::Stores;
+use crate::cluster::Cluster;
+use crate::partition::Partitions;
+use crate::transactions::TransactionCoordinator;
+
+/// A node's part in the archive. A node without `archive.url` or `archive.recovery.url` has none.
+#[derive(Debug)]
+pub(crate) struct Archiver {
+    settings: Settings,
+    stores: Stores,
+    cluster: Arc<Cluster>,
+    partitions: Arc<Partitions>,
+    transactions: TransactionCoordinator,
+    newest: Newest,
+    round: Mutex<Option<Round>>,
+    copy_pacer: Pacer,
+    reads: Reads,
+    restores: Restores,
+    /// The controller's last report.
+    status: Mutex<Status>,
+    problems: report::Problems,
+}
+
+impl Archiver {
+    pub(crate) fn new(
+        stores: Stores,
+        cluster: Arc<Cluster>,
+        partitions: Arc<Partitions>,
+        transactions: TransactionCoordinator,
+    ) -> Self {
+        let settings = Settings::from_configs(&cluster.configs);
+        Self {
+            reads: Reads::new(settings.cache_bytes),
+            problems: report::Problems::new(cluster.clock.monotonic_ms()),
+            settings,
+            stores,
+            cluster,
+            partitions,
+            transactions,
+            newest: Newest::default(),
+            round: Mutex::default(),
+            copy_pacer: Pacer::default(),
+            restores: Restores::default(),
+            status: Mutex::default(),
+        }
+    }
+
+    /// Runs the background tasks until `shutdown`.
+    pub(crate) async fn run(self: Arc<Self>, shutdown: CancellationToken) {
+        let tasks = async {
+            tokio::join!(
+                controller::run(&self),
+                self.follow_points(),
+                self.resume_followers(),
+                self.restore_replicas(),
+            )
+        };
+        shutdown.run_until_cancelled(Box::pin(tasks)).await;
+    }
+
+    /// Returns the controller's last report.
+    pub(crate) fn status(&self) -> Status {
+        self.status.lock().clone()
+    }
+
+    /// Runs `work` on a blocking thread. Returns `None` if it panics or the broker stops.
+    async fn blocking<T: Send + 'static>(
+        self: &Arc<Self>,
+        work: impl FnOnce(&Self) -> T + Send + 'static,
+    ) -> Option<T> {
+        let archiver = Arc::clone(self);
+        tokio::task::spawn_blocking(move || work(&archiver)).await.ok()
+    }
+}

@@ -1,0 +1,166 @@
+//! A broker's side of a round.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use archive::{ArchiveError, Report, TopicId};
+use bytes::Bytes;
+use planted_bugs::planted;
+use tokio::time::{Instant, timeout, timeout_at};
+
+use super::messages::{self, Request, Response, Stage};
+use super::stores::NotConfigured;
+use super::{Archiver, upload};
+use crate::partition::{Cut, Partition};
+
+/// The state of the latest round.
+#[derive(Debug, Default)]
+pub(super) struct Round {
+    id: u64,
+    /// The drained partitions of `__transaction_state`, with their leader epochs.
+    coordinators: Vec<(i32, i32)>,
+    /// The offsets at the start of the round.
+    initial: BTreeMap<(TopicId, i32), Cut>,
+    cuts: BTreeMap<(TopicId, i32), (Arc<Partition>, Cut)>,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum ParticipantError {
+    #[error("the request cannot be read: {0}")]
+    Malformed(#[from] serde_json::Error),
+    #[error("it has begun another round")]
+    OtherRound,
+    #[error("its metadata is behind")]
+    StaleMetadata,
+    #[error(
+        "its newest restore point is {found} instead of {expected}; do all nodes have the same archive.url?"
+    )]
+    OtherPoint { found: u64, expected: u64 },
+    #[error(transparent)]
+    NotConfigured(#[from] NotConfigured),
+    #[error(transparent)]
+    Archive(#[from] ArchiveError),
+}
+
+impl Archiver {
+    /// Handles a request of the controller.
+    pub(crate) async fn serve(self: &Arc<Self>, message: &[u8]) -> Bytes {
+        let response = self.respond(message).await;
+        messages::encode(&response.map_err(|error| error.to_string()))
+    }
+
+    async fn respond(self: &Arc<Self>, message: &[u8]) -> Result<Response, ParticipantError> {
+        Ok(match messages::decode(message)? {
+            Request::Hold { round, metadata_offset } => {
+                self.hold(round, metadata_offset).await?;
+                Response::Empty
+            }
+            Request::Cut { round, stage } => {
+                self.with_round(round, |round| self.cut(round, stage))?;
+                Response::Empty
+            }
+            Request::Release { round } => {
+                Response::Coordinators(self.with_round(round, |round| {
+                    let has_lasted = self.transactions.release_commits();
+                    planted!(ExpiredHoldAccepted, has_lasted => true);
+                    if has_lasted { std::mem::take(&mut round.coordinators) } else { Vec::new() }
+                })?)
+            }
+            Request::Upload { round, previous, time_ms, partitions } => {
+                let report = self.upload(round, previous, time_ms, &partitions).await;
+                self.end_round(round).await;
+                Response::Report(report?)
+            }
+            Request::Sync { newest, metadata_offset, status } => {
+                self.newest.announce(newest);
+                *self.status.lock() = status;
+                self.wait_for_metadata(metadata_offset).await?;
+                Response::Unrestored(self.unrestored())
+            }
+        })
+    }
+
+    async fn hold(&self, id: u64, metadata_offset: u64) -> Result<(), ParticipantError> {
+        // The controller waits for half of the hold, and needs the other half for the cut.
+        let deadline = Instant::now() + self.settings.commit_hold * 2 / 5;
+        // A partition that this broker does not know yet only makes the point partial.
+        self.wait_for_metadata(metadata_offset).await.ok();
+        self.partitions.pause_retention(self.settings.commit_hold + self.settings.upload_timeout());
+        let view = self.partitions.view();
+        let initial = view.online().filter_map(|it| Some((key(it), it.cut()?))).collect();
+        {
+            let mut round = self.round.lock();
+            *round = Some(Round { id, initial, ..Round::default() });
+            self.transactions.hold_commits(self.settings.commit_hold);
+        }
+        let coordinators = timeout_at(deadline, self.transactions.drain_commits()).await;
+        self.with_round(id, |round| round.coordinators = coordinators.unwrap_or_default())
+    }
+
+    async fn wait_for_metadata(&self, offset: u64) -> Result<(), ParticipantError> {
+        let applied = self.cluster.image.wait_for_applied(|image| image.offset() >= offset);
+        let waited = timeout(self.settings.commit_hold / 5, applied).await;
+        waited.map_err(|_| ParticipantError::StaleMetadata)
+    }
+
+    fn cut(&self, round: &mut Round, stage: Stage) {
+        for topic in self.partitions.view().topics() {
+            let is_compacted = topic.online().next().is_some_and(|it| it.settings().compacted);
+            let is_due = Stage::of(&topic.name, is_compacted) == stage;
+            // The controller notices if a changed policy has made a topic miss its stage.
+            for partition in topic.online().filter(|_| is_due) {
+                let initial = round.initial.get(&key(partition));
+                let Some((initial, cut)) = initial.zip(partition.cut()) else { continue };
+                // A consumer may have deleted records after its position was cut.
+                let cut = Cut { start: initial.start, ..cut };
+                round.cuts.insert(key(partition), (Arc::clone(partition), cut));
+            }
+        }
+    }
+
+    async fn upload(
+        self: &Arc<Self>,
+        round: u64,
+        expected: u64,
+        time_ms: i64,
+        partitions: &[(TopicId, i32, i32)],
+    ) -> Result<Report, ParticipantError> {
+        let bucket = self.stores.get(archive_api::Source::Own)?;
+        let mut cuts = self.with_round(round, |round| std::mem::take(&mut round.cuts))?;
+        let mut previous = self.newest.get();
+        if previous.id.sequence < expected {
+            previous = self.point_after(expected - 1).await?;
+        }
+        if previous.id.sequence != expected {
+            return Err(ParticipantError::OtherPoint { found: previous.id.sequence, expected });
+        }
+        let confirmed = partitions.iter().filter_map(|&(topic, partition, leader_epoch)| {
+            let cut = cuts.remove(&(topic, partition));
+            planted!(DeposedLeaderCut, return cut);
+            cut.filter(|(_, cut)| cut.leader_epoch == leader_epoch)
+        });
+        Ok(upload::run(self, bucket, &previous, time_ms, confirmed.collect()).await)
+    }
+
+    async fn end_round(self: &Arc<Self>, id: u64) {
+        if self.round.lock().take_if(|round| round.id == id).is_none() {
+            return;
+        }
+        let image = self.cluster.image();
+        let expiration_ms = self.cluster.configs.broker_long(&image, "producer.id.expiration.ms");
+        self.blocking(move |archiver| archiver.partitions.resume_retention(expiration_ms)).await;
+    }
+
+    fn with_round<T>(
+        &self,
+        id: u64,
+        f: impl FnOnce(&mut Round) -> T,
+    ) -> Result<T, ParticipantError> {
+        let mut round = self.round.lock();
+        round.as_mut().filter(|round| round.id == id).map(f).ok_or(ParticipantError::OtherRound)
+    }
+}
+
+fn key(partition: &Partition) -> (TopicId, i32) {
+    (TopicId(partition.topic_id), partition.index)
+}

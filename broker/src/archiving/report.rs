@@ -1,0 +1,137 @@
+//! The archive's findings and metrics.
+
+use std::fmt::{self, Display};
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::time::Duration;
+
+use archive::TopicId;
+use health::node::{Cause, Finding};
+use parking_lot::Mutex;
+
+use super::Archiver;
+use super::stores::Counters;
+use crate::metrics::text::{Descriptor, counter, gauge, label};
+
+/// A restore point is too old after this many intervals and [`AGE_MARGIN`].
+const MAX_AGE_INTERVALS: u32 = 4;
+const AGE_MARGIN: Duration = Duration::from_secs(60);
+/// An error is reported for this many intervals after it last occurred.
+const ERROR_INTERVALS: u32 = 3;
+/// The shortest time between two logged errors.
+const LOG_INTERVAL_MS: u64 = 10_000;
+
+const RESTORE_POINT: Descriptor = (
+    "archive_restore_point_timestamp_seconds",
+    "Unix time of the newest complete restore point, or 0",
+);
+const REQUESTS: Descriptor = ("archive_requests", "Requests to the object store");
+const ERRORS: Descriptor = ("archive_errors", "Requests to the object store that failed");
+const BYTES: Descriptor = ("archive_bytes", "Bytes written to and read from the object store");
+const SIZE: Descriptor =
+    ("archive_size_bytes", "Size of the partitions led by this broker at the newest restore point");
+const LAG: Descriptor =
+    ("archive_lag_records", "Records of the partitions led by this broker that are not archived");
+const CACHE: Descriptor = ("archive_cache_bytes", "Memory for records read from the archive");
+
+#[derive(Debug)]
+pub(super) struct Problems {
+    /// Monotonic times.
+    started_ms: u64,
+    logged_ms: Mutex<Option<u64>>,
+    last_error: Mutex<Option<(String, u64)>>,
+    /// The totals of the led partitions at the last sample.
+    size_bytes: AtomicU64,
+    lag_records: AtomicU64,
+}
+
+impl Problems {
+    pub(super) fn new(started_ms: u64) -> Self {
+        let (logged_ms, last_error, size_bytes, lag_records) = Default::default();
+        Self { started_ms, logged_ms, last_error, size_bytes, lag_records }
+    }
+}
+
+impl Archiver {
+    /// Records an error of work that is retried.
+    pub(super) fn record_error(&self, error: &dyn Display) {
+        let now_ms = self.cluster.clock.monotonic_ms();
+        *self.problems.last_error.lock() = Some((error.to_string(), now_ms));
+        let mut logged_ms = self.problems.logged_ms.lock();
+        if logged_ms.is_none_or(|logged_ms| now_ms >= logged_ms + LOG_INTERVAL_MS) {
+            *logged_ms = Some(now_ms);
+            tracing::warn!(%error, "the archive has failed; will retry");
+        }
+    }
+
+    /// Measures the partitions and returns the current problems. Blocks on their locks.
+    pub(crate) fn sample(&self) -> Vec<Finding> {
+        self.measure_lag();
+        let (status, now_ms) = (self.status(), self.cluster.clock.monotonic_ms());
+        let reported_ms = (self.settings.interval * ERROR_INTERVALS).as_millis() as u64;
+        let own_error = self.problems.last_error.lock().clone();
+        let own_error = own_error.filter(|(_, at_ms)| now_ms < at_ms + reported_ms);
+        let error = status.error.or(own_error.map(|(error, _)| error));
+        let failing =
+            error.map(|error| (Cause::ArchiveFailing, format!("The archive fails: {error}.")));
+
+        let max_age = self.settings.interval * MAX_AGE_INTERVALS + AGE_MARGIN;
+        let uptime = Duration::from_millis(now_ms - self.problems.started_ms);
+        let age_ms = status.newest_point.map(|point| self.cluster.clock.now_ms() - point.time_ms);
+        let age = age_ms.map(|ms| Duration::from_millis(ms.max(0).unsigned_abs()));
+        let reason = status.partial_reason.map(|it| format!(" The last one is partial: {it}."));
+        let is_old = self.stores.own.is_some() && age.unwrap_or(uptime) > max_age;
+        let old = is_old.then(|| {
+            let state = match age {
+                Some(age) => {
+                    format!("The newest complete restore point is {} s old.", age.as_secs())
+                }
+                None => "No complete restore point is known.".to_owned(),
+            };
+            (Cause::RestorePointOld, state + reason.as_deref().unwrap_or_default())
+        });
+        let broker = self.cluster.node_id;
+        let finding = |(cause, message)| Finding { cause, broker, subject: None, message };
+        failing.into_iter().chain(old).map(finding).collect()
+    }
+
+    fn measure_lag(&self) {
+        let (point, mut size_bytes, mut lag_records) = (self.newest.get(), 0, 0);
+        let view = self.partitions.view();
+        let archived = view.online().filter(|it| it.topic != transactions::TRANSACTIONS_TOPIC);
+        for partition in archived.filter(|_| self.stores.own.is_some()) {
+            let Some(offsets) = partition.consumable() else { continue };
+            let entry = point.entry(TopicId(partition.topic_id), partition.index);
+            size_bytes += entry.map_or(0, |entry| entry.bytes());
+            let archived_end = entry.map_or(0, |entry| entry.end).max(offsets.start);
+            lag_records += (offsets.end - archived_end).max(0).unsigned_abs();
+        }
+        self.problems.size_bytes.store(size_bytes, Ordering::Relaxed);
+        self.problems.lag_records.store(lag_records, Ordering::Relaxed);
+    }
+
+    /// Appends the metrics.
+    pub(crate) fn encode(&self, out: &mut String) -> fmt::Result {
+        let operations = self.stores.counters.by_operation();
+        let fields: [(_, fn(&Counters) -> &AtomicU64); 3] =
+            [(REQUESTS, |it| &it.requests), (ERRORS, |it| &it.errors), (BYTES, |it| &it.bytes)];
+        for (descriptor, field) in fields {
+            let series = operations.iter().map(|(operation, counters)| {
+                (label("operation", operation), field(counters).load(Ordering::Relaxed))
+            });
+            counter(out, descriptor, series)?;
+        }
+        if self.stores.own.is_none() {
+            return Ok(());
+        }
+        let point_ms = self.status.lock().newest_point.map_or(0, |point| point.time_ms);
+        for (descriptor, value) in [
+            (RESTORE_POINT, point_ms.unsigned_abs() / 1_000),
+            (SIZE, self.problems.size_bytes.load(Ordering::Relaxed)),
+            (LAG, self.problems.lag_records.load(Ordering::Relaxed)),
+            (CACHE, self.reads.cached_bytes()),
+        ] {
+            gauge(out, descriptor, [("", value)].into_iter())?;
+        }
+        Ok(())
+    }
+}

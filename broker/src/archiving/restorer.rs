@@ -1,0 +1,207 @@
+//! Copies the records of restored topics into this broker's replicas.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use archive::{ArchiveError, Entry, PointReader, TopicId};
+use archive_api::Source;
+use backoff::Backoff;
+use futures_util::stream::FuturesUnordered;
+use futures_util::{StreamExt, TryStreamExt};
+use parking_lot::Mutex;
+use tokio::sync::Semaphore;
+
+use super::Archiver;
+use super::messages::Unrestored;
+use super::resume::archived_prefix;
+use super::rows::{self, TopicRow};
+use super::stores::NotConfigured;
+use crate::partition::{Partition, RestoreError};
+
+const CONCURRENT_PARTITIONS: usize = 8;
+const MAX_BACKOFF: Duration = Duration::from_secs(10);
+
+#[derive(Debug)]
+pub(super) struct Restores {
+    progress: Mutex<BTreeMap<(TopicId, i32), Progress>>,
+    /// The points that replicas are reading, by archive and number.
+    readers: tokio::sync::Mutex<BTreeMap<(Source, u64), Arc<PointReader>>>,
+    slots: Semaphore,
+}
+
+impl Default for Restores {
+    fn default() -> Self {
+        let slots = Semaphore::new(CONCURRENT_PARTITIONS);
+        Self { progress: Mutex::default(), readers: tokio::sync::Mutex::default(), slots }
+    }
+}
+
+#[derive(Debug, Clone, Default)]
+struct Progress {
+    remaining_bytes: Option<u64>,
+    error: Option<String>,
+}
+
+#[derive(Debug, thiserror::Error)]
+enum CopyError {
+    #[error(transparent)]
+    NotConfigured(#[from] NotConfigured),
+    #[error(transparent)]
+    Archive(#[from] ArchiveError),
+    #[error("cannot write the log: {0}")]
+    Log(#[from] RestoreError),
+    #[error("the broker is stopping")]
+    Stopping,
+}
+
+/// Returns the bytes that a replica copies from `entry`.
+pub(super) fn bytes_to_copy(entry: &Entry, is_attached: bool) -> u64 {
+    if is_attached { entry.bytes() - entry.chunks.bytes() } else { entry.bytes() }
+}
+
+impl Archiver {
+    /// Restores each replica that is opened while its topic is being restored.
+    pub(super) async fn restore_replicas(self: &Arc<Self>) {
+        let mut changes = self.partitions.changes();
+        let mut running = FuturesUnordered::new();
+        loop {
+            for topic in self.partitions.view().topics() {
+                for partition in topic.online().filter(|it| it.is_restoring()) {
+                    let mut progress = self.restores.progress.lock();
+                    if !progress.contains_key(&key(partition)) {
+                        progress.insert(key(partition), Progress::default());
+                        running.push(self.restore(Arc::clone(partition)));
+                    }
+                }
+            }
+            if running.is_empty() {
+                self.restores.readers.lock().await.clear();
+            }
+            tokio::select! {
+                _ = changes.changed() => {}
+                Some(()) = running.next() => {}
+            }
+        }
+    }
+
+    /// Returns this broker's replicas of restored topics that lack records.
+    pub(super) fn unrestored(&self) -> Vec<Unrestored> {
+        let (image, view) = (self.cluster.image(), self.partitions.view());
+        let mut unrestored = Vec::new();
+        for (topic, _) in rows::topics(&image) {
+            let states = image.topic_by_id(&topic.0).into_iter().flat_map(|topic| topic.iter());
+            for (partition, state) in states {
+                let hosted = view.by_id(&topic.0).and_then(|topic| topic.partition(partition).ok());
+                let is_restored = hosted.is_some_and(|replica| replica.is_restored());
+                if state.replicas.contains(&self.cluster.node_id) && !is_restored {
+                    let progress = self.restores.progress.lock().get(&(topic, partition)).cloned();
+                    let Progress { remaining_bytes, error } = progress.unwrap_or_default();
+                    unrestored.push(Unrestored { topic, partition, remaining_bytes, error });
+                }
+            }
+        }
+        unrestored
+    }
+
+    async fn restore(self: &Arc<Self>, partition: Arc<Partition>) {
+        let topic_id = partition.topic_id;
+        let mut backoff = Backoff::new(self.settings.tick(), MAX_BACKOFF);
+        while partition.is_restoring() {
+            // The published image may be older than the one that opened the replica.
+            let image = self.blocking(|archiver| archiver.partitions.applied_image()).await;
+            let Some(image) = image else { return };
+            let row = rows::get(&image, &rows::topic_key(TopicId(topic_id)));
+            let copied = match &row {
+                Some(row) => self.copy(&partition, row).await,
+                // The other replicas have finished, and this one can follow them.
+                None => Ok(()),
+            };
+            match copied {
+                Ok(()) => {
+                    let partition = Arc::clone(&partition);
+                    self.blocking(move |archiver| archiver.partitions.finish_restore(&partition))
+                        .await;
+                }
+                Err(error) if partition.is_restoring() => {
+                    self.record_error(&error);
+                    self.update(&partition, |progress| progress.error = Some(error.to_string()));
+                    tokio::time::sleep(backoff.next_delay()).await;
+                }
+                Err(_) => {}
+            }
+        }
+        self.restores.progress.lock().remove(&key(&partition));
+    }
+
+    async fn copy(
+        self: &Arc<Self>,
+        partition: &Arc<Partition>,
+        row: &TopicRow,
+    ) -> Result<(), CopyError> {
+        let reader = self.reader(row).await?;
+        let point = Arc::clone(reader.point());
+        let topic = point.topics.get(&row.source_topic);
+        // A partition may have been added since.
+        let Some((topic, entry)) = topic.zip(point.entry(row.source_topic, partition.index)) else {
+            return Ok(());
+        };
+        let first = if row.is_attached { entry.chunks_end } else { entry.start };
+        if partition.offloaded().end > first {
+            // The replica has served since, and has moved its log start.
+            return Ok(());
+        }
+        let left = (entry.end - partition.end_offset().max(first)).max(0) as f64;
+        let share = left / (entry.end - first).max(1) as f64;
+        let mut remaining = (bytes_to_copy(entry, row.is_attached) as f64 * share) as u64;
+        self.update(partition, |progress| progress.remaining_bytes = Some(remaining));
+        let _slot = self.restores.slots.acquire().await;
+
+        let now_ms = || self.cluster.clock.now_ms();
+        if first > entry.start && partition.end_offset() < first {
+            let bucket = self.stores.get(row.source)?;
+            let prefix = archived_prefix(bucket, &entry.for_restored(), now_ms()).await?;
+            let (replica, now_ms) = (Arc::clone(partition), now_ms());
+            self.write(move || Ok(replica.resume_after(None, prefix, now_ms)?)).await?;
+        }
+        let mut pieces = reader.read(row.source_topic, partition.index, partition.end_offset());
+        while let Some(piece) = pieces.try_next().await? {
+            remaining = remaining.saturating_sub(piece.bytes);
+            let (replica, now_ms) = (Arc::clone(partition), now_ms());
+            self.write(move || replica.append_restored(piece.batches, now_ms)).await?;
+            self.update(partition, |it| {
+                *it = Progress { remaining_bytes: Some(remaining), error: None }
+            });
+        }
+        let (replica, now_ms) = (Arc::clone(partition), now_ms());
+        let (start, leader_epoch, time_ms) = (entry.start, topic.leader_epoch, point.id.time_ms);
+        self.write(move || replica.end_restored_log(start, leader_epoch, time_ms, now_ms)).await
+    }
+
+    async fn write(
+        self: &Arc<Self>,
+        work: impl FnOnce() -> Result<(), RestoreError> + Send + 'static,
+    ) -> Result<(), CopyError> {
+        Ok(self.blocking(|_| work()).await.ok_or(CopyError::Stopping)??)
+    }
+
+    async fn reader(&self, row: &TopicRow) -> Result<Arc<PointReader>, CopyError> {
+        let mut readers = self.restores.readers.lock().await;
+        if let Some(reader) = readers.get(&(row.source, row.point)) {
+            return Ok(Arc::clone(reader));
+        }
+        let bucket = self.stores.get(row.source)?;
+        let point = Arc::new(bucket.point(row.point).await?);
+        let reader = Arc::new(PointReader::new(bucket, point).await?);
+        readers.insert((row.source, row.point), Arc::clone(&reader));
+        Ok(reader)
+    }
+
+    fn update(&self, partition: &Partition, change: impl FnOnce(&mut Progress)) {
+        change(self.restores.progress.lock().entry(key(partition)).or_default());
+    }
+}
+
+fn key(partition: &Partition) -> (TopicId, i32) {
+    (TopicId(partition.topic_id), partition.index)
+}

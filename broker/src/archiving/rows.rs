@@ -1,0 +1,98 @@
+//! The archive's rows in the cluster's metadata.
+//!
+//! They record what should happen, so that any later controller continues it.
+
+use archive::TopicId;
+use archive_api::admin::{BACKUP_PREFIX, RESTORE_PREFIX};
+use archive_api::{RestoreRequest, RestoreStatus, Source};
+use quorum::MetadataImage;
+use quorum::controller::ArchiveRowEdit;
+use quorum::image::RESTORING_PREFIX;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+pub(super) const IDENTITY_KEY: &str = "identity";
+
+/// Ties the archive to this history of the metadata. A cluster that has lost its metadata has another,
+/// even with the same cluster id, so it cannot overwrite or expire its predecessor's backups.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct Identity {
+    pub(super) archive_id: String,
+    /// Whether a point has been committed.
+    pub(super) has_points: bool,
+}
+
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct BackupRow {
+    pub(super) requested_ms: i64,
+}
+
+#[derive(Debug, Clone, Default, Serialize, Deserialize)]
+pub(super) struct RestoreRow {
+    pub(super) request: RestoreRequest,
+    pub(super) status: RestoreStatus,
+}
+
+/// Exists from the creation of a restored topic until its replicas have their records.
+#[derive(Debug, Clone, Serialize, Deserialize)]
+pub(super) struct TopicRow {
+    /// The name of the restore.
+    pub(super) restore: String,
+    pub(super) source: Source,
+    pub(super) point: u64,
+    pub(super) source_topic: TopicId,
+    /// Whether replicas leave the chunks in the archive, and copy only the rest.
+    pub(super) is_attached: bool,
+}
+
+pub(super) fn identity(image: &MetadataImage) -> Option<Identity> {
+    get(image, IDENTITY_KEY)
+}
+
+pub(super) fn backups(image: &MetadataImage) -> impl Iterator<Item = (&str, BackupRow)> {
+    with_prefix(image, BACKUP_PREFIX)
+}
+
+pub(super) fn restores(image: &MetadataImage) -> impl Iterator<Item = (&str, RestoreRow)> {
+    with_prefix(image, RESTORE_PREFIX)
+}
+
+pub(super) fn restore_key(name: &str) -> String {
+    format!("{RESTORE_PREFIX}{name}")
+}
+
+pub(super) fn topics(image: &MetadataImage) -> impl Iterator<Item = (TopicId, TopicRow)> {
+    let rows = with_prefix(image, RESTORING_PREFIX);
+    rows.filter_map(|(id, row)| Some((TopicId(id.parse().ok()?), row)))
+}
+
+pub(super) fn topic_key(id: TopicId) -> String {
+    format!("{RESTORING_PREFIX}{}", id.0)
+}
+
+pub(super) fn get<T: DeserializeOwned>(image: &MetadataImage, key: &str) -> Option<T> {
+    T::deserialize(image.archive_rows().get(key)?).ok()
+}
+
+/// Returns the edit that replaces the row as `image` has it.
+pub(super) fn set(image: &MetadataImage, key: &str, row: &impl Serialize) -> ArchiveRowEdit {
+    ArchiveRowEdit { new: Some(value(row)), ..remove(image, key) }
+}
+
+pub(super) fn remove(image: &MetadataImage, key: &str) -> ArchiveRowEdit {
+    ArchiveRowEdit { key: key.to_owned(), old: image.archive_rows().get(key).cloned(), new: None }
+}
+
+pub(super) fn value(row: &impl Serialize) -> Value {
+    // Serializing plain structs with string keys cannot fail.
+    serde_json::to_value(row).unwrap_or_default()
+}
+
+fn with_prefix<'a, T: DeserializeOwned>(
+    image: &'a MetadataImage,
+    prefix: &'static str,
+) -> impl Iterator<Item = (&'a str, T)> {
+    let rows = image.archive_rows().iter();
+    rows.filter_map(move |(key, row)| Some((key.strip_prefix(prefix)?, T::deserialize(row).ok()?)))
+}

@@ -1,0 +1,215 @@
+//! Brings a partition's chunks up to date.
+
+use std::collections::HashSet;
+use std::sync::Arc;
+
+use archive::{Chunk, ChunkBuilder, Retention, Rewrite};
+use bytes::Bytes;
+use storage::producers::Producers;
+
+use super::plan::{Action, LogState};
+use super::source::Cursor;
+use super::{Upload, UploadError, Uploader};
+
+impl Uploader<'_> {
+    pub(super) async fn update_chunks(&self, upload: &mut Upload) {
+        if upload.error.is_none() {
+            upload.error = self.try_update_chunks(upload).await.err();
+        }
+    }
+
+    async fn try_update_chunks(&self, upload: &mut Upload) -> Result<(), UploadError> {
+        self.align(upload).await?;
+        let state = self.log_state(upload);
+        if state.tombstone_ms.is_none() {
+            upload.entry.rewrite = None;
+            upload.entry.needs_rewrite = false;
+        }
+        match state.action(&upload.entry) {
+            Action::Keep => {}
+            Action::Rewrite => self.rewrite(upload).await?,
+            Action::Append => match self.append(upload, &state).await {
+                Err(UploadError::Compacted) => self.rewrite(upload).await?,
+                appended => appended?,
+            },
+        }
+        if upload.entry.chunks_end >= state.stable {
+            upload.entry.chunked_ms = self.time_ms;
+        }
+        self.adopt(upload).await?;
+        self.expire(upload, &state).await
+    }
+
+    pub(super) fn log_state(&self, upload: &Upload) -> LogState {
+        let (topic, log) = (upload.partition.settings(), &upload.source.log);
+        LogState {
+            now_ms: self.time_ms,
+            stable: upload.source.cut.stable,
+            unchunked_bytes: upload.new_bytes + upload.entry.tail.map_or(0, |tail| tail.bytes),
+            log_bytes: log.size,
+            closed_end: topic.tiering.map(|_| log.active_base_offset),
+            tombstone_ms: topic.compaction.map(|rules| rules.delete_retention_ms),
+            compacted_to: log.superseded_by,
+            chunk_bytes: self.archiver.settings.chunk_bytes,
+            chunk_ms: self.archiver.settings.chunk_ms,
+        }
+    }
+
+    /// Makes the entry a prefix of the leader's log, from its log start.
+    async fn align(&self, upload: &mut Upload) -> Result<(), UploadError> {
+        let (cut, log) = (upload.source.cut, &upload.source.log);
+        let mut entry = upload.entry.clone();
+        let has_diverged =
+            entry.truncate_to_match(self.bucket, self.sequence, &log.epochs, cut.end).await?;
+        entry.advance_start(self.bucket, self.sequence, cut.start).await?;
+        let lost = entry.chunks_end..log.segments.first_offset();
+        if has_diverged && !lost.is_empty() {
+            // This replica removed its records when the archive still had them.
+            let mut builder = ChunkBuilder::default();
+            builder.push(upload.source.gap(lost.clone())?);
+            let epochs = log.epochs.clone();
+            let (chunk, parts) =
+                builder.finish(self.sequence, Vec::new(), epochs, Bytes::new(), self.time_ms);
+            self.bucket.put(&chunk.key, parts).await?;
+            entry.append_chunks(self.bucket, self.sequence, vec![chunk], &log.epochs).await?;
+            tracing::error!(partition = %upload.partition, ?lost, "unclean elections have lost these offsets");
+        } else if has_diverged {
+            tracing::warn!(
+                partition = %upload.partition, archived_end = upload.entry.end, end = entry.end,
+                "the leader lacks archived records, which only earlier restore points now have"
+            );
+        }
+        upload.entry = entry;
+        Ok(())
+    }
+
+    async fn append(&self, upload: &mut Upload, state: &LogState) -> Result<(), UploadError> {
+        if !self.may_continue() {
+            return Ok(());
+        }
+        // A compacted topic cannot be tiered, so no follower starts from its chunks.
+        let producers = match state.tombstone_ms {
+            Some(_) => None,
+            None => Some(self.producers_after_chunks(upload).await?),
+        };
+        let rejects_gaps = state.may_expire_tombstones(&upload.entry);
+        let cursor = Cursor { offset: upload.entry.chunks_end, producers, rejects_gaps };
+        let (chunks, written) = self.write_chunks(upload, cursor, state.unchunked_bytes).await;
+        let epochs = &upload.source.log.epochs;
+        upload.entry.append_chunks(self.bucket, self.sequence, chunks, epochs).await?;
+        written
+    }
+
+    async fn producers_after_chunks(&self, upload: &Upload) -> Result<Producers, UploadError> {
+        let entry = &upload.entry;
+        let last = if entry.has_producers { entry.chunks.last(self.bucket).await? } else { None };
+        let Some(last) = last else { return Ok(Producers::default()) };
+        let producers = Producers::from_snapshot(&last.producers(self.bucket).await?, self.time_ms);
+        let mut producers = producers
+            .ok_or_else(|| self.bucket.corrupt(&last.key, "its producer state is invalid"))?;
+        let active: HashSet<i64> =
+            upload.partition.producers().iter().map(|it| it.producer_id).collect();
+        producers.retain(|id| active.contains(&id));
+        Ok(producers)
+    }
+
+    /// Continues to copy the whole compacted log, and replaces the chunks once that is complete.
+    async fn rewrite(&self, upload: &mut Upload) -> Result<(), UploadError> {
+        let source = Arc::clone(&upload.source);
+        let log_version = (self.archiver.cluster.broker_epoch.load(), source.log.version);
+        let start = upload.entry.start;
+        let is_valid =
+            |it: &Rewrite| it.log_version == log_version && it.chunks.end() > Some(start);
+        let rewrite = upload.entry.rewrite.take().filter(is_valid);
+        let mut chunks = rewrite.map(|rewrite| rewrite.chunks).unwrap_or_default();
+        let offset = chunks.end().unwrap_or(start);
+        let cursor = Cursor { offset, producers: None, rejects_gaps: false };
+        let (new, mut written) = self.write_chunks(upload, cursor, source.log.size).await;
+        if let Err(error) = chunks.append(self.bucket, self.sequence, new).await {
+            written = Err(error.into());
+        }
+        let mut paused_until_ms = 0;
+        if chunks.end().unwrap_or(start) >= source.cut.stable {
+            upload.entry.replace_chunks(chunks, &source.log.epochs, self.time_ms);
+        } else {
+            upload.entry.rewrite = Some(Rewrite { log_version, chunks });
+            let pause = self.archiver.settings.upload_timeout() * 2;
+            paused_until_ms = self.time_ms + pause.as_millis() as i64;
+        }
+        // If the store fails, compaction must continue to free disk space.
+        upload.partition.pause_compaction_until(if written.is_ok() { paused_until_ms } else { 0 });
+        written
+    }
+
+    /// Uploads chunks until the cut's last stable offset or the end of the phase. Returns those before
+    /// the first error.
+    async fn write_chunks(
+        &self,
+        upload: &mut Upload,
+        mut cursor: Cursor,
+        mut estimated_bytes: u64,
+    ) -> (Vec<Chunk>, Result<(), UploadError>) {
+        let (mut puts, mut result) = (Vec::new(), Ok(()));
+        let max_bytes = self.archiver.settings.chunk_bytes;
+        while cursor.offset < upload.source.cut.stable
+            && self.admit(estimated_bytes.min(max_bytes)).await
+        {
+            let Some(permit) = self.reserve(estimated_bytes).await else { break };
+            upload.has_read = true;
+            let (source, sequence, now_ms) =
+                (Arc::clone(&upload.source), self.sequence, self.time_ms);
+            let read = self.archiver.blocking(move |_| {
+                source.chunk(&mut cursor, max_bytes, sequence, now_ms).map(|built| (built, cursor))
+            });
+            match read.await.unwrap_or(Err(UploadError::Stopping)) {
+                Ok(((chunk, parts), next)) => {
+                    cursor = next;
+                    // After a truncation of the entry, more is left than was estimated.
+                    estimated_bytes = estimated_bytes.checked_sub(chunk.bytes).unwrap_or(u64::MAX);
+                    puts.push((self.start_put(chunk.key.clone(), parts, permit), chunk));
+                }
+                Err(error) => {
+                    result = Err(error);
+                    break;
+                }
+            }
+        }
+        let mut chunks = Vec::new();
+        for (put, chunk) in puts {
+            if let Err(error) = put.finish().await {
+                return (chunks, Err(error));
+            }
+            chunks.push(chunk);
+        }
+        (chunks, result)
+    }
+
+    /// Copies attached chunks into this cluster's archive.
+    async fn adopt(&self, upload: &mut Upload) -> Result<(), UploadError> {
+        let chunks = &mut upload.entry.chunks;
+        while chunks.has_attached() && self.admit(0).await {
+            let Some(_permit) = self.reserve(u64::MAX).await else { break };
+            chunks.adopt(self.bucket, self.sequence, |bytes| self.admit(bytes)).await?;
+        }
+        Ok(())
+    }
+
+    /// Applies a tiered topic's retention. Its chunks are removed once a later cut has the new log start.
+    async fn expire(&self, upload: &Upload, state: &LogState) -> Result<(), UploadError> {
+        let topic = upload.partition.settings();
+        if topic.tiering.is_none() || !topic.log.delete || !self.may_continue() {
+            return Ok(());
+        }
+        let (max_age_ms, max_bytes) = (topic.log.retention_ms, topic.log.retention_bytes);
+        // Chunks of this round would be counted twice.
+        let later_bytes = if upload.has_read { 0 } else { state.unchunked_bytes };
+        let retention = Retention { max_age_ms, max_bytes };
+        let chunks = &upload.entry.chunks;
+        if let Some(end) =
+            chunks.expired_end(self.bucket, retention, later_bytes, self.time_ms).await?
+        {
+            upload.partition.expire_before(end, upload.source.cut.leader_epoch);
+        }
+        Ok(())
+    }
+}
