@@ -37,15 +37,21 @@ pub(crate) struct Package {
 }
 
 impl Package {
-    /// Returns whether only optional connectors of the binary use this package.
+    /// Returns whether only the optional connectors and cloud stores of the binary use this package.
     pub(crate) fn is_optional_connector(&self) -> bool {
         self.dir.strip_prefix(root()).is_ok_and(is_optional_connector_path)
     }
 }
 
-/// Returns whether a path, relative to the root, is part of the optional connectors.
+/// Returns whether a path, relative to the root, is part of the optional connectors or of
+/// the cloud stores, which share their feature.
 pub(crate) fn is_optional_connector_path(path: &Path) -> bool {
-    let dirs = ["connect/connectors", "connect/file-formats", "connect/file-layout"];
+    let dirs = [
+        "common/object-stores",
+        "connect/connectors",
+        "connect/file-formats",
+        "connect/file-layout",
+    ];
     dirs.iter().any(|dir| path.starts_with(dir))
 }
 

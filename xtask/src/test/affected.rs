@@ -48,7 +48,9 @@ const SUBJECT_WEIGHT: usize = 10;
 /// Returns the directories that `stage` exists to test.
 fn subjects(stage: Stage) -> &'static [&'static str] {
     match stage {
-        Stage::Features => &["connect/connectors/", "connect/file-", "cli/src/plugins.rs"],
+        Stage::Features => {
+            &["common/object-stores/", "connect/connectors/", "connect/file-", "cli/src/plugins.rs"]
+        }
         Stage::Faults => &["broker/", "streams/src/runtime/"],
         Stage::Clients => &[
             "broker/src/api/",
@@ -58,7 +60,9 @@ fn subjects(stage: Stage) -> &'static [&'static str] {
             "connect/connectors/mirror/src/migrate/",
         ],
         Stage::Connect => &["connect/", "services/registry/", "streams/"],
-        Stage::Connectors => &["connect/connectors/", "services/rest-proxy/"],
+        Stage::Connectors => {
+            &["common/object-stores/", "connect/connectors/", "services/rest-proxy/"]
+        }
         Stage::Kubernetes | Stage::Rollouts => &["charts/", "crds/", "e2e/cluster/", "operator/"],
         _ => &[],
     }

@@ -5,7 +5,8 @@
 //!
 //! * `sink`: records become files.
 //! * `source`: files become records.
-//! * `store`: buckets and credentials.
+//!
+//! The crate `object-stores` has the clients and their credentials.
 //!
 //! Invariants:
 //! * No offset is committed before its record is in a file under its final name.
@@ -16,13 +17,12 @@
 
 mod sink;
 mod source;
-mod store;
 
 use connect_api::Plugin;
+use object_stores::Cloud;
 
 use self::sink::ObjectSinkConnector as Sink;
 use self::source::ObjectSourceConnector as Source;
-use self::store::Cloud;
 
 /// The connectors, by their class names.
 pub fn plugins() -> Vec<Plugin> {

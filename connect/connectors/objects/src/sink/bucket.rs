@@ -8,11 +8,11 @@ use connect_file_layout::escape;
 use futures_util::{StreamExt, TryStreamExt, stream};
 use object_store::path::Path;
 use object_store::{Error, ObjectStore, ObjectStoreExt, PutMode, UpdateVersion};
+use object_stores::failure;
 use tokio::sync::Semaphore;
 
 use super::protocol::{Ledger, Outcome};
 use super::settings::Settings;
-use crate::store::failure;
 
 /// Requests of one task at a time.
 const CONCURRENCY: usize = 64;

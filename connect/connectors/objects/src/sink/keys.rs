@@ -5,8 +5,7 @@ use connect_api::config::Importance::{Low, Medium};
 use connect_api::config::{ConfigDef, ConfigKey, Validator};
 use connect_file_formats::FileFormat;
 use connect_file_layout::Layout;
-
-use crate::store::Cloud;
+use object_stores::Cloud;
 
 pub(super) const STORE_KEYS: &str = "store.kafka.keys";
 pub(super) const KEYS_FORMAT: &str = "keys.format.class";

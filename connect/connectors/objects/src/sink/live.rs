@@ -3,11 +3,11 @@
 use connect_api::ConnectError;
 use futures_util::StreamExt;
 use object_store::{Error, ObjectStore, ObjectStoreExt, PutMode, UpdateVersion};
+use object_stores::failure;
 
 use super::bucket::path;
 use super::keys::CONDITIONAL;
 use super::settings::Settings;
-use crate::store::failure;
 
 /// Checks listing and conditional writes, without leaving objects behind.
 pub(super) async fn check(

@@ -26,9 +26,9 @@ mod writer;
 
 use connect_api::config::{Config, ConfigDef};
 use connect_api::{ConnectError, Connector, SinkConnector, SinkTask};
+use object_stores::Cloud;
 
 use self::settings::Settings;
-use crate::store::Cloud;
 
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct ObjectSinkConnector(pub(crate) Cloud);

@@ -7,9 +7,9 @@ use connect_api::ConnectError;
 use futures_util::StreamExt;
 use object_store::path::Path;
 use object_store::{Error, GetOptions, ObjectStore, ObjectStoreExt, PutPayload};
+use object_stores::failure;
 
 use super::bucket::{Bucket, path};
-use crate::store::failure;
 
 /// Pieces that earlier tasks have left. Further ones are deleted by the next task.
 const MAX_GARBAGE: usize = 20_000;

@@ -5,13 +5,13 @@ use connect_api::ConnectError;
 use futures_util::future::try_join_all;
 use object_store::path::Path;
 use object_store::{Error, GetOptions, ObjectStoreExt, PutMode, PutPayload};
+use object_stores::failure;
 
 use super::bucket::{Bucket, PUBLISHING_BYTES, path};
 use super::pieces::piece;
 use super::protocol::{PieceLayout, StagedFile};
 use super::staging::RetainedBytes;
 use super::upload::{PART_BYTES, Upload, hash};
-use crate::store::failure;
 
 const CONCURRENT_PIECES: usize = 4;
 

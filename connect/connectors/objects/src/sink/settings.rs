@@ -6,9 +6,9 @@ use connect_api::config::{Config, ConfigProblem, Parsed};
 use connect_file_formats::FileFormat;
 use connect_file_layout::{Layout, escape};
 use object_store::path::Path;
+use object_stores::{Cloud, StoreSettings};
 
 use super::keys;
-use crate::store::{Cloud, StoreSettings};
 
 /// S3 allows ten, and three are the sink's own.
 const MAX_TAGS: usize = 7;

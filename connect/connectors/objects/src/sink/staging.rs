@@ -8,6 +8,7 @@ use std::collections::HashMap;
 use connect_api::ConnectError;
 use futures_util::FutureExt;
 use object_store::{ObjectStoreExt, PutMode, PutPayload};
+use object_stores::failure;
 use parking_lot::Mutex;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -16,7 +17,6 @@ use super::file::{Chunks, Content};
 use super::pieces::piece;
 use super::protocol::PieceLayout;
 use super::upload::{PART_BYTES, Upload};
-use crate::store::failure;
 
 const PIECE_BYTES: usize = 4 << 20;
 /// Up to this size a second upload of a file costs less than the requests of a copy.

@@ -9,12 +9,12 @@ use connect_api::{
 };
 use connect_file_formats::FormatKind;
 use futures_util::future::{BoxFuture, join_all};
+use object_stores::Cloud;
 
 use super::bucket::Bucket;
 use super::partition::Partition;
 use super::settings::Settings;
 use super::writer::SinkWriter;
-use crate::store::Cloud;
 
 /// How long partitions that are given up may take to tidy their ledgers. Nothing is lost without
 /// that.

@@ -7,9 +7,9 @@ use connect_api::ConnectError;
 use futures_util::{Stream, TryStreamExt};
 use object_store::path::Path;
 use object_store::{GetOptions, GetResult, ObjectMeta, ObjectStore};
+use object_stores::{failure, is_archived, object_key};
 
 use super::error::ReadError;
-use crate::store;
 
 #[derive(Clone, Debug)]
 pub(super) struct StoreClient(pub(super) Arc<dyn ObjectStore>);
@@ -29,8 +29,8 @@ impl StoreClient {
         options: GetOptions,
     ) -> Result<GetResult, ReadError> {
         self.0.get_opts(path, options).await.map_err(|error| {
-            match store::object_key::from_path(path.as_ref()) {
-                key if store::is_archived(&error) => ReadError::Archived(key.into_owned()),
+            match object_key::from_path(path.as_ref()) {
+                key if is_archived(&error) => ReadError::Archived(key.into_owned()),
                 key => read_error(&format!("read {key}"), &error),
             }
         })
@@ -43,7 +43,7 @@ impl StoreClient {
 }
 
 fn read_error(what: &str, error: &object_store::Error) -> ReadError {
-    match store::failure(what, error) {
+    match failure(what, error) {
         ConnectError::Retriable(reason) => ReadError::Store(reason),
         other => ReadError::Task(other),
     }

@@ -3,8 +3,7 @@
 use connect_api::config::ConfigType::{Boolean, Class, Int, Long, String as Text};
 use connect_api::config::Importance::{High, Low, Medium};
 use connect_api::config::{ConfigDef, ConfigKey, Validator};
-
-use crate::store::Cloud;
+use object_stores::Cloud;
 
 pub(super) const MODE: &str = "mode";
 pub(super) const TOPICS_DIR: &str = "topics.dir";

@@ -2,6 +2,7 @@
 
 use futures_util::StreamExt;
 use object_store::ObjectMeta;
+use object_stores::object_key;
 
 use super::client::StoreClient;
 use super::error::ReadError;
@@ -10,7 +11,6 @@ use super::offsets::Offsets;
 use super::position::FileAction;
 use super::selection::Rank;
 use super::settings::Settings;
-use crate::store::object_key;
 
 #[derive(Debug)]
 pub(super) struct Listing {

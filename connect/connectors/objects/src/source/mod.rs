@@ -37,10 +37,10 @@ use connect_api::{
 };
 use connect_file_formats::FileFormat;
 use futures_util::StreamExt;
+use object_stores::Cloud;
 
 use self::client::StoreClient;
 use self::settings::Settings;
-use crate::store::Cloud;
 
 /// Shares the partitions of a backup, or the topics of `topic.regex.list`, among its tasks.
 #[derive(Debug)]

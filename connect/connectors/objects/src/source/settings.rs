@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use connect_api::config::{Config, ConfigProblem, Parsed};
 use connect_file_formats::FileFormat;
+use object_stores::Cloud;
 
 use super::keys;
 use super::selection::Selection;
-use crate::store::Cloud;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum OnError {

@@ -7,6 +7,7 @@ use std::time::Duration;
 use connect_api::config::{Config, ConfigProblem};
 use connect_api::{ConnectError, SourceRecord, SourceTask, SourceTaskContext};
 use futures_util::future::BoxFuture;
+use object_stores::Cloud;
 use tokio::sync::{mpsc, watch};
 use tokio_util::task::AbortOnDropHandle;
 
@@ -16,7 +17,6 @@ use super::keys;
 use super::offsets::{LIMITS, Offsets};
 use super::reader::{Reader, Status};
 use super::settings::Settings;
-use crate::store::Cloud;
 
 const POLL: Duration = Duration::from_millis(100);
 

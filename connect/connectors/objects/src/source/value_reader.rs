@@ -7,11 +7,11 @@ use connect_api::SchemaAndValue;
 use connect_file_formats::{FileFormat, FileReader, Next};
 use object_store::GetOptions;
 use object_store::path::Path;
+use object_stores::object_key;
 
 use super::client::StoreClient;
 use super::error::ReadError;
 use super::listed::{self, ListedFile};
-use crate::store::object_key;
 
 /// A file of up to this size is fetched whole when it is opened.
 const SMALL_BYTES: u64 = 256 << 10;

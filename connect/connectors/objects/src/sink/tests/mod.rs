@@ -15,13 +15,13 @@ use futures_util::TryStreamExt;
 use futures_util::future::BoxFuture;
 use object_store::memory::InMemory;
 use object_store::{ObjectStore, ObjectStoreExt};
+use object_stores::Cloud;
 use parking_lot::Mutex;
 
 use super::bucket::Bucket;
 use super::settings::Settings;
 use super::task::ObjectSinkTask;
 use super::writer::SinkWriter;
-use crate::store::Cloud;
 
 const BASE: &str = "s3.bucket.name=b; store.url=http://127.0.0.1:1; aws.access.key.id=a; aws.secret.access.key=s; \
     flush.size=3; format.class=StringFormat; filename.offset.zero.pad.width=0";

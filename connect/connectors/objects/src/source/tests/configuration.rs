@@ -1,11 +1,11 @@
 //! Configuration and assignment of files to tasks.
 
 use connect_api::{Connector, OffsetMap, SourceConnector};
+use object_stores::Cloud;
 
 use super::{GENERIC, config};
 use crate::source::ObjectSourceConnector;
 use crate::source::settings::Settings;
-use crate::store::Cloud;
 
 /// Returns the topic, partition and offset that the tasks derive for a file.
 fn streams(more: &[(&str, &str)], path: &str) -> Vec<(String, Option<i32>, i64)> {

@@ -6,13 +6,13 @@ use std::time::Duration;
 use connect_api::{ConnectError, SourceRecord, SourceTask, Value};
 use object_store::ObjectStoreExt;
 use object_store::memory::InMemory;
+use object_stores::Cloud;
 
 use super::{Committed, config};
 use crate::source::client::StoreClient;
 use crate::source::offsets::{LIMITS, Offsets};
 use crate::source::settings::Settings;
 use crate::source::task::ObjectSourceTask;
-use crate::store::Cloud;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 

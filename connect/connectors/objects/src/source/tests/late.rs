@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use connect_api::{ConnectError, canonical};
 use object_store::ObjectMeta;
+use object_stores::Cloud;
 
 use super::passes::meta;
 use super::{Committed, GENERIC, config};
@@ -11,7 +12,6 @@ use crate::source::listing::Listing;
 use crate::source::offsets::{LIMITS, Limits, Offsets};
 use crate::source::position::Progress;
 use crate::source::settings::Settings;
-use crate::store::Cloud;
 
 const HALF: Progress = Progress { records: 2, is_complete: false };
 const WHOLE: Progress = Progress { records: 4, is_complete: true };

@@ -5,6 +5,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use fastrand::Rng;
 use object_store::ObjectMeta;
+use object_stores::Cloud;
 
 use super::{Committed, GENERIC, config};
 use crate::source::listing::Listing;
@@ -12,7 +13,6 @@ use crate::source::offsets::{LIMITS, Limits, Offsets};
 use crate::source::position::Progress;
 use crate::source::schedule::Schedule;
 use crate::source::settings::Settings;
-use crate::store::Cloud;
 
 const RECORDS: u64 = 3;
 const DELAY_MS: u64 = 3000;

@@ -12,11 +12,11 @@ use super::adapter::{Adapter, Api};
 use super::check_name;
 use super::http::{self, Connections};
 
-pub(super) const CONTAINER: &str = "azblob.container.name";
+pub(crate) const CONTAINER: &str = "azblob.container.name";
 const ACCOUNT: &str = "azblob.account.name";
 const KEY: &str = "azblob.account.key";
 
-pub(super) fn keys() -> Vec<ConfigKey> {
+pub(crate) fn keys() -> Vec<ConfigKey> {
     let name = Validator::Custom(check_name);
     vec![
         ConfigKey::required(ACCOUNT, Text).check(name.clone()).doc(High, "The storage account."),
@@ -27,7 +27,7 @@ pub(super) fn keys() -> Vec<ConfigKey> {
     ]
 }
 
-pub(super) fn open(
+pub(crate) fn open(
     parsed: &Parsed,
     connections: Connections,
 ) -> Result<MicrosoftAzure, ConnectError> {

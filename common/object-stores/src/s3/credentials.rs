@@ -12,9 +12,9 @@ use object_store::aws::{AmazonS3Builder, AwsCredential, AwsCredentialProvider};
 
 use super::role::{self, AssumedRole, Sts};
 use super::{BUCKET, client_error};
-use crate::store::http::{self, Connections};
-use crate::store::temporary::RenewingProvider;
-use crate::store::{Environment, check_token, non_empty};
+use crate::http::{self, Connections};
+use crate::temporary::RenewingProvider;
+use crate::{Environment, check_token, non_empty};
 
 const KEY_ID: &str = "aws.access.key.id";
 const SECRET: &str = "aws.secret.access.key";
@@ -179,7 +179,7 @@ mod tests {
     fn reads_only_environment_variables_of_selected_provider() {
         let names = |class: &str| {
             let config = [(PROVIDER.to_owned(), format!("com.amazonaws.auth.{class}"))].into();
-            let (parsed, _) = crate::store::Cloud::S3.config_def().parse(&config);
+            let (parsed, _) = crate::Cloud::S3.config_def().parse(&config);
             let Ok(Provider::Environment { sets, or_instance_role }) = provider(&parsed) else {
                 panic!("{class}")
             };

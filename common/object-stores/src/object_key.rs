@@ -16,7 +16,7 @@ const URL_PATH: &AsciiSet =
 
 /// A key that cannot be requested.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum KeyError {
+pub enum KeyError {
     #[error("a key with a . or .. segment cannot be requested")]
     DotSegment,
     #[error(transparent)]
@@ -24,7 +24,7 @@ pub(crate) enum KeyError {
 }
 
 /// Returns the path with which to request a key.
-pub(crate) fn to_path(key: &str) -> Result<Path, KeyError> {
+pub fn to_path(key: &str) -> Result<Path, KeyError> {
     // The HTTP client would normalize the URL and request another object.
     if key.split('/').any(|segment| matches!(segment, "." | "..")) {
         return Err(KeyError::DotSegment);
@@ -33,7 +33,7 @@ pub(crate) fn to_path(key: &str) -> Result<Path, KeyError> {
 }
 
 /// Returns the key of a listed path.
-pub(crate) fn from_path(path: &str) -> Cow<'_, str> {
+pub fn from_path(path: &str) -> Cow<'_, str> {
     if !path.contains(ESCAPE) {
         return path.into();
     }
@@ -59,7 +59,7 @@ fn escape(key: &str) -> Cow<'_, str> {
 }
 
 /// Returns the real path of a request URL, or `None` if nothing in it is escaped.
-pub(super) fn restore_url_path(path: &str) -> Option<String> {
+pub(crate) fn restore_url_path(path: &str) -> Option<String> {
     path.contains(ESCAPE_IN_URL).then(|| {
         let path = percent_decode_str(path).decode_utf8_lossy();
         utf8_percent_encode(&from_path(&path), URL_PATH).to_string()
@@ -67,7 +67,7 @@ pub(super) fn restore_url_path(path: &str) -> Option<String> {
 }
 
 /// Escapes the key after each `start_tag`. Malformed XML is left for the client to report.
-pub(super) fn escape_listing(xml: &str, start_tag: &str) -> String {
+pub(crate) fn escape_listing(xml: &str, start_tag: &str) -> String {
     let mut parts = xml.split(start_tag);
     let mut escaped = String::with_capacity(xml.len());
     escaped.extend(parts.next());

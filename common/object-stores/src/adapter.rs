@@ -23,14 +23,14 @@ use super::object_key;
 
 /// A store's API, with the credentials to sign a modified request.
 #[derive(Clone, Debug)]
-pub(super) enum Api {
+pub(crate) enum Api {
     S3 { credentials: Option<AwsCredentialProvider>, region: String },
     Gcs,
     Azure { credential: Arc<AzureCredential>, account: String },
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Adapter {
+pub(crate) struct Adapter {
     connections: Connections,
     api: Api,
     /// Whether S3 uploads have a `Content-MD5` header.
@@ -38,7 +38,7 @@ pub(super) struct Adapter {
 }
 
 impl Adapter {
-    pub(super) fn new(connections: Connections, api: Api) -> Self {
+    pub(crate) fn new(connections: Connections, api: Api) -> Self {
         // A signed request already has the SHA-256 of its body.
         let is_unsigned = matches!(api, Api::S3 { credentials: None, .. });
         Self { connections, api, sends_md5: Arc::new(is_unsigned.into()) }

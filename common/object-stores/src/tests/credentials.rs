@@ -6,8 +6,8 @@ use serde_json::json;
 
 use super::mock::Mock;
 use super::*;
-use crate::store::gcs::federation::Federation;
-use crate::store::temporary::RenewingProvider;
+use crate::gcs::federation::Federation;
+use crate::temporary::RenewingProvider;
 
 fn aws(request: &str) -> String {
     let (id, expiry) = ("temporary", "2999-01-01T00:00:00Z");

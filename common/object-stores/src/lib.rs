@@ -4,12 +4,14 @@
 //! * `http`: connections and timeouts. `error`: error mapping.
 //! * `adapter`, `object_key`: additions to the client. `temporary`: credential renewal.
 
+#![doc(hidden)]
+
 mod adapter;
 mod azure;
 mod error;
 mod gcs;
 mod http;
-pub(crate) mod object_key;
+pub mod object_key;
 mod s3;
 mod temporary;
 #[cfg(test)]
@@ -23,7 +25,7 @@ use connect_api::config::{Config, ConfigDef, ConfigProblem, Parsed};
 use connect_api::{ConnectError, ConnectorContext};
 use object_store::ObjectStore;
 
-pub(crate) use self::error::{failure, is_archived};
+pub use self::error::{failure, is_archived};
 
 const CHECK_TIMEOUT: Duration = Duration::from_secs(15);
 
@@ -31,14 +33,14 @@ const CHECK_TIMEOUT: Duration = Duration::from_secs(15);
 type Environment<'a> = &'a dyn Fn(&str) -> Option<String>;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Cloud {
+pub enum Cloud {
     S3,
     Gcs,
     Azure,
 }
 
 impl Cloud {
-    pub(crate) fn config_def(self) -> ConfigDef {
+    pub fn config_def(self) -> ConfigDef {
         let keys = match self {
             Cloud::S3 => s3::keys(),
             Cloud::Gcs => gcs::keys(),
@@ -47,7 +49,7 @@ impl Cloud {
         keys.into_iter().chain(http::keys(self)).fold(ConfigDef::new(), ConfigDef::define)
     }
 
-    pub(crate) fn bucket_key(self) -> &'static str {
+    pub fn bucket_key(self) -> &'static str {
         match self {
             Cloud::S3 => s3::BUCKET,
             Cloud::Gcs => gcs::BUCKET,
@@ -55,12 +57,12 @@ impl Cloud {
         }
     }
 
-    pub(crate) fn file_keys(self) -> &'static [&'static str] {
+    pub fn file_keys(self) -> &'static [&'static str] {
         if self == Cloud::Gcs { &[gcs::KEY_FILE] } else { &[] }
     }
 
     /// Checks the keys without I/O.
-    pub(crate) fn parse(self, config: &Config) -> Result<StoreSettings, Vec<ConfigProblem>> {
+    pub fn parse(self, config: &Config) -> Result<StoreSettings, Vec<ConfigProblem>> {
         let (parsed, problems) = self.config_def().parse(config);
         if !problems.is_empty() {
             return Err(problems);
@@ -76,17 +78,14 @@ impl Cloud {
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct StoreSettings {
+pub struct StoreSettings {
     cloud: Cloud,
     parsed: Parsed,
 }
 
 impl StoreSettings {
     /// Creates a client without sending a request. Every request has a timeout.
-    pub(crate) fn open(
-        &self,
-        context: &ConnectorContext,
-    ) -> Result<Arc<dyn ObjectStore>, ConnectError> {
+    pub fn open(&self, context: &ConnectorContext) -> Result<Arc<dyn ObjectStore>, ConnectError> {
         let (parsed, http) = (&self.parsed, http::Connections::new(self.cloud, &self.parsed)?);
         let environment = &|name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
         Ok(match self.cloud {
@@ -98,7 +97,7 @@ impl StoreSettings {
 
     /// Runs `check` on a dedicated thread and runtime for `validate_live`. Reports failures against
     /// the bucket key.
-    pub(crate) fn check_live(
+    pub fn check_live(
         &self,
         check: impl AsyncFnOnce(Arc<dyn ObjectStore>) -> Result<(), ConnectError> + Send,
     ) -> Vec<(String, String)> {

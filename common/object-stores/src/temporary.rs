@@ -11,7 +11,7 @@ use tokio::sync::Mutex;
 use super::error::BoxError;
 
 /// A service that issues temporary credentials.
-pub(super) trait Issuer: Debug + Send + Sync {
+pub(crate) trait Issuer: Debug + Send + Sync {
     const NAME: &'static str;
     type Credential: Debug + Send + Sync;
 
@@ -27,13 +27,13 @@ struct Issued<T> {
 }
 
 #[derive(Debug)]
-pub(super) struct RenewingProvider<I: Issuer> {
+pub(crate) struct RenewingProvider<I: Issuer> {
     issuer: I,
     current: Mutex<Option<Issued<I::Credential>>>,
 }
 
 impl<I: Issuer> RenewingProvider<I> {
-    pub(super) fn new(issuer: I) -> Self {
+    pub(crate) fn new(issuer: I) -> Self {
         RenewingProvider { issuer, current: Mutex::new(None) }
     }
 }

@@ -1,6 +1,6 @@
 //! Google Cloud Storage configuration.
 
-pub(super) mod federation;
+pub(crate) mod federation;
 
 use std::io::Read as _;
 use std::path::Path;
@@ -18,15 +18,15 @@ use super::http::{self, Connections};
 use super::temporary::RenewingProvider;
 use super::{Environment, check_name, non_empty};
 
-pub(super) const BUCKET: &str = "gcs.bucket.name";
-pub(super) const KEY_FILE: &str = "gcs.credentials.path";
+pub(crate) const BUCKET: &str = "gcs.bucket.name";
+pub(crate) const KEY_FILE: &str = "gcs.credentials.path";
 const KEY: &str = "gcs.credentials.json";
 const DEFAULT: &str = "gcs.credentials.default";
 const KEY_VARIABLE: &str = "GOOGLE_APPLICATION_CREDENTIALS";
 
 const MAX_KEY_BYTES: u64 = 64 << 10;
 
-pub(super) fn keys() -> Vec<ConfigKey> {
+pub(crate) fn keys() -> Vec<ConfigKey> {
     vec![
         ConfigKey::required(BUCKET, Text)
             .check(Validator::Custom(check_name))
@@ -39,7 +39,7 @@ pub(super) fn keys() -> Vec<ConfigKey> {
     ]
 }
 
-pub(super) fn check(parsed: &Parsed) -> Result<(), ConfigProblem> {
+pub(crate) fn check(parsed: &Parsed) -> Result<(), ConfigProblem> {
     let options = [
         non_empty(parsed, KEY_FILE).is_some(),
         non_empty(parsed, KEY).is_some(),
@@ -71,7 +71,7 @@ fn check_token_recipient(parsed: &Parsed) -> Result<(), ConfigProblem> {
     Err(ConfigProblem::invalid(key, reason))
 }
 
-pub(super) fn open(
+pub(crate) fn open(
     parsed: &Parsed,
     connections: Connections,
     context: &ConnectorContext,

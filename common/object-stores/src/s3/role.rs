@@ -12,10 +12,10 @@ use reqwest::header::CONTENT_TYPE;
 use url::Url;
 use url::form_urlencoded::Serializer;
 
-use crate::store::error::BoxError;
-use crate::store::http::Connections;
-use crate::store::temporary::Issuer;
-use crate::store::{Environment, check_token, non_empty};
+use crate::error::BoxError;
+use crate::http::Connections;
+use crate::temporary::Issuer;
+use crate::{Environment, check_token, non_empty};
 
 pub(super) const ARN: &str = "s3.credentials.provider.sts.role.arn";
 const SESSION: &str = "s3.credentials.provider.sts.role.session.name";

@@ -13,9 +13,9 @@ use serde::Deserialize;
 use serde_json::{Value as Json, json};
 use url::form_urlencoded::Serializer;
 
-use crate::store::error::BoxError;
-use crate::store::http::Connections;
-use crate::store::temporary::Issuer;
+use crate::error::BoxError;
+use crate::http::Connections;
+use crate::temporary::Issuer;
 
 const SCOPE: &str = "https://www.googleapis.com/auth/cloud-platform";
 const DEFAULT_LIFETIME_S: u64 = 3600;
@@ -66,14 +66,14 @@ enum Format {
 }
 
 #[derive(Debug)]
-pub(in crate::store) struct Federation {
+pub(crate) struct Federation {
     account: Account,
     http: reqwest::Client,
 }
 
 /// An invalid credentials file. No message quotes it.
 #[derive(Debug, thiserror::Error)]
-pub(in crate::store) enum CredentialsError {
+pub(crate) enum CredentialsError {
     #[error("the file is not JSON")]
     NotJson,
     #[error(
@@ -85,7 +85,7 @@ pub(in crate::store) enum CredentialsError {
 
 impl Federation {
     /// Parses a credentials file. Returns `None` unless it describes an external account.
-    pub(in crate::store) fn parse(
+    pub(crate) fn parse(
         file: &str,
         connections: &Connections,
     ) -> Result<Option<Federation>, CredentialsError> {

@@ -13,14 +13,14 @@ use super::adapter::{Adapter, Api};
 use super::http::{self, Connections};
 use super::{Environment, check_name, check_token, failure, non_empty};
 
-pub(super) const BUCKET: &str = "s3.bucket.name";
+pub(crate) const BUCKET: &str = "s3.bucket.name";
 const REGION: &str = "s3.region";
 const PATH_STYLE: &str = "s3.path.style.access.enabled";
 const ENCRYPTION: &str = "s3.ssea.name";
 const KMS_KEY: &str = "s3.sse.kms.key.id";
 const CUSTOMER_KEY: &str = "s3.sse.customer.key";
 
-pub(super) fn keys() -> Vec<ConfigKey> {
+pub(crate) fn keys() -> Vec<ConfigKey> {
     let (name, token) = (Validator::Custom(check_name), Validator::Custom(check_token));
     let mut keys = vec![
         ConfigKey::required(BUCKET, Text).check(name.clone()).doc(High, "The bucket."),
@@ -43,7 +43,7 @@ pub(super) fn keys() -> Vec<ConfigKey> {
     keys
 }
 
-pub(super) fn check(parsed: &Parsed) -> Result<(), ConfigProblem> {
+pub(crate) fn check(parsed: &Parsed) -> Result<(), ConfigProblem> {
     credentials::check(parsed)?;
     encryption(parsed)?;
     endpoint(parsed).map(drop)
@@ -86,7 +86,7 @@ fn client_error(error: object_store::Error) -> ConnectError {
     ConnectError::fatal(failure("create an S3 client", &error).to_string())
 }
 
-pub(super) fn open(
+pub(crate) fn open(
     parsed: &Parsed,
     connections: Connections,
     environment: Environment,

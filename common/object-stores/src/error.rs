@@ -5,17 +5,17 @@ use object_store::Error;
 
 const MAX_CHARS: usize = 600;
 
-pub(super) type BoxError = Box<dyn std::error::Error + Send + Sync>;
+pub(crate) type BoxError = Box<dyn std::error::Error + Send + Sync>;
 
 /// Returns whether the object is in an S3 Glacier class or Azure's archive tier.
-pub(crate) fn is_archived(error: &Error) -> bool {
+pub fn is_archived(error: &Error) -> bool {
     let text = error.to_string();
     ["<Code>InvalidObjectState<", "<Code>BlobArchived<"].iter().any(|code| text.contains(code))
 }
 
 /// `what` follows "cannot". All error responses are retriable, since a missing permission or bucket
 /// can be added while the task waits.
-pub(crate) fn failure(what: &str, error: &Error) -> ConnectError {
+pub fn failure(what: &str, error: &Error) -> ConnectError {
     let message = format!("cannot {what}: {}", describe(error));
     match error {
         Error::InvalidPath { .. } | Error::NotSupported { .. } | Error::NotImplemented { .. } => {

@@ -12,14 +12,14 @@ use url::Url;
 
 use super::{Cloud, Environment, non_empty};
 
-pub(super) const URL: &str = "store.url";
-pub(super) const AUTHORITIES: &str = "store.ssl.truststore.certificates";
+pub(crate) const URL: &str = "store.url";
+pub(crate) const AUTHORITIES: &str = "store.ssl.truststore.certificates";
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// Requests carry at most a few MiB.
 const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
-pub(super) fn keys(cloud: Cloud) -> [ConfigKey; 5] {
+pub(crate) fn keys(cloud: Cloud) -> [ConfigKey; 5] {
     let url = |name| ConfigKey::optional(name, Text).check(Validator::Custom(check_url));
     let [proxy, user, password] = proxy_keys(cloud);
     [
@@ -56,22 +56,22 @@ fn check_url(text: &str) -> Result<(), String> {
         .ok_or_else(|| "it must be an http or https URL without a user and a query".to_owned())
 }
 
-pub(super) fn endpoint(parsed: &Parsed) -> Option<Url> {
+pub(crate) fn endpoint(parsed: &Parsed) -> Option<Url> {
     Url::parse(non_empty(parsed, URL)?).ok()
 }
 
 /// Uses few attempts, because the worker also retries and reports the error meanwhile.
-pub(super) fn retries() -> RetryConfig {
+pub(crate) fn retries() -> RetryConfig {
     RetryConfig { max_retries: 2, retry_timeout: CONNECT_TIMEOUT, ..RetryConfig::default() }
 }
 
 #[derive(Clone, Debug)]
-pub(super) struct Connections(pub(super) reqwest::Client);
+pub(crate) struct Connections(pub(super) reqwest::Client);
 
 impl Connections {
     /// Creates the client for credential requests. It ignores the connector's proxy and CAs: a
     /// proxy cannot reach the worker's metadata service, and must not see the worker's tokens.
-    pub(super) fn for_credentials(environment: Environment) -> Result<Connections, ConnectError> {
+    pub(crate) fn for_credentials(environment: Environment) -> Result<Connections, ConnectError> {
         let variable = |name: &str| environment(name).or_else(|| environment(&name.to_lowercase()));
         let mut builder = builder(None)?;
         if let Some(url) = variable("HTTPS_PROXY") {
@@ -83,7 +83,7 @@ impl Connections {
         builder.build().map(Connections).map_err(client_error)
     }
 
-    pub(super) fn new(cloud: Cloud, parsed: &Parsed) -> Result<Connections, ConnectError> {
+    pub(crate) fn new(cloud: Cloud, parsed: &Parsed) -> Result<Connections, ConnectError> {
         let mut builder = builder(non_empty(parsed, AUTHORITIES))?;
         let [url, user, password] = proxy_keys(cloud).map(|key| non_empty(parsed, &key));
         if let Some(url) = url {
