@@ -9,9 +9,10 @@ use http_body_util::BodyExt;
 use md5::{Digest, Md5};
 use object_store::ClientOptions;
 use object_store::aws::{AwsAuthorizer, AwsCredentialProvider};
-use object_store::azure::{AzureAuthorizer, AzureCredential};
+use object_store::azure::{AzureAuthorizer, AzureCredentialProvider};
 use object_store::client::{
-    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpResponse, HttpService,
+    HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpRequestBody,
+    HttpResponse, HttpService,
 };
 use reqwest::header::{AUTHORIZATION, HeaderValue};
 use reqwest::{Method, StatusCode};
@@ -21,12 +22,14 @@ use super::error::BoxError;
 use super::http::Connections;
 use super::object_key;
 
+const BODY_SHA256: &str = "x-amz-content-sha256";
+
 /// A store's API, with the credentials to sign a modified request.
 #[derive(Clone, Debug)]
 pub(crate) enum Api {
     S3 { credentials: Option<AwsCredentialProvider>, region: String },
     Gcs,
-    Azure { credential: Arc<AzureCredential>, account: String },
+    Azure { credentials: AzureCredentialProvider, account: String },
 }
 
 #[derive(Clone, Debug)]
@@ -58,9 +61,9 @@ impl Adapter {
 
     /// Sends an upload to S3. Object Lock requires a checksum, and `Content-MD5` is the only one
     /// that older stores understand. MD5 is slow, so it is added only after an upload has failed.
-    async fn upload(&self, mut request: HttpRequest) -> Result<HttpResponse, HttpError> {
+    async fn upload(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
         if !self.sends_md5.load(Relaxed) {
-            match self.connections.0.call(request.clone()).await {
+            match self.send(request.clone()).await {
                 Ok(response) if response.status() != StatusCode::BAD_REQUEST => {
                     return Ok(response);
                 }
@@ -72,17 +75,25 @@ impl Adapter {
                 }
             }
         }
-        let (mut body, mut digest) = (request.body().clone(), Md5::new());
-        while let Some(frame) = body.frame().await {
-            digest.update(frame?.into_data().unwrap_or_default());
-        }
-        let digest = HeaderValue::try_from(base64::encode(&digest.finalize()));
-        let digest = digest.map_err(|error| HttpError::new(HttpErrorKind::Unknown, error))?;
+        self.send_with_md5(request).await
+    }
+
+    /// Sends a request unchanged.
+    pub(crate) async fn send(&self, request: HttpRequest) -> Result<HttpResponse, HttpError> {
+        self.connections.0.call(request).await
+    }
+
+    pub(crate) async fn send_with_md5(
+        &self,
+        mut request: HttpRequest,
+    ) -> Result<HttpResponse, HttpError> {
+        let digest = md5(request.body().clone()).await;
+        let digest = digest.map_err(|error| HttpError::new_boxed(HttpErrorKind::Unknown, error))?;
         request.headers_mut().insert("content-md5", digest);
         // AWS rejects this header unless it is signed.
         let signed = self.sign(&mut request).await;
         signed.map_err(|error| HttpError::new(HttpErrorKind::Unknown, error))?;
-        self.connections.0.call(request).await
+        self.send(request).await
     }
 
     async fn sign(&self, request: &mut HttpRequest) -> object_store::Result<()> {
@@ -91,12 +102,16 @@ impl Adapter {
                 request.headers_mut().remove(AUTHORIZATION);
                 let credential = credentials.get_credential().await?;
                 let digest = body_sha256(request);
+                let is_body_unsigned =
+                    request.headers().get(BODY_SHA256).is_some_and(|it| it == "UNSIGNED-PAYLOAD");
                 AwsAuthorizer::new(&credential, "s3", region)
+                    .with_sign_payload(!is_body_unsigned)
                     .try_authorize(request, digest.as_deref())
             }
-            Api::Azure { credential, account } => {
+            Api::Azure { credentials, account } => {
                 request.headers_mut().remove(AUTHORIZATION);
-                AzureAuthorizer::new(credential, account).try_authorize(request)
+                let credential = credentials.get_credential().await?;
+                AzureAuthorizer::new(&credential, account).try_authorize(request)
             }
             Api::S3 { credentials: None, .. } | Api::Gcs => Ok(()),
         }
@@ -105,7 +120,17 @@ impl Adapter {
 
 /// Returns the digest from the request's first signature. The signer cannot hash a chunked body.
 fn body_sha256(request: &HttpRequest) -> Option<Vec<u8>> {
-    hex::decode(request.headers().get("x-amz-content-sha256")?).ok()
+    hex::decode(request.headers().get(BODY_SHA256)?).ok()
+}
+
+/// Hashes on a blocking thread, because a large body would stall the other tasks.
+async fn md5(mut body: HttpRequestBody) -> Result<HeaderValue, BoxError> {
+    let mut parts = Vec::new();
+    while let Some(frame) = body.frame().await {
+        parts.extend(frame?.into_data().ok());
+    }
+    let hash = move || parts.iter().fold(Md5::new(), Md5::chain_update).finalize();
+    Ok(base64::encode(&tokio::task::spawn_blocking(hash).await?).try_into()?)
 }
 
 #[async_trait]
@@ -125,7 +150,7 @@ impl HttpService for Adapter {
         };
         let is_listing =
             request.uri().query().is_some_and(|query| query.split('&').any(|pair| pair == listing));
-        let response = self.connections.0.call(request).await?;
+        let response = self.send(request).await?;
         if !is_listing || !response.status().is_success() {
             return Ok(response);
         }

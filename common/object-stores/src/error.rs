@@ -26,7 +26,7 @@ pub fn failure(what: &str, error: &Error) -> ConnectError {
 }
 
 /// Keeps only the response's error code. The rest may echo headers that contain credentials.
-fn describe(error: &Error) -> String {
+pub(crate) fn describe(error: &Error) -> String {
     let message = error.to_string();
     let mut text: String =
         message.chars().take_while(|c| !"<{".contains(*c)).take(MAX_CHARS).collect();

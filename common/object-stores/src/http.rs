@@ -8,6 +8,7 @@ use connect_api::config::Importance::{High, Low};
 use connect_api::config::{ConfigKey, Parsed, Validator};
 use object_store::client::{HttpClient, HttpConnector};
 use object_store::{ClientOptions, RetryConfig};
+use transport::SettingsError;
 use url::Url;
 
 use super::{Cloud, Environment, non_empty};
@@ -16,8 +17,8 @@ pub(crate) const URL: &str = "store.url";
 pub(crate) const AUTHORITIES: &str = "store.ssl.truststore.certificates";
 
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
-/// Requests carry at most a few MiB.
-const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
+/// The timeout of a request that carries at most a few MiB.
+pub(crate) const REQUEST_TIMEOUT: Duration = Duration::from_secs(60);
 
 pub(crate) fn keys(cloud: Cloud) -> [ConfigKey; 5] {
     let url = |name| ConfigKey::optional(name, Text).check(Validator::Custom(check_url));
@@ -45,7 +46,7 @@ fn proxy_keys(cloud: Cloud) -> [String; 3] {
     ["url", "user", "password"].map(|key| format!("{prefix}.proxy.{key}"))
 }
 
-fn check_url(text: &str) -> Result<(), String> {
+pub(crate) fn check_url(text: &str) -> Result<(), String> {
     let is_plain = |url: Url| {
         let has_extra_parts = url.query().or(url.fragment()).or(url.password()).is_some();
         matches!(url.scheme(), "http" | "https") && !has_extra_parts && url.username().is_empty()
@@ -60,7 +61,7 @@ pub(crate) fn endpoint(parsed: &Parsed) -> Option<Url> {
     Url::parse(non_empty(parsed, URL)?).ok()
 }
 
-/// Uses few attempts, because the worker also retries and reports the error meanwhile.
+/// Uses few attempts, because the caller also retries and reports the error meanwhile.
 pub(crate) fn retries() -> RetryConfig {
     RetryConfig { max_retries: 2, retry_timeout: CONNECT_TIMEOUT, ..RetryConfig::default() }
 }
@@ -72,8 +73,25 @@ impl Connections {
     /// Creates the client for credential requests. It ignores the connector's proxy and CAs: a
     /// proxy cannot reach the worker's metadata service, and must not see the worker's tokens.
     pub(crate) fn for_credentials(environment: Environment) -> Result<Connections, ConnectError> {
+        let builder = builder(None).map_err(trust_error)?.timeout(REQUEST_TIMEOUT);
+        Self::with_proxy_of(environment, builder)
+    }
+
+    /// Creates the client for an archive. The caller sets timeouts that fit each object's size.
+    pub(crate) fn for_archive(
+        authorities: Option<&str>,
+        environment: Environment,
+    ) -> Result<Connections, ConnectError> {
+        let builder =
+            builder(authorities).map_err(|error| ConnectError::fatal(error.to_string()))?;
+        Self::with_proxy_of(environment, builder)
+    }
+
+    fn with_proxy_of(
+        environment: Environment,
+        mut builder: reqwest::ClientBuilder,
+    ) -> Result<Connections, ConnectError> {
         let variable = |name: &str| environment(name).or_else(|| environment(&name.to_lowercase()));
-        let mut builder = builder(None)?;
         if let Some(url) = variable("HTTPS_PROXY") {
             let direct =
                 variable("NO_PROXY").and_then(|hosts| reqwest::NoProxy::from_string(&hosts));
@@ -84,7 +102,8 @@ impl Connections {
     }
 
     pub(crate) fn new(cloud: Cloud, parsed: &Parsed) -> Result<Connections, ConnectError> {
-        let mut builder = builder(non_empty(parsed, AUTHORITIES))?;
+        let mut builder =
+            builder(non_empty(parsed, AUTHORITIES)).map_err(trust_error)?.timeout(REQUEST_TIMEOUT);
         let [url, user, password] = proxy_keys(cloud).map(|key| non_empty(parsed, &key));
         if let Some(url) = url {
             let proxy = reqwest::Proxy::all(url).map_err(client_error)?;
@@ -103,13 +122,15 @@ impl HttpConnector for Connections {
     }
 }
 
-fn builder(authorities: Option<&str>) -> Result<reqwest::ClientBuilder, ConnectError> {
+fn builder(authorities: Option<&str>) -> Result<reqwest::ClientBuilder, SettingsError> {
     let trust = authorities.map(|pem| ("ssl.truststore.certificates".into(), pem.into()));
-    Ok(transport::http::client(&trust.into_iter().collect())
-        .map_err(|error| ConnectError::fatal(format!("store.{error}")))?
+    Ok(transport::http::client(&trust.into_iter().collect())?
         .connect_timeout(CONNECT_TIMEOUT)
-        .timeout(REQUEST_TIMEOUT)
         .redirect(reqwest::redirect::Policy::none()))
+}
+
+fn trust_error(error: SettingsError) -> ConnectError {
+    ConnectError::fatal(format!("store.{error}"))
 }
 
 fn client_error(error: reqwest::Error) -> ConnectError {

@@ -1,12 +1,17 @@
-//! Builds S3, Google Cloud Storage and Azure Blob Storage clients from configuration.
+//! Clients of S3, Google Cloud Storage and Azure Blob Storage.
 //!
-//! * `s3`, `gcs`, `azure`: store-specific keys.
+//! A connector configures one with [`Cloud::parse`], and a cluster's archive with [`open_archive`].
+//! No error contains a credential.
+//!
+//! * `s3`, `gcs`, `azure`: the connectors' keys, and the sources of credentials.
+//! * `archive`: the store under an archive.
 //! * `http`: connections and timeouts. `error`: error mapping.
 //! * `adapter`, `object_key`: additions to the client. `temporary`: credential renewal.
 
 #![doc(hidden)]
 
 mod adapter;
+mod archive;
 mod azure;
 mod error;
 mod gcs;
@@ -25,11 +30,12 @@ use connect_api::config::{Config, ConfigDef, ConfigProblem, Parsed};
 use connect_api::{ConnectError, ConnectorContext};
 use object_store::ObjectStore;
 
+pub use self::archive::open_archive;
 pub use self::error::{failure, is_archived};
 
 const CHECK_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// Looks up a non-empty variable in the worker's environment.
+/// Looks up a non-empty variable in the process's environment.
 type Environment<'a> = &'a dyn Fn(&str) -> Option<String>;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -87,7 +93,7 @@ impl StoreSettings {
     /// Creates a client without sending a request. Every request has a timeout.
     pub fn open(&self, context: &ConnectorContext) -> Result<Arc<dyn ObjectStore>, ConnectError> {
         let (parsed, http) = (&self.parsed, http::Connections::new(self.cloud, &self.parsed)?);
-        let environment = &|name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
+        let environment = &process_environment;
         Ok(match self.cloud {
             Cloud::S3 => Arc::new(s3::open(parsed, http, environment)?),
             Cloud::Gcs => Arc::new(gcs::open(parsed, http, context, environment)?),
@@ -128,6 +134,10 @@ impl StoreSettings {
             .into_iter()
             .collect()
     }
+}
+
+fn process_environment(name: &str) -> Option<String> {
+    std::env::var(name).ok().filter(|value| !value.is_empty())
 }
 
 /// Treats an empty value as unset.

@@ -11,6 +11,7 @@ use connect_api::config::Importance::{High, Medium};
 use connect_api::config::{ConfigKey, ConfigProblem, Parsed, Validator};
 use connect_api::{ConnectError, ConnectorContext};
 use object_store::gcp::{GcpCredentialProvider, GoogleCloudStorage, GoogleCloudStorageBuilder};
+use url::Url;
 
 use self::federation::Federation;
 use super::adapter::{Adapter, Api};
@@ -77,20 +78,15 @@ pub(crate) fn open(
     context: &ConnectorContext,
     environment: Environment,
 ) -> Result<GoogleCloudStorage, ConnectError> {
-    let mut builder = GoogleCloudStorageBuilder::new()
-        .with_bucket_name(parsed.text(BUCKET).unwrap_or_default())
-        .with_http_connector(Adapter::new(connections, Api::Gcs))
-        .with_retry(http::retries());
-    if let Some(url) = http::endpoint(parsed) {
-        builder = builder.with_base_url(url.as_str().trim_end_matches('/'));
-    }
+    let builder =
+        builder(parsed.text(BUCKET).unwrap_or_default(), http::endpoint(parsed), connections);
     let key = match non_empty(parsed, KEY_FILE) {
         Some(path) => Some(read_key(KEY_FILE, &context.file(path))?),
         None => non_empty(parsed, KEY).map(str::to_owned),
     };
     let builder = match key {
         Some(key) => builder.with_service_account_key(key.trim_start_matches('\u{feff}')),
-        None => builder.clone().with_credentials(worker_credentials(builder, environment)?),
+        None => builder.clone().with_credentials(default_credentials(builder, environment)?),
     };
     // The client's error may quote the key.
     builder.build().map_err(|_| {
@@ -101,7 +97,24 @@ pub(crate) fn open(
     })
 }
 
-fn worker_credentials(
+/// Returns a builder that lacks only the credentials.
+pub(crate) fn builder(
+    bucket: &str,
+    endpoint: Option<Url>,
+    connections: Connections,
+) -> GoogleCloudStorageBuilder {
+    let builder = GoogleCloudStorageBuilder::new()
+        .with_bucket_name(bucket)
+        .with_http_connector(Adapter::new(connections, Api::Gcs))
+        .with_retry(http::retries());
+    match endpoint {
+        Some(url) => builder.with_base_url(url.as_str().trim_end_matches('/')),
+        None => builder,
+    }
+}
+
+/// Uses the process's application default credentials, or else the metadata server.
+pub(crate) fn default_credentials(
     mut builder: GoogleCloudStorageBuilder,
     environment: Environment,
 ) -> Result<GcpCredentialProvider, ConnectError> {

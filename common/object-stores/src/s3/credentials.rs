@@ -1,5 +1,5 @@
-//! S3 credentials. The environment and instance role are used only if a provider class selects
-//! them.
+//! S3 credentials. A connector uses the environment and the instance role only if its provider class
+//! selects them.
 
 use std::sync::Arc;
 
@@ -33,6 +33,7 @@ const WEB_IDENTITY: &[&str] =
 const POD: &[&str] =
     &["aws_container_credentials_full_uri", "aws_container_authorization_token_file"];
 const CONTAINER: &[&str] = &["aws_container_credentials_relative_uri"];
+const DEFAULT_CHAIN: &[&[&str]] = &[KEYS, WEB_IDENTITY, CONTAINER, POD];
 
 type Options = Vec<(&'static str, String)>;
 
@@ -89,9 +90,7 @@ fn provider(parsed: &Parsed) -> Result<Provider, ConfigProblem> {
         |sets, or_instance_role| Some(Provider::Environment { sets, or_instance_role });
     let configured = match provider_name(parsed).as_str() {
         "" => None,
-        "default" | "defaultaws" | "awsassumerole" => {
-            from_environment(&[KEYS, WEB_IDENTITY, CONTAINER, POD], true)
-        }
+        "default" | "defaultaws" | "awsassumerole" => from_environment(DEFAULT_CHAIN, true),
         "environmentvariable" => from_environment(&[KEYS], false),
         "webidentitytoken" | "webidentitytokenfile" => from_environment(&[WEB_IDENTITY], false),
         "container" => from_environment(&[CONTAINER, POD], false),
@@ -128,20 +127,8 @@ pub(super) fn open(
         Provider::Anonymous => return Ok(None),
         Provider::Keys(keys) => Arc::new(StaticCredentialProvider::new(keys)),
         Provider::Environment { sets, or_instance_role } => {
-            let mut options = options(sets, or_instance_role, environment)?;
-            options.push(("aws_endpoint_url_sts", sts.url.clone()));
-            if let Some(url) = environment("AWS_EC2_METADATA_SERVICE_ENDPOINT") {
-                options.push(("aws_metadata_endpoint", url.trim_end_matches('/').to_owned()));
-            }
-            // The library exposes its providers only through a client.
-            let mut builder = AmazonS3Builder::new()
-                .with_bucket_name(parsed.text(BUCKET).unwrap_or_default())
-                .with_http_connector(Connections::for_credentials(environment)?)
-                .with_retry(http::retries());
-            for (key, value) in options {
-                builder = builder.with_config(key.parse().map_err(client_error)?, value);
-            }
-            Arc::clone(builder.build().map_err(client_error)?.credentials())
+            let options = options(sets, or_instance_role, environment)?;
+            library_provider(parsed.text(BUCKET).unwrap_or_default(), options, &sts, environment)?
         }
     };
     if !assumes_role(parsed) {
@@ -149,6 +136,38 @@ pub(super) fn open(
     }
     let (parsed, connections) = (parsed.clone(), Connections::for_credentials(environment)?);
     Ok(Some(Arc::new(RenewingProvider::new(AssumedRole { parsed, sts, caller, connections }))))
+}
+
+/// Uses the first credentials in the process's environment, or else the instance role.
+pub(crate) fn default_credentials(
+    bucket: &str,
+    region: &str,
+    environment: Environment,
+) -> Result<AwsCredentialProvider, ConnectError> {
+    let sts_region = environment("AWS_REGION").unwrap_or_else(|| region.to_owned());
+    let sts = Sts::in_region(sts_region, environment);
+    library_provider(bucket, options(DEFAULT_CHAIN, true, environment)?, &sts, environment)
+}
+
+fn library_provider(
+    bucket: &str,
+    mut options: Options,
+    sts: &Sts,
+    environment: Environment,
+) -> Result<AwsCredentialProvider, ConnectError> {
+    options.push(("aws_endpoint_url_sts", sts.url.clone()));
+    if let Some(url) = environment("AWS_EC2_METADATA_SERVICE_ENDPOINT") {
+        options.push(("aws_metadata_endpoint", url.trim_end_matches('/').to_owned()));
+    }
+    // The library exposes its providers only through a client.
+    let mut builder = AmazonS3Builder::new()
+        .with_bucket_name(bucket)
+        .with_http_connector(Connections::for_credentials(environment)?)
+        .with_retry(http::retries());
+    for (key, value) in options {
+        builder = builder.with_config(key.parse().map_err(client_error)?, value);
+    }
+    Ok(Arc::clone(builder.build().map_err(client_error)?.credentials()))
 }
 
 /// With no options, the client uses the instance role.

@@ -9,6 +9,7 @@ use connect_api::config::Importance::{High, Low, Medium};
 use connect_api::config::{ConfigKey, ConfigProblem, Parsed, Validator};
 use object_store::aws::{AmazonS3, AmazonS3Builder};
 
+pub(crate) use self::credentials::default_credentials;
 use super::adapter::{Adapter, Api};
 use super::http::{self, Connections};
 use super::{Environment, check_name, check_token, failure, non_empty};
@@ -80,6 +81,10 @@ fn endpoint(parsed: &Parsed) -> Result<Option<String>, ConfigProblem> {
 
 fn region(parsed: &Parsed) -> String {
     parsed.text(REGION).unwrap_or_default().to_ascii_lowercase()
+}
+
+pub(crate) fn domain(region: &str) -> &'static str {
+    if region.starts_with("cn-") { "amazonaws.com.cn" } else { "amazonaws.com" }
 }
 
 fn client_error(error: object_store::Error) -> ConnectError {

@@ -55,7 +55,11 @@ impl Sts {
             .map(str::to_ascii_lowercase)
             .or_else(|| environment("AWS_REGION"))
             .unwrap_or_else(|| super::region(parsed));
-        let domain = if region.starts_with("cn-") { "amazonaws.com.cn" } else { "amazonaws.com" };
+        Sts::in_region(region, environment)
+    }
+
+    pub(super) fn in_region(region: String, environment: Environment) -> Sts {
+        let domain = super::domain(&region);
         let url = environment("AWS_ENDPOINT_URL_STS");
         Sts { url: url.unwrap_or_else(|| format!("https://sts.{region}.{domain}")), region }
     }

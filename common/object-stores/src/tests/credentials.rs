@@ -9,7 +9,7 @@ use super::*;
 use crate::gcs::federation::Federation;
 use crate::temporary::RenewingProvider;
 
-fn aws(request: &str) -> String {
+pub(super) fn aws(request: &str) -> String {
     let (id, expiry) = ("temporary", "2999-01-01T00:00:00Z");
     if let Some((_, rest)) = request.split_once("Action=") {
         let action = rest.split('&').next().unwrap();

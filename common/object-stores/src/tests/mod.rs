@@ -1,5 +1,6 @@
 //! Configuration, and requests to mock servers on loopback.
 
+mod archive;
 mod credentials;
 mod mock;
 mod requests;

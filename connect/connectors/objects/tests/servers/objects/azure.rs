@@ -19,18 +19,18 @@ use super::sink::{check_store, connector, ids_in, open, record};
 use super::source::wait_for_records;
 
 const VERSION: &str = "3.35.0";
-const ACCOUNT: &str = "test";
-const KEY: &str = "dGVzdA==";
+pub(super) const ACCOUNT: &str = "test";
+pub(super) const KEY: &str = "dGVzdA==";
 
-struct Azurite {
-    address: SocketAddr,
+pub(super) struct Azurite {
+    pub(super) address: SocketAddr,
     _server: Server,
     _dir: TempDir,
 }
 
 impl Azurite {
     /// Starts a server with the container `lake`.
-    fn start() -> Result<Azurite> {
+    pub(super) fn start() -> Result<Azurite> {
         let mut command = install::node(&install::npm("azurite", VERSION)?.join("azurite-blob"))?;
         let (address, dir) = (free_address()?, TempDir::new()?);
         command.args(["--disableTelemetry", "--inMemoryPersistence", "--blobHost", "127.0.0.1"]);

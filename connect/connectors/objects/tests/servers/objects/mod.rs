@@ -1,3 +1,4 @@
+mod archive;
 mod azure;
 mod bucket;
 mod delivery;

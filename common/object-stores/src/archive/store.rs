@@ -1,0 +1,137 @@
+//! The archive's requests to a cloud store.
+
+use std::fmt;
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use archive_api::store::{Store, StoreError, StoreResult};
+use bytes::Bytes;
+use futures_util::TryStreamExt;
+use object_store::path::Path;
+use object_store::{Error, GetOptions, ObjectStore, ObjectStoreExt, PutMode, PutPayload};
+
+use super::failure::Failure;
+use super::location::Location;
+use crate::http::REQUEST_TIMEOUT;
+use crate::object_key;
+
+/// The lowest transfer rate that does not time out. A chunk of 64 MiB then has about five minutes.
+const MIN_BYTES_PER_SECOND: u64 = 256 << 10;
+
+pub(super) struct CloudStore {
+    client: Arc<dyn ObjectStore>,
+    location: Location,
+}
+
+impl CloudStore {
+    pub(super) fn new(client: Arc<dyn ObjectStore>, location: Location) -> Self {
+        Self { client, location }
+    }
+
+    fn path(&self, key: &str) -> Result<Path, StoreError> {
+        let path = Path::parse(format!("{}{key}", self.location.prefix));
+        path.map_err(|error| StoreError::Failed(error.to_string()))
+    }
+
+    async fn write(&self, key: &str, payload: PutPayload, mode: PutMode) -> Result<(), StoreError> {
+        let (path, is_conditional) = (self.path(key)?, mode == PutMode::Create);
+        let bytes = payload.content_length() as u64;
+        let written = in_time(bytes, self.client.put_opts(&path, payload, mode.into())).await?;
+        match written.as_ref().map_err(Failure::from) {
+            Ok(_) => Ok(()),
+            Err(failure) if is_conditional && failure.is_existing_object() => {
+                Err(StoreError::AlreadyExists)
+            }
+            Err(failure) => Err(failure.into()),
+        }
+    }
+
+    async fn read(&self, key: &str, range: Option<Range<u64>>) -> Result<Bytes, StoreError> {
+        let path = self.path(key)?;
+        // HTTP has no empty range, but the request must still find a missing object.
+        let is_empty = range.as_ref().is_some_and(Range::is_empty);
+        let options = GetOptions::new().with_range(if is_empty { Some(0..1) } else { range });
+        let response = match in_time(0, self.client.get_opts(&path, options)).await? {
+            Ok(_) if is_empty => return Ok(Bytes::new()),
+            Ok(response) => response,
+            Err(error) => {
+                return match Failure::from(&error) {
+                    failure if failure.is_range_past_end() => Ok(Bytes::new()),
+                    failure if failure.is_missing_object() => Err(StoreError::NotFound),
+                    failure => Err(failure.into()),
+                };
+            }
+        };
+        let bytes = response.range.end.saturating_sub(response.range.start);
+        in_time(bytes, response.bytes()).await?.map_err(failed)
+    }
+
+    async fn keys(&self, directory: &str, after: &str) -> Result<Vec<String>, StoreError> {
+        let parent = self.path(directory)?;
+        let mut objects = match after {
+            "" => self.client.list(Some(&parent)),
+            _ => self.client.list_with_offset(Some(&parent), &self.path(after)?),
+        };
+        let mut keys = Vec::new();
+        while let Some(object) = in_time(0, objects.try_next()).await?.map_err(failed)? {
+            let path = object_key::from_path(object.location.as_ref());
+            let key = path.strip_prefix(self.location.prefix.as_str()).unwrap_or_default();
+            let name = key.strip_prefix(directory).and_then(|rest| rest.strip_prefix('/'));
+            // Some stores ignore the offset. Deeper keys can belong to a nested archive.
+            if key > after && name.is_some_and(|name| !name.is_empty() && !name.contains('/')) {
+                keys.push(key.to_owned());
+            }
+        }
+        Ok(keys)
+    }
+
+    async fn remove(&self, key: &str) -> Result<(), StoreError> {
+        match in_time(0, self.client.delete(&self.path(key)?)).await? {
+            // Azure deletes in batches, whose results reach the caller without their error codes.
+            Err(error @ Error::NotFound { .. }) if !Failure::from(&error).is_missing_bucket() => {
+                Ok(())
+            }
+            deleted => deleted.map_err(failed),
+        }
+    }
+}
+
+impl Store for CloudStore {
+    fn put<'a>(&'a self, key: &'a str, parts: Vec<Bytes>) -> StoreResult<'a, ()> {
+        Box::pin(self.write(key, parts.into_iter().collect(), PutMode::Overwrite))
+    }
+
+    fn create<'a>(&'a self, key: &'a str, content: Bytes) -> StoreResult<'a, ()> {
+        Box::pin(self.write(key, content.into(), PutMode::Create))
+    }
+
+    fn get<'a>(&'a self, key: &'a str, range: Option<Range<u64>>) -> StoreResult<'a, Bytes> {
+        Box::pin(self.read(key, range))
+    }
+
+    fn list<'a>(&'a self, directory: &'a str, after: &'a str) -> StoreResult<'a, Vec<String>> {
+        Box::pin(self.keys(directory, after))
+    }
+
+    fn delete<'a>(&'a self, key: &'a str) -> StoreResult<'a, ()> {
+        Box::pin(self.remove(key))
+    }
+}
+
+impl fmt::Debug for CloudStore {
+    /// Omits the client, which holds credentials.
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.debug_struct("CloudStore").field("location", &self.location).finish_non_exhaustive()
+    }
+}
+
+/// Waits for a request that transfers `bytes`.
+async fn in_time<T>(bytes: u64, request: impl Future<Output = T>) -> Result<T, StoreError> {
+    let timeout = REQUEST_TIMEOUT + Duration::from_secs(bytes / MIN_BYTES_PER_SECOND);
+    tokio::time::timeout(timeout, request).await.map_err(|_| StoreError::TimedOut)
+}
+
+fn failed(error: Error) -> StoreError {
+    Failure::from(&error).into()
+}
