@@ -6,9 +6,9 @@ use clap::error::ErrorKind;
 use clap::{Args, CommandFactory, Parser, Subcommand, ValueEnum};
 
 use crate::commands::{
-    app, broker, canary, completions, connect, connect_distributed, connect_standalone, console,
-    consume, convert, file, group, http, init, kubectl, man, operator, plan, produce, registry,
-    rest, streams, topic, up, verify,
+    app, backup, broker, canary, completions, connect, connect_distributed, connect_standalone,
+    console, consume, convert, file, group, http, init, kubectl, man, operator, plan, produce,
+    registry, rest, streams, topic, up, verify,
 };
 
 const VERSION: &str = concat!(
@@ -75,6 +75,7 @@ pub(crate) enum Command {
     Produce(produce::ProduceArgs),
     Consume(consume::ConsumeArgs),
     Group(group::GroupArgs),
+    Backup(backup::BackupArgs),
     Verify(verify::VerifyArgs),
     Migrate(crate::commands::migrate::MigrateArgs),
     App(app::AppArgs),

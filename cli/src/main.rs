@@ -49,6 +49,8 @@ const _: () = assert!(
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> ExitCode {
+    #[cfg(feature = "objects")]
+    archive::install_cloud_stores(object_stores::open_archive);
     let mut arguments = std::env::args_os().collect();
     aliases::expand(&mut arguments);
     let tool = aliases::kafka_tool(&arguments);

@@ -1,6 +1,7 @@
 //! One module per command, with its flags, help and implementation.
 
 pub(crate) mod app;
+pub(crate) mod backup;
 pub(crate) mod broker;
 pub(crate) mod canary;
 pub(crate) mod cluster;
@@ -49,6 +50,7 @@ pub(crate) async fn run(command: Command, terminal: &Terminal) -> anyhow::Result
         Command::Produce(args) => produce::run(args).await,
         Command::Consume(args) => consume::run(args).await,
         Command::Group(args) => group::run(args).await,
+        Command::Backup(args) => backup::run(args, terminal).await,
         Command::Verify(args) => verify::run(args).await,
         Command::Migrate(args) => migrate::run(args).await,
         Command::App(args) => app::run(args, terminal).await,

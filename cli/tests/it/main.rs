@@ -2,6 +2,7 @@
 
 mod app;
 mod audit;
+mod backup;
 mod bad_input;
 mod brokers;
 mod canary;

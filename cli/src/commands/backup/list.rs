@@ -1,0 +1,163 @@
+//! `vltava backup list`: the contents of an archive.
+
+use std::io::{self, Write};
+
+use archive::{Entry, Point};
+use clap::Args;
+use serde::Serialize;
+
+use super::location::{self, LocationArgs};
+use super::report::{Format, PointView, Report};
+use crate::escape;
+use crate::output::{self, Table};
+
+#[derive(Debug, Args)]
+pub(super) struct ListArgs {
+    #[command(flatten)]
+    location: LocationArgs,
+}
+
+#[derive(Debug, Serialize)]
+struct Listing {
+    url: String,
+    cluster_id: String,
+    /// The start of the period in which every point is retained.
+    oldest_point: PointView,
+    newest_complete_point: Option<PointView>,
+    newest_point: PointView,
+    partial_reason: Option<String>,
+    backups: Vec<NamedPoint>,
+    topics: Vec<TopicSize>,
+    deleted_topics: Vec<NamedPoint>,
+}
+
+#[derive(Debug, Serialize)]
+struct NamedPoint {
+    name: String,
+    point: PointView,
+}
+
+#[derive(Debug, Serialize)]
+struct TopicSize {
+    name: String,
+    partitions: usize,
+    bytes: u64,
+}
+
+pub(super) async fn run(args: ListArgs, format: Format) -> anyhow::Result<()> {
+    let bucket = args.location.open(None)?;
+    let selector = location::selector(&bucket).await?;
+    Ok(Listing::new(bucket.url(), selector.newest()).print(format)?)
+}
+
+impl Listing {
+    fn new(url: &str, newest: &Point) -> Self {
+        let backups = newest.backups.iter();
+        let mut backups: Vec<_> = backups
+            .map(|(name, id)| NamedPoint { name: name.clone(), point: (*id).into() })
+            .collect();
+        backups.sort_by_key(|backup| backup.point.sequence);
+        let topics = newest.topics.values().map(|topic| TopicSize {
+            name: topic.name.clone(),
+            partitions: topic.partitions.len(),
+            bytes: topic.partitions.iter().map(Entry::bytes).sum(),
+        });
+        let mut topics: Vec<_> = topics.collect();
+        topics.sort_by(|a, b| a.name.cmp(&b.name));
+        let deleted_topics = newest
+            .deleted_topics
+            .iter()
+            .map(|topic| NamedPoint { name: topic.name.clone(), point: topic.point.into() });
+        Self {
+            url: url.to_owned(),
+            cluster_id: newest.cluster_id.clone(),
+            oldest_point: newest.oldest.into(),
+            newest_complete_point: newest.last_complete.map(Into::into),
+            newest_point: newest.id.into(),
+            partial_reason: newest.partial_reason.clone(),
+            backups,
+            topics,
+            deleted_topics: deleted_topics.collect(),
+        }
+    }
+
+    fn recoverable_period(&self) -> String {
+        match &self.newest_complete_point {
+            Some(newest) if newest.sequence > self.oldest_point.sequence => {
+                format!("from {} to {}", self.oldest_point.time, newest.time)
+            }
+            Some(only) => format!("at {}", only.time),
+            None => "only with --allow-partial".to_owned(),
+        }
+    }
+}
+
+impl Report for Listing {
+    fn write_text(&self, out: &mut impl Write) -> io::Result<()> {
+        let complete = self.newest_complete_point.as_ref().map(ToString::to_string);
+        writeln!(out, "Archive:          {}", escape::line(&self.url))?;
+        writeln!(out, "Cluster id:       {}", escape::line(&self.cluster_id))?;
+        writeln!(out, "Recoverable:      {}", self.recoverable_period())?;
+        writeln!(out, "Newest complete:  {}", complete.as_deref().unwrap_or("none"))?;
+        if let Some(reason) = &self.partial_reason {
+            writeln!(out, "Newest partial:   {}: {}", self.newest_point, escape::line(reason))?;
+        }
+        write_points(out, ["BACKUP", "POINT", "TIME", "AGE"], &self.backups)?;
+        let mut table = Table::new(["TOPIC", "PARTITIONS", "SIZE"]);
+        for topic in &self.topics {
+            table.row([
+                topic.name.clone(),
+                topic.partitions.to_string(),
+                output::bytes(topic.bytes),
+            ]);
+        }
+        writeln!(out)?;
+        table.print(out)?;
+        write_points(out, ["DELETED TOPIC", "LAST POINT", "TIME", "AGE"], &self.deleted_topics)
+    }
+}
+
+fn write_points(out: &mut impl Write, header: [&str; 4], rows: &[NamedPoint]) -> io::Result<()> {
+    if rows.is_empty() {
+        return Ok(());
+    }
+    let mut table = Table::new(header);
+    for NamedPoint { name, point } in rows {
+        table.row([name.clone(), point.sequence.to_string(), point.time.clone(), point.age()]);
+    }
+    writeln!(out)?;
+    table.print(out)
+}
+
+#[cfg(test)]
+mod tests {
+    use archive_api::PointId;
+
+    use super::*;
+
+    #[test]
+    fn recoverable_period_ends_at_the_newest_complete_point() {
+        let id = |sequence: u8| PointId { sequence: sequence.into(), time_ms: sequence.into() };
+        let text = |last_complete| {
+            let partial_reason = Some("orders-0 has no leader".to_owned());
+            let newest = Point {
+                id: id(9),
+                oldest: id(2),
+                last_complete,
+                partial_reason,
+                ..Point::default()
+            };
+            let mut text = Vec::new();
+            Listing::new("dir", &newest).write_text(&mut text).unwrap();
+            String::from_utf8(text).unwrap()
+        };
+        for (last_complete, expected) in [
+            (Some(id(5)), "from 1970-01-01T00:00:00.002Z to 1970-01-01T00:00:00.005Z"),
+            (Some(id(1)), "at 1970-01-01T00:00:00.001Z"),
+            (None, "only with --allow-partial"),
+        ] {
+            let text = text(last_complete);
+            assert!(text.contains(expected) && text.contains("orders-0 has no leader"), "{text}");
+        }
+    }
+}

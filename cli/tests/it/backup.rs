@@ -1,0 +1,253 @@
+//! `vltava backup` against a broker whose archive is a directory.
+
+use std::fs;
+use std::os::unix::fs::symlink;
+use std::path::PathBuf;
+use std::process::Command;
+
+use broker_testing::TestBroker;
+use serde_json::Value;
+use tempfile::TempDir;
+use tokio::runtime::Runtime;
+
+use crate::process::{Up, succeed, vltava};
+
+/// A broker with an archive, and the topic `orders` with the records `a` and `b`.
+struct Cluster {
+    broker: TestBroker,
+    runtime: Runtime,
+    dir: TempDir,
+    /// A symbolic link, so that a test can replace the store atomically.
+    url: String,
+}
+
+impl Cluster {
+    fn start() -> Self {
+        let (dir, runtime) = (TempDir::new().unwrap(), Runtime::new().unwrap());
+        let url = dir.path().join("archive").display().to_string();
+        fs::create_dir(dir.path().join("store")).unwrap();
+        symlink("store", &url).unwrap();
+        let configs = [("archive.url", url.as_str()), ("archive.interval.ms", "200")];
+        let broker = runtime.block_on(TestBroker::start(&configs));
+        let cluster = Self { broker, runtime, dir, url };
+        cluster.run("topic create orders -p 1");
+        cluster.produce("a\nb\n");
+        cluster
+    }
+
+    /// Adds the flag that locates the archive or the broker.
+    fn complete(&self, line: &str) -> String {
+        if line.starts_with("backup list") || line.starts_with("backup verify") {
+            format!("{line} --url {}", self.url)
+        } else {
+            format!("{line} -b {}", self.broker.bootstrap())
+        }
+    }
+
+    fn run(&self, line: &str) -> String {
+        succeed(&words(&self.complete(line)), "")
+    }
+
+    fn json(&self, line: &str) -> Value {
+        serde_json::from_str(&self.run(&format!("{line} -o json"))).unwrap()
+    }
+
+    fn fail(&self, line: &str, expected: &str) -> String {
+        fail(&self.complete(line), 1, expected)
+    }
+
+    fn spawn(&self, line: &str) -> Up {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_vltava"));
+        command.args(words(&self.complete(line)));
+        Up::spawn(command)
+    }
+
+    fn produce(&self, records: &str) {
+        succeed(&words(&self.complete("produce orders")), records);
+    }
+
+    fn records(&self, topic: &str) -> String {
+        self.run(&format!("consume {topic} --from-beginning --exit"))
+    }
+
+    fn set_store_available(&self, is_available: bool) {
+        let link = self.dir.path().join("link");
+        fs::write(self.dir.path().join("file"), "").unwrap();
+        symlink(if is_available { "store" } else { "file" }, &link).unwrap();
+        fs::rename(link, &self.url).unwrap();
+    }
+
+    fn objects(&self, extensions: &[&str]) -> Vec<PathBuf> {
+        let paths =
+            fs::read_dir(format!("{}/data", self.url)).unwrap().map(|it| it.unwrap().path());
+        paths
+            .filter(|path| extensions.iter().any(|it| path.extension() == Some(it.as_ref())))
+            .collect()
+    }
+}
+
+fn words(line: &str) -> Vec<&str> {
+    line.split(' ').collect()
+}
+
+/// Asserts the exit code and a part of the error, and returns all output.
+fn fail(line: &str, code: i32, expected: &str) -> String {
+    let output = vltava(&words(line));
+    let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
+    assert!(output.status.code() == Some(code) && text.contains(expected), "{line}: {text}");
+    text
+}
+
+fn named<'a>(list: &'a Value, name: &str) -> &'a Value {
+    let found = list.as_array().unwrap().iter().find(|item| item["name"] == name);
+    found.unwrap_or_else(|| panic!("no {name} in {list}"))
+}
+
+#[test]
+fn creates_lists_verifies_and_deletes_a_backup() {
+    let cluster = Cluster::start();
+    let created = cluster.json("backup create first");
+    cluster.fail("backup create first", "already exists");
+    cluster.fail("backup create a/b", "cannot create backup 'a/b'");
+
+    let listing = cluster.json("backup list");
+    assert_eq!(named(&listing["backups"], "first")["point"]["time"], created["point"]["time"]);
+    assert!(named(&listing["topics"], "orders")["bytes"].as_u64() > Some(0), "{listing}");
+    let text = cluster.run("backup list");
+    for expected in [listing["cluster_id"].as_str().unwrap(), " ago)", "\nfirst ", "\norders "] {
+        assert!(text.contains(expected), "{expected} in {text}");
+    }
+
+    let verified = cluster.json("backup verify --backup first --topic orders");
+    assert_eq!(verified["point"]["sequence"], created["point"]["sequence"]);
+    assert_eq!(verified["verified_partitions"], 1);
+    cluster.fail("backup verify --topic ordres", "has no topic 'ordres'");
+    cluster.fail("backup verify --backup frist", "no backup named");
+    cluster.fail("backup verify --time 2001-01-01T00:00Z", "that old");
+
+    cluster.run("backup delete first");
+    cluster.fail("backup delete first", "no backup named 'first'");
+    let again = cluster.json("backup create first");
+    assert!(again["point"]["sequence"].as_u64() > created["point"]["sequence"].as_u64());
+}
+
+#[test]
+fn restores_a_topic_to_a_time_and_after_its_deletion() {
+    let cluster = Cluster::start();
+    let early = cluster.json("backup create early");
+    cluster.produce("c\n");
+    cluster.run("backup create late");
+
+    let time = early["point"]["time"].as_str().unwrap();
+    let restored = cluster
+        .json(&format!("backup restore --topic orders=old --time {time} --config retention.ms=-1"));
+    assert_eq!(restored["point"]["sequence"], early["point"]["sequence"]);
+    assert_eq!(cluster.records("old"), "a\nb\n");
+    assert!(cluster.run("topic describe old").contains("retention.ms"));
+    cluster.fail("backup restore --topic orders", "orders");
+
+    cluster.run("topic delete orders");
+    cluster.run("backup create without");
+    named(&cluster.json("backup list")["deleted_topics"], "orders");
+    cluster.run("backup verify --topic orders");
+    cluster.run("backup restore --topic orders");
+    assert_eq!(cluster.records("orders"), "a\nb\nc\n");
+
+    let generated = restored["name"].as_str().unwrap();
+    cluster.fail(&format!("backup restore --name {generated}"), "no restore named");
+}
+
+#[test]
+fn a_named_restore_is_kept_until_it_is_deleted() {
+    let cluster = Cluster::start();
+    cluster.run("backup create first");
+    for _ in 0..2 {
+        cluster.run("backup restore --name drill --topic orders=copy");
+    }
+    cluster.run("backup restore --name drill");
+    cluster.fail("backup restore --name drill --topic orders=other", "cannot start restore");
+    cluster.run("backup delete --restore drill");
+    assert_eq!(cluster.records("copy"), "a\nb\n");
+    cluster.fail("backup restore --name drill --topic ordres", "restore 'drill' has failed");
+}
+
+#[test]
+fn waits_through_a_store_outage_and_a_broker_restart() {
+    let mut cluster = Cluster::start();
+    cluster.run("backup create first");
+    cluster.set_store_available(false);
+    let restore = cluster.spawn("backup restore --topic orders=copy --backup first");
+    restore.wait_for("Started restore");
+    cluster.fail("backup create second --timeout 1", "--timeout has expired");
+    let create = cluster.spawn("backup create second");
+    create.wait_for("Waiting for");
+
+    cluster.runtime.block_on(cluster.broker.stop());
+    cluster.set_store_available(true);
+    cluster.runtime.block_on(cluster.broker.restart());
+    for command in [restore, create] {
+        let (status, log) = command.end();
+        assert!(status.success(), "{log}");
+    }
+    assert_eq!(cluster.records("copy"), "a\nb\n");
+}
+
+#[test]
+fn verify_names_every_missing_and_corrupt_object() {
+    let mut cluster = Cluster::start();
+    cluster.run("backup create first");
+    cluster.produce("c\n");
+    cluster.run("backup create second");
+    cluster.runtime.block_on(cluster.broker.stop());
+    cluster.run("backup verify");
+
+    for path in cluster.objects(&["chunk", "tail"]) {
+        let mut content = fs::read(&path).unwrap();
+        content[0] ^= 1;
+        fs::write(path, content).unwrap();
+    }
+    let text = cluster.fail("backup verify", "is corrupt");
+    assert!(text.contains(&format!("{}/data/", cluster.url)), "{text}");
+
+    for path in cluster.objects(&["chunk", "tail", "metadata"]) {
+        fs::remove_file(path).unwrap();
+    }
+    let text = cluster.fail("backup verify", ".metadata is missing");
+    assert!(text.matches(" is missing").count() > 1 && text.contains("orders-0"), "{text}");
+}
+
+#[test]
+fn an_empty_or_mistyped_location_is_an_error() {
+    let dir = TempDir::new().unwrap();
+    let path = dir.path().display();
+    for command in ["backup list", "backup verify"] {
+        fail(&format!("{command} --url {path}"), 1, "has no restore point");
+        fail(&format!("{command} --url {path}/typo"), 1, "has no restore point");
+        fail(&format!("{command} --url s4://bucket"), 1, "expected a directory");
+        fail(&format!("{command} --url="), 2, "--url");
+    }
+    assert_eq!(fs::read_dir(&dir).unwrap().count(), 0);
+}
+
+#[test]
+fn cloud_urls_need_the_feature_and_no_credentials() {
+    let expected = if cfg!(feature = "objects") { "must not have a user" } else { "`objects`" };
+    let text = fail("backup list --url s3://id:hunter2@bucket", 1, expected);
+    assert!(!text.contains("hunter2"), "{text}");
+}
+
+#[test]
+fn rejects_invalid_flags_and_a_cluster_without_an_archive() {
+    let runtime = Runtime::new().unwrap();
+    let broker = runtime.block_on(TestBroker::start(&[]));
+    for (flags, code, expected) in [
+        ("restore", 2, "--topic"),
+        ("restore --topic a=", 2, "NAME=NEW_NAME"),
+        ("restore --topic a --time 2026-01-31T14:30", 2, "end it with Z for UTC"),
+        ("restore --topic a --time 2026-01-31T14:30Z --backup b", 2, "cannot be used with"),
+        ("restore --name a --backup b", 1, "need --topic"),
+        ("create first", 1, "set archive.url"),
+    ] {
+        fail(&format!("backup {flags} -b {}", broker.bootstrap()), code, expected);
+    }
+}
