@@ -1,7 +1,8 @@
-//! Brokers: their disks, traffic, configuration, reassignments, and whether each is safe to stop.
+//! Brokers: their disks, traffic, configuration, reassignments, archive, and whether each is safe to stop.
 //!
 //! A part that the cluster does not support, or denies to the user, is shown as unknown.
 
+mod archive;
 mod cluster;
 mod config;
 pub(crate) mod disks;
@@ -21,6 +22,7 @@ use crate::monitor::problem::Problem;
 use crate::monitor::{Observation, with_cluster};
 use crate::paging::Pager;
 use crate::{Context, Error, Result, Section, files};
+use archive::Archive;
 use cluster::{Broker, Cluster};
 use reassignments::Reassignment;
 use traffic::Traffic;
@@ -28,6 +30,7 @@ use traffic::Traffic;
 pub(crate) const SECTION: Section = Section {
     routes,
     files: files![
+        "brokers/archive.html",
         "brokers/config.html",
         "brokers/traffic.html",
         "brokers/detail.html",
@@ -51,6 +54,7 @@ struct ListView<'a> {
     replication: TopicHealth,
     problems: Vec<Problem>,
     traffic: Traffic,
+    archive: Option<Archive>,
     reassignments: Vec<Reassignment>,
     reassignment_error: Option<Error>,
     pager: Pager,
@@ -59,7 +63,10 @@ struct ListView<'a> {
 async fn list(cx: Context, observed: Arc<Observation>) -> Result<Response> {
     let cluster = Cluster::describe(cx.client(), Arc::clone(&observed)).await?;
     let ids = cluster.broker_ids();
-    let traffic = Traffic::of_brokers(cx.client(), &observed, &ids).await;
+    let (traffic, archive) = tokio::join!(
+        Traffic::of_brokers(cx.client(), &observed, &ids),
+        Archive::describe(cx.client(), &observed)
+    );
     let (mut reassignments, reassignment_error) =
         match reassignments::list(cx.client(), &cluster).await {
             Ok(found) => (found, None),
@@ -73,6 +80,7 @@ async fn list(cx: Context, observed: Arc<Observation>) -> Result<Response> {
         problems: observed.health.diagnose(&partitions).into_iter().map(Problem::from).collect(),
         replication: observed.health.topic_health(partitions),
         traffic,
+        archive,
         pager: cx.listing().page(&mut reassignments),
         reassignments,
         reassignment_error,

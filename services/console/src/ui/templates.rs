@@ -47,6 +47,11 @@ impl Templates {
             Error::internal(causes.fold(error.to_string(), |text, it| format!("{text}: {it}")))
         })
     }
+
+    #[cfg(test)]
+    pub(crate) fn render_source(&self, source: &str, variables: Value) -> String {
+        self.0.render_str(source, variables).unwrap()
+    }
 }
 
 /// Replaces parameters of a URL; `none` removes one. For example, `request.url|with_query(page=2)`.
