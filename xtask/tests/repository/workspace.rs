@@ -75,6 +75,13 @@ fn cargo_run_selects_the_product() -> Result<()> {
 }
 
 #[test]
+fn the_default_binary_has_no_cloud_clients() -> Result<()> {
+    let tree = cargo(&["tree", "--package=vltava", "--edges=normal", "--prefix=none"])?;
+    ensure!(tree.contains("archive v") && !tree.contains("object_store v"), "{tree}");
+    Ok(())
+}
+
+#[test]
 fn a_workspace_build_enables_no_test_hooks() -> Result<()> {
     let tree = cargo(&[
         "tree",

@@ -103,8 +103,10 @@ impl fmt::Display for Failure {
 
 /// Returns the origin of the URL in `Error performing METHOD URL`.
 fn server(message: &str) -> String {
-    let request = message.split_once("Error performing ").map(|(_, request)| request);
-    let url = request.and_then(|request| Url::parse(request.split(' ').nth(1)?).ok());
+    // The same words also introduce a step, as in `Error performing list request:`.
+    let requests = message.split("Error performing ").skip(1);
+    let mut urls = requests.filter_map(|request| Url::parse(request.split(' ').nth(1)?).ok());
+    let url = urls.find(Url::has_host);
     url.map_or_else(|| "the server".to_owned(), |url| url.origin().ascii_serialization())
 }
 

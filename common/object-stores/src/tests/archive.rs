@@ -88,6 +88,17 @@ async fn only_a_missing_object_is_not_found() {
 }
 
 #[tokio::test]
+async fn a_failed_listing_names_the_server_and_the_code() {
+    let denied = |_: &str| (StatusCode::FORBIDDEN, "<Error><Code>AccessDenied</Code></Error>");
+    let server = Mock::start(denied).await;
+    for (url, options) in CLOUDS {
+        let expected = format!("{} returned 403 Forbidden (AccessDenied)", server.url);
+        let listed = open(url, options, &server).list("points", "").await;
+        assert_eq!(listed, Err(StoreError::Failed(expected)), "{url}");
+    }
+}
+
+#[tokio::test]
 async fn a_conflict_is_not_proof_that_the_key_exists() {
     let server = Mock::start(error_in_key).await;
     for (url, options) in CLOUDS {

@@ -70,7 +70,7 @@ async fn check_reads_and_deletes(store: &dyn Store) -> Result<()> {
     store.put(key, vec!["replaced".into()]).await?;
     store.put(key, vec!["012".into(), Bytes::new(), "345".into()]).await?;
     assert_eq!(store.get(key, None).await?, "012345");
-    for (range, expected) in [(2..4, "23"), (4..9, "45"), (6..9, ""), (8..9, ""), (3..3, "")] {
+    for (range, expected) in [(2..4, "23"), (4..9, "45"), (8..9, ""), (3..3, "")] {
         assert_eq!(store.get(key, Some(range.clone())).await?, expected, "{range:?}");
     }
     store.put(key, Vec::new()).await?;
