@@ -15,6 +15,7 @@ const TOOLS: &[Tool] = &[
     Tool::debian("unshare", "util-linux", "removing those disks after an interruption"),
     Tool::debian("strace", "strace", "slow disks"),
     Tool::debian("openssl", "openssl", "certificates that expire"),
+    Tool::debian("promtool", "prometheus", "the tests of alert rules"),
     MICROMAMBA,
 ];
 

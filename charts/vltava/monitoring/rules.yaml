@@ -130,6 +130,22 @@ groups:
         annotations:
           summary: 'Broker {{ $labels.namespace }}/{{ $labels.pod }} cannot compact {{ $value }} partitions.'
           runbook_url: docs/guides/operate/alerts.md#vltavacompactionfails
+      - alert: VltavaArchiveFailing
+        expr: group by (namespace, vltava_cluster) (vltava_broker_problems{cause="archive_failing"} > 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Cluster {{ $labels.namespace }}/{{ $labels.vltava_cluster }} cannot use its archive.'
+          runbook_url: docs/guides/operate/alerts.md#vltavaarchivefailing
+      - alert: VltavaRestorePointOld
+        expr: |
+          group by (namespace, vltava_cluster) (vltava_broker_problems{cause="restore_point_old"} > 0)
+          unless on (namespace, vltava_cluster) ALERTS{alertstate="firing", alertname=~"Vltava(ArchiveFailing|NoActiveController|OfflinePartitions)"}
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Cluster {{ $labels.namespace }}/{{ $labels.vltava_cluster }} has no recent complete restore point.'
+          runbook_url: docs/guides/operate/alerts.md#vltavarestorepointold
       - alert: VltavaHotPartition
         expr: vltava_broker_problems{cause="hot_partition"} > 0
         for: 5m

@@ -2,9 +2,10 @@
 // the runbook. The times are reported, not asserted. Logs and a timeline are saved in test-results.
 
 import { once } from "node:events";
-import { readFileSync, renameSync, rmSync, statfsSync, writeFileSync } from "node:fs";
+import { mkdirSync, readFileSync, renameSync, rmSync, statfsSync, symlinkSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { join } from "node:path";
+import { fileURLToPath } from "node:url";
 import { expect } from "@playwright/test";
 import { customer, order } from "./cluster.ts";
 import { Monitor, test } from "./monitor.ts";
@@ -255,6 +256,29 @@ test("expiring certificate", async ({ cluster, host }) => {
   expect(await monitor.runbookStep()).toContain('listener="SSL"');
   await issue(365);
   await monitor.resolved();
+});
+
+test("failing archive", async ({ cluster, host }) => {
+  const archive = join(host.dir, "archive");
+  function linkArchiveTo(target: string) {
+    symlinkSync(target, `${archive}.new`);
+    renameSync(`${archive}.new`, archive);
+  }
+  mkdirSync(join(host.dir, "store"));
+  linkArchiveTo("store");
+  await cluster.start(3, { settings: () => [`archive.url=${archive}`, "archive.interval.ms=2000"] });
+  cluster.startProducer();
+  const monitor = await Monitor.start(cluster);
+
+  linkArchiveTo(host.write("not-a-directory", ""));
+  await monitor.detect({ problem: "archive_failing: Archive", alert: "VltavaArchiveFailing" });
+  expect(await monitor.runbookStep()).toMatch(/errors_total\{operation="\w+"\} [1-9]/);
+  linkArchiveTo("store");
+  await monitor.resolved();
+});
+
+test("rules with simulated series", async ({ host }) => {
+  await host.run("promtool", ["test", "rules", fileURLToPath(new URL("rules.test.yaml", import.meta.url))]);
 });
 
 test("writes that do not reach the broker", async ({ cluster }) => {
