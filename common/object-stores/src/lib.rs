@@ -1,15 +1,22 @@
-//! Builds S3, Google Cloud Storage and Azure Blob Storage clients from configuration.
+//! Clients of S3, Google Cloud Storage and Azure Blob Storage.
 //!
-//! * `s3`, `gcs`, `azure`: store-specific keys.
+//! A connector configures one with [`Cloud::parse`], and a cluster's archive with [`open_archive`].
+//! No error contains a credential.
+//!
+//! * `s3`, `gcs`, `azure`: the connectors' keys, and the sources of credentials.
+//! * `archive`: the store under an archive.
 //! * `http`: connections and timeouts. `error`: error mapping.
 //! * `adapter`, `object_key`: additions to the client. `temporary`: credential renewal.
 
+#![doc(hidden)]
+
 mod adapter;
+mod archive;
 mod azure;
 mod error;
 mod gcs;
 mod http;
-pub(crate) mod object_key;
+pub mod object_key;
 mod s3;
 mod temporary;
 #[cfg(test)]
@@ -23,22 +30,23 @@ use connect_api::config::{Config, ConfigDef, ConfigProblem, Parsed};
 use connect_api::{ConnectError, ConnectorContext};
 use object_store::ObjectStore;
 
-pub(crate) use self::error::{failure, is_archived};
+pub use self::archive::open_archive;
+pub use self::error::{failure, is_archived};
 
 const CHECK_TIMEOUT: Duration = Duration::from_secs(15);
 
-/// Looks up a non-empty variable in the worker's environment.
+/// Looks up a non-empty variable in the process's environment.
 type Environment<'a> = &'a dyn Fn(&str) -> Option<String>;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Cloud {
+pub enum Cloud {
     S3,
     Gcs,
     Azure,
 }
 
 impl Cloud {
-    pub(crate) fn config_def(self) -> ConfigDef {
+    pub fn config_def(self) -> ConfigDef {
         let keys = match self {
             Cloud::S3 => s3::keys(),
             Cloud::Gcs => gcs::keys(),
@@ -47,7 +55,7 @@ impl Cloud {
         keys.into_iter().chain(http::keys(self)).fold(ConfigDef::new(), ConfigDef::define)
     }
 
-    pub(crate) fn bucket_key(self) -> &'static str {
+    pub fn bucket_key(self) -> &'static str {
         match self {
             Cloud::S3 => s3::BUCKET,
             Cloud::Gcs => gcs::BUCKET,
@@ -55,12 +63,12 @@ impl Cloud {
         }
     }
 
-    pub(crate) fn file_keys(self) -> &'static [&'static str] {
+    pub fn file_keys(self) -> &'static [&'static str] {
         if self == Cloud::Gcs { &[gcs::KEY_FILE] } else { &[] }
     }
 
     /// Checks the keys without I/O.
-    pub(crate) fn parse(self, config: &Config) -> Result<StoreSettings, Vec<ConfigProblem>> {
+    pub fn parse(self, config: &Config) -> Result<StoreSettings, Vec<ConfigProblem>> {
         let (parsed, problems) = self.config_def().parse(config);
         if !problems.is_empty() {
             return Err(problems);
@@ -76,19 +84,16 @@ impl Cloud {
 }
 
 #[derive(Clone, Debug)]
-pub(crate) struct StoreSettings {
+pub struct StoreSettings {
     cloud: Cloud,
     parsed: Parsed,
 }
 
 impl StoreSettings {
     /// Creates a client without sending a request. Every request has a timeout.
-    pub(crate) fn open(
-        &self,
-        context: &ConnectorContext,
-    ) -> Result<Arc<dyn ObjectStore>, ConnectError> {
+    pub fn open(&self, context: &ConnectorContext) -> Result<Arc<dyn ObjectStore>, ConnectError> {
         let (parsed, http) = (&self.parsed, http::Connections::new(self.cloud, &self.parsed)?);
-        let environment = &|name: &str| std::env::var(name).ok().filter(|value| !value.is_empty());
+        let environment = &process_environment;
         Ok(match self.cloud {
             Cloud::S3 => Arc::new(s3::open(parsed, http, environment)?),
             Cloud::Gcs => Arc::new(gcs::open(parsed, http, context, environment)?),
@@ -98,7 +103,7 @@ impl StoreSettings {
 
     /// Runs `check` on a dedicated thread and runtime for `validate_live`. Reports failures against
     /// the bucket key.
-    pub(crate) fn check_live(
+    pub fn check_live(
         &self,
         check: impl AsyncFnOnce(Arc<dyn ObjectStore>) -> Result<(), ConnectError> + Send,
     ) -> Vec<(String, String)> {
@@ -129,6 +134,10 @@ impl StoreSettings {
             .into_iter()
             .collect()
     }
+}
+
+fn process_environment(name: &str) -> Option<String> {
+    std::env::var(name).ok().filter(|value| !value.is_empty())
 }
 
 /// Treats an empty value as unset.

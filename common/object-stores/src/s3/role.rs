@@ -12,10 +12,10 @@ use reqwest::header::CONTENT_TYPE;
 use url::Url;
 use url::form_urlencoded::Serializer;
 
-use crate::store::error::BoxError;
-use crate::store::http::Connections;
-use crate::store::temporary::Issuer;
-use crate::store::{Environment, check_token, non_empty};
+use crate::error::BoxError;
+use crate::http::Connections;
+use crate::temporary::Issuer;
+use crate::{Environment, check_token, non_empty};
 
 pub(super) const ARN: &str = "s3.credentials.provider.sts.role.arn";
 const SESSION: &str = "s3.credentials.provider.sts.role.session.name";
@@ -55,7 +55,11 @@ impl Sts {
             .map(str::to_ascii_lowercase)
             .or_else(|| environment("AWS_REGION"))
             .unwrap_or_else(|| super::region(parsed));
-        let domain = if region.starts_with("cn-") { "amazonaws.com.cn" } else { "amazonaws.com" };
+        Sts::in_region(region, environment)
+    }
+
+    pub(super) fn in_region(region: String, environment: Environment) -> Sts {
+        let domain = super::domain(&region);
         let url = environment("AWS_ENDPOINT_URL_STS");
         Sts { url: url.unwrap_or_else(|| format!("https://sts.{region}.{domain}")), region }
     }
