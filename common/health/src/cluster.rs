@@ -90,6 +90,7 @@ pub enum Subject {
     Topic(String),
     Principal(String),
     Listener(String),
+    Archive,
 }
 
 /// A problem, with the other observations that it explains.
@@ -121,6 +122,9 @@ impl RootCause {
     fn explains(&self, other: &Self) -> bool {
         let is_lag = matches!(other.kind, Kind::Isolated | Kind::SlowFollower | Kind::OutOfSync);
         match self.kind {
+            Kind::NoController | Kind::ArchiveFailing if other.kind == Kind::RestorePointOld => {
+                true
+            }
             Kind::NoController => is_lag || other.kind == Kind::BrokerDown,
             kind => self.subject == other.subject && (is_lag || other.kind == kind),
         }
@@ -149,6 +153,7 @@ impl From<&Finding> for RootCause {
             (Cause::HotPartition, Some(name)) => Subject::Topic(name),
             (Cause::ThrottledClient, Some(name)) => Subject::Principal(name),
             (Cause::CertificateExpiring, Some(name)) => Subject::Listener(name),
+            (Cause::ArchiveFailing | Cause::RestorePointOld, _) => Subject::Archive,
             _ => Subject::Broker(finding.broker),
         };
         Self::new(finding.cause.into(), subject, finding.message.clone())

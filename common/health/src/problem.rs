@@ -56,6 +56,10 @@ kinds! {
         "After a restart or reassignment, let it catch up. Otherwise read its log.";
     Leaderless: Failing, "No leader", Some("VltavaOfflinePartitions"),
         "Start the replica that was last in sync.";
+    ArchiveFailing: Degraded, "Archive failing", Some("VltavaArchiveFailing"),
+        "Check the store, its credentials and its permissions. Uploads then resume automatically.";
+    RestorePointOld: Degraded, "Restore point old", Some("VltavaRestorePointOld"),
+        "Restore any offline partition, and check that uploads keep up with the producers.";
     HotPartition: Degraded, "Hot partition", Some("VltavaHotPartition"),
         "Find the dominant key, and choose keys that spread the load.";
     ThrottledClient: Degraded, "Throttled", Some("VltavaClientThrottled"),
@@ -128,6 +132,8 @@ impl From<Cause> for Kind {
             Cause::HotPartition => Self::HotPartition,
             Cause::ThrottledClient => Self::ThrottledClient,
             Cause::CertificateExpiring => Self::CertificateExpiring,
+            Cause::ArchiveFailing => Self::ArchiveFailing,
+            Cause::RestorePointOld => Self::RestorePointOld,
             Cause::Other => Self::Warning,
         }
     }

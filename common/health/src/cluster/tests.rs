@@ -63,6 +63,15 @@ fn lost_quorum_explains_dead_brokers_and_invalidates_metadata() {
 }
 
 #[test]
+fn failing_archive_is_one_problem_that_explains_an_old_restore_point() {
+    let old = (1, Cause::RestorePointOld, 1);
+    assert_eq!(only_cause(&cluster(&[old]), &[IN_SYNC]).kind, Kind::RestorePointOld);
+    let failing = cluster(&[old, (2, Cause::ArchiveFailing, 2), (3, Cause::ArchiveFailing, 3)]);
+    let cause = only_cause(&failing, &[IN_SYNC]);
+    assert_eq!((cause.kind, cause.subject), (Kind::ArchiveFailing, Subject::Archive));
+}
+
+#[test]
 fn dead_broker_explains_its_partitions() {
     let mut cluster = cluster(&[(1, Cause::SlowFollower, 3)]);
     cluster.brokers.remove(&3);
