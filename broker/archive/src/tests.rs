@@ -1,1 +1,233 @@
+//! Points, chunk lists and sweeps over a directory.
 
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use archive_api::Target;
+use bytes::Bytes;
+use futures_util::TryStreamExt;
+use protocol::Uuid;
+use protocol::records::{BatchBuilder, Compression};
+use tempfile::TempDir;
+
+use crate::*;
+
+const TOPIC: TopicId = TopicId(Uuid([7; 16]));
+const EPOCHS: [EpochStart; 1] = [EpochStart { epoch: 0, start_offset: 0 }];
+
+/// An archive with one partition. Point `n` has the time `n * 10`.
+struct Archive {
+    bucket: Bucket,
+    dir: TempDir,
+    newest: Point,
+    entry: Entry,
+    tails: Vec<Tail>,
+    backups: BTreeMap<String, i64>,
+}
+
+fn run(offset: i64) -> Run {
+    let mut builder = BatchBuilder::new(Compression::None);
+    builder.set_base_offset(offset);
+    builder.append(offset, None, Some(b"value"), &[]).unwrap();
+    Run::new(builder.build().unwrap()).unwrap().unwrap()
+}
+
+impl Archive {
+    fn new() -> Self {
+        let dir = TempDir::new().unwrap();
+        let bucket = Bucket::new("store", Arc::new(DirectoryStore::new(dir.path())));
+        let (newest, entry, tails, backups) = Default::default();
+        Self { bucket, dir, newest, entry, tails, backups }
+    }
+
+    fn sequence(&self) -> u64 {
+        self.newest.id.sequence + 1
+    }
+
+    /// Adds a chunk with the records in the tails and `count` more.
+    async fn add_chunk(&mut self, count: i64) {
+        let (mut builder, sequence) = (ChunkBuilder::default(), self.sequence());
+        (self.entry.chunks_end..self.entry.end + count)
+            .for_each(|offset| builder.push(run(offset)));
+        let (chunk, parts) = builder.finish(sequence, Vec::new(), EPOCHS.into(), Bytes::new(), 0);
+        self.bucket.put(&chunk.key, parts).await.unwrap();
+        self.entry.append_chunks(&self.bucket, sequence, vec![chunk], &EPOCHS).await.unwrap();
+    }
+
+    async fn add_tail(&mut self) {
+        let mut builder = TailBuilder::default();
+        builder.push(TOPIC, 0, run(self.entry.end));
+        let (tail, parts) = builder.finish(self.sequence());
+        self.bucket.put(&tail.key, parts).await.unwrap();
+        self.entry.extend_tail(self.sequence(), self.entry.end + 1, 1, &EPOCHS);
+        self.tails.push(tail);
+    }
+
+    /// Commits a point, and retains those of the last `retention_ms`.
+    async fn commit(&mut self, problem: Option<&str>, retention_ms: i64) {
+        let time_ms = self.sequence() as i64 * 10;
+        let oldest =
+            self.bucket.expire(&self.newest, time_ms - retention_ms, &mut None).await.unwrap();
+        let (entry, problem) = (self.entry.clone(), problem.map(str::to_owned));
+        let partitions = vec![PartitionReport { topic: TOPIC, partition: 0, entry, problem }];
+        let topic = TopicState {
+            id: TOPIC,
+            name: "t".to_owned(),
+            partitions: 1,
+            replication_factor: 1,
+            leader_epoch: 0,
+            inherited: Vec::new(),
+        };
+        let commit = Commit {
+            time_ms,
+            started_ms: time_ms,
+            metadata: self.bucket.write(self.sequence(), Kind::Metadata, &()).await.unwrap(),
+            topics: vec![topic],
+            reports: vec![Report { partitions, tails: std::mem::take(&mut self.tails) }],
+            backups: self.backups.clone(),
+            oldest: Some(oldest).filter(|point| point.sequence > 0),
+            ..Commit::default()
+        };
+        self.newest = commit.apply_to(&self.newest);
+        self.bucket.commit(&self.newest).await.unwrap();
+    }
+
+    async fn offsets(&self, sequence: u64) -> Result<Vec<i64>, ArchiveError> {
+        let reader =
+            PointReader::new(&self.bucket, self.bucket.point(sequence).await?.into()).await?;
+        let pieces: Vec<Piece> = reader.read(TOPIC, 0, 0).try_collect().await?;
+        Ok(pieces.iter().flat_map(|it| &it.batches).map(|it| it.header().base_offset).collect())
+    }
+
+    fn files(&self, directory: &str) -> Vec<std::path::PathBuf> {
+        let entries = std::fs::read_dir(self.dir.path().join(directory)).unwrap();
+        entries.map(|entry| entry.unwrap().path()).collect()
+    }
+}
+
+#[tokio::test]
+async fn sweeps_keep_every_retained_point_and_leave_no_orphan() {
+    for seed in 0..4 {
+        let (mut archive, mut random) = (Archive::new(), fastrand::Rng::with_seed(seed));
+        let mut expected = BTreeMap::new();
+        for _ in 0..40 {
+            let sequence = archive.sequence();
+            match random.u8(..7) {
+                0..=2 => archive.add_chunk(random.i64(1..4)).await,
+                3 => {
+                    let start = random.i64(archive.entry.start..=archive.entry.end);
+                    archive.entry.advance_start(&archive.bucket, sequence, start).await.unwrap();
+                }
+                4 => archive
+                    .bucket
+                    .put(&Key::unique(sequence, Kind::Chunk), Vec::new())
+                    .await
+                    .unwrap(),
+                5 => drop(
+                    archive.backups.insert(format!("b{}", random.u8(..2)), sequence as i64 * 10),
+                ),
+                _ => {}
+            }
+            if random.bool() {
+                archive.add_tail().await;
+            }
+            archive.commit(random.bool().then_some("behind"), 30).await;
+            expected.insert(sequence, Vec::from_iter(archive.entry.start..archive.entry.end));
+            sweep(&archive.bucket, &archive.newest).await.unwrap();
+            expected.retain(|sequence, _| archive.newest.retains(*sequence));
+            assert_eq!(archive.files("points").len(), expected.len(), "seed {seed}");
+            for (sequence, offsets) in &expected {
+                assert_eq!(&archive.offsets(*sequence).await.unwrap(), offsets, "seed {seed}");
+            }
+        }
+        archive.backups.clear();
+        archive.entry = Entry::default();
+        for _ in 0..2 {
+            archive.commit(None, 0).await;
+        }
+        sweep(&archive.bucket, &archive.newest).await.unwrap();
+        assert_eq!(archive.files("data").len(), 2, "only the metadata of two points is left");
+    }
+}
+
+#[tokio::test]
+async fn selects_the_last_complete_point_before_a_time() {
+    let mut archive = Archive::new();
+    for problem in [Some("behind"), None, None, Some("behind"), None, Some("behind")] {
+        archive.commit(problem, 1_000).await;
+    }
+    let selector = Selector::new(&archive.bucket).await.unwrap();
+    let select = async |time_ms, allows_partial| {
+        let target = Target { time_ms, allows_partial, backup: None };
+        selector.select(&target).await.map(|point| point.id.sequence)
+    };
+    assert_eq!(select(None, false).await, Ok(5));
+    assert_eq!(select(None, true).await, Ok(6));
+    assert_eq!(select(Some(29), false).await, Ok(2));
+    assert_eq!(select(Some(30), false).await, Ok(3));
+    assert_eq!(select(Some(49), false).await, Ok(3));
+    assert_eq!(select(Some(9), true).await, Err(SelectError::TooEarly));
+    assert!(matches!(select(Some(10), false).await, Err(SelectError::OnlyPartial { .. })));
+}
+
+#[tokio::test]
+async fn deposed_controller_cannot_commit_even_an_expired_number() {
+    let mut archive = Archive::new();
+    archive.commit(None, 0).await;
+    let first = archive.newest.clone();
+    assert_eq!(archive.bucket.commit(&first).await, Err(ArchiveError::Superseded { sequence: 1 }));
+    for _ in 0..3 {
+        archive.commit(None, 0).await;
+    }
+    sweep(&archive.bucket, &archive.newest).await.unwrap();
+    assert_eq!(archive.bucket.commit(&first).await, Err(ArchiveError::Superseded { sequence: 1 }));
+}
+
+#[tokio::test]
+async fn any_damaged_object_is_named() {
+    let mut archive = Archive::new();
+    archive.add_chunk(3).await;
+    archive.add_tail().await;
+    archive.commit(None, 0).await;
+    let mut random = fastrand::Rng::with_seed(1);
+    for path in archive.files("data") {
+        let original = std::fs::read(&path).unwrap();
+        for _ in 0..20 {
+            let (mut damaged, at) = (original.clone(), random.usize(..original.len()));
+            match random.bool() {
+                true => damaged[at] ^= 1 << random.u8(..8),
+                false => damaged.truncate(at),
+            }
+            std::fs::write(&path, damaged).unwrap();
+            let verified = verify(&archive.bucket, archive.newest.clone().into(), |_| true).await;
+            let error = verified.map_or_else(|error| error, |mut it| it.failures.remove(0).1);
+            assert!(
+                error.to_string().contains(path.file_name().unwrap().to_str().unwrap()),
+                "{error}"
+            );
+        }
+        std::fs::write(&path, original).unwrap();
+    }
+}
+
+#[tokio::test]
+async fn unclean_election_shortens_a_chunk() {
+    let mut archive = Archive::new();
+    archive.add_chunk(6).await;
+    archive.add_tail().await;
+    let leader = [EPOCHS[0], EpochStart { epoch: 1, start_offset: 4 }];
+    assert!(!archive.entry.chunks_match(&leader, 9));
+    assert_eq!(archive.entry.truncate_to_match(&archive.bucket, 1, &leader, 9).await, Ok(true));
+    assert!(archive.entry.chunks_match(&leader, 9));
+    archive.commit(None, 0).await;
+    assert_eq!(archive.offsets(1).await, Ok(vec![0, 1, 2, 3]));
+}
+
+#[tokio::test]
+async fn only_the_first_claim_owns_an_archive() {
+    let archive = Archive::new();
+    assert_eq!(archive.bucket.claim("a", "cluster").await, Ok(()));
+    assert_eq!(archive.bucket.claim("a", "cluster").await, Ok(()));
+    let other = archive.bucket.claim("b", "cluster").await;
+    assert!(matches!(other, Err(ArchiveError::OtherOwner { .. })), "{other:?}");
+}

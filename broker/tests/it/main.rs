@@ -2,6 +2,7 @@
 
 mod admin;
 mod admin_authentication;
+mod archiving;
 mod authentication;
 mod authorization;
 mod cluster;

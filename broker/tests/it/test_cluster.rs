@@ -24,6 +24,8 @@ pub(crate) struct Cluster {
     /// Configured addresses of the initial voters.
     pub(crate) voters: Vec<SocketAddr>,
     pub(crate) brokers: Vec<Option<BrokerHandle>>,
+    /// Additional configs, effective from each broker's next start.
+    pub(crate) properties: Vec<(String, String)>,
 }
 
 impl Cluster {
@@ -33,20 +35,28 @@ impl Cluster {
 
     pub(crate) async fn start_with_two_disks(brokers: usize) -> Self {
         let additional_dirs = (0..brokers).map(|_| TempDir::new().unwrap()).collect();
-        Self::start_on(additional_dirs, brokers, brokers).await
+        Self::start_on(additional_dirs, brokers, brokers, &[]).await
     }
 
     /// Starts only the first `running` brokers.
     pub(crate) async fn start_some(brokers: usize, running: usize) -> Self {
-        Self::start_on(Vec::new(), brokers, running).await
+        Self::start_on(Vec::new(), brokers, running, &[]).await
     }
 
-    async fn start_on(additional_dirs: Vec<TempDir>, brokers: usize, running: usize) -> Self {
+    pub(crate) async fn start_on(
+        additional_dirs: Vec<TempDir>,
+        brokers: usize,
+        running: usize,
+        properties: &[(&str, &str)],
+    ) -> Self {
+        let properties =
+            properties.iter().map(|&(key, value)| (key.into(), value.into())).collect();
         let addrs = reserve_addresses(brokers);
         let dirs = (0..brokers).map(|_| TempDir::new().unwrap()).collect();
         // As with the operator, the initial voters stay in the config permanently.
         let voters = addrs.iter().take(VOTERS).copied().collect();
-        let mut cluster = Self { dirs, additional_dirs, addrs, voters, brokers: Vec::new() };
+        let mut cluster =
+            Self { dirs, additional_dirs, addrs, voters, brokers: Vec::new(), properties };
         for id in 0..running {
             let broker = cluster.boot(id).await;
             cluster.brokers.push(Some(broker));
@@ -87,6 +97,7 @@ impl Cluster {
                 [self.dirs[id].path(), additional_dirs.path()].map(|dir| dir.display().to_string());
             config = config.with("log.dirs", &dirs.join(","));
         }
+        config.properties.extend(self.properties.clone());
         config.node_id = id as i32;
         config.cluster_id = Some("three".to_owned());
         config.listen = self.addrs[id];
