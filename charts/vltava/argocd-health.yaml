@@ -23,10 +23,13 @@ data:
       health = "Healthy"
     end
     return {status = health, message = ready.message}
+  resource.customizations.health.vltava.dev_Backup: *health
   resource.customizations.health.vltava.dev_Connect: *health
   resource.customizations.health.vltava.dev_Connector: *health
   resource.customizations.health.vltava.dev_Rebalance: *health
   resource.customizations.health.vltava.dev_RemoteCluster: *health
+  resource.customizations.health.vltava.dev_Restore: *health
+  resource.customizations.health.vltava.dev_ScheduledBackup: *health
   resource.customizations.health.vltava.dev_Schema: *health
   resource.customizations.health.vltava.dev_SchemaRegistry: *health
   resource.customizations.health.vltava.dev_StreamsApp: *health

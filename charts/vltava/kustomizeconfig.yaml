@@ -5,13 +5,17 @@
 # leaves those references unchanged. Names in a User's ACLs are treated as topics, so a group named like a Topic is renamed too.
 # Comma-separated lists, such as a Connector's `topics: a,b`, and SchemaRegistry names in `schema.registry.url` are not rewritten.
 # Neither are a Connect's annotations `vltava.dev/secrets` and `vltava.dev/config-maps`: use `spec.secrets` and `spec.configMaps`.
+# The topics and backups that a Restore or a recovery names are in the archive, and keep their names.
 nameReference:
   - kind: Cluster
     group: vltava.dev
     fieldSpecs:
+      - {kind: Backup, path: spec/clusterRef/name}
       - {kind: Connect, path: spec/clusterRef/name}
       - {kind: Connector, path: spec/workers/clusterRef/name}
       - {kind: Rebalance, path: spec/clusterRef/name}
+      - {kind: Restore, path: spec/clusterRef/name}
+      - {kind: ScheduledBackup, path: spec/clusterRef/name}
       - {kind: SchemaRegistry, path: spec/clusterRef/name}
       - {kind: StreamsApp, path: spec/clusterRef/name}
       - {kind: Topic, path: spec/clusterRef/name}
@@ -43,6 +47,12 @@ nameReference:
     fieldSpecs:
       - {kind: Connect, path: spec/secrets/secretRef/name}
       - {kind: RemoteCluster, path: spec/secretRef/name}
+      - {kind: Cluster, path: spec/archive/caSecretRef/name}
+      - {kind: Cluster, path: spec/archive/credentials/accessKeyIdRef/name}
+      - {kind: Cluster, path: spec/archive/credentials/secretKeyRef/name}
+      - {kind: Cluster, path: spec/bootstrap/recovery/source/caSecretRef/name}
+      - {kind: Cluster, path: spec/bootstrap/recovery/source/credentials/accessKeyIdRef/name}
+      - {kind: Cluster, path: spec/bootstrap/recovery/source/credentials/secretKeyRef/name}
       - {kind: Cluster, path: spec/security/authority/secretName}
       - {kind: Cluster, path: spec/listeners/certificateSecret}
       - {kind: Cluster, path: spec/listeners/clientCaSecret}

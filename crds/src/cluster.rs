@@ -3,6 +3,7 @@
 //! [`resource`] defines the current types. [`Cluster`] and [`ClusterSpec`] in this module are the
 //! release 0.1 types.
 
+pub mod archive;
 pub mod canary;
 pub mod console;
 pub(crate) mod kind;
@@ -72,6 +73,7 @@ pub struct Brokers {
     #[schemars(range(min = 1, max = 100))]
     pub max_unavailable: i32,
     /// CPU and memory of each broker. Default: requests of 100m and 256Mi, and a 1Gi memory limit.
+    /// With an archive or a recovery, the default memory request is 512Mi.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub resources: Option<Resources>,
 }
@@ -146,7 +148,7 @@ pub struct ClusterStatus {
     /// The `metadata.generation` that this status reflects.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub observed_generation: Option<i64>,
-    /// `Ready`, `Reconciling` and `Stalled`.
+    /// `Ready`, `Reconciling` and `Stalled`. With `spec.archive`, also `Archiving`.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["type"]))]
     pub conditions: Vec<Condition>,
@@ -221,7 +223,7 @@ pub struct Replacing {
     pub directory_ids: Vec<String>,
 }
 
-fn optional_time(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
+pub(crate) fn optional_time(_: &mut schemars::SchemaGenerator) -> schemars::Schema {
     schemars::json_schema!({"type": "string", "format": "date-time"})
 }
 

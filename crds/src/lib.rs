@@ -1,11 +1,11 @@
 //! The `vltava.dev/v1alpha1` custom resources, used by both Kubernetes and `vltava up`.
 //!
 //! **Contents.** One module per kind: [`cluster`], [`topic`], [`user`], [`connect`], [`connector`],
-//! [`schema_registry`], [`subject`], [`streams_app`], [`rebalance`], [`remote_cluster`]. Shared
-//! types: [`common`] (references, storage, resources), [`config`] (Kafka configuration maps),
-//! [`condition`] (conditions and reasons), [`rules`] (immutability and naming).
-//! `CustomResourceDefinition` generation: [`schema`] (canonical form) and [`render`] (committed
-//! YAML).
+//! [`schema_registry`], [`subject`], [`streams_app`], [`rebalance`], [`remote_cluster`],
+//! [`backup`], [`scheduled_backup`], [`restore`]. Shared types: [`common`] (references, storage,
+//! resources), [`config`] (Kafka configuration maps), [`condition`] (conditions and reasons),
+//! [`rules`] (immutability and naming). `CustomResourceDefinition` generation: [`schema`]
+//! (canonical form) and [`render`] (committed YAML).
 //!
 //! **Must not depend on** any Kubernetes or Kafka client. The types are plain data.
 //!
@@ -24,6 +24,7 @@
 #![allow(clippy::duplicated_attributes)]
 
 pub mod autoscaling;
+pub mod backup;
 pub mod cluster;
 pub mod common;
 mod compat;
@@ -36,7 +37,9 @@ pub mod pod;
 pub mod rebalance;
 pub mod remote_cluster;
 pub mod render;
+pub mod restore;
 mod rules;
+pub mod scheduled_backup;
 pub mod schema;
 pub mod schema_registry;
 pub mod streams_app;
@@ -52,6 +55,7 @@ use kube_derive::{CustomResource, KubeSchema};
 // on the `kube` facade, which would add the API client to every build that only reads manifests.
 extern crate self as kube;
 
+pub use backup::{Backup, BackupSpec, BackupStatus};
 #[allow(deprecated)]
 pub use cluster::{Cluster, ClusterSpec, ClusterStatus, LostVolume, Replacing, Retention, Scaling};
 pub use common::{LocalRef, Resources, Storage};
@@ -62,6 +66,8 @@ pub use connect::{Connect, ConnectSpec, ConnectStatus};
 pub use connector::{Connector, ConnectorSpec, ConnectorState, ConnectorStatus};
 pub use rebalance::{Rebalance, RebalanceSpec, RebalanceStatus};
 pub use remote_cluster::{RemoteCluster, RemoteClusterSpec, RemoteClusterStatus};
+pub use restore::{Restore, RestoreSpec, RestoreStatus};
+pub use scheduled_backup::{ScheduledBackup, ScheduledBackupSpec, ScheduledBackupStatus};
 pub use schema_registry::{
     SchemaRegistry, SchemaRegistryConfig, SchemaRegistrySpec, SchemaRegistryStatus,
 };
@@ -95,5 +101,8 @@ pub fn all() -> Vec<CustomResourceDefinition> {
         schema::canonical(SchemaRegistry::crd(), "Waiting for the operator"),
         schema::canonical(Schema::crd(), "Waiting for the operator"),
         schema::canonical(RemoteCluster::crd(), "Waiting for the operator"),
+        schema::canonical(Backup::crd(), "Waiting for the operator"),
+        schema::canonical(ScheduledBackup::crd(), "Waiting for the operator"),
+        schema::canonical(Restore::crd(), "Waiting for the operator"),
     ]
 }

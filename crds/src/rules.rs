@@ -14,6 +14,18 @@ pub(crate) fn fixed(status_field: &str, path: &str, rule: &str, message: &str) -
     Rule::new(text).message(message).field_path(format!(".spec.{path}"))
 }
 
+/// Makes a required field, such as `spec.clusterRef`, immutable from the object's creation.
+pub(crate) fn immutable(path: &str, remedy: &str) -> Rule {
+    let message = format!("{path} cannot be changed: {remedy}");
+    Rule::new(format!("self.{path} == oldSelf.{path}")).message(&*message)
+}
+
+/// Limits a name that becomes a part of other names.
+pub(crate) fn max_name_length(kind: &str, max: usize) -> Rule {
+    let message = format!("the name of a {kind} has at most {max} characters");
+    Rule::new(format!("size(self.metadata.name) <= {max}")).message(&*message)
+}
+
 /// [`fixed`] for a reference to another object.
 pub(crate) fn fixed_ref(status_field: &str, field: &str, message: &str) -> Rule {
     let rule = format!("self.spec.{field}.name == oldSelf.spec.{field}.name");

@@ -71,6 +71,12 @@ macro_rules! cluster {
                 description = "Address for clients."
             ),
             printcolumn(
+                name = "Restore point",
+                type_ = "date",
+                json_path = ".status.archive.newestRestorePoint",
+                description = "Age of the newest complete restore point; empty without an archive."
+            ),
+            printcolumn(
                 name = "Age",
                 type_ = "date",
                 json_path = ".metadata.creationTimestamp",

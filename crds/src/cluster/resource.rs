@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::archive::{Archive, ArchiveStatus, Bootstrap, Recovery, RestoreProgress};
 use super::canary::{Canary, CanaryStatus};
 use super::console::{Console, ConsoleStatus};
 use super::listener::Listener;
@@ -86,6 +87,15 @@ super::kind::cluster! {
         /// `delete` deletes them with all records, including the volumes of removed brokers.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub deletion_policy: Option<DeletionPolicy>,
+        /// Backs up all topics and metadata continuously to an object store, and allows topics to
+        /// set `remote.storage.enable`. The condition `Archiving` reports whether restore points
+        /// are current. Changes restart the brokers one at a time. Deleting the Cluster retains the
+        /// archive.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub archive: Option<Archive>,
+        /// The initial content of a new cluster.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub bootstrap: Option<Bootstrap>,
     }
 }
 
@@ -95,6 +105,12 @@ impl ClusterSpec {
     pub fn broker_count(&self) -> i32 {
         let pools = self.pools.iter().filter(|pool| pool.role == Role::Broker);
         pools.map(|pool| pool.replicas).fold(self.brokers.replicas, i32::saturating_add)
+    }
+
+    /// Returns `bootstrap.recovery`.
+    #[must_use]
+    pub fn recovery(&self) -> Option<&Recovery> {
+        self.bootstrap.as_ref()?.recovery.as_ref()
     }
 }
 
@@ -134,6 +150,12 @@ pub struct ClusterStatus {
     /// Status of the canary, if deployed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub canary: Option<CanaryStatus>,
+    /// The period to which the cluster can be restored from `spec.archive`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub archive: Option<ArchiveStatus>,
+    /// Progress of `spec.bootstrap.recovery`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub recovery: Option<RestoreProgress>,
 }
 
 impl From<super::ClusterStatus> for ClusterStatus {

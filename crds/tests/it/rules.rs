@@ -245,3 +245,15 @@ fn rejects_invalid_pool_with_field_path() {
         assert_eq!(paths, expected, "{new}");
     }
 }
+
+#[test]
+fn restore_is_immutable_and_backups_keep_their_cluster() {
+    let spec = |cluster: &str, other: &str| json!({"clusterRef": {"name": cluster}, "x": other});
+    for kind in ["Backup", "ScheduledBackup", "Restore"] {
+        let old = object(kind, &spec("demo", "a"), &json!({}));
+        let errors = |new: Value| broken(&object(kind, &new, &json!({})), Some(&old)).len();
+        assert_eq!(errors(spec("demo", "a")), 0, "{kind}");
+        assert_eq!(errors(spec("other", "a")), 1, "{kind}");
+        assert_eq!(errors(spec("demo", "b")), usize::from(kind == "Restore"), "{kind}");
+    }
+}
