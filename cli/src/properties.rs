@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use anyhow::Context as _;
 use connect::config::ConfigFile;
 
 /// Reads `path`.
@@ -11,6 +12,25 @@ use connect::config::ConfigFile;
 /// If the file is unreadable, too large, not text, or not a valid Java properties file.
 pub(crate) fn read(path: &Path) -> anyhow::Result<BTreeMap<String, String>> {
     Ok(ConfigFile::read(path)?.config)
+}
+
+/// Reads a directory with one file for each property. Skips hidden entries, such as the `..data` of
+/// a mounted Secret.
+///
+/// # Errors
+/// If the directory or a file is unreadable, or a file is not text.
+pub(crate) fn read_dir(dir: &Path) -> anyhow::Result<BTreeMap<String, String>> {
+    let unreadable = |path: &Path| format!("cannot read {}", path.display());
+    let mut properties = BTreeMap::new();
+    for entry in std::fs::read_dir(dir).with_context(|| unreadable(dir))? {
+        let entry = entry.with_context(|| unreadable(dir))?;
+        let (key, path) = (entry.file_name().to_string_lossy().into_owned(), entry.path());
+        if !key.starts_with('.') {
+            let value = std::fs::read_to_string(&path).with_context(|| unreadable(&path))?;
+            properties.insert(key, value.trim().to_owned());
+        }
+    }
+    Ok(properties)
 }
 
 /// Parses a `KEY=VALUE` argument.
@@ -63,5 +83,15 @@ mod tests {
             let config: BTreeMap<String, String> = keys.into_iter().zip(values).collect();
             prop_assert_eq!(parse(operator::properties_text(&config).into()).unwrap(), config);
         }
+    }
+
+    #[test]
+    fn reads_a_mounted_secret() {
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::create_dir(dir.path().join("..data")).unwrap();
+        std::fs::write(dir.path().join("..data/a.key"), "one\ntwo\n").unwrap();
+        std::os::unix::fs::symlink("..data/a.key", dir.path().join("a.key")).unwrap();
+        let expected = BTreeMap::from([("a.key".to_owned(), "one\ntwo".to_owned())]);
+        assert_eq!(read_dir(dir.path()).unwrap(), expected);
     }
 }

@@ -21,7 +21,7 @@
 //!
 //! **Invariants**
 //! - A reconcile never waits. It sets `Reconciling=True` with a reason and requeues.
-//! - Volumes and topics are deleted only on an explicit request in the object.
+//! - Volumes, topics and backups are deleted only on an explicit request in the object.
 //! - `Ready` requires an observed generation, ready pods of the current template, and a responding
 //!   service.
 //! - Pod templates never contain the operator's version, so upgrading it restarts nothing.
@@ -38,6 +38,8 @@
 //! - Connectors carry the config key `vltava.dev/object`, so that orphans can be deleted. A request
 //!   in a Connector's annotation is recorded in the status first, so it runs at most once.
 //! - Principals of Users carry a marker ACL, so that orphans can be revoked.
+//! - `status.recovery` of a Cluster holds back every resource that refers to it, until the brokers
+//!   report that the recovery has ended.
 //! - A Connect receives its NetworkPolicy before its pods mount Secrets.
 
 mod clients;

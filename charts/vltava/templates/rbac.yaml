@@ -13,12 +13,16 @@ metadata:
     {{- include "vltava.labels" $ | nindent 4 }}
 rules:
   - apiGroups: [vltava.dev]
-    resources: [clusters, topics, users, connects, connectors, streamsapps, rebalances, schemaregistries, schemas, remoteclusters]
+    resources: [clusters, topics, users, connects, connectors, streamsapps, rebalances, schemaregistries, schemas, remoteclusters, backups, scheduledbackups, restores]
     verbs: [get, list, watch]
-  # Finalizers on Topics, Users and RemoteClusters, and on Connectors from an older release or created manually.
+  # Finalizers on Topics, Users, RemoteClusters, Backups and Restores, and on Connectors from an older release or created manually.
   - apiGroups: [vltava.dev]
-    resources: [topics, connectors, users, remoteclusters]
+    resources: [topics, connectors, users, remoteclusters, backups, restores]
     verbs: [patch]
+  # The Backups of a ScheduledBackup.
+  - apiGroups: [vltava.dev]
+    resources: [backups]
+    verbs: [create, delete]
   # The Connect of a Connector with dedicated workers.
   - apiGroups: [vltava.dev]
     resources: [connects]
@@ -28,7 +32,7 @@ rules:
     resources: [users]
     verbs: [create, update, delete]
   - apiGroups: [vltava.dev]
-    resources: [clusters/status, topics/status, users/status, connects/status, connectors/status, streamsapps/status, rebalances/status, schemaregistries/status, schemas/status, remoteclusters/status]
+    resources: [clusters/status, topics/status, users/status, connects/status, connectors/status, streamsapps/status, rebalances/status, schemaregistries/status, schemas/status, remoteclusters/status, backups/status, scheduledbackups/status, restores/status]
     verbs: [patch]
   # Autoscaling.
   - apiGroups: [vltava.dev]
@@ -233,5 +237,5 @@ metadata:
     rbac.authorization.k8s.io/aggregate-to-admin: "true"
 rules:
   - apiGroups: [vltava.dev]
-    resources: [clusters, topics, users, connects, connectors, streamsapps, rebalances, schemaregistries, schemas, remoteclusters, clusters/scale, connects/scale, connectors/scale, streamsapps/scale, schemaregistries/scale]
+    resources: [clusters, topics, users, connects, connectors, streamsapps, rebalances, schemaregistries, schemas, remoteclusters, backups, scheduledbackups, restores, clusters/scale, connects/scale, connectors/scale, streamsapps/scale, schemaregistries/scale]
     verbs: [create, update, patch, delete, deletecollection]

@@ -70,6 +70,10 @@ pub(crate) struct BrokerArgs {
     /// Kafka broker setting; overrides the file and the environment
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = properties::parse_pair)]
     settings: Vec<(String, String)>,
+    /// Directory with one file for each setting, named after its key, such as a mounted Secret.
+    /// Overrides the file and the environment
+    #[arg(long, value_name = "DIR")]
+    set_from_dir: Option<PathBuf>,
     /// Initial user of a new cluster, as in kafka-storage:
     /// 'SCRAM-SHA-512=[name=NAME,password=PASSWORD]'. Equivalent to sasl.scram.initial.users
     #[arg(long, value_name = "USER")]
@@ -168,6 +172,9 @@ async fn read_config(args: &BrokerArgs) -> anyhow::Result<NodeConfig> {
     if let Some(labels) = &args.rack_from {
         let rack = rack::from_labels(labels).await?;
         overrides.extend(rack.map(|rack| ("broker.rack".to_owned(), rack)));
+    }
+    if let Some(dir) = &args.set_from_dir {
+        overrides.extend(properties::read_dir(dir)?);
     }
     overrides.extend(args.settings.clone());
     if let Some(file) = &args.node_addresses_from {

@@ -6,5 +6,6 @@ pub(crate) mod defaults;
 pub(crate) mod identity;
 pub(crate) mod members;
 pub(crate) mod ports;
+pub(crate) mod recovery;
 pub(crate) mod security_stage;
 pub(crate) mod token_listener;

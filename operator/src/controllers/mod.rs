@@ -4,13 +4,16 @@
 //! (pure), *apply*, then *status*. [`crate::reconciler`] runs them. Controllers with pods share
 //! [`rollout`].
 
+mod backup;
 pub(crate) mod cluster;
 pub(crate) mod connect;
 pub(crate) mod connector;
 pub(crate) mod lag;
 pub(crate) mod rebalance;
 pub(crate) mod remote;
+mod restore;
 mod rollout;
+mod scheduled_backup;
 pub(crate) mod schema;
 pub(crate) mod schema_registry;
 pub(crate) mod streams_app;

@@ -9,6 +9,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 mod app_edits;
+mod archive;
 mod broker_rollouts;
 mod claims;
 mod connect_secrets;

@@ -118,7 +118,7 @@ pub(crate) fn keep_ready(before: &[Condition], generation: Option<i64>, health: 
 }
 
 /// Returns the first line, truncated to the limit.
-fn shorten(message: &str) -> String {
+pub(crate) fn shorten(message: &str) -> String {
     let line = message.trim().lines().next().unwrap_or_default();
     if line.chars().count() <= MAX_MESSAGE_CHARS {
         return line.to_owned();

@@ -6,8 +6,8 @@ use serde_json::json;
 
 use crate::kubernetes::api::{KubeError, Namespaced};
 
-/// Name of the finalizer, on Topics with `deletionPolicy: delete`, and on Connectors whose
-/// connector has no mark.
+/// Name of the finalizer, on Topics and Backups with `deletionPolicy: delete`, on unfinished
+/// Restores, and on Connectors whose connector has no mark.
 pub(crate) const NAME: &str = "vltava.dev/cleanup";
 
 pub(crate) fn has<K: Resource>(object: &K) -> bool {

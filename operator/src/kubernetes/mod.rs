@@ -2,6 +2,7 @@
 
 pub(crate) mod api;
 pub(crate) mod client;
+pub(crate) mod cluster_changes;
 pub(crate) mod conditions;
 pub(crate) mod definitions;
 pub(crate) mod events;

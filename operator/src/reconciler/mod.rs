@@ -1,5 +1,6 @@
 //! The generic controller loop, which reconciles each object and writes its status.
 
+pub(crate) mod archive;
 pub(crate) mod backoff;
 pub(crate) mod children;
 pub(crate) mod context;
@@ -19,6 +20,7 @@ use std::future::Future;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use crds::cluster::archive::ARCHIVING;
 use crds::{Condition, ConditionType, Reason};
 use futures_util::{Stream, StreamExt as _};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
@@ -299,7 +301,9 @@ async fn write<K: Reconcile>(
 ) -> Result<(), KubeError> {
     let before = object.status().map(|s| K::conditions(s).to_vec()).unwrap_or_default();
     let generation = object.meta().generation;
-    let conditions = health.conditions(&before, generation, Time(Timestamp::now()));
+    let mut conditions = health.conditions(&before, generation, Time(Timestamp::now()));
+    // This condition is independent of the health, so the reconcile puts it into the status.
+    conditions.extend(K::conditions(&status).iter().find(|c| c.type_ == ARCHIVING).cloned());
     let readiness_changed = readiness_changed(&before, &conditions);
     K::set_conditions(&mut status, generation, conditions);
     if object.status() == Some(&status) {

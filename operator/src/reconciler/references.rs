@@ -10,6 +10,7 @@ use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::{Resource, ResourceExt as _};
 
 use crate::cluster_info::defaults;
+use crate::cluster_info::recovery::is_recovering;
 use crate::kubernetes::{Health, KubeError, api, conditions};
 use crate::reconciler::remote::Remote;
 use crate::reconciler::{Context, remote};
@@ -32,6 +33,8 @@ pub(crate) struct ResolvedCluster {
     /// Whether any broker is serving, which suffices for dependent objects.
     pub(crate) is_serving: bool,
     pub(crate) deleting: bool,
+    /// Whether it has yet to finish its `bootstrap.recovery`, before which nothing may use it.
+    pub(crate) is_recovering: bool,
     /// The reason of its `Ready` condition.
     pub(crate) reason: String,
     /// Whether it needs user action, possibly on another object.
@@ -57,13 +60,15 @@ impl ResolvedCluster {
         let Some(found) = found else { return Self::get_remote(ctx, namespace, name).await };
         let address = ctx.kafka.prepare(&ctx.client, namespace, name).await?;
         let conditions = found.status.as_ref().map(|s| s.conditions.as_slice()).unwrap_or_default();
-        let ready = is_running(&found) || is_stalled_intact(&found);
+        let is_recovering = is_recovering(&found);
+        let ready = !is_recovering && (is_running(&found) || is_stalled_intact(&found));
         let is_hibernated = found.spec.hibernate;
         Ok(Some(Self {
             address,
             ready,
-            is_serving: ready || has_serving_broker(&found, Timestamp::now()),
+            is_serving: ready || (!is_recovering && has_serving_broker(&found, Timestamp::now())),
             deleting: api::is_deleted(&found),
+            is_recovering,
             reason: if is_hibernated { "hibernated".to_owned() } else { ready_reason(conditions) },
             stalled: conditions::is_stalled(conditions),
             default_replicas: defaults::default_replication_factor(&found.spec),
@@ -89,6 +94,7 @@ impl ResolvedCluster {
             ready,
             is_serving: ready,
             deleting: api::is_deleted(&found),
+            is_recovering: false,
             reason: ready_reason(conditions),
             stalled: false,
             default_replicas: 1,
@@ -212,6 +218,10 @@ pub(crate) fn cluster_exists<'a, K: Resource>(
             format!("Cluster {name} is being deleted"),
         ));
     }
+    if cluster.is_recovering {
+        let text = format!("waiting for Cluster {name}, which is recovering from an archive");
+        return Err(Health::reconciling(Reason::ClusterNotReady, text));
+    }
     Ok(cluster)
 }
 
@@ -265,6 +275,7 @@ mod tests {
             ready: false,
             is_serving: true,
             deleting: false,
+            is_recovering: false,
             reason: "PodsNotReady".into(),
             stalled: false,
             default_replicas: 1,

@@ -11,7 +11,9 @@ use crds::connect::resource::Connect;
 use crds::connector::resource::Connector;
 use crds::streams_app::resource::StreamsApp;
 use crds::user::resource::User;
-use crds::{Rebalance, RemoteCluster, Schema, SchemaRegistry, Topic};
+use crds::{
+    Backup, Rebalance, RemoteCluster, Restore, ScheduledBackup, Schema, SchemaRegistry, Topic,
+};
 use futures_util::future::{BoxFuture, join_all, try_join_all};
 use k8s_openapi::api::core::v1::{PersistentVolumeClaim, Pod, Secret};
 use kube::Client;
@@ -26,14 +28,15 @@ use crate::controllers::lag;
 use crate::controllers::topic::{
     controller, {self},
 };
+use crate::kubernetes::cluster_changes::ignoring_restore_points;
 use crate::kubernetes::labels::{CLUSTER_KEY, MANAGED_SELECTOR};
 use crate::kubernetes::watches::{Scope, any, on_change};
 use crate::kubernetes::{Guarded, Namespaced, client, definitions};
 use crate::leader_election::{Leadership, LeaseError, other_release};
 use crate::metrics::Metrics;
 use crate::reconciler;
-use crate::reconciler::Context;
 use crate::reconciler::topics::cache::TopicCache;
+use crate::reconciler::{Context, Reconcile};
 use crate::run::health::HealthError;
 use crate::run::triggers::{of_cluster, of_connector, on_connect, on_topic, users_of};
 use crate::webhook::{self, ServerError, WebhookServer};
@@ -275,7 +278,7 @@ async fn run_scope(
     let connects = scope.owning_workers(connects).watches(
         scope.api::<Cluster>(),
         any(),
-        on_change(store, |c: &Connect| &c.spec.cluster_ref.name),
+        ignoring_restore_points(on_change(store, |c: &Connect| &c.spec.cluster_ref.name)),
     );
     let connects = connects.watches(scope.api::<Connector>(), any(), of_connector);
     let store = connectors.store();
@@ -286,31 +289,40 @@ async fn run_scope(
         .watches(
             scope.api::<Cluster>(),
             any(),
-            on_change(store.clone(), |a: &StreamsApp| &a.spec.cluster_ref.name),
+            ignoring_restore_points(on_change(store.clone(), |a: &StreamsApp| {
+                &a.spec.cluster_ref.name
+            })),
         )
         .watches(scope.api::<Topic>(), any(), on_topic(store));
     let store = rebalances.store();
     let rebalances = rebalances.watches(
         scope.api::<Cluster>(),
         any(),
-        on_change(store, |r: &Rebalance| &r.spec.cluster_ref.name),
+        ignoring_restore_points(on_change(store, |r: &Rebalance| &r.spec.cluster_ref.name)),
     );
     let store = users.store();
     let mut users =
         users.owns(scope.api::<Secret>(), watcher::Config::default().labels(MANAGED_SELECTOR));
     for home in all_scopes {
-        users = users.watches(home.api::<Cluster>(), any(), users_of(store.clone()));
+        users = users.watches(
+            home.api::<Cluster>(),
+            any(),
+            ignoring_restore_points(users_of(store.clone())),
+        );
     }
     let webhook_sync = webhook.map(|webhook| {
         let (service_ref, serving) = (webhook.service_ref.clone(), webhook.serving.clone());
         webhook::reconcile(scope.client.clone(), service_ref, cluster_store, serving)
     });
     let ctx = Arc::new(context(topic_cache)?);
-    let tasks: [BoxFuture<'_, ()>; 11] = [
+    let tasks: [BoxFuture<'_, ()>; 14] = [
         Box::pin(async { stop.run_until_cancelled(lag.run(&ctx)).await.unwrap_or(()) }),
         Box::pin(run_registry_controller(scope, Arc::clone(&ctx), stop.clone())),
-        Box::pin(run_schema_controller(scope, Arc::clone(&ctx), stop.clone())),
-        Box::pin(run_remote_cluster_controller(scope, Arc::clone(&ctx), stop.clone())),
+        Box::pin(run_when_installed::<Schema>(scope, Arc::clone(&ctx), stop.clone())),
+        Box::pin(run_when_installed::<RemoteCluster>(scope, Arc::clone(&ctx), stop.clone())),
+        Box::pin(run_when_installed::<Backup>(scope, Arc::clone(&ctx), stop.clone())),
+        Box::pin(run_when_installed::<ScheduledBackup>(scope, Arc::clone(&ctx), stop.clone())),
+        Box::pin(run_when_installed::<Restore>(scope, Arc::clone(&ctx), stop.clone())),
         Box::pin(reconciler::run(clusters, Arc::clone(&ctx), stop.clone())),
         Box::pin(controller::run(topics, Arc::clone(&ctx), stop.clone())),
         Box::pin(reconciler::run(connects, Arc::clone(&ctx), stop.clone())),
@@ -335,23 +347,23 @@ async fn run_registry_controller(scope: &Scope, ctx: Arc<Context>, stop: Cancell
         return;
     }
     let registries = scope.controller::<SchemaRegistry>();
-    let of_cluster = on_change(registries.store(), |r: &SchemaRegistry| &r.spec.cluster_ref.name);
+    let of_cluster =
+        ignoring_restore_points(on_change(registries.store(), |r: &SchemaRegistry| {
+            &r.spec.cluster_ref.name
+        }));
     let registries =
         scope.owning_workers(registries).watches(scope.api::<Cluster>(), any(), of_cluster);
     reconciler::run(registries, ctx, stop).await;
 }
 
-/// Runs the Schema controller once its CRD is installed.
-async fn run_schema_controller(scope: &Scope, ctx: Arc<Context>, stop: CancellationToken) {
-    if stop.run_until_cancelled(definitions::wait_for::<Schema>(scope)).await.is_some() {
-        reconciler::run(scope.controller::<Schema>(), ctx, stop).await;
-    }
-}
-
-/// Runs the RemoteCluster controller once its CRD is installed.
-async fn run_remote_cluster_controller(scope: &Scope, ctx: Arc<Context>, stop: CancellationToken) {
-    if stop.run_until_cancelled(definitions::wait_for::<RemoteCluster>(scope)).await.is_some() {
-        reconciler::run(scope.controller::<RemoteCluster>(), ctx, stop).await;
+/// Runs the controller of a kind that needs no other watches, once its CRD is installed.
+async fn run_when_installed<K: Reconcile>(
+    scope: &Scope,
+    ctx: Arc<Context>,
+    stop: CancellationToken,
+) {
+    if stop.run_until_cancelled(definitions::wait_for::<K>(scope)).await.is_some() {
+        reconciler::run(scope.controller::<K>(), ctx, stop).await;
     }
 }
 

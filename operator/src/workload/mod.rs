@@ -40,6 +40,8 @@ pub(crate) use template::{
 pub(crate) const USER_ID: i64 = 65532;
 pub(crate) const DATA_DIR: &str = "/var/lib/vltava";
 pub(crate) const CONFIG_DIR: &str = "/etc/vltava";
+/// The volume with the secret settings of a broker's archive.
+pub(crate) const ARCHIVE_VOLUME: &str = "archive-secrets";
 /// Port of a broker's or Streams worker's health, metrics and status.
 pub(crate) const ADMIN_PORT: i32 = 9644;
 pub(crate) const KAFKA_PORT: i32 = 9092;

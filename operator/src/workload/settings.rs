@@ -3,6 +3,7 @@
 mod reserved;
 
 use std::mem::take;
+use std::path::Path;
 
 use crds::pod::{DisruptionBudget, PodSettings, ServiceAccountSettings};
 use k8s_openapi::DeepMerge as _;
@@ -161,6 +162,14 @@ impl PodExtras {
         }
         pod.merge_from(overrides);
         template
+    }
+
+    /// Returns the additional volume that has `path` in the main container.
+    pub(crate) fn volume_at(&self, path: &Path) -> Option<&Volume> {
+        let mounts = self.spec.containers.iter().flat_map(|main| &main.volume_mounts).flatten();
+        let parents = mounts.filter(|mount| path.starts_with(&mount.mount_path));
+        let innermost = parents.max_by_key(|mount| mount.mount_path.len())?;
+        self.spec.volumes.iter().flatten().find(|volume| volume.name == innermost.name)
     }
 
     pub(crate) fn has_budget(&self) -> bool {

@@ -2,6 +2,7 @@
 //!
 //! Timeouts are short, since a reconcile requeues instead of waiting for a broker.
 
+mod archive;
 mod clients;
 mod login;
 

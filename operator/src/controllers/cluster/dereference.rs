@@ -6,6 +6,7 @@ use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Pod, Secret, 
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::{Client, ResourceExt as _};
 
+use super::archive;
 use crate::clients::access;
 use crate::cluster_info::identity;
 use crate::cluster_info::members::{Member, broker_id};
@@ -36,6 +37,8 @@ pub(crate) struct Live {
     /// Includes the versions of the configuration file.
     pub(crate) config_maps: Vec<ConfigMap>,
     pub(crate) authority: Option<Secret>,
+    /// The existing Secrets that the archive and the recovery refer to.
+    pub(crate) archive_secrets: Vec<Secret>,
 }
 
 impl Live {
@@ -101,7 +104,19 @@ pub(crate) async fn dereference(object: &Cluster, client: &Client) -> Result<Liv
         }
     }
     let status = object.status.clone().unwrap_or_default();
-    Ok(Live { sets, pods, claims, status, identity, unlabelled, services, config_maps, authority })
+    let archive_secrets = archive::read_secrets(object, client).await?;
+    Ok(Live {
+        sets,
+        pods,
+        claims,
+        status,
+        identity,
+        unlabelled,
+        services,
+        config_maps,
+        authority,
+        archive_secrets,
+    })
 }
 
 /// A claim, unless it belongs to someone else.

@@ -6,9 +6,10 @@
 //! dependencies ([`build`], [`apply`]), executes one step from [`plan`] ([`execute`]), and writes
 //! the [`status`]. The [`rest_proxy`], [`canary`] and [`console`] come last. [`hibernation`] replaces all
 //! steps. [`preview`] previews edits. [`security`] handles certificates, listeners and mode
-//! transitions.
+//! transitions, and [`archive`] backups and recovery.
 
 mod apply;
+mod archive;
 mod bootstrap;
 mod budget;
 mod build;
@@ -88,9 +89,11 @@ async fn reconcile(cached: &Cluster, ctx: &Context) -> Result<Outcome<ClusterSta
     let live = dereference::dereference(&object, &ctx.client).await?;
     claims::apply_deletion_policy(ctx, &object, &live).await?;
     if object.spec.hibernate && hibernation::may_stop(&live) {
-        return Box::pin(hibernation::reconcile(&object, ctx, &live)).await;
+        let outcome = Box::pin(hibernation::reconcile(&object, ctx, &live)).await?;
+        return Ok(Box::pin(archive::report(&object, ctx, outcome)).await);
     }
-    let mut outcome = reconcile_brokers(&object, ctx, live).await?;
+    let outcome = reconcile_brokers(&object, ctx, live).await?;
+    let mut outcome = Box::pin(archive::report(&object, ctx, outcome)).await;
     if object.spec.hibernate {
         hibernation::report_delay(&mut outcome);
     }
@@ -254,8 +257,8 @@ async fn converged_health(
     notes.into_iter().fold(health, |health, note| status::with_note(note, health))
 }
 
-/// Revokes principals whose Users are gone, unless the brokers are starting or changing. The
-/// cluster is not ready before that.
+/// Revokes principals whose Users are gone, unless the brokers are starting, changing or
+/// recovering. The cluster is not ready before that.
 async fn revoke_deleted_users(
     object: &Cluster,
     ctx: &Context,
@@ -265,7 +268,7 @@ async fn revoke_deleted_users(
     let is_ready = matches!(health, Health::Ready(..));
     let is_stable =
         is_ready || (matches!(health, Health::Stalled(..)) && desired.recorded.bootstrapped);
-    if !is_stable || !desired.security.stage.is_tls() {
+    if !is_stable || desired.archive.is_recovering || !desired.security.stage.is_tls() {
         return health;
     }
     match user::revoke_orphans(object, ctx).await {

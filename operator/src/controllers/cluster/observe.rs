@@ -10,10 +10,10 @@ use super::node_claims::request;
 use super::plan::{ClusterState, NodeState, Request};
 use super::validate::Desired;
 use super::{build, joining, security};
-use crate::cluster_info::defaults;
 use crate::cluster_info::identity::{Identity, has_address};
 use crate::cluster_info::members::{broker_id, node_id};
 use crate::cluster_info::security_stage::Stage;
+use crate::cluster_info::{defaults, recovery};
 use crate::kubernetes::api;
 use crate::kubernetes::labels::ZONE;
 use crate::names::cluster as names;
@@ -94,10 +94,11 @@ pub(crate) fn observed(desired: &Desired, live: &Live, now: Timestamp) -> Cluste
 }
 
 /// Returns whether outdated brokers wait for a maintenance window. A requested restart, a change of
-/// the security mode, a listener that clients may no longer reach, and new controllers, whose
-/// addresses every node needs, do not wait.
+/// the security mode, a listener that clients may no longer reach, new controllers, whose
+/// addresses every node needs, and edits during a recovery do not wait.
 pub(super) fn defers_restarts(desired: &Desired, live: &Live) -> bool {
     desired.restart_policy.defers_edits
+        && live.status.recovery.as_ref().is_none_or(recovery::is_done)
         && desired.security.stage == Stage::at(desired.security.target)
         && live.sets.iter().all(|set| build::is_restarted(desired, set))
         && reachable_controllers(desired, live) == desired.controller_ids()

@@ -175,6 +175,7 @@ mod tests {
             restart_policy: Default::default(),
             skips_preflight: false,
             security: Default::default(),
+            archive: Default::default(),
         }
     }
 

@@ -9,6 +9,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use k8s_openapi::jiff::Timestamp;
 use kube::{Resource as _, ResourceExt as _};
 
+use super::archive::{self, ArchiveConfig};
 use super::dereference::Live;
 use super::dynamic_config::{self, Record};
 use super::node_claims::NodeClaims;
@@ -66,6 +67,7 @@ pub(crate) struct Desired {
     /// Whether brokers restart without evidence that their next pod starts.
     pub(crate) skips_preflight: bool,
     pub(crate) security: SecurityConfig,
+    pub(crate) archive: ArchiveConfig,
 }
 
 impl Desired {
@@ -135,6 +137,9 @@ pub(crate) fn validate(
     if let Some(problem) = properties::invalid_entry(&spec.config) {
         return Err(Health::invalid_spec(format!("spec.config: {problem}")));
     }
+    let archive = archive::validate(object, &pools, &live.archive_secrets)?;
+    let mut spec_config = spec.config.clone();
+    spec_config.extend(archive.config.clone());
     let bandwidth = bandwidth::of_cluster(object)
         .map_err(|problem| Health::invalid_spec(format!("spec.rebalance.bandwidth {problem}")))?;
     let name = object.name_any();
@@ -181,7 +186,7 @@ pub(crate) fn validate(
     let recorded =
         identity_state.identity().map(|identity| identity.recorded.clone()).unwrap_or_default();
     let recorded = Recorded { members, ..recorded };
-    let config = with_defaults(&spec.config, peak_brokers, history);
+    let config = with_defaults(&spec_config, peak_brokers, history);
     let dynamic_config = Record::next(dynamic_config::read(live).as_ref(), &config);
     Ok(Desired {
         namespace: object.namespace().unwrap_or_default(),
@@ -194,7 +199,7 @@ pub(crate) fn validate(
         config_versions: ConfigVersions::of(&live.sets, &live.pods),
         pools,
         listed_controllers,
-        final_config: with_defaults(&spec.config, brokers.len(), history),
+        final_config: with_defaults(&spec_config, brokers.len(), history),
         withheld,
         recorded: Recorded {
             brokers: existing::data_brokers(&ids, live, &recorded),
@@ -216,6 +221,7 @@ pub(crate) fn validate(
         restart_policy: RestartPolicy::at(spec.maintenance.as_ref(), Timestamp::now())?,
         skips_preflight: skips_preflight(object.meta()),
         security,
+        archive,
         name,
     })
 }

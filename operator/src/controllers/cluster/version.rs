@@ -8,8 +8,8 @@ use futures_util::future::try_join_all;
 use k8s_openapi::jiff::Timestamp;
 
 use super::dereference::Live;
-use super::security;
 use super::validate::Desired;
+use super::{archive, security};
 use crate::kubernetes::Health;
 use crate::kubernetes::labels::UPGRADE_TO;
 use crate::names::cluster as names;
@@ -20,7 +20,7 @@ use crate::workload::{is_on_delete, is_stuck};
 const METRIC: &str = "vltava_broker_build_info{version=\"";
 /// The release that has no such line.
 const FIRST_RELEASE: &str = "0.1.0";
-/// The releases that fail to start with a [`security::added_feature`].
+/// The releases that fail to start with a [`security::added_feature`] or an archive.
 const OLD_RELEASES: [&str; 2] = [FIRST_RELEASE, "0.2.0"];
 const MAX_CHARS: usize = 40;
 
@@ -47,7 +47,8 @@ pub(super) async fn check_features(
     if !live.status.version.as_deref()?.split(',').any(is_old) {
         return None;
     }
-    let feature = security::added_feature(desired, live, id)?;
+    let feature = security::added_feature(desired, live, id)
+        .or_else(|| archive::added_feature(desired, live, id))?;
     // The status keeps the previous version until an upgrade is complete.
     if query(ctx, desired, id).await.is_ok_and(|version| !is_old(&version)) {
         return None;

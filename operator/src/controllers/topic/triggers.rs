@@ -11,6 +11,7 @@ use kube::runtime::WatchStreamExt as _;
 use kube::runtime::reflector::ObjectRef;
 use kube::runtime::watcher::{self, Event};
 
+use crate::kubernetes::cluster_changes::ignoring_restore_points;
 use crate::kubernetes::watch_backoff::WatchBackoff;
 use crate::kubernetes::watches::{Scope, any, on_change};
 use crate::kubernetes::{Guarded, api, conditions, finalizer};
@@ -23,7 +24,8 @@ pub(crate) type Triggers = BoxStream<'static, Result<TopicRef, watcher::Error>>;
 /// Watches Topics and Clusters, and updates the cache.
 pub(crate) fn triggers(scope: &Scope, mut writer: CacheWriter) -> Triggers {
     let store = writer.cache.store.clone();
-    let of_cluster = on_change::<Cluster, Topic>(store, |t| &t.spec.cluster_ref.name);
+    let of_cluster =
+        ignoring_restore_points(on_change::<Cluster, Topic>(store, |t| &t.spec.cluster_ref.name));
     let clusters = watcher::watcher(scope.api::<Cluster>(), any()).touched_objects();
     let topics = watcher::watcher(scope.api::<Topic>(), any());
     let topics = topics.map_ok(move |event| affected(&mut writer, &event));

@@ -54,6 +54,7 @@ mod tests {
             ready,
             is_serving: ready,
             deleting: false,
+            is_recovering: false,
             reason: "ScalingUp".into(),
             stalled: false,
             default_replicas: 1,

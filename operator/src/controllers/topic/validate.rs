@@ -96,6 +96,7 @@ mod tests {
             ready,
             is_serving: ready,
             deleting: false,
+            is_recovering: false,
             reason: "PodsNotReady".into(),
             stalled: false,
             default_replicas: 1,

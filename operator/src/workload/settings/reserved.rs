@@ -6,10 +6,20 @@ use crds::connect::{CONFIG_MAPS_DIR, SECRETS_DIR};
 
 use super::{InvalidSetting, PodExtras, TOKEN_DIR, TOKEN_VOLUME};
 use crate::kubernetes::labels::{COMPONENT, ZONE};
-use crate::workload::{CONFIG_DIR, DATA_DIR};
+use crate::workload::{ARCHIVE_VOLUME, CONFIG_DIR, DATA_DIR};
 
-const VOLUMES: [&str; 9] =
-    ["config", "data", TOKEN_VOLUME, "login", "pod", "resources", "state", "tls", "tmp"];
+const VOLUMES: [&str; 10] = [
+    ARCHIVE_VOLUME,
+    "config",
+    "data",
+    TOKEN_VOLUME,
+    "login",
+    "pod",
+    "resources",
+    "state",
+    "tls",
+    "tmp",
+];
 /// Prefixes of the numbered volumes of a Connect or a broker.
 const NUMBERED_VOLUMES: [&str; 3] = ["config-map-", "log-dir-", "secret-"];
 

@@ -7,7 +7,7 @@ use kube::ResourceExt as _;
 
 use super::super::pools::PoolSettings;
 use super::super::validate::{Broker, Desired};
-use super::super::{joining, security};
+use super::super::{archive, joining, security};
 use super::shared::FILE;
 use super::storage;
 use crate::cluster_info::identity;
@@ -68,6 +68,7 @@ pub(super) fn stateful_set(desired: &Desired, broker: &Broker) -> StatefulSet {
         logs_on_error: true,
     };
     security::add_to_pod(&mut pod, desired, broker.id);
+    archive::add_to_pod(&mut pod, &desired.archive);
     let mut template = pod.template();
     if !desired.members().is_empty() {
         spread_within_pool(&mut template, desired.members().get(broker.id));
@@ -148,7 +149,9 @@ fn args(desired: &Desired, broker: &Broker) -> Vec<String> {
 }
 
 fn resources(desired: &Desired, broker: &Broker) -> ResourceRequirements {
-    workload::resources(settings(desired, broker).resources.as_ref(), ["100m", "256Mi"], "1Gi")
+    // The archive needs memory for uploads and for its read cache.
+    let memory = if desired.archive.is_used() { "512Mi" } else { "256Mi" };
+    workload::resources(settings(desired, broker).resources.as_ref(), ["100m", memory], "1Gi")
 }
 
 /// Hashes the user settings that require a restart. Template changes from operator upgrades wait
@@ -188,7 +191,8 @@ fn hash_settings(
     let security = security::args(desired, broker.id);
     let parts = [properties, &broker.image.name, &resources];
     let pod = settings(desired, broker).pod.fingerprint().as_deref().map(spell);
-    hash::of(parts.into_iter().chain(security.iter().chain(&pod).map(String::as_str)))
+    let optional = security.iter().chain(&pod).chain(&desired.archive.secrets_hash);
+    hash::of(parts.into_iter().chain(optional.map(String::as_str)))
 }
 
 fn hashed_properties(desired: &Desired) -> String {
@@ -202,7 +206,10 @@ pub(super) fn config_map_name(desired: &Desired) -> String {
 
 /// Returns whether a StatefulSet matches the spec.
 pub(crate) fn is_current(desired: &Desired, broker: &Broker, set: &StatefulSet) -> bool {
-    if !is_restarted(desired, set) || !reaches_controllers(desired, set) {
+    if !is_restarted(desired, set)
+        || !reaches_controllers(desired, set)
+        || archive::expects_removed_brokers(&desired.archive, set)
+    {
         return false;
     }
     let (properties, resources) = (hashed_properties(desired), resources(desired, broker));

@@ -273,3 +273,41 @@ fn broker_reads_bootstrap_flag_at_every_start() {
     let servers = "--set=controller.quorum.bootstrap.servers=demo-kafka.shop.svc:9092".to_owned();
     assert!(pod.containers[0].args.as_ref().unwrap().contains(&servers));
 }
+
+/// Returns whether broker 0 restarts when its cluster changes from one spec and Secret to another.
+fn restarts(before: (&Cluster, &str), after: (&Cluster, &str)) -> bool {
+    let live = |value: &str, sets| {
+        let data = serde_json::json!({"key": k8s_openapi::ByteString(value.into())});
+        let secret = serde_json::json!({"metadata": {"name": "store"}, "data": data});
+        let archive_secrets = vec![serde_json::from_value(secret).unwrap()];
+        Live { sets, archive_secrets, ..Live::default() }
+    };
+    let first = validate(before.0, &live(before.1, Vec::new()), "vltava:1", "x").unwrap();
+    let live = live(after.1, first.ids().into_iter().filter_map(|id| set(&first, id)).collect());
+    let second = validate(after.0, &live, "vltava:1", "x").unwrap();
+    !is_current(&second, &second.brokers[0], &live.sets[0])
+}
+
+fn recovering(replicas: i32) -> Cluster {
+    let credentials = serde_json::json!({"secretKeyRef": {"name": "store", "key": "key"}});
+    cluster(serde_json::json!({"brokers": {"replicas": replicas},
+        "bootstrap": {"recovery": {"source": {"url": "gs://b/p", "credentials": credentials}}}}))
+}
+
+#[test]
+fn rotating_archive_credentials_restarts_brokers() {
+    let object = recovering(1);
+    assert!(!restarts((&object, "first"), (&object, "first")));
+    assert!(restarts((&object, "first"), (&object, "second")));
+}
+
+#[test]
+fn scaling_restarts_brokers_only_if_a_recovery_would_wait_indefinitely() {
+    let restarts_for = |after: &Cluster| restarts((&recovering(4), "key"), (after, "key"));
+    assert!(!restarts_for(&recovering(5)));
+    let mut smaller = recovering(3);
+    assert!(restarts_for(&smaller));
+    let status = serde_json::json!({"recovery": {"phase": "Completed"}});
+    smaller.status = serde_json::from_value(status).unwrap();
+    assert!(!restarts_for(&smaller));
+}

@@ -16,6 +16,7 @@ use kube::{Resource as _, ResourceExt as _};
 
 pub(super) use self::dereference::Live;
 use super::budget;
+use crate::cluster_info::recovery::is_recovering;
 use crate::controllers::rollout::Workers;
 use crate::controllers::user::Permissions;
 use crate::controllers::user::worker::Kind;
@@ -94,6 +95,10 @@ impl Companion<'_> {
         // Until a broker is ready, the status may not show that authentication is required.
         if live.set.is_none() && cluster.status.as_ref().is_none_or(|it| it.ready_replicas == 0) {
             let health = Health::reconciling(Reason::ClusterNotReady, "waiting for the brokers");
+            return Ok((health, None));
+        }
+        if live.set.is_none() && is_recovering(cluster) {
+            let health = Health::reconciling(Reason::ClusterNotReady, "waiting for the recovery");
             return Ok((health, None));
         }
         let extras = match PodExtras::with_shared_account(self.pod_path, pod) {

@@ -25,6 +25,7 @@ fn live(ready: bool) -> Live {
         ready,
         is_serving: ready,
         deleting: false,
+        is_recovering: false,
         reason: "PodsNotReady".into(),
         stalled: false,
         default_replicas: 1,

@@ -33,6 +33,7 @@ fn live(topics: Topics) -> Live {
         ready: true,
         is_serving: true,
         deleting: false,
+        is_recovering: false,
         reason: String::new(),
         stalled: false,
         default_replicas: 1,

@@ -1,0 +1,228 @@
+//! Computes the status of the archive and of the recovery. No I/O.
+
+use archive_api::{RECOVERY, Status};
+use crds::cluster::archive::{ARCHIVING, Archive, ArchiveStatus, RestorePhase, RestoreProgress};
+use crds::cluster::resource::{Cluster, ClusterStatus};
+use crds::{Condition, ConditionStatus, Reason};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use k8s_openapi::jiff::{SignedDuration, Timestamp};
+
+use crate::cluster_info::recovery::{self, is_recovering, point_time};
+use crate::controllers::cluster::status::with_note;
+use crate::kubernetes::{Health, conditions};
+
+/// Minimum advance of the newest restore point that is written. Each write triggers another
+/// reconcile, which would otherwise find yet another point if they are frequent.
+const MIN_ADVANCE: SignedDuration = SignedDuration::from_secs(20);
+
+/// The brokers' response about their archive.
+#[derive(Debug)]
+pub(super) enum Evidence {
+    Unavailable,
+    /// The responding broker has started without the archive's settings.
+    NotConfigured,
+    Reported(Status),
+}
+
+/// Sets `archive`, `recovery` and the condition `Archiving`.
+pub(super) fn update(
+    status: &mut ClusterStatus,
+    cluster: &Cluster,
+    evidence: &Evidence,
+    now: Timestamp,
+) {
+    let before = cluster.status.clone().unwrap_or_default();
+    let archive = cluster.spec.archive.as_ref();
+    status.conditions.retain(|condition| condition.type_ != ARCHIVING);
+    if let Some(archive) = archive {
+        let (state, reason, message) = archiving(archive, evidence, now);
+        let mut previous = before.conditions.iter();
+        let previous = previous.find(|it| it.type_ == ARCHIVING && it.status == state.as_str());
+        status.conditions.push(Condition {
+            type_: ARCHIVING.to_owned(),
+            status: state.as_str().to_owned(),
+            reason: reason.to_owned(),
+            message: conditions::shorten(&message),
+            observed_generation: cluster.metadata.generation,
+            last_transition_time: previous.map_or(Time(now), |it| it.last_transition_time.clone()),
+        });
+    }
+    status.archive = archive.and_then(|_| restore_points(before.archive, evidence));
+    let before = before.recovery.unwrap_or_default();
+    status.recovery = cluster.spec.recovery().map(|_| progress(before, evidence, now));
+}
+
+/// Returns the status, reason and message of the condition `Archiving`.
+fn archiving(
+    archive: &Archive,
+    evidence: &Evidence,
+    now: Timestamp,
+) -> (ConditionStatus, &'static str, String) {
+    use ConditionStatus::{False, True, Unknown};
+    let reported = match evidence {
+        Evidence::Reported(reported) if reported.location.is_some() => reported,
+        Evidence::Unavailable => {
+            return (Unknown, "NoReport", "the brokers have not reported".to_owned());
+        }
+        _ => return (Unknown, "NoReport", "the brokers have yet to restart".to_owned()),
+    };
+    if let Some(error) = &reported.error {
+        return (False, "ArchiveFailing", error.clone());
+    }
+    let cause = reported.partial_reason.as_ref().map(|cause| format!(": {cause}"));
+    let cause = cause.unwrap_or_default();
+    match reported.newest_point.map(|point| now.as_millisecond().saturating_sub(point.time_ms)) {
+        None => (Unknown, "NoRestorePoint", format!("no restore point is complete yet{cause}")),
+        Some(age_ms) if age_ms > archive.max_point_age_ms() => {
+            (False, "RestorePointOld", format!("no recent restore point is complete{cause}"))
+        }
+        Some(_) => (True, "RestorePointRecent", "restore points are current".to_owned()),
+    }
+}
+
+/// Keeps the last known times without evidence, because they matter most after a disaster.
+fn restore_points(before: Option<ArchiveStatus>, evidence: &Evidence) -> Option<ArchiveStatus> {
+    let Evidence::Reported(reported) = evidence else { return before };
+    let Some(newest) = reported.newest_point.map(point_time) else {
+        return before.filter(|_| reported.error.is_some());
+    };
+    let written = before.as_ref().and_then(|before| before.newest_restore_point.as_ref());
+    if written.is_some_and(|written| newest.0.duration_since(written.0).abs() < MIN_ADVANCE) {
+        return before;
+    }
+    let mut points = ArchiveStatus::default();
+    points.first_restore_point = reported.oldest_point.map(point_time);
+    points.newest_restore_point = Some(newest);
+    Some(points)
+}
+
+fn progress(before: RestoreProgress, evidence: &Evidence, now: Timestamp) -> RestoreProgress {
+    let reported = match evidence {
+        Evidence::Unavailable if before.phase.is_some() => return before,
+        Evidence::Unavailable => return recovery::in_phase(RestorePhase::Pending, None),
+        Evidence::NotConfigured => None,
+        Evidence::Reported(status) => status.restores.get(RECOVERY),
+    };
+    match reported {
+        Some(reported) => recovery::progress(reported, &before, now),
+        // A recovery that has begun does not disappear, so the responding broker is behind.
+        None if before.restore_point.is_some() => before,
+        None => {
+            let cause = "the cluster existed before spec.bootstrap.recovery was set".to_owned();
+            recovery::in_phase(RestorePhase::Skipped, Some(cause))
+        }
+    }
+}
+
+/// Withholds readiness during a recovery. Problems of the brokers themselves take precedence.
+pub(super) fn with_recovery(health: Health, cluster: &Cluster, status: &ClusterStatus) -> Health {
+    let Some(progress) = &status.recovery else { return health };
+    if cluster.spec.hibernate || !matches!(health, Health::Ready(..)) {
+        return health;
+    }
+    let text = format!("recovery: {}", recovery::describe(progress));
+    match progress.phase {
+        Some(RestorePhase::Failed) => Health::stalled(Reason::BrokerRefused, text),
+        // After a recovery, one more pass revokes the restored principals that have no User.
+        _ if is_recovering(cluster) || !recovery::is_done(progress) => {
+            Health::reconciling(Reason::Applying, text)
+        }
+        Some(RestorePhase::Skipped) => with_note(Some(text), health),
+        _ => health,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use archive_api::{Phase, PointId, RestoreStatus};
+    use serde_json::json;
+
+    use super::*;
+
+    fn cluster() -> Cluster {
+        let spec = json!({"archive": {"url": "s3://b/new"},
+            "bootstrap": {"recovery": {"source": {"url": "s3://b/old"}}}});
+        Cluster::new("demo", serde_json::from_value(spec).unwrap())
+    }
+
+    fn reported(newest_s: Option<i64>) -> Status {
+        let point = newest_s.map(|second| PointId { sequence: 1, time_ms: second * 1000 + 1 });
+        let location = Some("s3://b/new".to_owned());
+        Status { is_known: true, location, newest_point: point, ..Status::default() }
+    }
+
+    fn recovering(phase: Phase) -> Evidence {
+        let point = (phase != Phase::Pending).then(PointId::default);
+        let restore = RestoreStatus { phase, point, ..RestoreStatus::default() };
+        let restores = [(RECOVERY.to_owned(), restore)].into();
+        Evidence::Reported(Status { restores, ..reported(None) })
+    }
+
+    /// Runs a pass in which the brokers are ready, and stores its status.
+    fn pass(cluster: &mut Cluster, evidence: &Evidence, now_s: i64) -> Health {
+        let mut status = ClusterStatus::default();
+        update(&mut status, cluster, evidence, Timestamp::from_second(now_s).unwrap());
+        let health = with_recovery(Health::ready("serves"), cluster, &status);
+        cluster.status = Some(status);
+        health
+    }
+
+    #[test]
+    fn archiving_is_unknown_without_evidence() {
+        let failing = Status { error: Some("access denied".to_owned()), ..reported(Some(990)) };
+        for (evidence, expected) in [
+            (Evidence::Unavailable, ["Unknown", "NoReport"]),
+            (Evidence::NotConfigured, ["Unknown", "NoReport"]),
+            (Evidence::Reported(reported(None)), ["Unknown", "NoRestorePoint"]),
+            (Evidence::Reported(reported(Some(820))), ["True", "RestorePointRecent"]),
+            (Evidence::Reported(reported(Some(819))), ["False", "RestorePointOld"]),
+            (Evidence::Reported(failing), ["False", "ArchiveFailing"]),
+        ] {
+            let mut cluster = cluster();
+            pass(&mut cluster, &evidence, 1000);
+            let condition = &cluster.status.unwrap().conditions[0];
+            assert_eq!([&condition.status, &condition.reason], expected, "{evidence:?}");
+        }
+    }
+
+    #[test]
+    fn frequent_points_do_not_change_the_status() {
+        let mut cluster = cluster();
+        let mut status_at = |second| {
+            pass(&mut cluster, &Evidence::Reported(reported(Some(second))), second);
+            cluster.status.clone().unwrap()
+        };
+        let first = status_at(100);
+        assert_eq!(status_at(119), first);
+        let later = status_at(120);
+        assert_ne!(later.archive, first.archive);
+        assert_eq!(later.conditions, first.conditions);
+        pass(&mut cluster, &Evidence::Unavailable, 500);
+        assert_eq!(cluster.status.unwrap().archive, later.archive);
+    }
+
+    #[test]
+    fn cluster_is_ready_only_after_its_recovery() {
+        let mut cluster = cluster();
+        for evidence in [
+            Evidence::Unavailable,
+            recovering(Phase::Pending),
+            recovering(Phase::Running),
+            Evidence::Unavailable,
+            Evidence::Reported(reported(None)),
+        ] {
+            assert_eq!(pass(&mut cluster, &evidence, 0).reason(), Reason::Applying);
+            assert!(is_recovering(&cluster), "{evidence:?}");
+        }
+        assert_eq!(pass(&mut cluster, &recovering(Phase::Completed), 0).reason(), Reason::Applying);
+        assert_eq!(pass(&mut cluster, &Evidence::Unavailable, 0), Health::ready("serves"));
+    }
+
+    #[test]
+    fn recovery_of_an_existing_cluster_is_reported_as_skipped() {
+        let mut cluster = cluster();
+        pass(&mut cluster, &Evidence::NotConfigured, 0);
+        let health = pass(&mut cluster, &Evidence::Reported(reported(None)), 0);
+        assert!(matches!(health, Health::Ready(_, text) if text.contains("nothing was restored")));
+    }
+}

@@ -1,0 +1,111 @@
+//! Checks the archive's settings against the pods and Secrets. No I/O.
+
+use std::collections::BTreeMap;
+
+use crds::cluster::archive::{BrokerSettings, RECOVERY_URL, RestorePhase, URL};
+use crds::cluster::console::SecretKeyRef;
+use crds::cluster::resource::Cluster;
+use k8s_openapi::api::core::v1::Secret;
+use kube::ResourceExt as _;
+use ring::digest::{Context, SHA256};
+
+use crate::cluster_info::recovery::is_recovering;
+use crate::controllers::cluster::pools::{PoolSettings, Pools};
+use crate::kubernetes::Health;
+use crate::kubernetes::labels::Map;
+use crate::pki::authority::secret_text;
+use crate::workload::properties;
+
+/// A cluster's validated archive and recovery. The default has neither.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ArchiveConfig {
+    /// Additions to the brokers' configuration file.
+    pub(crate) config: Map,
+    /// Configs whose values are in Secrets.
+    pub(super) secrets: BTreeMap<String, SecretKeyRef>,
+    /// A hash that changes with those values, if there are any.
+    pub(crate) secrets_hash: Option<String>,
+    /// The number of brokers that a recovery waits for.
+    pub(super) recovery_brokers: Option<i32>,
+    pub(crate) is_recovering: bool,
+    /// Whether a recovery has yet to place its replicas.
+    pub(super) is_recovery_pending: bool,
+}
+
+impl ArchiveConfig {
+    /// Returns whether the nodes use an object store.
+    pub(crate) fn is_used(&self) -> bool {
+        !self.config.is_empty()
+    }
+}
+
+pub(crate) fn validate(
+    cluster: &Cluster,
+    pools: &Pools,
+    secrets: &[Secret],
+) -> Result<ArchiveConfig, Health> {
+    let settings =
+        BrokerSettings::of(&cluster.spec).map_err(|e| Health::invalid_spec(e.to_string()))?;
+    if let Some(problem) = properties::invalid_entry(&settings.config) {
+        return Err(Health::invalid_spec(problem));
+    }
+    check_directories(&settings, pools)?;
+    let progress = cluster.status.as_ref().and_then(|status| status.recovery.as_ref());
+    let phase = progress.and_then(|progress| progress.phase).unwrap_or_default();
+    Ok(ArchiveConfig {
+        secrets_hash: hash_secrets(&settings.secrets, secrets)?,
+        recovery_brokers: cluster.spec.recovery().map(|_| cluster.spec.broker_count()),
+        is_recovering: is_recovering(cluster),
+        is_recovery_pending: phase == RestorePhase::Pending,
+        config: settings.config,
+        secrets: settings.secrets,
+    })
+}
+
+/// Rejects a directory that each pod would have for itself, and that would be lost with it.
+fn check_directories(settings: &BrokerSettings, pools: &Pools) -> Result<(), Health> {
+    for (key, path) in [(URL, "spec.archive"), (RECOVERY_URL, "spec.bootstrap.recovery.source")] {
+        let Some(directory) = settings.directory(key) else { continue };
+        let is_shared = |pool: &PoolSettings| {
+            let volume = pool.pod.volume_at(directory);
+            volume.is_some_and(|volume| volume.empty_dir.is_none() && volume.ephemeral.is_none())
+        };
+        if !pools.iter().filter(|pool| pool.replicas > 0).all(is_shared) {
+            return Err(Health::invalid_spec(format!(
+                "{path}.url is the directory {}, which is not on a shared volume: use an object \
+                 store, or mount a ReadWriteMany volume there with spec.pod.volumes and \
+                 volumeMounts, in every pool",
+                directory.display()
+            )));
+        }
+    }
+    Ok(())
+}
+
+/// Hashes the referenced values. The result is visible in the StatefulSets, so it is a
+/// cryptographic hash.
+fn hash_secrets(
+    references: &BTreeMap<String, SecretKeyRef>,
+    secrets: &[Secret],
+) -> Result<Option<String>, Health> {
+    let mut hash = Context::new(&SHA256);
+    for (config, SecretKeyRef { name, key, .. }) in references {
+        let secret = secrets.iter().find(|secret| secret.name_any() == *name);
+        let value = secret.and_then(|secret| secret_text(secret, key));
+        let Some(value) = value.filter(|value| !value.trim().is_empty()) else {
+            let field = match config.starts_with("archive.recovery.") {
+                true => "spec.bootstrap.recovery.source",
+                false => "spec.archive",
+            };
+            let text = format!("{field}: there is no Secret {name} with the key {key}; create it");
+            return Err(Health::invalid_spec(text));
+        };
+        for part in [config.as_str(), name, key, value] {
+            hash.update(&(part.len() as u64).to_be_bytes());
+            hash.update(part.as_bytes());
+        }
+    }
+    let hash = hash.finish();
+    let hex = hash.as_ref().iter().map(|byte| format!("{byte:02x}"));
+    Ok((!references.is_empty()).then(|| hex.collect()))
+}
