@@ -43,7 +43,6 @@ const SUPERSEDED: Table = &[
 /// Fields without which the behavior changes.
 const UNTRANSLATED: Table = &[
     (&["jmxOptions", "jmxTrans"], "Vltava has no JMX; use its Prometheus metrics"),
-    (&["tieredStorage"], "Vltava has no tiered storage; size the volumes for the full retention"),
     (&["quotas"], "a Cluster has no default quotas; set spec.quotas in each User"),
     (
         &["validityDays", "renewalDays", "certificateExpirationPolicy"],

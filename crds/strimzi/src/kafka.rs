@@ -14,7 +14,7 @@ use crate::object::{Id, Object};
 use crate::output::Output;
 use crate::security::{self, Security};
 use crate::selectors::Selectors;
-use crate::{inherit, listener, pod};
+use crate::{inherit, listener, pod, tiered_storage};
 
 /// Prefixes of the configs that Strimzi removes.
 const IGNORED_PREFIXES: [&str; 20] = [
@@ -56,7 +56,7 @@ const IGNORED_EXCEPTIONS: [&str; 10] = [
 const LISTENER_LIMITS: [&str; 3] =
     [".connections.max.reauth.ms", ".max.connection.creation.rate", ".max.connections"];
 /// Prefixes of the configs that affect clients or data in earlier versions of Kafka.
-const REMOVED_FROM_KAFKA: [&str; 8] = [
+const REMOVED_FROM_KAFKA: [&str; 7] = [
     "delegation.token.master.key",
     "leader.imbalance.per.broker.percentage",
     "log.message.downconversion.enable",
@@ -64,7 +64,6 @@ const REMOVED_FROM_KAFKA: [&str; 8] = [
     "offsets.commit.required.acks",
     "quota.consumer.default",
     "quota.producer.default",
-    "remote.log.",
 ];
 /// Prefixes of the configs of Kafka's internals, with the reason why Vltava has none.
 const INTERNALS: [(&[&str], &str); 5] = [
@@ -191,6 +190,7 @@ pub(crate) fn translate<'r>(
         .with("config", config)
         .with("security", security_spec.with("authority", authority))
         .with("listeners", listeners.specs)
+        .with("archive", tiered_storage::translate(&mut kafka, &object.id.name))
         .with("pod", layout.pod.merged(pod::workload(&mut kafka, &mut template)))
         .merged(operations);
     let acls = users
@@ -226,6 +226,7 @@ fn broker_config(
     if *original.peek("metric.reporters") == CRUISE_CONTROL_REPORTER {
         original.omit("metric.reporters", "Vltava does not use Cruise Control");
     }
+    tiered_storage::omit_plugin_configs(&mut original);
     omit_unknown_keys(&mut original, catalog);
     let location = original.at(REPLICATION_FACTOR);
     let mut config = config::translate(original, |key, value| config_problem(key, value, catalog));

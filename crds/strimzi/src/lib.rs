@@ -43,6 +43,7 @@ mod selectors;
 mod storage;
 #[cfg(test)]
 mod tests;
+mod tiered_storage;
 mod topic;
 mod user;
 

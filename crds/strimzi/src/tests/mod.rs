@@ -7,6 +7,7 @@ mod metadata;
 mod objects;
 mod other_kinds;
 mod properties;
+mod tiered_storage;
 
 use std::collections::BTreeMap;
 
