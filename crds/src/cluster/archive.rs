@@ -60,7 +60,8 @@ store! {
 store! {
     /// The location of a cluster's own archive, and the schedule of its restore points.
     pub struct Archive {
-        /// Time between restore points, as a number and one of `s`, `m`, `h` and `d`. Default: `30s`.
+        /// Time between restore points, as a number and one of `s`, `m`, `h` and `d`. Default:
+        /// `30s`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schemars(length(max = 8), regex(pattern = DURATION_PATTERN))]
         pub interval: Option<String>,

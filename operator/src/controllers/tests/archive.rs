@@ -20,7 +20,7 @@ fn recovering() -> Value {
 }
 
 fn put_secret(api: &FakeApi, value: &str) {
-    let data = json!({"id": ByteString(b"AKIA".into()), "key": ByteString(value.into())});
+    let data = json!({"id": ByteString(b"the-key-id".into()), "key": ByteString(value.into())});
     api.put(&format!("{SECRETS}/store"), json!({"metadata": {"name": "store"}, "data": data}));
 }
 
@@ -40,7 +40,7 @@ async fn credentials_reach_brokers_only_through_their_secret() {
     assert_eq!(cluster["status"]["recovery"], json!({"phase": "Pending"}));
     let all = json!(api.objects()).to_string();
     assert!(all.contains(r"archive.recovery.url=s3://b/old\narchive.url=s3://b/new\n"), "{all}");
-    assert!(!all.contains("hunter2") && !all.contains("AKIA"));
+    assert!(!all.contains("hunter2") && !all.contains("the-key-id"));
     let set = api.get(SET).unwrap().to_string();
     for part in ["--set-from-dir=", "archive.recovery.secret.key", "recovery.brokers=1", "512Mi"] {
         assert!(set.contains(part), "{part}: {set}");
