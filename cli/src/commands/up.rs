@@ -20,11 +20,11 @@ const EXAMPLES: &str = "Examples:
   vltava up --bind 0.0.0.0 --advertise localhost --console-bind 0.0.0.0
                                            in a container with published ports
 
-The files contain vltava.dev/v1alpha1 resources (Cluster, Topic, SchemaRegistry, Connect, Connector, StreamsApp), the same ones that the operator runs on Kubernetes. Relative paths in file connectors are resolved against the directory of their YAML file.
+The files contain vltava.dev/v1alpha1 resources (Cluster, Topic, SchemaRegistry, Connect, Connector, StreamsApp, Backup, ScheduledBackup, Restore), the same ones that the operator runs on Kubernetes. Relative paths in file connectors and archives are resolved against the directory of their YAML file.
 
 Removing a resource from the files stops it. A topic is retained, unless it has 'deletionPolicy: delete': then it is deleted 20 seconds later. Nothing is removed because a file is omitted or invalid: connectors from an earlier run keep running.
 
-With --once, an app starts when its sources have been read, and emits its open windows at the end.
+With --once, an app starts when its sources have been read, and emits its open windows at the end. A Cluster with an archive then completes a restore point before the process exits.
 
 Ctrl-C stops cleanly. Without --ephemeral, the next start resumes where this one stopped.
 

@@ -93,6 +93,9 @@ fn resource(kind: &str) -> Option<ApiResource> {
         api_resource::<crds::SchemaRegistry>(),
         api_resource::<crds::Schema>(),
         api_resource::<crds::RemoteCluster>(),
+        api_resource::<crds::Backup>(),
+        api_resource::<crds::ScheduledBackup>(),
+        api_resource::<crds::Restore>(),
     ];
     all.into_iter().find(|resource| resource.kind == kind)
 }

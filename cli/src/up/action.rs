@@ -6,6 +6,7 @@ use std::fmt;
 
 use crds::{ConnectorState, SchemaRegistryConfig};
 
+use super::archive::requests::Change;
 use super::reconcile::streams_app::DesiredApp;
 
 /// A planned change. Topics are identified by Kafka name, everything else by object name.
@@ -57,6 +58,7 @@ pub(crate) enum Action {
     StopApp {
         name: String,
     },
+    Archive(Change),
 }
 
 impl Action {
@@ -118,6 +120,7 @@ impl fmt::Display for Action {
             Self::DeleteConnector { name } => write!(f, "remove connector {name}"),
             Self::StartApp { app } => write!(f, "start app {}", app.declared.name),
             Self::StopApp { name } => write!(f, "stop app {name}"),
+            Self::Archive(change) => write!(f, "{change}"),
         }
     }
 }

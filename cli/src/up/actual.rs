@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use connect::herder::TargetState;
+use k8s_openapi::jiff::Timestamp;
 
 use super::reconcile::streams_app::DesiredApp;
 
@@ -17,6 +18,16 @@ pub(crate) struct Actual {
     pub(crate) connectors: BTreeMap<String, ActualConnector>,
     /// By object name.
     pub(crate) apps: BTreeMap<String, ActualApp>,
+    /// `None` if the brokers have neither an archive nor a source to recover from.
+    pub(crate) archive: Option<ActualArchive>,
+}
+
+#[derive(Debug, Clone)]
+pub(crate) struct ActualArchive {
+    pub(crate) status: archive_api::Status,
+    /// When the brokers started, which is when a schedule without backups begins.
+    pub(crate) started: Timestamp,
+    pub(crate) now: Timestamp,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]

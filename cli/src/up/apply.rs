@@ -9,6 +9,7 @@ use connect::herder::PutMode;
 use protocol::ErrorCode;
 
 use super::action::Action;
+use super::archive::requests::RequestError;
 use super::platform::Platform;
 use super::reconcile::connector::target;
 
@@ -43,6 +44,12 @@ impl From<client::ClientError> for ApplyError {
 impl From<client::ApiError> for ApplyError {
     fn from(error: client::ApiError) -> Self {
         Self { is_transient: error.code.is_retriable(), message: error.to_string(), key: None }
+    }
+}
+
+impl From<RequestError> for ApplyError {
+    fn from(error: RequestError) -> Self {
+        Self { is_transient: error.is_retriable(), message: error.to_string(), key: None }
     }
 }
 
@@ -136,6 +143,7 @@ async fn execute(platform: &mut Platform, action: &Action) -> Result<(), ApplyEr
             platform.stop_app(name).await;
             Ok(())
         }
+        Action::Archive(change) => Ok(change.apply(&admin).await?),
     }
 }
 

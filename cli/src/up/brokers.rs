@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 
 use broker::{Broker, BrokerConfig, BrokerHandle};
+use crds::cluster::archive::{RECOVERY_BROKERS, RECOVERY_URL, URL};
 
 use super::addresses::BrokerAddresses;
 use super::bootstrap::{self, Cluster};
@@ -147,6 +148,13 @@ impl SharedConfig {
         });
         let mut properties = self.properties.clone();
         properties.extend(addresses.properties());
+        if properties.contains_key(RECOVERY_URL) {
+            properties.insert(RECOVERY_BROKERS.to_owned(), env.brokers.len().to_string());
+        }
+        if env.is_input_complete && properties.contains_key(URL) {
+            // The process exits only after two more restore points.
+            properties.insert("archive.interval.ms".to_owned(), "1000".to_owned());
+        }
         if self.cluster.joining.contains(&id) {
             properties.insert("controller.quorum.found.enable".to_owned(), "false".to_owned());
         }

@@ -9,6 +9,7 @@ use crds::connector::resource::ConnectorSpec;
 use crds::streams_app::resource::StreamsAppSpec;
 use crds::{SchemaRegistrySpec, TopicSpec};
 
+use super::archive::declared::DesiredArchive;
 use super::files::Files;
 use super::load::{Loaded, absolute, load};
 use super::object::{Declared, Kind, Location, ObjectKey, ValidationError};
@@ -34,6 +35,7 @@ pub(crate) struct Desired {
     pub(crate) topics: BTreeMap<String, Declared<TopicSpec>>,
     pub(crate) connectors: BTreeMap<String, Declared<ConnectorSpec>>,
     pub(crate) apps: BTreeMap<String, DesiredApp>,
+    pub(crate) archive: DesiredArchive,
     /// Invalid objects. Their previous versions keep running.
     pub(crate) rejected: BTreeMap<ObjectKey, ValidationError>,
     /// Errors in documents that do not identify an object.
@@ -74,6 +76,7 @@ impl Desired {
         keys.extend(self.topics.keys().map(key_of(Kind::Topic)));
         keys.extend(self.connectors.keys().map(key_of(Kind::Connector)));
         keys.extend(self.apps.keys().map(key_of(Kind::StreamsApp)));
+        keys.extend(self.archive.keys());
         keys
     }
 
@@ -114,10 +117,11 @@ impl Desired {
         desired.add_topics(loaded.topics, &mut references);
         desired.add_connectors(loaded.connectors, &mut references);
         desired.add_apps(loaded.apps, &mut references);
+        desired.add_archive_objects(loaded.archive, &mut references);
         desired
     }
 
-    fn reject(&mut self, key: ObjectKey, error: ValidationError) {
+    pub(super) fn reject(&mut self, key: ObjectKey, error: ValidationError) {
         self.rejected.entry(key).or_insert(error);
     }
 

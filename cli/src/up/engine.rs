@@ -8,6 +8,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::action::Action;
 use super::apply::{ApplyError, apply};
+use super::archive::wait::WaitError;
 use super::desired::Desired;
 use super::display::Display;
 use super::failures::Failures;
@@ -130,13 +131,20 @@ impl Engine {
         }
     }
 
-    pub(crate) async fn stop(&mut self) {
+    /// Stops everything. With `must_archive`, the brokers first archive what has been written.
+    ///
+    /// # Errors
+    /// If they fail to.
+    pub(crate) async fn stop(&mut self, must_archive: bool) -> Result<(), WaitError> {
         if let Some(web_console) = self.web_console.take() {
             stop_with_timeout("console", web_console.server.shutdown()).await;
         }
-        if let Some(platform) = self.platform.take() {
-            platform.stop().await;
+        match self.platform.take() {
+            Some(platform) if must_archive => return platform.archive_and_stop().await,
+            Some(platform) => drop(platform.stop().await),
+            None => {}
         }
+        Ok(())
     }
 
     /// Runs one pass. Returns the statuses if no actions remain.
@@ -181,6 +189,7 @@ impl Engine {
         }
         let previous = std::mem::take(&mut self.desired);
         self.desired = Desired::read(&self.files).after(previous);
+        self.desired.configure_archive();
         self.desired.reject_other_registry_topic(self.inventory.settings.registry.as_ref());
         if let Some(platform) = &self.platform {
             self.desired.note_absent_registry(&platform.running.registry);

@@ -115,6 +115,9 @@ impl Desired {
             Kind::Topic => self.topics.get(&key.name).map(|object| &object.origin),
             Kind::Connector => self.connectors.get(&key.name).map(|object| &object.origin),
             Kind::StreamsApp => self.apps.get(&key.name).map(|app| &app.declared.origin),
+            Kind::Backup => self.archive.backups.get(&key.name).map(|it| &it.origin),
+            Kind::ScheduledBackup => self.archive.schedules.get(&key.name).map(|it| &it.origin),
+            Kind::Restore => self.archive.restores.get(&key.name).map(|it| &it.origin),
             Kind::User => None,
         };
         origin.map(|origin| match config_key {

@@ -14,6 +14,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 
+use super::archive::declared::LoadedArchive;
 use super::files::Content;
 use super::object::{Declared, Kind, Location, ObjectKey, Origin, ValidationError};
 use super::rules;
@@ -30,6 +31,7 @@ pub(crate) struct Loaded {
     pub(crate) connects: Vec<Declared<ConnectSpec>>,
     pub(crate) connectors: Vec<Declared<ConnectorSpec>>,
     pub(crate) apps: Vec<Declared<StreamsAppSpec>>,
+    pub(crate) archive: LoadedArchive,
     /// Invalid documents, with the object key if known.
     pub(crate) rejected: Vec<(Option<ObjectKey>, ValidationError)>,
     /// Absolute paths of partly unreadable files, whose objects may still be wanted.
@@ -99,6 +101,8 @@ impl Loaded {
         let result =
             match kind {
                 Kind::Cluster => {
+                    let spec = origin.root.get("spec");
+                    self.archive.has_bootstrap |= spec.and_then(|it| it.get("bootstrap")).is_some();
                     read(kind, &origin).map(|spec| self.clusters.push(declared(name, origin, spec)))
                 }
                 Kind::User => {
@@ -117,6 +121,12 @@ impl Loaded {
                 Kind::StreamsApp => {
                     read(kind, &origin).map(|spec| self.apps.push(declared(name, origin, spec)))
                 }
+                Kind::Backup => read(kind, &origin)
+                    .map(|spec| self.archive.backups.push(declared(name, origin, spec))),
+                Kind::ScheduledBackup => read(kind, &origin)
+                    .map(|spec| self.archive.schedules.push(declared(name, origin, spec))),
+                Kind::Restore => read(kind, &origin)
+                    .map(|spec| self.archive.restores.push(declared(name, origin, spec))),
             };
         result.map_err(|error| (Some(key), error))
     }

@@ -7,6 +7,7 @@
 //! [`brokers`], [`registry`] and [`rest`]. [`registry_url`] points converters at that registry,
 //! [`once`] detects a drained pipeline, and [`preview`] compares manifests with a remote cluster.
 //! [`web_console`] shows the pipeline in a browser, and [`addresses`] plans the brokers' listeners.
+//! [`archive`] handles backups, restores and the recovery of a cluster.
 //!
 //! Several modules protect data: [`inventory`] and [`lock`] (the data directory), [`missing`]
 //! (topics of missing objects), [`settings`] (last working settings), [`bootstrap`] and [`voters`]
@@ -22,6 +23,7 @@ mod actual;
 mod addresses;
 mod apply;
 pub(crate) mod apps;
+mod archive;
 mod bootstrap;
 mod brokers;
 mod connect_worker;
@@ -74,6 +76,7 @@ use anyhow::Context;
 use futures_util::future::OptionFuture;
 
 pub(crate) use self::addresses::Advertised;
+use self::archive::wait::WaitError;
 pub(crate) use self::brokers::MAX_BROKERS;
 use self::desired::Desired;
 use self::display::Display;
@@ -81,7 +84,8 @@ use self::engine::{Engine, ExitReason};
 use self::files::Files;
 use self::inventory::Inventory;
 use self::lock::Lock;
-use self::platform::Environment;
+use self::platform::{Environment, PlatformError};
+use self::start::StartError;
 use self::web_console::WebConsole;
 use crate::shutdown;
 use crate::terminal::Terminal;
@@ -137,6 +141,7 @@ pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result
         }
     }
     let mut desired = Desired::read(&files);
+    desired.configure_archive();
     let registry = SocketAddr::new(config.bind, config.registry_port);
     let last_registry = inventory.settings.registry.as_ref();
     desired.reject_other_registry_topic(last_registry);
@@ -157,9 +162,17 @@ pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result
         admin_port: config.admin_port,
         has_console: config.has_console,
         is_input_complete: config.once,
+        terminal: terminal.clone(),
+        stop: stop.clone(),
     };
     let has_data = bootstrap::has_data(&data_dir);
-    let platform = start::first_start(env, &desired, &inventory.settings, has_data).await?;
+    let platform = match start::first_start(env, &desired, &inventory.settings, has_data).await {
+        Err(StartError::Platform(PlatformError::Recovery(WaitError::Interrupted))) => {
+            terminal.line("stopped during the recovery");
+            return Ok(ExitCode::SUCCESS);
+        }
+        started => started?,
+    };
     let services = async {
         let bootstrap = &platform.running.broker_address;
         let rest = proxy.start(&config, bootstrap).await?;
@@ -193,8 +206,9 @@ pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result
     let end = engine.run(config.once, &stop).await;
     let code = report_exit(&mut engine, end.as_ref().ok(), temporary.is_some());
     proxy.stop().await;
-    engine.stop().await;
+    let archived = engine.stop(matches!(end, Ok(ExitReason::Drained { .. }))).await;
     end?;
+    archived.context("the archive may lack the last records")?;
     Ok(code)
 }
 

@@ -18,10 +18,13 @@ pub(crate) enum Kind {
     Connect,
     Connector,
     StreamsApp,
+    Backup,
+    ScheduledBackup,
+    Restore,
 }
 
 impl Kind {
-    pub(crate) const ALL: [Self; 7] = [
+    pub(crate) const ALL: [Self; 10] = [
         Self::Cluster,
         Self::User,
         Self::Topic,
@@ -29,6 +32,9 @@ impl Kind {
         Self::Connect,
         Self::Connector,
         Self::StreamsApp,
+        Self::Backup,
+        Self::ScheduledBackup,
+        Self::Restore,
     ];
 
     pub(crate) fn name(self) -> &'static str {
@@ -40,6 +46,9 @@ impl Kind {
             Self::Connect => "Connect",
             Self::Connector => "Connector",
             Self::StreamsApp => "StreamsApp",
+            Self::Backup => "Backup",
+            Self::ScheduledBackup => "ScheduledBackup",
+            Self::Restore => "Restore",
         }
     }
 

@@ -1,13 +1,16 @@
-//! Observes the actual state of topics, connectors and apps.
+//! Observes the actual state of topics, connectors, apps and the archive.
 
 use std::collections::BTreeMap;
 
 use client::{Admin, ClientError, OffsetSpec, TopicPartition};
 use connect::config::secret::HIDDEN;
 use connect::{HerderError, Idle};
+use crds::cluster::archive::{RECOVERY_URL, URL};
+use k8s_openapi::jiff::Timestamp;
 use streams::WorkerState;
 
-use super::actual::{Actual, ActualApp, ActualConnector, ActualTopic, AppState};
+use super::actual::{Actual, ActualApp, ActualArchive, ActualConnector, ActualTopic, AppState};
+use super::archive::requests::{self, RequestError};
 use super::desired::{Desired, kafka_name_of};
 use super::platform::{Platform, RunningApp};
 
@@ -20,6 +23,8 @@ pub(crate) enum ObserveError {
     Broker(#[from] ClientError),
     #[error("the Connect worker does not answer: {0}")]
     Connect(#[from] HerderError),
+    #[error("the archive's status is unavailable: {0}")]
+    Archive(#[from] RequestError),
 }
 
 /// Takes a snapshot of the actual state.
@@ -36,6 +41,7 @@ pub(crate) async fn observe(
         app_partitions: BTreeMap::new(),
         connectors: connectors(platform).await?,
         apps: platform.apps.iter().map(|(name, running)| (name.clone(), app(running))).collect(),
+        archive: archive(platform, &admin).await?,
     };
     count_records(platform, &mut actual.topics).await;
     for app in desired.apps.values() {
@@ -45,6 +51,17 @@ pub(crate) async fn observe(
         }
     }
     Ok(actual)
+}
+
+async fn archive(
+    platform: &Platform,
+    admin: &Admin,
+) -> Result<Option<ActualArchive>, RequestError> {
+    if [URL, RECOVERY_URL].iter().all(|key| !platform.running.broker.contains_key(*key)) {
+        return Ok(None);
+    }
+    let status = requests::status(admin).await?;
+    Ok(Some(ActualArchive { status, started: platform.started, now: Timestamp::now() }))
 }
 
 /// Lists all topics. Fetches size and configs only for declared ones.

@@ -6,12 +6,12 @@ use super::action::{Action, Step};
 use super::actual::Actual;
 use super::desired::{Desired, kafka_name_of};
 use super::inventory::Inventory;
-use super::missing;
 use super::object::{Kind, ObjectKey};
 use super::reconcile::schema_registry::{self, RegistryState};
 use super::reconcile::{cluster, connect, connector, streams_app, topic};
 use super::settings::{Component, Config};
 use super::status::Status;
+use super::{archive, missing};
 
 /// State of the components running in this process.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -60,7 +60,7 @@ pub(crate) fn plan(
     for (key, error) in &desired.rejected {
         plan.statuses.insert(key.clone(), Status::stalled(error.clone()));
     }
-    plan.platform(desired, inventory, running);
+    plan.platform(desired, actual, inventory, running);
     plan.removals(desired, actual, inventory, running);
     for name in &desired.users {
         let status = Status::ready(
@@ -68,10 +68,17 @@ pub(crate) fn plan(
         );
         plan.statuses.insert(ObjectKey::new(Kind::User, name.clone()), status);
     }
+    let archive = archive::plan::plan(desired, actual);
+    for (key, step) in archive.steps {
+        plan.add(key, step);
+    }
     for (name, object) in &desired.topics {
         let (key, topic) = (ObjectKey::new(Kind::Topic, name.clone()), kafka_name_of(object));
         let is_applied = inventory.has_applied(&key, topic);
-        let step = topic::plan(object, actual.topics.get(topic), is_applied);
+        let step = match (actual.topics.get(topic), archive.reserved_topics.get(topic)) {
+            (None, Some(restore)) => Step::idle(restore.clone()),
+            (found, _) => topic::plan(object, found, is_applied),
+        };
         if step.status.is_ready() {
             plan.applied.insert(key.clone());
         }
@@ -132,7 +139,13 @@ impl Plan {
     }
 
     /// The broker and the Connect worker restart together: neither works without the other.
-    fn platform(&mut self, desired: &Desired, inventory: &Inventory, running: &Running) {
+    fn platform(
+        &mut self,
+        desired: &Desired,
+        actual: &Actual,
+        inventory: &Inventory,
+        running: &Running,
+    ) {
         let mut desired_config = |component: Component| {
             let (current, object) = (running.config(component), desired.object_of(component));
             if inventory.missing().is_recent(&object) {
@@ -155,7 +168,12 @@ impl Plan {
                 .push((desired.object_of(component), Action::Restart { broker, connect: worker }));
         }
         if let Some(object) = &desired.cluster {
-            let status = cluster::status(object, &running.broker, &running.client_address);
+            let status = cluster::status(
+                object,
+                &running.broker,
+                &running.client_address,
+                actual.archive.as_ref(),
+            );
             self.statuses.insert(ObjectKey::new(Kind::Cluster, object.name.clone()), status);
         }
         if let Some(object) = &desired.connect {

@@ -6,9 +6,13 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use client::{Client, ClientConfig};
+use crds::cluster::archive::{RECOVERY_URL, URL};
+use k8s_openapi::jiff::Timestamp;
 use streams::query::{ListenError, QueryListener};
+use tokio_util::sync::CancellationToken;
 
 use super::addresses::BrokerAddresses;
+use super::archive::wait::{self, WaitError};
 use super::brokers::Brokers;
 use super::connect_worker::start_connect;
 use super::plan::Running;
@@ -17,6 +21,7 @@ use super::reconcile::streams_app::DesiredApp;
 use super::record_counts::RecordCounts;
 use super::registry::RegistryHandle;
 use super::settings::Component;
+use crate::terminal::Terminal;
 
 /// Shutdown timeout per component. Acknowledged data is safe even if it expires.
 const STOP_TIMEOUT: Duration = Duration::from_secs(15);
@@ -45,12 +50,18 @@ pub(crate) struct Environment {
     /// Whether the input is complete: the last line of a file needs no terminator, and apps emit
     /// their open windows.
     pub(crate) is_input_complete: bool,
+    /// Shows the progress of waits for the archive.
+    pub(crate) terminal: Terminal,
+    /// Interrupts those waits.
+    pub(crate) stop: CancellationToken,
 }
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum PlatformError {
     #[error("the broker failed to start: {0}")]
     Broker(anyhow::Error),
+    #[error("the recovery failed: {0}")]
+    Recovery(WaitError),
     #[error("the Connect worker failed to start: {0}")]
     Connect(anyhow::Error),
 }
@@ -59,7 +70,7 @@ impl PlatformError {
     /// Returns the component that failed.
     pub(crate) fn component(&self) -> Component {
         match self {
-            Self::Broker(_) => Component::Broker,
+            Self::Broker(_) | Self::Recovery(_) => Component::Broker,
             Self::Connect(_) => Component::Connect,
         }
     }
@@ -74,6 +85,7 @@ pub(crate) struct Platform {
     pub(crate) env: Environment,
     pub(crate) running: Running,
     pub(crate) brokers: Brokers,
+    pub(crate) started: Timestamp,
     pub(crate) connect: connect::WorkerHandle,
     pub(crate) registry: Option<RegistryHandle>,
     pub(crate) client: Client,
@@ -84,7 +96,7 @@ pub(crate) struct Platform {
 }
 
 impl Platform {
-    /// Starts the brokers, then the Connect worker.
+    /// Starts the brokers, waits for any recovery, then starts the Connect worker.
     ///
     /// # Errors
     /// If either fails to start. Nothing is left running.
@@ -96,7 +108,13 @@ impl Platform {
         let brokers = Brokers::start(&env, &broker_properties).await?;
         let bootstrap = brokers.bootstrap();
         let client = Client::new(ClientConfig::new(&bootstrap).with_client_id("vltava-up"));
-        let connect = match start_connect(&env, &bootstrap, connect_properties.clone()).await {
+        let connect = async {
+            if broker_properties.contains_key(RECOVERY_URL) {
+                wait::for_recovery(&client.admin(), &env).await.map_err(PlatformError::Recovery)?;
+            }
+            start_connect(&env, &bootstrap, connect_properties.clone()).await
+        };
+        let connect = match connect.await {
             Ok(connect) => connect,
             Err(error) => {
                 stop_with_timeout("broker", brokers.shutdown()).await;
@@ -120,6 +138,7 @@ impl Platform {
             env,
             running,
             brokers,
+            started: Timestamp::now(),
             connect,
             registry: None,
             client,
@@ -173,7 +192,28 @@ impl Platform {
     }
 
     /// Stops clients before their dependencies: apps, Connect, schema registry, broker.
-    pub(crate) async fn stop(mut self) -> Environment {
+    pub(crate) async fn stop(self) -> Environment {
+        let (env, brokers) = self.stop_clients().await;
+        stop_with_timeout("broker", brokers.shutdown()).await;
+        env
+    }
+
+    /// Like [`Self::stop`], but first waits for a restore point with the clients' last commits.
+    ///
+    /// # Errors
+    /// If the brokers have an archive and fail to complete such a point.
+    pub(crate) async fn archive_and_stop(self) -> Result<(), WaitError> {
+        let admin = self.running.broker.contains_key(URL).then(|| self.client.admin());
+        let (env, brokers) = self.stop_clients().await;
+        let archived = match admin {
+            Some(admin) => wait::for_restore_point(&admin, &env).await,
+            None => Ok(()),
+        };
+        stop_with_timeout("broker", brokers.shutdown()).await;
+        archived
+    }
+
+    async fn stop_clients(mut self) -> (Environment, Brokers) {
         let apps: Vec<_> = std::mem::take(&mut self.apps).into_iter().collect();
         let stopping = apps.into_iter().map(|(name, app)| async move {
             stop_with_timeout(&name, app.worker.shutdown()).await;
@@ -183,9 +223,7 @@ impl Platform {
         if let Some(registry) = self.registry {
             stop_with_timeout("schema registry", registry.shutdown()).await;
         }
-        drop(self.client);
-        stop_with_timeout("broker", self.brokers.shutdown()).await;
-        self.env
+        (self.env, self.brokers)
     }
 }
 

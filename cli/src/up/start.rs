@@ -51,6 +51,7 @@ pub(crate) async fn start(
                 platform.running.connect_rejected = connect_rejected;
                 return Ok((platform, fallbacks));
             }
+            Err(error @ PlatformError::Recovery(_)) => return Err(error),
             Err(error) => error,
         };
         let candidates = match error.component() {
@@ -80,6 +81,7 @@ pub(crate) async fn first_start(
     let (broker, connect) = (choose(Component::Broker)?, choose(Component::Connect)?);
     match start(env, broker, connect).await {
         Ok((platform, _)) => Ok(platform),
+        Err(error @ PlatformError::Recovery(_)) => Err(error.into()),
         Err(error) => Err(match desired.locate_error(&error) {
             Some(validation_error) if last.get(error.component()).is_none() => {
                 StartError::Settings(validation_error)
@@ -98,6 +100,8 @@ pub(super) fn choose(
 ) -> Result<Candidates, StartError> {
     let fallback = match last {
         Some(last) => Some(last.config.clone()),
+        // With other settings, the cluster would get topics and could no longer be recovered.
+        None if component == Component::Broker && desired.archive.has_bootstrap => None,
         None => (!has_data).then(|| interim_settings(component)),
     };
     match (desired.settings(component, last), fallback) {

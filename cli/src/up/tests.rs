@@ -2,6 +2,7 @@
 
 mod applied_topics;
 mod apps;
+mod archive;
 mod bootstrap;
 mod changed_paths;
 mod changes;

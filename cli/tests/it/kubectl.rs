@@ -203,3 +203,15 @@ fn report_omits_secrets_and_tolerates_missing_permissions() {
     }
     assert!(plugin.run("report -f a").unwrap_err().contains("a exists"));
 }
+
+#[test]
+fn status_shows_the_newest_restore_point_of_a_failing_archive() {
+    let mut cluster = cluster();
+    let failing = json!({"type": "Archiving", "status": "False", "message": "access denied"});
+    cluster["status"]["conditions"].as_array_mut().unwrap().push(failing);
+    cluster["status"]["archive"] = json!({"newestRestorePoint": "2027-01-01T03:00:00Z"});
+    let output = Plugin::new(json!({"vltava": {"items": [cluster]}})).run("status").unwrap();
+    let row = output.lines().find(|line| line.contains("archive")).unwrap();
+    let details = "newest restore point 2027-01-01T03:00:00Z; access denied";
+    assert!(row.contains("Failing") && row.contains(details), "{output}");
+}

@@ -20,6 +20,7 @@ mod loggers;
 mod migrate;
 mod plan;
 mod process;
+mod recovery;
 mod registry;
 mod restarts;
 mod settings;

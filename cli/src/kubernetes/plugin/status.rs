@@ -4,6 +4,7 @@ use std::io::{self, Write};
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
+use crds::cluster::archive::ARCHIVING;
 use health::Health;
 use health::resource::{node_set_health, ready_resource_health};
 use serde_json::Value;
@@ -12,7 +13,7 @@ use super::kubectl::{Kubectl, items, name, text};
 use super::liveness::Liveness;
 use crate::output::{self, Table};
 
-/// Above this number, a Cluster's ready Topics or Users are counted instead of listed.
+/// Above this number, a Cluster's ready Backups, Topics or Users are counted instead of listed.
 const MAX_LISTED: usize = 10;
 const READY: &str = "Ready";
 const WAITING: &str = "Waiting";
@@ -73,7 +74,7 @@ pub(super) fn print(roots: &[Node], liveness: &Liveness, out: &mut impl Write) -
 }
 
 fn summarize(nodes: &mut Vec<Node>, state: &'static str) {
-    for kind in ["Topic", "User"] {
+    for kind in ["Backup", "Topic", "User"] {
         let is_collapsible = |node: &Node| node.state == state && node.label.starts_with(kind);
         let count = nodes.iter().filter(|node| is_collapsible(node)).count();
         if count > MAX_LISTED {
@@ -172,6 +173,7 @@ impl Node {
         if object["kind"] == "Cluster" {
             node.add_nodes(status, liveness);
             node.add_components(status);
+            node.add_archive(status);
         }
         if liveness.stale.is_some() {
             node.invalidate();
@@ -233,6 +235,25 @@ impl Node {
                 ));
             }
         }
+    }
+
+    fn add_archive(&mut self, status: &Value) {
+        let Some(condition) =
+            items(&status["conditions"]).iter().find(|it| it["type"] == ARCHIVING)
+        else {
+            return;
+        };
+        let state = match text(&condition["status"]) {
+            "True" if !self.has_outage => READY,
+            "False" => state_name(Health::Failing),
+            _ => UNKNOWN,
+        };
+        let point = status["archive"]["newestRestorePoint"].as_str();
+        let point = point.map(|time| format!("newest restore point {time}"));
+        let problem =
+            (condition["status"] != "True").then(|| text(&condition["message"]).to_owned());
+        let details: Vec<_> = point.into_iter().chain(problem).collect();
+        self.children.push(Self::new("archive".to_owned(), state, &details.join("; ")));
     }
 
     fn add_rows(&self, table: &mut Table, branch: &str, indent: &str) {

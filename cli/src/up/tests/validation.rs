@@ -33,7 +33,7 @@ fn rejects_invalid_input_with_line_and_hint() {
         (
             format!("{HEAD}kind: Rebalance\nmetadata: {{name: a}}\n"),
             &[
-                "pipeline.yaml:2: unknown kind 'Rebalance'; use one of: Cluster, User, Topic, SchemaRegistry, Connect, Connector, StreamsApp",
+                "pipeline.yaml:2: unknown kind 'Rebalance'; use one of: Cluster, User, Topic, SchemaRegistry, Connect, Connector, StreamsApp, Backup, ScheduledBackup, Restore",
             ],
         ),
         (

@@ -1,0 +1,189 @@
+//! Plans Backups, ScheduledBackups and Restores. Removing one of them changes nothing.
+
+use std::collections::BTreeMap;
+
+use archive_api::{Phase, RECOVERY, RestoreRequest, Source, Target, TopicSelection};
+use crds::restore::{RestoreSource, RestoredTopic};
+use crds::scheduled_backup::{Schedule, ScheduleError};
+use crds::{BackupSpec, RestoreSpec, ScheduledBackupSpec};
+
+use super::requests::Change;
+use super::{progress, restored, time_of};
+use crate::up::action::{Action, Step};
+use crate::up::actual::{Actual, ActualArchive};
+use crate::up::desired::Desired;
+use crate::up::object::{Declared, Kind, ObjectKey};
+use crate::up::status::Status;
+
+/// The steps of all three kinds.
+pub(crate) struct ArchivePlan<'a> {
+    pub(crate) steps: Vec<(ObjectKey, Step)>,
+    /// Topics that a Restore has yet to create. A Topic must not create them first, and has
+    /// the state of that Restore instead.
+    pub(crate) reserved_topics: BTreeMap<&'a str, Status>,
+}
+
+pub(crate) fn plan<'a>(desired: &'a Desired, actual: &Actual) -> ArchivePlan<'a> {
+    let mut plan = ArchivePlan { steps: Vec::new(), reserved_topics: BTreeMap::new() };
+    for (name, object) in &desired.archive.restores {
+        let step = restore(object, desired, actual).unwrap_or_else(Step::idle);
+        if !step.status.is_ready() {
+            let status =
+                Status { detail: format!("waiting for Restore/{name}"), ..step.status.clone() };
+            let topics = object.spec.topics.iter();
+            plan.reserved_topics.extend(topics.map(|topic| (topic.target_name(), status.clone())));
+        }
+        plan.steps.push((ObjectKey::new(Kind::Restore, name), step));
+    }
+    for (name, object) in &desired.archive.backups {
+        let step = backup(object, desired, actual).unwrap_or_else(Step::idle);
+        plan.steps.push((ObjectKey::new(Kind::Backup, name), step));
+    }
+    for (name, object) in &desired.archive.schedules {
+        let step = schedule(object, desired, actual).unwrap_or_else(Step::idle);
+        plan.steps.push((ObjectKey::new(Kind::ScheduledBackup, name), step));
+    }
+    plan
+}
+
+/// Returns the brokers' status, if the Cluster has the archive that `object` needs.
+fn archive<'a, S>(
+    object: &Declared<S>,
+    source: RestoreSource,
+    desired: &Desired,
+    actual: &'a Actual,
+) -> Result<&'a ActualArchive, Status> {
+    let spec = desired.cluster.as_ref().map(|cluster| &cluster.spec);
+    let (field, is_set) = match source {
+        RestoreSource::Archive => ("archive", spec.is_some_and(|it| it.archive.is_some())),
+        RestoreSource::Recovery => {
+            ("bootstrap.recovery", spec.is_some_and(|it| it.recovery().is_some()))
+        }
+    };
+    if !is_set {
+        let message = format!("this needs a valid Cluster with spec.{field}; add it");
+        return Err(Status::stalled(object.reject(&["clusterRef"], message)));
+    }
+    let Some(archive) = &actual.archive else {
+        let message = "the brokers run without the archive; correct the Cluster";
+        return Err(Status::stalled(object.reject(&["clusterRef"], message)));
+    };
+    if !archive.status.is_known {
+        return Err(Status::reconciling("waiting for the archive's status"));
+    }
+    Ok(archive)
+}
+
+fn backup(
+    object: &Declared<BackupSpec>,
+    desired: &Desired,
+    actual: &Actual,
+) -> Result<Step, Status> {
+    let archive = archive(object, RestoreSource::Archive, desired, actual)?;
+    Ok(match archive.status.backups.get(&object.name) {
+        None => Step::with_action(Action::Archive(Change::CreateBackup(object.name.clone()))),
+        Some(None) => Step::idle(waiting_for_point(object, archive)),
+        Some(Some(point)) => Step::idle(Status::ready(format!("keeps {}", time_of(*point)))),
+    })
+}
+
+fn schedule(
+    object: &Declared<ScheduledBackupSpec>,
+    desired: &Desired,
+    actual: &Actual,
+) -> Result<Step, Status> {
+    let schedule = Schedule::new(&object.name, &object.spec).map_err(|error| {
+        let field =
+            if matches!(error, ScheduleError::TimeZone(_)) { "timeZone" } else { "schedule" };
+        Status::stalled(object.reject(&[field], error.to_string()))
+    })?;
+    let archive = archive(object, RestoreSource::Archive, desired, actual)?;
+    let backups = archive.status.backups.iter();
+    let backups = backups.map(|(name, point)| (name.clone(), point.map(time_of))).collect();
+    let plan = schedule.plan(&backups, archive.started, None, archive.now);
+    let oldest = plan.delete.last().cloned().map(Change::DeleteBackup);
+    if let Some(change) = plan.create.map(Change::CreateBackup).or(oldest) {
+        return Ok(Step::with_action(Action::Archive(change)));
+    }
+    Ok(Step::idle(match (plan.next, plan.pending) {
+        (None, _) => Status::ready("suspended"),
+        (_, Some(_)) => waiting_for_point(object, archive),
+        (Some(next), None) => Status::ready(format!("the next backup is at {next}")),
+    }))
+}
+
+fn waiting_for_point<S>(object: &Declared<S>, archive: &ActualArchive) -> Status {
+    match &archive.status.error {
+        Some(error) => Status::stalled(object.reject(&[], format!("the archive fails: {error}"))),
+        None => Status::reconciling("waiting for a complete restore point"),
+    }
+}
+
+fn restore(
+    object: &Declared<RestoreSpec>,
+    desired: &Desired,
+    actual: &Actual,
+) -> Result<Step, Status> {
+    let restores = &archive(object, object.spec.source, desired, actual)?.status.restores;
+    let request = request(&object.spec);
+    // An edit starts another restore, which replaces the previous one.
+    let name = format!("{}.{}", object.name, fingerprint(&request));
+    if let Some(restore) = restores.get(&name) {
+        return Ok(Step::idle(match restore.phase {
+            Phase::Pending | Phase::Running => Status::reconciling(progress(restore)),
+            Phase::Completed => Status::ready(restored(restore)),
+            Phase::Failed => {
+                let cause = restore.message.as_deref().unwrap_or("no reason given");
+                let message =
+                    format!("the restore has failed: {cause}; to retry, edit or rename it");
+                Status::stalled(object.reject(&["topics"], message))
+            }
+        }));
+    }
+    let exists = |topic: &RestoredTopic| actual.topics.contains_key(topic.target_name());
+    if restores.contains_key(RECOVERY) && object.spec.topics.iter().all(exists) {
+        return Ok(Step::idle(Status::ready("skipped: the recovered cluster has its topics")));
+    }
+    let previous = restores.iter().find(|(other, restore)| {
+        other.rsplit_once('.').is_some_and(|(owner, hash)| owner == object.name && is_hash(hash))
+            && restore.phase != Phase::Running
+    });
+    Ok(Step::with_action(Action::Archive(match previous {
+        Some((previous, _)) => Change::DeleteRestore(previous.clone()),
+        None => Change::CreateRestore(name, request),
+    })))
+}
+
+fn request(spec: &RestoreSpec) -> RestoreRequest {
+    let target = spec.recovery_target.clone().unwrap_or_default();
+    let selection = |topic: &RestoredTopic| TopicSelection {
+        name: topic.name.clone(),
+        new_name: topic.new_name.clone(),
+        configs: topic.config.clone(),
+    };
+    RestoreRequest {
+        source: match spec.source {
+            RestoreSource::Archive => Source::Own,
+            RestoreSource::Recovery => Source::Recovery,
+        },
+        target: Target {
+            backup: target.backup,
+            time_ms: target.time.map(|time| time.0.as_millisecond()),
+            allows_partial: target.allow_partial,
+        },
+        topics: spec.topics.iter().map(selection).collect(),
+    }
+}
+
+/// Returns the request's FNV-1a hash. The brokers store it, so it must not change between releases.
+fn fingerprint(request: &RestoreRequest) -> String {
+    let RestoreRequest { source, target, topics } = request;
+    let topics: Vec<_> = topics.iter().map(|it| (&it.name, &it.new_name, &it.configs)).collect();
+    let fields = (source, &target.backup, target.time_ms, target.allows_partial, topics);
+    let step = |hash: u32, byte: u8| (hash ^ u32::from(byte)).wrapping_mul(0x0100_0193);
+    format!("{:08x}", serde_json::json!(fields).to_string().bytes().fold(0x811c_9dc5, step))
+}
+
+fn is_hash(text: &str) -> bool {
+    text.len() == 8 && text.bytes().all(|byte| byte.is_ascii_hexdigit())
+}

@@ -1,0 +1,135 @@
+//! Waits for a recovery before clients start, and for a restore point after they have stopped.
+
+use std::time::{Duration, Instant};
+
+use archive_api::{Phase, PointId, RECOVERY};
+use client::Admin;
+use k8s_openapi::jiff::Timestamp;
+
+use super::requests::{self, POLL_INTERVAL, RequestError};
+use super::{progress, restored, time_of};
+use crate::up::platform::Environment;
+
+/// Time for which the brokers may report an error before the wait fails. They would retry
+/// indefinitely, but here the usual cause is a wrong path.
+const ERROR_TIMEOUT: Duration = Duration::from_secs(15);
+
+#[derive(Debug, thiserror::Error)]
+pub(crate) enum WaitError {
+    #[error("{0}")]
+    Reported(String),
+    #[error("interrupted")]
+    Interrupted,
+    #[error(transparent)]
+    Request(#[from] RequestError),
+}
+
+/// The result of one look at the status.
+enum Poll {
+    /// Has the final message.
+    Done(String),
+    /// Has the progress, and the reason if there is none.
+    Waiting {
+        progress: String,
+        error: Option<String>,
+    },
+    Failed(String),
+}
+
+/// Waits until the recovery has ended, and prints its progress.
+pub(crate) async fn for_recovery(admin: &Admin, env: &Environment) -> Result<(), WaitError> {
+    until(admin, env, |status| {
+        let Some(recovery) = status.restores.get(RECOVERY) else {
+            return Poll::Done("recovery: skipped, because the cluster already has topics".into());
+        };
+        let message = recovery.message.clone();
+        let error = match recovery.phase {
+            Phase::Completed => return Poll::Done(format!("recovery: {}", restored(recovery))),
+            Phase::Failed => return Poll::Failed(message.unwrap_or_default()),
+            Phase::Pending => message.or_else(|| status.error.clone()),
+            Phase::Running => None,
+        };
+        Poll::Waiting { progress: format!("recovery: {}", progress(recovery)), error }
+    })
+    .await
+}
+
+/// Waits for a complete restore point that has everything written so far.
+pub(crate) async fn for_restore_point(admin: &Admin, env: &Environment) -> Result<(), WaitError> {
+    let mut covering = CoveringPoint::after(Timestamp::now().as_millisecond());
+    until(admin, env, |status| match status.newest_point.filter(|point| covering.is(*point)) {
+        Some(point) => Poll::Done(format!("archived: the restore point is {}", time_of(point))),
+        None => Poll::Waiting {
+            progress: "waiting for a restore point".to_owned(),
+            error: status.error.clone().or_else(|| status.partial_reason.clone()),
+        },
+    })
+    .await
+}
+
+/// Recognizes a restore point that began after a time. A point's own time is only an upper bound
+/// for its records, so the first point with a later time may lack some, but its successor cannot.
+struct CoveringPoint {
+    time_ms: i64,
+    first_later: Option<u64>,
+}
+
+impl CoveringPoint {
+    fn after(time_ms: i64) -> Self {
+        Self { time_ms, first_later: None }
+    }
+
+    fn is(&mut self, point: PointId) -> bool {
+        point.time_ms > self.time_ms
+            && point.sequence > *self.first_later.get_or_insert(point.sequence)
+    }
+}
+
+async fn until(
+    admin: &Admin,
+    env: &Environment,
+    mut poll: impl FnMut(&archive_api::Status) -> Poll,
+) -> Result<(), WaitError> {
+    let mut printed = String::new();
+    let mut last_success = Instant::now();
+    loop {
+        let status = requests::status(admin).await?;
+        let error = match status.is_known.then(|| poll(&status)) {
+            None => Some("the active controller has not reported".to_owned()),
+            Some(Poll::Failed(message)) => return Err(WaitError::Reported(message)),
+            Some(Poll::Done(message)) => {
+                env.terminal.line(&message);
+                return Ok(());
+            }
+            Some(Poll::Waiting { progress, error }) => {
+                if progress != printed {
+                    env.terminal.line(&progress);
+                    printed = progress;
+                }
+                error
+            }
+        };
+        match error {
+            None => last_success = Instant::now(),
+            Some(error) if last_success.elapsed() > ERROR_TIMEOUT => {
+                return Err(WaitError::Reported(error));
+            }
+            Some(_) => {}
+        }
+        let pause = env.stop.run_until_cancelled(tokio::time::sleep(POLL_INTERVAL));
+        pause.await.ok_or(WaitError::Interrupted)?;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn point_that_may_have_begun_earlier_is_not_enough() {
+        let mut covering = CoveringPoint::after(100);
+        let points = [(4, 100), (5, 101), (5, 101), (6, 102)];
+        let found = points.map(|(sequence, time_ms)| covering.is(PointId { sequence, time_ms }));
+        assert_eq!(found, [false, false, false, true]);
+    }
+}

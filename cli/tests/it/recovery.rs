@@ -1,0 +1,92 @@
+//! `vltava up` restores a pipeline from a directory after losing its data.
+
+use std::fs;
+
+use crate::examples::{count_words, last_counts};
+use crate::process::{Example, Up, succeed};
+
+const ARCHIVE: &str = "archive: {url: first, interval: 1s}";
+const RECOVERY: &str =
+    "archive: {url: second, interval: 1s}\n  bootstrap: {recovery: {source: {url: first}}}";
+
+/// The word count example, with more fields in its Cluster.
+fn set_cluster(example: &Example, fields: &str) {
+    let original = include_str!("../../../examples/wordcount/cluster.yaml");
+    example
+        .write("cluster.yaml", &original.replacen("spec:\n", &format!("spec:\n  {fields}\n"), 1));
+}
+
+fn object(kind: &str, spec: &str) -> String {
+    format!(
+        "apiVersion: vltava.dev/v1alpha1\nkind: {kind}\nmetadata: {{name: first}}\n\
+         spec: {{clusterRef: {{name: demo}}, {spec}}}\n"
+    )
+}
+
+fn run_once(example: &Example) -> String {
+    let up = Up::start(["-f", example.dir(), "--data-dir", &example.data(), "--once"]);
+    let (status, output) = up.end();
+    assert!(status.success(), "{output}");
+    output
+}
+
+fn start(example: &Example) -> Up {
+    let up = Up::start(["-f", example.dir(), "--data-dir", &example.data(), "--no-console"]);
+    up.wait_for("objects ready");
+    up
+}
+
+fn consume(up: &Up, topic: &str) -> String {
+    let bootstrap = format!("--bootstrap={}", up.kafka());
+    succeed(&["consume", topic, "--from-beginning", "--exit", &bootstrap], "")
+}
+
+#[test]
+fn recovered_pipeline_resumes_where_the_lost_one_stopped() {
+    let example = Example::copy("wordcount");
+    set_cluster(&example, ARCHIVE);
+    assert!(run_once(&example).contains("archived: the restore point is"));
+    let written = example.read("counts.txt");
+
+    fs::remove_dir_all(example.data()).unwrap();
+    set_cluster(&example, RECOVERY);
+    assert!(run_once(&example).contains("recovery: restored to"));
+    assert_eq!(example.read("counts.txt"), written, "nothing is read, counted or written again");
+
+    example.append("lines.txt", "the zugvogel and the zugvogel\n");
+    run_once(&example);
+    assert_eq!(last_counts(&example.read("counts.txt")), count_words(&example.read("lines.txt")));
+    assert_eq!(consume(&start(&example), "lines"), example.read("lines.txt"));
+}
+
+#[test]
+fn restores_a_topic_from_a_backup_under_another_name() {
+    let example = Example::copy("wordcount");
+    set_cluster(&example, ARCHIVE);
+    run_once(&example);
+    example.write("backup.yaml", &object("Backup", "deletionPolicy: retain"));
+    run_once(&example);
+    let backed_up = example.read("lines.txt");
+    example.append("lines.txt", "written after the backup\n");
+    run_once(&example);
+
+    let spec = "recoveryTarget: {backup: first}, topics: [{name: lines, newName: copy}]";
+    example.write("restore.yaml", &object("Restore", spec));
+    let up = start(&example);
+    assert_eq!(consume(&up, "copy"), backed_up);
+    assert_eq!(consume(&up, "lines"), example.read("lines.txt"));
+}
+
+#[test]
+fn wrong_source_fails_and_can_be_corrected() {
+    let example = Example::copy("wordcount");
+    set_cluster(&example, ARCHIVE);
+    run_once(&example);
+    fs::remove_dir_all(example.data()).unwrap();
+
+    set_cluster(&example, &RECOVERY.replace("first", "frist"));
+    let (status, output) = Up::start(["-f", example.dir(), "--data-dir", &example.data()]).end();
+    assert!(!status.success() && output.contains("the recovery failed"), "{output}");
+    set_cluster(&example, RECOVERY);
+    assert!(run_once(&example).contains("recovery: restored to"));
+}
