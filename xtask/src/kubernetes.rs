@@ -40,7 +40,8 @@ pub(crate) enum Set {
 }
 
 /// Modules containing the load tests and the tests exclusive to the long set.
-const SCENARIOS: [&str; 10] = [
+const SCENARIOS: [&str; 11] = [
+    "archive::",
     "event_time::",
     "lake::",
     "node_drain::",
@@ -53,23 +54,19 @@ const SCENARIOS: [&str; 10] = [
     "three_brokers::",
 ];
 
-const LONG_TOOLS: &[Tool] =
-    &[Tool::debian("curl", "curl", "the object store of examples/lake"), packages::MICROMAMBA];
-
 pub(crate) fn tools() -> Vec<Tool> {
     let mut tools = cluster::tools();
     tools.push(Tool::debian("pg_ctlcluster", "postgresql", "the databases of examples/orders"));
     tools.push(Tool::debian("haproxy", "haproxy", "the gateway of clients outside Kubernetes"));
     tools.push(Tool::debian("lua5.1", "lua5.1", "the health rules for Argo CD"));
     tools.push(Tool::debian("kcat", "kcat", "clients outside Kubernetes"));
+    tools.push(Tool::debian("curl", "curl", "the object store"));
+    tools.push(packages::MICROMAMBA);
     tools
 }
 
 pub(crate) fn run(args: &Args) -> Result<()> {
     packages::ensure(&tools())?;
-    if args.set == Set::Long {
-        packages::ensure(LONG_TOOLS)?;
-    }
     let only = args.only.as_deref().map_or(SCENARIOS.to_vec(), |only| vec![only]);
     let build = match args.set {
         Set::Short => Build::Test,

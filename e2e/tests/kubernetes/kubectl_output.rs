@@ -5,8 +5,18 @@ use e2e::kubectl::{Namespace, kubectl};
 
 use crate::operator;
 
-const KINDS: [&str; 7] =
-    ["cluster", "topic", "user", "connect", "connector", "streamsapp", "schemaregistry"];
+const KINDS: [&str; 10] = [
+    "cluster",
+    "topic",
+    "user",
+    "connect",
+    "connector",
+    "streamsapp",
+    "schemaregistry",
+    "backup",
+    "scheduledbackup",
+    "restore",
+];
 
 #[test]
 fn explain_describes_every_field_of_every_spec() -> Result<()> {

@@ -1,6 +1,7 @@
 //! Tests of the operator and examples on a real cluster. `cargo xtask test` creates the cluster,
 //! loads `$VLTAVA_IMAGE` and runs them sequentially.
 
+mod archive;
 mod connect_workers;
 mod console;
 #[cfg(feature = "kubernetes-long")]

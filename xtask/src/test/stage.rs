@@ -41,7 +41,7 @@ pub(super) enum Stage {
     Smoke,
     /// The operator's scenarios on kind
     Kubernetes,
-    /// The scenarios on kind that restart a cluster repeatedly
+    /// The scenarios on kind that restart a cluster repeatedly, or recover it
     Rollouts,
     /// rustfmt, Clippy on all targets, script checks and dependency licences
     Lint,
@@ -52,7 +52,7 @@ pub(super) enum Stage {
 /// The test that [`Stage::Smoke`] runs.
 const SMOKE_TEST: &str = "pipeline::";
 /// The tests that [`Stage::Rollouts`] runs.
-const ROLLOUT_TESTS: [&str; 2] = ["scenarios::", "security::"];
+const ROLLOUT_TESTS: [&str; 3] = ["archive::", "scenarios::", "security::"];
 /// The test of the `laptop` suite that needs Python. [`Stage::Clients`] runs it.
 const PYTHON_TEST: &str = "dashboard";
 
