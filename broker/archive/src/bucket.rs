@@ -51,25 +51,34 @@ impl Bucket {
     pub async fn claim(&self, archive_id: &str, cluster_id: &str) -> Result<(), ArchiveError> {
         let (key, url) = (Key::owner(), self.url.to_string());
         let owner = Owner { archive_id: archive_id.to_owned(), cluster_id: cluster_id.to_owned() };
-        let found = match self.read::<Owner>(&key, None).await {
+        match self.check_owner(archive_id).await {
             Err(ArchiveError::Missing { .. }) => {
                 if !self.list(POINTS, "").await?.is_empty() {
                     return Err(ArchiveError::NoOwner { url });
                 }
                 self.create(&key, encode(&owner)).await?;
-                self.read(&key, None).await?
+                self.check_owner(archive_id).await?;
             }
-            found => found?,
-        };
-        planted!(ArchiveOwnerIgnored, found => Owner { archive_id: archive_id.to_owned(), ..found });
-        if found.archive_id != archive_id {
-            return Err(ArchiveError::OtherOwner { url, cluster_id: found.cluster_id });
+            checked => checked?,
         }
         let probe = Key::unique(0, Kind::Probe);
         self.put(&probe, Vec::new()).await?;
         let has_overwritten = self.create(&probe, Bytes::new()).await?;
         self.delete(&probe).await?;
         if has_overwritten { Err(ArchiveError::NoConditionalWrites { url }) } else { Ok(()) }
+    }
+
+    /// Checks that the archive has this id.
+    ///
+    /// # Errors
+    /// If it has another owner or none.
+    pub async fn check_owner(&self, archive_id: &str) -> Result<(), ArchiveError> {
+        let owner: Owner = self.read(&Key::owner(), None).await?;
+        planted!(ArchiveOwnerIgnored, return Ok(()));
+        if owner.archive_id == archive_id {
+            return Ok(());
+        }
+        Err(ArchiveError::OtherOwner { url: self.url.to_string(), cluster_id: owner.cluster_id })
     }
 
     /// Commits the next point.
@@ -89,7 +98,8 @@ impl Bucket {
 
     /// Returns the numbers of the points after `sequence`, in ascending order.
     pub(crate) async fn points_after(&self, sequence: u64) -> Result<Vec<u64>, ArchiveError> {
-        let keys = self.list(POINTS, Key::point(sequence).path()).await?;
+        let after = if sequence == 0 { Key::default() } else { Key::point(sequence) };
+        let keys = self.list(POINTS, after.path()).await?;
         let mut sequences: Vec<u64> = keys.iter().filter_map(Key::sequence).collect();
         sequences.sort_unstable();
         Ok(sequences)

@@ -49,6 +49,18 @@ impl Page {
         Ok(chunks)
     }
 
+    /// Returns `None` for a missing or corrupt page. Its readers and the sweep report it, and it must
+    /// not also stop the uploads and the retention of its partition.
+    async fn load_unless_damaged(
+        &self,
+        bucket: &Bucket,
+    ) -> Result<Option<Vec<Chunk>>, ArchiveError> {
+        match self.load(bucket).await {
+            Err(error) if error.is_damage() => Ok(None),
+            loaded => loaded.map(Some),
+        }
+    }
+
     /// Writes `chunks` as new pages.
     async fn write(
         bucket: &Bucket,
@@ -126,12 +138,12 @@ impl ChunkList {
         if new.is_empty() {
             return Ok(());
         }
-        let open = self.pages.last().filter(|page| page.chunks < MAX_PAGE_CHUNKS);
-        let kept = self.pages.len() - usize::from(open.is_some());
-        let mut chunks = match open {
-            Some(page) => page.load(bucket).await?,
-            None => Vec::new(),
+        let open = match self.pages.last().filter(|page| page.chunks < MAX_PAGE_CHUNKS) {
+            Some(page) => page.load_unless_damaged(bucket).await?,
+            None => None,
         };
+        let kept = self.pages.len() - usize::from(open.is_some());
+        let mut chunks = open.unwrap_or_default();
         chunks.extend(new);
         let pages = Page::write(bucket, sequence, &chunks).await?;
         self.pages.splice(kept.., pages);
@@ -150,8 +162,9 @@ impl ChunkList {
     ) -> Result<(), ArchiveError> {
         let mut removed = self.pages.partition_point(|page| page.end <= start);
         let mut pages = Vec::new();
-        if let Some(page) = self.pages.get(removed).filter(|page| page.first.end <= start) {
-            let mut chunks = page.load(bucket).await?;
+        if let Some(page) = self.pages.get(removed).filter(|page| page.first.end <= start)
+            && let Some(mut chunks) = page.load_unless_damaged(bucket).await?
+        {
             chunks.retain(|chunk| chunk.end > start);
             pages = Page::write(bucket, sequence, &chunks).await?;
             removed += 1;
@@ -229,7 +242,9 @@ impl ChunkList {
             if !is_expired(&page.first, total_bytes) {
                 break;
             }
-            for chunk in page.load(bucket).await? {
+            let Page { end: page_end, bytes, max_timestamp, .. } = *page;
+            let whole = || vec![Chunk { end: page_end, bytes, max_timestamp, ..Chunk::default() }];
+            for chunk in page.load_unless_damaged(bucket).await?.unwrap_or_else(whole) {
                 if !is_expired(&chunk, total_bytes) {
                     return Ok(end);
                 }

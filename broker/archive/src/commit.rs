@@ -34,6 +34,8 @@ pub struct TopicState {
     pub partitions: usize,
     pub replication_factor: usize,
     pub leader_epoch: i32,
+    /// Whether the topic alone is being restored into the running cluster.
+    pub is_restoring: bool,
     /// The first entries of a restored topic that shares its source's chunks.
     pub inherited: Vec<Entry>,
 }
@@ -81,13 +83,17 @@ impl Commit {
         let partial_reason = problem.or(self.problem);
         let is_complete = partial_reason.is_none();
         if is_complete {
-            topics.values_mut().for_each(|topic| topic.last_complete = Some(id));
+            let included = topics.values_mut().filter(|topic| !topic.is_restoring);
+            included.for_each(|topic| topic.last_complete = Some(id));
         }
 
         let entries = topics.values().flat_map(|topic| &topic.partitions);
-        let first_tail = entries.filter_map(|entry| Some(entry.tail?.since)).min();
-        planted!(TailDroppedEarly, first_tail => first_tail.map(|since| since + 1));
-        tails.retain(|tail| first_tail.is_some() && tail.key.sequence() >= first_tail);
+        let spans: BTreeSet<_> =
+            entries.filter_map(|it| it.tail).map(|it| (it.since, it.until)).collect();
+        planted!(TailDroppedEarly, spans => BTreeSet::from_iter(spans.iter().map(|it| (it.0 + 1, it.1))));
+        let is_used =
+            |sequence| spans.iter().any(|(since, until)| (*since..=*until).contains(&sequence));
+        tails.retain(|tail| tail.key.sequence().is_some_and(is_used));
 
         let backups = self.backups.into_iter().filter_map(|(name, requested_ms)| {
             let new = (is_complete && requested_ms <= self.started_ms).then_some(id);
@@ -131,6 +137,8 @@ fn merge_topics(
         let before = previous.topics.get(&state.id);
         let known = before.map_or(&state.inherited, |topic| &topic.partitions);
         let mut partitions = Vec::with_capacity(state.partitions);
+        let may_lag = before.map_or(state.is_restoring, |topic| topic.is_restoring);
+        let mut is_restoring = false;
         for (partition, at) in (0..).zip(0..state.partitions) {
             let (entry, problem) = match reported.remove(&(state.id, partition)) {
                 Some(report) => (report.entry, report.problem),
@@ -140,7 +148,8 @@ fn merge_topics(
                 }
             };
             planted!(LaggingPartitionIgnored, problem => None);
-            if let Some(problem) = problem {
+            is_restoring |= may_lag && problem.is_some();
+            if let Some(problem) = problem.filter(|_| !may_lag) {
                 first_problem
                     .get_or_insert_with(|| format!("{}-{partition}: {problem}", state.name));
                 behind += 1;
@@ -151,6 +160,7 @@ fn merge_topics(
             name: state.name,
             replication_factor: state.replication_factor,
             leader_epoch: state.leader_epoch,
+            is_restoring,
             last_complete: before.and_then(|topic| topic.last_complete),
             partitions,
         };

@@ -1,5 +1,6 @@
 //! One partition at a restore point.
 
+use bytes::Bytes;
 use planted_bugs::planted;
 use serde::{Deserialize, Serialize};
 
@@ -21,6 +22,9 @@ pub struct Entry {
     pub has_producers: bool,
     /// The last Unix time at which the chunks had every stable record.
     pub chunked_ms: i64,
+    /// The highest end of the chunks before an unclean election shortened them. A replica may have
+    /// removed its segments up to there.
+    pub truncated_from: i64,
     pub tail: Option<TailSpan>,
     /// The incomplete replacement of a compacted partition's chunks.
     pub rewrite: Option<Rewrite>,
@@ -34,8 +38,9 @@ pub struct Entry {
 /// The part of a partition that is in tails.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TailSpan {
-    /// The first point whose tails count.
+    /// The first and last point whose tails count.
     pub since: u64,
+    pub until: u64,
     pub bytes: u64,
 }
 
@@ -48,11 +53,6 @@ pub struct Rewrite {
 }
 
 impl Entry {
-    /// Returns the entry of a partition that has no archived records.
-    pub fn empty_at(offset: i64) -> Self {
-        Self { start: offset, end: offset, chunks_end: offset, ..Self::default() }
-    }
-
     pub fn bytes(&self) -> u64 {
         self.chunks.bytes() + self.tail.map_or(0, |tail| tail.bytes)
     }
@@ -61,6 +61,18 @@ impl Entry {
     pub fn chunks_match(&self, epochs: &[EpochStart], log_end: i64) -> bool {
         planted!(ArchivedEpochsIgnored, return true);
         self.chunks.is_empty() || ends_in(self.chunks_end, self.chunks_epoch, epochs, log_end)
+    }
+
+    /// Reads the snapshot of the producer state at `chunks_end`, if there is one.
+    ///
+    /// # Errors
+    /// As [`Bucket::read`].
+    pub async fn producers(&self, bucket: &Bucket) -> Result<Option<Bytes>, ArchiveError> {
+        let last = if self.has_producers { self.chunks.last(bucket).await? } else { None };
+        match last {
+            Some(last) => last.producers(bucket).await.map(Some),
+            None => Ok(None),
+        }
     }
 
     /// Discards the archived records that the leader's log lacks, which happens only after an unclean
@@ -90,6 +102,7 @@ impl Entry {
             let archived = last.index(bucket).await?.epochs;
             let end = common_end(&archived, self.chunks_end, epochs, log_end);
             self.chunks.truncate(bucket, sequence, end).await?;
+            self.truncated_from = self.truncated_from.max(self.chunks_end);
             self.chunks_end = end;
             self.chunks_epoch = epoch_before(&archived, end).unwrap_or(-1);
             self.has_producers = false;
@@ -98,7 +111,7 @@ impl Entry {
         self.discard_tail();
         if self.chunks_end <= self.start {
             // The next step moves it to the leader's log start.
-            *self = Self::default();
+            self.restart_at(0);
         }
         Ok(true)
     }
@@ -119,7 +132,7 @@ impl Entry {
         self.chunks.remove_before(bucket, sequence, start).await?;
         self.start = start;
         if start >= self.end {
-            *self = Self::empty_at(start);
+            self.restart_at(start);
         } else if self.chunks.is_empty() {
             self.chunks_end = start;
             self.has_producers = false;
@@ -147,13 +160,17 @@ impl Entry {
 
     /// Replaces all records with those of a finished rewrite.
     pub fn replace_chunks(&mut self, chunks: ChunkList, epochs: &[EpochStart], now_ms: i64) {
-        *self = Self { chunks, rewritten_ms: now_ms, ..Self::empty_at(self.start) };
+        self.restart_at(self.start);
+        self.chunks = chunks;
+        self.rewritten_ms = now_ms;
         self.end_at_chunks(epochs, false);
     }
 
     /// Records that the tails of point `sequence` continue the partition up to `end`.
     pub fn extend_tail(&mut self, sequence: u64, end: i64, bytes: u64, epochs: &[EpochStart]) {
-        self.tail.get_or_insert(TailSpan { since: sequence, bytes: 0 }).bytes += bytes;
+        let span = self.tail.get_or_insert(TailSpan { since: sequence, until: sequence, bytes: 0 });
+        span.until = sequence;
+        span.bytes += bytes;
         self.end = end;
         self.last_epoch = epoch_before(epochs, end).unwrap_or(-1);
     }
@@ -165,6 +182,18 @@ impl Entry {
         let mut entry = Self { has_producers: false, rewrite: None, ..self.clone() };
         entry.discard_tail();
         entry
+    }
+
+    /// Discards all records.
+    fn restart_at(&mut self, offset: i64) {
+        let truncated_from = self.truncated_from;
+        *self = Self {
+            start: offset,
+            end: offset,
+            chunks_end: offset,
+            truncated_from,
+            ..Self::default()
+        };
     }
 
     fn end_at_chunks(&mut self, epochs: &[EpochStart], has_producers: bool) {

@@ -34,6 +34,11 @@ pub enum ArchiveError {
 }
 
 impl ArchiveError {
+    /// Returns whether an object is missing or corrupt.
+    pub fn is_damage(&self) -> bool {
+        matches!(self, Self::Missing { .. } | Self::Corrupt { .. })
+    }
+
     /// Returns whether the store has failed, rather than its content being wrong.
     pub fn is_transient(&self) -> bool {
         matches!(self, Self::Store { .. } | Self::Superseded { .. })

@@ -76,6 +76,7 @@ impl Archive {
             partitions: 1,
             replication_factor: 1,
             leader_epoch: 0,
+            is_restoring: false,
             inherited: Vec::new(),
         };
         let commit = Commit {

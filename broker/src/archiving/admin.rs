@@ -109,7 +109,7 @@ fn edit(
                 return Ok(None);
             }
             check_count("backups", rows::backups(image).count(), MAX_BACKUPS)?;
-            Ok(Some(rows::set(image, key, &BackupRow { requested_ms: now_ms })))
+            Ok(Some(rows::set(image, key, &BackupRow { requested_ms: now_ms, is_taken: false })))
         }
         ConfigOp::Set(json) => {
             let request: RestoreRequest = serde_json::from_str(json)?;

@@ -40,6 +40,8 @@ pub(super) enum Request {
 pub(super) enum Stage {
     /// The committed offsets of groups and of source connectors.
     Positions,
+    /// Other compacted topics, which may hold positions too.
+    Tables,
     Records,
     Schemas,
 }
@@ -79,13 +81,14 @@ pub(super) enum CallError {
 }
 
 impl Stage {
-    pub(super) const ALL: [Self; 3] = [Self::Positions, Self::Records, Self::Schemas];
+    pub(super) const ALL: [Self; 4] = [Self::Positions, Self::Tables, Self::Records, Self::Schemas];
 
     pub(super) fn of(topic: &str, is_compacted: bool) -> Self {
-        match topic {
-            _ if is_compacted && topic.contains("offsets") => Self::Positions,
-            _ if is_compacted && topic.contains("schemas") => Self::Schemas,
-            _ => Self::Records,
+        match topic.to_ascii_lowercase() {
+            _ if !is_compacted => Self::Records,
+            name if name.contains("offset") => Self::Positions,
+            name if name.contains("schemas") => Self::Schemas,
+            _ => Self::Tables,
         }
     }
 }

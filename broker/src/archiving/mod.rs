@@ -41,6 +41,7 @@ use std::sync::Arc;
 
 use archive_api::Status;
 use parking_lot::Mutex;
+use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use self::newest::Newest;
@@ -65,6 +66,7 @@ pub(crate) struct Archiver {
     newest: Newest,
     round: Mutex<Option<Round>>,
     copy_pacer: Pacer,
+    retention_checked_at: Mutex<Instant>,
     reads: Reads,
     restores: Restores,
     /// The controller's last report.
@@ -91,6 +93,7 @@ impl Archiver {
             newest: Newest::default(),
             round: Mutex::default(),
             copy_pacer: Pacer::default(),
+            retention_checked_at: Mutex::new(Instant::now()),
             restores: Restores::default(),
             status: Mutex::default(),
         }

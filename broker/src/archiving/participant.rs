@@ -10,7 +10,7 @@ use tokio::time::{Instant, timeout, timeout_at};
 
 use super::messages::{self, Request, Response, Stage};
 use super::stores::NotConfigured;
-use super::{Archiver, upload};
+use super::{Archiver, rows, upload};
 use crate::partition::{Cut, Partition};
 
 /// The state of the latest round.
@@ -80,9 +80,14 @@ impl Archiver {
         })
     }
 
-    async fn hold(&self, id: u64, metadata_offset: u64) -> Result<(), ParticipantError> {
+    async fn hold(self: &Arc<Self>, id: u64, metadata_offset: u64) -> Result<(), ParticipantError> {
         // The controller waits for half of the hold, and needs the other half for the cut.
         let deadline = Instant::now() + self.settings.commit_hold * 2 / 5;
+        // Otherwise a broker that keeps missing its rounds would never apply retention.
+        let unfinished = self.round.lock().as_ref().map(|round| round.id);
+        if let Some(unfinished) = unfinished {
+            self.end_round(unfinished).await;
+        }
         // A partition that this broker does not know yet only makes the point partial.
         self.wait_for_metadata(metadata_offset).await.ok();
         self.partitions.pause_retention(self.settings.commit_hold + self.settings.upload_timeout());
@@ -133,6 +138,13 @@ impl Archiver {
         }
         if previous.id.sequence != expected {
             return Err(ParticipantError::OtherPoint { found: previous.id.sequence, expected });
+        }
+        if expected == 0 {
+            // No point shows yet that this broker and the controller reach the same store.
+            let identity = rows::identity(&self.cluster.image());
+            bucket
+                .check_owner(&identity.ok_or(ParticipantError::StaleMetadata)?.archive_id)
+                .await?;
         }
         let confirmed = partitions.iter().filter_map(|&(topic, partition, leader_epoch)| {
             let cut = cuts.remove(&(topic, partition));

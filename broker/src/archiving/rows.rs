@@ -2,7 +2,7 @@
 //!
 //! They record what should happen, so that any later controller continues it.
 
-use archive::TopicId;
+use archive::{Point, TopicId};
 use archive_api::admin::{BACKUP_PREFIX, RESTORE_PREFIX};
 use archive_api::{RestoreRequest, RestoreStatus, Source};
 use quorum::MetadataImage;
@@ -26,6 +26,15 @@ pub(super) struct Identity {
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct BackupRow {
     pub(super) requested_ms: i64,
+    /// Whether the backup has had a point.
+    pub(super) is_taken: bool,
+}
+
+impl BackupRow {
+    /// Returns whether the backup's point is in a former archive. It must not get another one.
+    pub(super) fn is_lost(&self, name: &str, newest: &Point) -> bool {
+        self.is_taken && newest.backup(name, self.requested_ms).is_none()
+    }
 }
 
 #[derive(Debug, Clone, Default, Serialize, Deserialize)]

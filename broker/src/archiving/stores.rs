@@ -13,6 +13,9 @@ use bytes::Bytes;
 use crate::config::{Configs, PropertiesError};
 use crate::platform;
 
+/// A complete listing is many requests, and gets this multiple of the timeout.
+const LISTING_TIMEOUTS: u32 = 16;
+
 /// The configured archives.
 #[derive(Debug)]
 pub(crate) struct Stores {
@@ -92,12 +95,13 @@ impl Metered {
     fn run<'a, T: Send + 'a>(
         &'a self,
         counters: &'a Counters,
+        timeout: Duration,
         request: StoreResult<'a, T>,
         bytes: impl FnOnce(&T) -> usize + Send + 'a,
     ) -> StoreResult<'a, T> {
         Box::pin(async move {
             counters.requests.fetch_add(1, Ordering::Relaxed);
-            let result = tokio::time::timeout(self.timeout, request).await;
+            let result = tokio::time::timeout(timeout, request).await;
             let result = result.unwrap_or(Err(StoreError::TimedOut));
             match &result {
                 Ok(response) => counters.bytes.fetch_add(bytes(response) as u64, Ordering::Relaxed),
@@ -112,23 +116,26 @@ impl Metered {
 impl Store for Metered {
     fn put<'a>(&'a self, key: &'a str, parts: Vec<Bytes>) -> StoreResult<'a, ()> {
         let bytes = parts.iter().map(Bytes::len).sum();
-        self.run(&self.counters.write, self.store.put(key, parts), move |()| bytes)
+        self.run(&self.counters.write, self.timeout, self.store.put(key, parts), move |()| bytes)
     }
 
     fn create<'a>(&'a self, key: &'a str, content: Bytes) -> StoreResult<'a, ()> {
         let bytes = content.len();
-        self.run(&self.counters.write, self.store.create(key, content), move |()| bytes)
+        self.run(&self.counters.write, self.timeout, self.store.create(key, content), move |()| {
+            bytes
+        })
     }
 
     fn get<'a>(&'a self, key: &'a str, range: Option<Range<u64>>) -> StoreResult<'a, Bytes> {
-        self.run(&self.counters.read, self.store.get(key, range), Bytes::len)
+        self.run(&self.counters.read, self.timeout, self.store.get(key, range), Bytes::len)
     }
 
     fn list<'a>(&'a self, directory: &'a str, after: &'a str) -> StoreResult<'a, Vec<String>> {
-        self.run(&self.counters.list, self.store.list(directory, after), |_| 0)
+        let timeout = self.timeout * if after.is_empty() { LISTING_TIMEOUTS } else { 1 };
+        self.run(&self.counters.list, timeout, self.store.list(directory, after), |_| 0)
     }
 
     fn delete<'a>(&'a self, key: &'a str) -> StoreResult<'a, ()> {
-        self.run(&self.counters.delete, self.store.delete(key), |()| 0)
+        self.run(&self.counters.delete, self.timeout, self.store.delete(key), |()| 0)
     }
 }

@@ -34,6 +34,7 @@ async fn start(brokers: usize, store: &Path, more: &[(&str, &str)]) -> Cluster {
         ("archive.url", store.to_str().unwrap()),
         ("archive.interval.ms", "200"),
         ("archive.chunk.bytes", "8192"),
+        ("log.retention.check.interval.ms", "100"),
         ("default.replication.factor", if brokers < 3 { "1" } else { "3" }),
         ("min.insync.replicas", if brokers < 3 { "1" } else { "2" }),
     ];

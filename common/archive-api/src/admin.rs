@@ -1,7 +1,7 @@
 //! Administrative requests to any broker.
 //!
 //! The archive is a resource of Kafka's config APIs, so that clients need no other port or
-//! credentials. Reading it requires DescribeConfigs on the cluster, and changing it AlterConfigs.
+//! credentials. Reading it requires DescribeConfigs on the cluster, and changing it Alter.
 //! Each backup and restore is one key. Setting a key again to the same value changes nothing, so
 //! every request can be retried.
 

@@ -7,7 +7,7 @@ use security::acl::Operation::{self, AlterConfigs, DescribeConfigs};
 use security::acl::ResourceType;
 
 use super::{Access, Decision, message, take_denied};
-use crate::api::resource::{GROUP, TOPIC};
+use crate::api::resource::{ARCHIVE, GROUP, TOPIC};
 
 /// Authorizes topic and group configs against that resource, and all others against the cluster.
 fn require(
@@ -19,6 +19,8 @@ fn require(
     match resource_type {
         TOPIC => access.require(operation, ResourceType::Topic, name),
         GROUP => access.require(operation, ResourceType::Group, name),
+        // A restore can copy any topic to another name, so it needs the right to grant ACLs.
+        ARCHIVE if operation == AlterConfigs => access.require_on_cluster(Operation::Alter),
         _ => access.require_on_cluster(operation),
     }
 }

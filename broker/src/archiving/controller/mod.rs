@@ -9,6 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use archive::{ArchiveError, Bucket, Key, Point};
+use archive_api::admin::BACKUP_PREFIX;
 use archive_api::{Phase, PointId, Status};
 use futures_util::future::join_all;
 use quorum::controller::{EditArchiveRows, Entropy, RestoreError, UpdateArchiveFeature};
@@ -20,7 +21,7 @@ use tokio::time::Instant;
 
 use super::Archiver;
 use super::messages::{self, CallError, Request, Unrestored};
-use super::rows::{self, IDENTITY_KEY, Identity};
+use super::rows::{self, BackupRow, IDENTITY_KEY, Identity};
 use super::stores::NotConfigured;
 use crate::cluster::SubmitError;
 use crate::entropy::SystemEntropy;
@@ -127,13 +128,11 @@ impl<'a> Term<'a> {
     /// Returns whether a new backup or a restored topic waits for a point.
     fn is_point_requested(&self) -> bool {
         let image = self.archiver.cluster.image();
-        let is_missing = |(name, row): (&str, rows::BackupRow)| {
-            self.newest.backup(name, row.requested_ms).is_none()
-        };
+
         let is_new = |id: archive::TopicId| {
             image.topic_by_id(&id.0).is_some() && !self.newest.topics.contains_key(&id)
         };
-        (self.failures == 0 && rows::backups(&image).any(is_missing))
+        (self.failures == 0 && rows::backups(&image).any(|(_, row)| !row.is_taken))
             || (self.error.is_none() && rows::topics(&image).any(|(id, _)| is_new(id)))
     }
 
@@ -168,10 +167,18 @@ impl<'a> Term<'a> {
             return Ok(());
         }
         self.newest = Arc::new(self.take_point(bucket, archive_id.clone()).await?);
-        let image = cluster.image();
+        let (image, mut edits) = (cluster.image(), Vec::new());
         if rows::identity(&image).is_some_and(|identity| !identity.has_points) {
-            let edit = rows::set(&image, IDENTITY_KEY, &Identity { archive_id, has_points: true });
-            cluster.controller.submit(EditArchiveRows(vec![edit])).await?;
+            edits.push(rows::set(&image, IDENTITY_KEY, &Identity { archive_id, has_points: true }));
+        }
+        for (name, row) in rows::backups(&image).filter(|(_, row)| !row.is_taken) {
+            if self.newest.backup(name, row.requested_ms).is_some() {
+                let taken = BackupRow { is_taken: true, ..row };
+                edits.push(rows::set(&image, &format!("{BACKUP_PREFIX}{name}"), &taken));
+            }
+        }
+        if !edits.is_empty() {
+            cluster.controller.submit(EditArchiveRows(edits)).await?;
         }
         Ok(())
     }
@@ -245,6 +252,7 @@ impl<'a> Term<'a> {
     fn status(&self, image: &MetadataImage) -> Status {
         let newest = &self.newest;
         let backups = rows::backups(image)
+            .filter(|(name, row)| !row.is_lost(name, newest))
             .map(|(name, row)| (name.to_owned(), newest.backup(name, row.requested_ms)));
         Status {
             is_known: true,

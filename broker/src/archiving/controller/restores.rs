@@ -23,6 +23,8 @@ use crate::partition::is_internal;
 /// The number of ticks between two attempts to start a restore.
 const RETRY_TICKS: u32 = 3;
 
+const MAX_NAMED_TOPICS: usize = 20;
+
 /// The parts of the restores' status that are not in the metadata.
 #[derive(Debug, Default)]
 pub(super) struct Tracker {
@@ -55,6 +57,8 @@ enum StartError {
     NeedsArchive(String),
     #[error("the topic {0} is still partly in the archive that its own cluster was restored from")]
     Attached(String),
+    #[error("the topic {0} was itself being restored at the selected restore point")]
+    Incomplete(String),
     #[error("the selected restore point has expired")]
     Expired,
 }
@@ -141,7 +145,17 @@ impl Term<'_> {
             brokers: archiver.cluster.image().brokers().len(),
             has_archive: archiver.stores.own.is_some(),
         };
-        let all = point.topics.values().filter(|_| is_cluster);
+        let (omitted, all): (Vec<_>, Vec<_>) =
+            point.topics.values().filter(|_| is_cluster).partition(|topic| topic.is_restoring);
+        let message = (!omitted.is_empty()).then(|| {
+            let names: Vec<_> = omitted.iter().take(MAX_NAMED_TOPICS).map(|it| &*it.name).collect();
+            format!(
+                "{} topics were being restored at this point, and are omitted: {}",
+                omitted.len(),
+                names.join(", ")
+            )
+        });
+        let all = all.into_iter();
         let all =
             all.map(|topic| TopicSelection { name: topic.name.clone(), ..Default::default() });
         let (mut topics, mut total_bytes) = (Vec::new(), 0);
@@ -153,6 +167,7 @@ impl Term<'_> {
         let status = RestoreStatus {
             phase: Phase::Running,
             point: Some(point.id),
+            message,
             total_bytes,
             ..Default::default()
         };
@@ -221,6 +236,8 @@ impl Term<'_> {
         &self,
         image: &MetadataImage,
     ) -> BTreeMap<String, RestoreStatus> {
+        let entries = self.newest.topics.values().flat_map(|topic| &topic.partitions);
+        let attached = entries.filter(|entry| entry.chunks.has_attached()).count();
         let stored = rows::restores(image).map(|(name, row)| (name.to_owned(), row));
         let with_progress = |(name, row): (String, RestoreRow)| {
             let mut status = row.status;
@@ -231,7 +248,12 @@ impl Term<'_> {
                     let remaining = self.restores.remaining_bytes.get(&name);
                     status.copied_bytes =
                         remaining.map_or(0, |it| status.total_bytes.saturating_sub(*it));
-                    status.message = message;
+                    status.message = message.or(status.message);
+                }
+                Phase::Completed if row.request.source == Source::Recovery && attached > 0 => {
+                    status.message = Some(format!(
+                        "{attached} partitions still read from archive.recovery.url; keep that archive until they are copied"
+                    ));
                 }
                 Phase::Completed | Phase::Failed => {}
             }
@@ -286,6 +308,9 @@ impl Plan<'_> {
         let Some((id, topic)) = self.point.topic_named(&name) else {
             return Err(StartError::UnknownTopic(name));
         };
+        if topic.is_restoring {
+            return Err(StartError::Incomplete(name));
+        }
         let Topic { partitions, replication_factor, leader_epoch, .. } = topic;
         let archived_configs = self.configs.get(&name).cloned().unwrap_or_default();
         let tiering = overrides.get(TIERING_CONFIG).or(archived_configs.get(TIERING_CONFIG));

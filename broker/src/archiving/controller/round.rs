@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use archive::{Bucket, Commit, Entry, Key, Kind, Point, Report, TopicId, TopicState};
-use archive_api::Source;
+use archive_api::{RECOVERY, Source};
 use futures_util::future::join_all;
 use planted_bugs::planted;
 use quorum::MetadataImage;
@@ -70,6 +70,7 @@ impl Term<'_> {
             topics: self.topic_states(&image).await?,
             reports,
             backups: rows::backups(&image)
+                .filter(|(name, row)| !row.is_lost(name, &self.newest))
                 .map(|(name, row)| (name.into(), row.requested_ms))
                 .collect(),
             started_ms,
@@ -158,13 +159,15 @@ impl Term<'_> {
         let (mut states, mut sources) = (Vec::new(), BTreeMap::new());
         for topic in archived_topics(image) {
             let replicas = topic.partitions.iter().map(|it| it.target_replicas().len());
+            let row = rows::get::<rows::TopicRow>(image, &rows::topic_key(TopicId(topic.id)));
             states.push(TopicState {
                 id: TopicId(topic.id),
                 name: topic.name.to_string(),
                 partitions: topic.partitions.len(),
                 replication_factor: replicas.max().unwrap_or(1),
                 leader_epoch: topic.partitions.iter().map(|it| it.leader_epoch).max().unwrap_or(0),
-                inherited: self.inherited(image, TopicId(topic.id), &mut sources).await?,
+                is_restoring: row.as_ref().is_some_and(|row| row.restore != RECOVERY),
+                inherited: self.inherited(TopicId(topic.id), row, &mut sources).await?,
             });
         }
         Ok(states)
@@ -173,14 +176,14 @@ impl Term<'_> {
     /// Returns the entries with which a restored topic shares its source's chunks, if it is new and does.
     async fn inherited(
         &self,
-        image: &MetadataImage,
         topic: TopicId,
+        row: Option<rows::TopicRow>,
         sources: &mut BTreeMap<(Source, u64), Point>,
     ) -> Result<Vec<Entry>, ControllerError> {
         if self.newest.topics.contains_key(&topic) {
             return Ok(Vec::new());
         }
-        let row = rows::get::<rows::TopicRow>(image, &rows::topic_key(topic));
+
         let Some(row) = row.filter(|row| row.is_attached || row.source == Source::Own) else {
             return Ok(Vec::new());
         };

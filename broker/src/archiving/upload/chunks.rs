@@ -36,7 +36,6 @@ impl Uploader<'_> {
         if upload.entry.chunks_end >= state.stable {
             upload.entry.chunked_ms = self.time_ms;
         }
-        self.adopt(upload).await?;
         self.expire(upload, &state).await
     }
 
@@ -63,7 +62,7 @@ impl Uploader<'_> {
             entry.truncate_to_match(self.bucket, self.sequence, &log.epochs, cut.end).await?;
         entry.advance_start(self.bucket, self.sequence, cut.start).await?;
         let lost = entry.chunks_end..log.segments.first_offset();
-        if has_diverged && !lost.is_empty() {
+        if !lost.is_empty() && lost.end <= entry.truncated_from {
             // This replica removed its records when the archive still had them.
             let mut builder = ChunkBuilder::default();
             builder.push(upload.source.gap(lost.clone())?);
@@ -100,15 +99,20 @@ impl Uploader<'_> {
         written
     }
 
+    /// Returns the state of the producers that the leader still knows, at the end of the chunks.
     async fn producers_after_chunks(&self, upload: &Upload) -> Result<Producers, UploadError> {
-        let entry = &upload.entry;
-        let last = if entry.has_producers { entry.chunks.last(self.bucket).await? } else { None };
-        let Some(last) = last else { return Ok(Producers::default()) };
-        let producers = Producers::from_snapshot(&last.producers(self.bucket).await?, self.time_ms);
-        let mut producers = producers
-            .ok_or_else(|| self.bucket.corrupt(&last.key, "its producer state is invalid"))?;
-        let active: HashSet<i64> =
-            upload.partition.producers().iter().map(|it| it.producer_id).collect();
+        let mut producers = match upload.entry.producers(self.bucket).await {
+            Ok(snapshot) => snapshot.and_then(|it| Producers::from_snapshot(&it, self.time_ms)),
+            // The state returns with each producer's next batch.
+            Err(error) if error.is_damage() => {
+                self.archiver.record_error(&error);
+                None
+            }
+            Err(error) => return Err(error.into()),
+        }
+        .unwrap_or_default();
+        let active = upload.partition.producers();
+        let active: HashSet<i64> = active.iter().map(|it| it.producer_id).collect();
         producers.retain(|id| active.contains(&id));
         Ok(producers)
     }
@@ -185,19 +189,19 @@ impl Uploader<'_> {
     }
 
     /// Copies attached chunks into this cluster's archive.
-    async fn adopt(&self, upload: &mut Upload) -> Result<(), UploadError> {
+    pub(super) async fn adopt(&self, upload: &mut Upload) {
         let chunks = &mut upload.entry.chunks;
-        while chunks.has_attached() && self.admit(0).await {
+        while upload.error.is_none() && chunks.has_attached() && self.admit(0).await {
             let Some(_permit) = self.reserve(u64::MAX).await else { break };
-            chunks.adopt(self.bucket, self.sequence, |bytes| self.admit(bytes)).await?;
+            let adopted = chunks.adopt(self.bucket, self.sequence, |bytes| self.admit(bytes)).await;
+            upload.error = adopted.err().map(UploadError::from);
         }
-        Ok(())
     }
 
     /// Applies a tiered topic's retention. Its chunks are removed once a later cut has the new log start.
     async fn expire(&self, upload: &Upload, state: &LogState) -> Result<(), UploadError> {
         let topic = upload.partition.settings();
-        if topic.tiering.is_none() || !topic.log.delete || !self.may_continue() {
+        if !self.applies_retention || topic.tiering.is_none() || !topic.log.delete {
             return Ok(());
         }
         let (max_age_ms, max_bytes) = (topic.log.retention_ms, topic.log.retention_bytes);

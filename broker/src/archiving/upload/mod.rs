@@ -68,6 +68,8 @@ struct Uploader<'a> {
     /// The Unix time of the cut.
     time_ms: i64,
     deadline: Instant,
+    /// Whether `log.retention.check.interval.ms` has passed.
+    applies_retention: bool,
     /// One permit per KiB.
     memory: Arc<Semaphore>,
     /// Set when a write fails. Further ones would only prolong the round.
@@ -99,6 +101,7 @@ pub(super) async fn run(
         sequence: previous.id.sequence + 1,
         time_ms,
         deadline: Instant::now() + settings.interval,
+        applies_retention: is_retention_due(archiver),
         memory: Arc::new(Semaphore::new((CONCURRENT_CHUNKS * kib(settings.chunk_bytes)) as usize)),
         has_failed: Arc::default(),
     };
@@ -106,8 +109,15 @@ pub(super) async fn run(
     let updates: Vec<_> = uploads.iter_mut().map(|upload| uploader.update_chunks(upload)).collect();
     stream::iter(updates).buffer_unordered(CONCURRENT_PARTITIONS).count().await;
 
+    let spare = uploader.deadline.saturating_duration_since(Instant::now());
     uploader.deadline = Instant::now() + settings.interval;
     let tails = uploader.write_tails(&mut uploads).await;
+
+    // Attached chunks are safe in their source, so they get half of the time that is left.
+    uploader.deadline = uploader.deadline.min(Instant::now() + spare / 2);
+    let attached = uploads.iter_mut().filter(|upload| upload.entry.chunks.has_attached());
+    let adoptions: Vec<_> = attached.map(|upload| uploader.adopt(upload)).collect();
+    stream::iter(adoptions).buffer_unordered(CONCURRENT_PARTITIONS).count().await;
     if let Some(error) = uploads.iter().find_map(|upload| upload.error.as_ref()) {
         archiver.record_error(error);
     }
@@ -218,6 +228,16 @@ impl Put {
         planted!(FailedUploadCommitted, return Ok(drop(self.0.await)));
         Ok(self.0.await.map_err(|_| UploadError::Stopping)??)
     }
+}
+
+fn is_retention_due(archiver: &Archiver) -> bool {
+    let interval_ms = archiver.cluster.configs.static_long("log.retention.check.interval.ms");
+    let mut checked_at = archiver.retention_checked_at.lock();
+    let is_due = interval_ms > 0 && checked_at.elapsed().as_millis() >= interval_ms as u128;
+    if is_due {
+        *checked_at = Instant::now();
+    }
+    is_due
 }
 
 fn kib(bytes: u64) -> u64 {

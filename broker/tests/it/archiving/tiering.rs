@@ -42,7 +42,8 @@ async fn new_replica_starts_after_the_archive_and_hides_aborted_records() {
     let mut cluster = start(4, store.path(), &[]).await;
     let client = cluster.client();
     let topic = client::TopicSpec::new("t", None, None).with_assignments([(0, vec![1, 2, 3])]);
-    let topic = topic.with_configs(TIERED.map(|(key, value)| (key.to_owned(), Some(value.to_owned()))));
+    let topic =
+        topic.with_configs(TIERED.map(|(key, value)| (key.to_owned(), Some(value.to_owned()))));
     let options = client::AlterOptions::default();
     client.admin().create_topics_with(&[topic], options).await.unwrap();
     let (producer, mut expected) = (transactional(&client, "a").await, Vec::new());
@@ -65,8 +66,7 @@ async fn new_replica_starts_after_the_archive_and_hides_aborted_records() {
     cluster.lose_disk(3);
     cluster.restart(3).await;
     let has_isr = async |size: usize| {
-        let topic =
-            client.admin().describe_topics(&["t".to_owned()]).await.ok()?.remove(0);
+        let topic = client.admin().describe_topics(&["t".to_owned()]).await.ok()?.remove(0);
         (topic.partitions[0].isr.len() == size).then_some(())
     };
     let mark = cluster.data_dir(3).join("t-0").join(format!("archived-below-{:020}", 80));
@@ -168,7 +168,7 @@ async fn tiering_needs_an_archive_and_consent_to_be_turned_off() {
     plain.end().await;
 
     let store = TempDir::new().unwrap();
-    let cluster = start(1, store.path(), &[("log.retention.check.interval.ms", "100")]).await;
+    let cluster = start(1, store.path(), &[]).await;
     let client = cluster.client();
     create(&client, "t", &TIERED).await.unwrap();
     write(&client, "t", 0..5, now_ms() - 60_000).await;
