@@ -176,9 +176,10 @@ fn parse(path: &Path, text: &str) -> Result<Identity, IdentityError> {
             .ok_or_else(|| malformed(format!("`{key}` is missing")))
     };
     let version = get("version")?;
-    if !(version::FIRST..=version::WITH_ARCHIVE).any(|known| known.to_string() == version) {
+    let known = [version::FIRST, version::WITH_FEATURES, version::WITH_ARCHIVE];
+    if !known.iter().any(|known| known.to_string() == version) {
         return Err(malformed(format!(
-            "unsupported version {version} (expected 1 to 3): a newer release has used this \
+            "unsupported version {version} (expected 1, 2 or 4): a newer release has used this \
              directory; start that release"
         )));
     }

@@ -43,6 +43,7 @@ fn check_reports_divisions_that_depend_on_spelling() {
             0,
         ),
         ("timestamp(value.a / 1000)", 0),
+        ("abs(double(value.a) - value.b) / value.b", 0),
     ] {
         let found = check_app(&spec(&app(expression, "1", "1")), &NO_SCHEMA_FORMATS);
         assert_eq!(found.len(), warnings, "{expression} {found:?}");

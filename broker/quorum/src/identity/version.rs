@@ -3,7 +3,7 @@
 //! A release without transactions would treat aborted records as committed. Its metadata does not
 //! prevent that, and only a newer active controller rejects it. Every release does reject an
 //! unknown file version. The file therefore has version 2 from before such a feature's first record
-//! is written until the feature is disabled. Version 3 does the same for tiered storage.
+//! is written until the feature is disabled. Version 4 does the same for tiered storage.
 //!
 //! Kafka's tools reject version 2, so [`FOR_KAFKA_TOOLS`] follows it. Java uses the last value of a
 //! key, whereas every Vltava release ignores a line without `=`.
@@ -22,8 +22,8 @@ use crate::record::MetadataRecord;
 pub(super) const FIRST: u8 = 1;
 /// Readable by releases that support the optional features.
 pub(super) const WITH_FEATURES: u8 = 2;
-/// Readable by releases that know that a log may start in the archive.
-pub(super) const WITH_ARCHIVE: u8 = 3;
+/// Readable by releases that know that a log may start in the archive. The journal uses version 3.
+pub(super) const WITH_ARCHIVE: u8 = 4;
 
 const FOR_KAFKA_TOOLS: [&str; 2] =
     ["# Only Apache Kafka's tools read the next line.", "version: 1"];

@@ -177,7 +177,7 @@ async fn tiering_needs_an_archive_and_consent_to_be_turned_off() {
         let text = std::fs::read_to_string(cluster.data_dir(0).join("meta.properties")).unwrap();
         text.lines().any(|line| line == expected).then_some(())
     };
-    assert_eq!(version("version=3"), Some(()), "an earlier release must not open the directory");
+    assert_eq!(version("version=4"), Some(()), "an earlier release must not open the directory");
 
     let off = ("remote.storage.enable", "false");
     let rejected = configure(&client, "t", &[off]).await.unwrap_err();
