@@ -47,6 +47,10 @@ spec:
       jsonPath: .status.bootstrap
       name: Bootstrap
       type: string
+    - description: Age of the newest complete restore point; empty without an archive.
+      jsonPath: .status.archive.newestRestorePoint
+      name: Restore point
+      type: date
     - description: Time since the object was created.
       jsonPath: .metadata.creationTimestamp
       name: Age
@@ -63,6 +67,228 @@ spec:
           spec:
             description: Desired state of the cluster.
             properties:
+              archive:
+                description: >-
+                  Backs up all topics and metadata continuously to an object store, and allows
+                  topics to set `remote.storage.enable`. The condition `Archiving` reports whether
+                  restore points are current. Changes restart the brokers one at a time. Deleting the
+                  Cluster retains the archive.
+                properties:
+                  caSecretRef:
+                    description: The CAs to trust instead of the system's, as PEM.
+                    properties:
+                      key:
+                        description: Key in the Secret.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      name:
+                        description: Name of the Secret.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                    required:
+                    - key
+                    - name
+                    type: object
+                  credentials:
+                    description: "Keys in Secrets. Changing their values restarts the brokers one at a time. Default: the workload identity of `spec.pod.serviceAccount`."
+                    properties:
+                      accessKeyIdRef:
+                        description: The ID of an S3 access key.
+                        properties:
+                          key:
+                            description: Key in the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - key
+                        - name
+                        type: object
+                      secretKeyRef:
+                        description: >-
+                          The secret of an S3 access key, an Azure account key, or a Google service
+                          account key as JSON.
+                        properties:
+                          key:
+                            description: Key in the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - key
+                        - name
+                        type: object
+                    required:
+                    - secretKeyRef
+                    type: object
+                  endpoint:
+                    description: >-
+                      Address of a store that is not the cloud's own, such as
+                      `https://s3.example.com`.
+                    maxLength: 1024
+                    pattern: ^https?://[^@?\s]+$
+                    type: string
+                  interval:
+                    description: "Time between restore points, as a number and one of `s`, `m`, `h` and `d`. Default: `30s`."
+                    maxLength: 8
+                    pattern: ^[1-9][0-9]{0,5}[smhd]$
+                    type: string
+                  region:
+                    description: Region of an S3 bucket.
+                    maxLength: 64
+                    minLength: 1
+                    type: string
+                  retention:
+                    description: "Time for which every restore point is kept. Those of Backups are kept longer. Default: `7d`."
+                    maxLength: 8
+                    pattern: ^[1-9][0-9]{0,5}[smhd]$
+                    type: string
+                  storageAccount:
+                    description: Name of an Azure storage account.
+                    maxLength: 64
+                    minLength: 1
+                    type: string
+                  url:
+                    description: "`s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX`, `az://CONTAINER/PREFIX`, or a directory. On Kubernetes, a directory must be on a volume of `spec.pod` that all nodes share."
+                    maxLength: 1024
+                    minLength: 1
+                    type: string
+                required:
+                - url
+                type: object
+              bootstrap:
+                description: The initial content of a new cluster.
+                properties:
+                  recovery:
+                    description: >-
+                      Restores another cluster's topics, group offsets, configs, ACLs, users, quotas
+                      and schemas, unless this cluster already has topics. Resources that refer to the
+                      Cluster wait for it.
+                    properties:
+                      recoveryTarget:
+                        description: "The restore point. Default: the newest complete one."
+                        properties:
+                          allowPartial:
+                            description: >-
+                              Whether to accept a point at which some partitions are behind or transactions
+                              are split.
+                            type: boolean
+                          backup:
+                            description: Selects the point of this backup in the archive. Its Backup need not exist.
+                            maxLength: 253
+                            pattern: ^[A-Za-z0-9._-]+$
+                            type: string
+                          time:
+                            description: Selects the last point at or before this time, such as `2027-01-31T09:30:00Z`.
+                            format: date-time
+                            type: string
+                        type: object
+                        x-kubernetes-validations:
+                        - message: set either time or backup
+                          rule: "!has(self.time) || !has(self.backup)"
+                      source:
+                        description: The archive to restore. It is only read, and must differ from `spec.archive`.
+                        properties:
+                          caSecretRef:
+                            description: The CAs to trust instead of the system's, as PEM.
+                            properties:
+                              key:
+                                description: Key in the Secret.
+                                maxLength: 253
+                                minLength: 1
+                                type: string
+                              name:
+                                description: Name of the Secret.
+                                maxLength: 253
+                                minLength: 1
+                                type: string
+                            required:
+                            - key
+                            - name
+                            type: object
+                          credentials:
+                            description: "Keys in Secrets. Changing their values restarts the brokers one at a time. Default: the workload identity of `spec.pod.serviceAccount`."
+                            properties:
+                              accessKeyIdRef:
+                                description: The ID of an S3 access key.
+                                properties:
+                                  key:
+                                    description: Key in the Secret.
+                                    maxLength: 253
+                                    minLength: 1
+                                    type: string
+                                  name:
+                                    description: Name of the Secret.
+                                    maxLength: 253
+                                    minLength: 1
+                                    type: string
+                                required:
+                                - key
+                                - name
+                                type: object
+                              secretKeyRef:
+                                description: >-
+                                  The secret of an S3 access key, an Azure account key, or a Google service
+                                  account key as JSON.
+                                properties:
+                                  key:
+                                    description: Key in the Secret.
+                                    maxLength: 253
+                                    minLength: 1
+                                    type: string
+                                  name:
+                                    description: Name of the Secret.
+                                    maxLength: 253
+                                    minLength: 1
+                                    type: string
+                                required:
+                                - key
+                                - name
+                                type: object
+                            required:
+                            - secretKeyRef
+                            type: object
+                          endpoint:
+                            description: >-
+                              Address of a store that is not the cloud's own, such as
+                              `https://s3.example.com`.
+                            maxLength: 1024
+                            pattern: ^https?://[^@?\s]+$
+                            type: string
+                          region:
+                            description: Region of an S3 bucket.
+                            maxLength: 64
+                            minLength: 1
+                            type: string
+                          storageAccount:
+                            description: Name of an Azure storage account.
+                            maxLength: 64
+                            minLength: 1
+                            type: string
+                          url:
+                            description: "`s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX`, `az://CONTAINER/PREFIX`, or a directory. On Kubernetes, a directory must be on a volume of `spec.pod` that all nodes share."
+                            maxLength: 1024
+                            minLength: 1
+                            type: string
+                        required:
+                        - url
+                        type: object
+                    required:
+                    - source
+                    type: object
+                type: object
               brokers:
                 default:
                   replicas: 1
@@ -136,7 +362,7 @@ spec:
                     minimum: 0
                     type: integer
                   resources:
-                    description: "CPU and memory of each broker. Default: requests of 100m and 256Mi, and a 1Gi memory limit."
+                    description: "CPU and memory of each broker. Default: requests of 100m and 256Mi, and a 1Gi memory limit. With an archive or a recovery, the default memory request is 512Mi."
                     properties:
                       limits:
                         additionalProperties:
@@ -2877,6 +3103,18 @@ spec:
                 lastTransitionTime: "1970-01-01T00:00:00Z"
             description: Most recently observed state of the object.
             properties:
+              archive:
+                description: The period to which the cluster can be restored from `spec.archive`.
+                properties:
+                  firstRestorePoint:
+                    description: Start of the period in which every restore point is kept. Backups can be older.
+                    format: date-time
+                    type: string
+                  newestRestorePoint:
+                    description: Time of the newest complete restore point.
+                    format: date-time
+                    type: string
+                type: object
               availableImage:
                 description: >-
                   The operator's default image, if the brokers run an older default. To upgrade,
@@ -2933,7 +3171,7 @@ spec:
                 description: Kafka cluster ID.
                 type: string
               conditions:
-                description: "`Ready`, `Reconciling` and `Stalled`."
+                description: "`Ready`, `Reconciling` and `Stalled`. With `spec.archive`, also `Archiving`."
                 items:
                   description: A standard Kubernetes condition.
                   properties:
@@ -2955,7 +3193,7 @@ spec:
                       description: "`True`, `False` or `Unknown`."
                       type: string
                     type:
-                      description: "`Ready`, `Reconciling`, `Stalled` or `Paused`."
+                      description: "`Ready`, `Reconciling`, `Stalled`, `Paused` or `Archiving`."
                       type: string
                   required:
                   - lastTransitionTime
@@ -3050,6 +3288,38 @@ spec:
                 description: Number of ready brokers in all pools.
                 format: int32
                 type: integer
+              recovery:
+                description: Progress of `spec.bootstrap.recovery`.
+                properties:
+                  bytesTotal:
+                    description: Bytes that all replicas have to copy.
+                    format: int64
+                    type: integer
+                  completionTime:
+                    description: Time at which the operator observed the phase `Completed`.
+                    format: date-time
+                    type: string
+                  message:
+                    description: Reason why it has failed, is waiting or was skipped.
+                    type: string
+                  percent:
+                    description: Percentage of those bytes that is copied.
+                    format: int32
+                    type: integer
+                  phase:
+                    description: "`Pending` until the topics exist, then `Running`, and finally `Completed` or `Failed`. `Skipped` if it does not apply to the cluster."
+                    enum:
+                    - Pending
+                    - Running
+                    - Completed
+                    - Failed
+                    - Skipped
+                    type: string
+                  restorePoint:
+                    description: Time of the selected restore point.
+                    format: date-time
+                    type: string
+                type: object
               replicas:
                 default: 0
                 description: Current number of brokers of `spec.brokers`, for the `scale` subresource.

@@ -369,7 +369,7 @@ spec:
                       description: "`True`, `False` or `Unknown`."
                       type: string
                     type:
-                      description: "`Ready`, `Reconciling`, `Stalled` or `Paused`."
+                      description: "`Ready`, `Reconciling`, `Stalled`, `Paused` or `Archiving`."
                       type: string
                   required:
                   - lastTransitionTime
