@@ -73,6 +73,11 @@ impl S3 {
         format!("http://127.0.0.1:{}/buckets", self.first_port + 6)
     }
 
+    /// Returns the server's process ID, unless it was killed.
+    pub fn pid(&self) -> Option<u32> {
+        self.server.as_ref().map(Server::pid)
+    }
+
     /// Kills the server with SIGKILL.
     pub fn kill(&mut self) -> Result<()> {
         self.server.take().map_or(Ok(()), Server::kill)
@@ -123,8 +128,18 @@ impl S3 {
         upload(&self.filer_url(), files)
     }
 
-    /// Copies the Parquet files whose paths begin with `prefix` to the same paths below `folder`.
+    /// Copies the Parquet files whose paths begin with `prefix` to the same paths below `dir`.
     pub fn download_parquet(&self, prefix: &str, dir: &Path) -> Result<()> {
+        self.download(prefix, ".parquet", |path| dir.join(path))
+    }
+
+    /// Copies the objects whose paths have a prefix and a suffix in parallel, each to `target(path)`.
+    pub fn download(
+        &self,
+        prefix: &str,
+        suffix: &str,
+        target: impl Fn(&str) -> PathBuf,
+    ) -> Result<()> {
         let listing = self.request(
             "GET",
             &format!("?list-type=2&prefix={}", encode(prefix).replace('/', "%2F")),
@@ -133,10 +148,10 @@ impl S3 {
         ensure!(!listing.contains("<IsTruncated>true"), "there are too many files");
         let paths =
             listing.split("<Key>").skip(1).filter_map(|rest| Some(rest.split_once("</Key>")?.0));
-        let paths = paths.filter(|path| path.ends_with(".parquet"));
+        let paths = paths.filter(|path| path.ends_with(suffix));
         let transfers: String =
-            paths.map(|path| transfer(&self.url(), "output", &dir.join(path), path)).collect();
-        ensure!(!transfers.is_empty(), "there is no Parquet file");
+            paths.map(|path| transfer(&self.url(), "output", &target(path), path)).collect();
+        ensure!(!transfers.is_empty(), "there is no {suffix} file");
         run(&transfers)
     }
 }

@@ -31,6 +31,13 @@ pub(crate) fn run_bench(Args { arguments }: &Args) -> Result<()> {
     let selected = output(command(&program).arg("--list").args(arguments))?;
     bench.env("BENCH_VLTAVA", Build::Release.binary()?);
     bench.env("BENCH_KAFKA_LIB", peers::kafka::install()?.jars());
+    if selected.lines().any(|line| line.starts_with("archive")) {
+        const PURPOSE: &str = "the archive's store";
+        packages::ensure(&[
+            Tool::debian("curl", "curl", PURPOSE),
+            Tool::manual("micromamba", PURPOSE),
+        ])?;
+    }
     if selected.lines().any(|line| line.starts_with("connect")) {
         const PURPOSE: &str = "the Connect benchmarks";
         packages::ensure(&[

@@ -5,10 +5,12 @@
 //! consume BROKER TOPIC GROUP COUNT
 //! copy BROKER FROM TO GROUP COUNT
 //! follow BROKER CA_FILE ISOLATION_LEVEL TOPIC:PARTITION:OFFSET...
+//! search BROKER TOPIC TIMESTAMP
 //! ```
 //!
 //! `produce` reads lines of the form `KEY<tab>VALUE`, and `consume` prints them. Only the Python
-//! drivers have `copy`, and kafka-python's lacks `follow`.
+//! drivers have `copy`, and kafka-python's lacks `follow`. `search` prints the first offset of
+//! partition 0 at or after a time. The drivers of librdkafka and the Go clients have it.
 //!
 //! `follow` reads from the given offsets until SIGTERM, and uses TLS unless `CA_FILE` is empty. Its
 //! fetches wait for up to a second. It prints two kinds of lines:
@@ -46,18 +48,19 @@ impl Driver {
         Self::new("librdkafka", "LIBRDKAFKA_PYTHON", format!("{SOURCES}/librdkafka.py"))
     }
 
+    /// Returns the drivers that have `search`.
+    pub(crate) fn with_search() -> Result<Vec<Self>> {
+        let go = |name: &'static str| Self::new(name, "GO_CLIENTS", name.to_owned());
+        Ok(vec![Self::librdkafka()?, go("franz-go")?, go("kafka-go")?, go("sarama")?])
+    }
+
     /// Returns the drivers that have `follow`.
     pub(crate) fn with_follow() -> Result<Vec<Self>> {
-        let go = |name: &'static str| Self::new(name, "GO_CLIENTS", name.to_owned());
         let kafkajs = Self::new("kafkajs", "KAFKAJS_NODE", format!("{SOURCES}/kafkajs/driver.ts"))?;
-        Ok(vec![
-            Self::librdkafka()?,
-            go("franz-go")?,
-            go("kafka-go")?,
-            go("sarama")?,
-            // The other codecs are third-party plugins.
-            Self { codecs: &["none", "gzip"], ..kafkajs },
-        ])
+        let mut drivers = Self::with_search()?;
+        // The other codecs are third-party plugins.
+        drivers.push(Self { codecs: &["none", "gzip"], ..kafkajs });
+        Ok(drivers)
     }
 
     fn new(name: &'static str, variable: &str, first_argument: String) -> Result<Self> {
@@ -75,6 +78,12 @@ impl Driver {
 
     fn run(&self, arguments: &[&str], input: &str) -> Result<String> {
         process::run(self.command().args(arguments), input)
+    }
+
+    pub(crate) fn search(&self, broker: SocketAddr, topic: &str, timestamp: u64) -> Result<u64> {
+        let output =
+            self.run(&["search", &broker.to_string(), topic, &timestamp.to_string()], "")?;
+        Ok(output.trim().parse()?)
     }
 
     /// Copies `count` records between topics and commits offsets transactionally. Every third

@@ -131,5 +131,12 @@ def follow(broker: str, ca_file: str, isolation: str, *positions: str) -> None:
     consumer.close()
 
 
+def search(broker: str, topic: str, timestamp: str) -> None:
+    consumer = Consumer({"bootstrap.servers": broker, "group.id": "search"})
+    print(consumer.offsets_for_times([TopicPartition(topic, 0, int(timestamp))], IDLE_TIMEOUT_S)[0].offset)
+    consumer.close()
+
+
 if __name__ == "__main__":
-    {"produce": produce, "consume": consume, "copy": copy, "follow": follow}[sys.argv[1]](*sys.argv[2:])
+    commands = {"produce": produce, "consume": consume, "copy": copy, "follow": follow, "search": search}
+    commands[sys.argv[1]](*sys.argv[2:])

@@ -18,6 +18,7 @@ mod security;
 mod shared_group;
 mod streams;
 mod three_brokers;
+mod tiering;
 mod transaction_records;
 mod transaction_tools;
 mod transactions;

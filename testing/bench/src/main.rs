@@ -3,6 +3,7 @@
 //! [`harness`] defines how everything is measured, and [`report`] stores and presents the results.
 //! The other modules contain workloads and their fixtures.
 
+mod archive;
 mod broker;
 mod connect;
 mod digest;
@@ -16,6 +17,7 @@ use clap::Parser;
 fn main() -> anyhow::Result<()> {
     harness::run(harness::Options::parse(), |bench| {
         broker::run(bench);
+        archive::run(bench);
         streams::run(bench);
         connect::run(bench);
     })

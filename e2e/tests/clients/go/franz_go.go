@@ -80,6 +80,15 @@ func (franzGo) follow(options followOptions) func() int64 {
 	return counter.Load
 }
 
+func (franzGo) search(broker, topic string, at time.Time) int64 {
+	offsets := map[string]map[int32]kgo.Offset{topic: {0: kgo.NewOffset().AfterMilli(at.UnixMilli())}}
+	client := must(kgo.NewClient(kgo.SeedBrokers(broker), kgo.ConsumePartitions(offsets)))
+	defer client.Close()
+	fetches := client.PollRecords(context.Background(), 1)
+	check(fetches.Err())
+	return fetches.Records()[0].Offset
+}
+
 type fetchCounter struct{ atomic.Int64 }
 
 // OnBrokerWrite implements kgo.HookBrokerWrite.

@@ -81,3 +81,9 @@ func (kafkaGo) follow(options followOptions) func() int64 {
 		return fetches
 	}
 }
+
+func (kafkaGo) search(broker, topic string, at time.Time) int64 {
+	connection := must(kafka.DialLeader(context.Background(), "tcp", broker, topic, 0))
+	defer connection.Close()
+	return must(connection.ReadOffset(at))
+}

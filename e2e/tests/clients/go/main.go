@@ -34,6 +34,8 @@ type client interface {
 	consume(broker, topic, group string, count int)
 	// follow prints records in the background. It returns a function that counts fetch requests.
 	follow(options followOptions) func() int64
+	// search returns the first offset of partition 0 at or after a time.
+	search(broker, topic string, at time.Time) int64
 }
 
 type keyValue struct{ key, value []byte }
@@ -66,6 +68,8 @@ func main() {
 			readCommitted: args[1] == "read_committed",
 			starts:        parsePositions(args[2:]),
 		})
+	case "search":
+		fmt.Println(client.search(broker, args[0], time.UnixMilli(must(strconv.ParseInt(args[1], 10, 64)))))
 	default:
 		log.Fatalf("unknown command %q", command)
 	}

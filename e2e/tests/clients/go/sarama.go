@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"sync"
+	"time"
 
 	"github.com/IBM/sarama"
 	"github.com/rcrowley/go-metrics"
@@ -91,4 +92,10 @@ func (saramaClient) follow(options followOptions) func() int64 {
 		}()
 	}
 	return metrics.GetOrRegisterMeter("consumer-fetch-rate", config.MetricRegistry).Count
+}
+
+func (saramaClient) search(broker, topic string, at time.Time) int64 {
+	client := must(sarama.NewClient([]string{broker}, sarama.NewConfig()))
+	defer client.Close()
+	return must(client.GetOffset(topic, 0, at.UnixMilli()))
 }

@@ -12,13 +12,13 @@ const SOURCE: &str = include_str!("../../drivers/Client.java");
 const TIMEOUT: Duration = Duration::from_secs(600);
 
 /// A JVM that serves all rounds of all contenders, so that none of them pays for its startup.
-pub(super) struct Client {
+pub(crate) struct Client {
     process: Process,
     port: u16,
 }
 
 impl Client {
-    pub(super) fn start(environment: &Environment) -> Result<Self> {
+    pub(crate) fn start(environment: &Environment) -> Result<Self> {
         let (classes, port) =
             (environment.compile_java(&[("Client.java", SOURCE)], &[])?, free_port()?);
         let mut java = environment.java(&[&classes])?;
@@ -27,7 +27,7 @@ impl Client {
     }
 
     /// Connects the producers and a consumer. Of two properties with one key, the last applies.
-    pub(super) fn open(&self, properties: &[String]) -> Result<Session> {
+    pub(crate) fn open(&self, properties: &[String]) -> Result<Session> {
         let connect = || Ok(TcpStream::connect(("127.0.0.1", self.port))?);
         let stream = self.process.until("the Java client", connect)?;
         stream.set_read_timeout(Some(TIMEOUT))?;
@@ -37,11 +37,11 @@ impl Client {
     }
 }
 
-pub(super) struct Session(BufReader<TcpStream>);
+pub(crate) struct Session(BufReader<TcpStream>);
 
 impl Session {
     /// Runs a command and returns its result.
-    pub(super) fn call(&mut self, command: &str) -> Result<String> {
+    pub(crate) fn call(&mut self, command: &str) -> Result<String> {
         self.0.get_mut().write_all(format!("{command}\n").as_bytes())?;
         let mut reply = String::new();
         self.0.read_line(&mut reply).with_context(|| format!("no reply to `{command}`"))?;

@@ -1,7 +1,7 @@
 //! Broker workloads.
 
 mod availability;
-mod client;
+pub(crate) mod client;
 mod traffic;
 
 use anyhow::Result;

@@ -2,31 +2,37 @@
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
+use std::ops::Range;
 use std::time::{Duration, UNIX_EPOCH};
 
 use anyhow::{Context, Result, ensure};
 use bytes::Bytes;
 use protocol::messages::create_topics_request::CreatableTopic;
 use protocol::messages::describe_quorum_request::{PartitionData, TopicData};
+use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use protocol::messages::metadata_request::MetadataRequestTopic;
 use protocol::messages::metadata_response::MetadataResponsePartition;
 use protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use protocol::messages::{
-    CreateTopicsRequest, DeleteTopicsRequest, DescribeQuorumRequest, MetadataRequest,
+    CreateTopicsRequest, DeleteTopicsRequest, DescribeQuorumRequest, FetchRequest, MetadataRequest,
     ProduceRequest,
 };
-use protocol::records::{BatchBuilder, Compression};
+use protocol::records::{BatchBuilder, Compression, batches};
 use protocol::{Request, Str, frame};
 
 // Versions that all brokers under test support.
 const CREATE_TOPICS_VERSION: i16 = 5;
 const DELETE_TOPICS_VERSION: i16 = 5;
 const DESCRIBE_QUORUM_VERSION: i16 = 2;
+const FETCH_VERSION: i16 = 12;
 const METADATA_VERSION: i16 = 9;
 const PRODUCE_VERSION: i16 = 9;
 
 const TIMEOUT: Duration = Duration::from_secs(60);
 const REQUEST_TIMEOUT_MS: i32 = 30_000;
+// The defaults of Kafka's consumer.
+const FETCH_MAX_WAIT_MS: i32 = 500;
+const MAX_PARTITION_FETCH_BYTES: i32 = 1 << 20;
 
 #[derive(Debug)]
 pub(crate) struct Wire(TcpStream);
@@ -96,6 +102,34 @@ impl Wire {
         let topics = self.call(PRODUCE_VERSION, &request)?.responses;
         let results = topics.iter().flat_map(|topic| &topic.partition_responses);
         Ok(results.filter(|result| result.error_code == 0).map(|result| result.index).collect())
+    }
+
+    /// Fetches from `offset` and verifies the checksums. Returns the offsets that remain to be read.
+    pub(crate) fn fetch(&mut self, topic: &str, partition: i32, offset: i64) -> Result<Range<i64>> {
+        let partitions = vec![FetchPartition {
+            partition,
+            fetch_offset: offset,
+            partition_max_bytes: MAX_PARTITION_FETCH_BYTES,
+            ..Default::default()
+        }];
+        let request = FetchRequest {
+            max_wait_ms: FETCH_MAX_WAIT_MS,
+            min_bytes: 1,
+            topics: vec![FetchTopic { topic: Str::copy(topic), partitions, ..Default::default() }],
+            ..Default::default()
+        };
+        let topics = self.call(FETCH_VERSION, &request)?.responses;
+        let result = topics.into_iter().flat_map(|topic| topic.partitions).next();
+        let result = result.context("the response has no partition")?;
+        ensure!(result.error_code == 0, "failed to fetch: error {}", result.error_code);
+        let mut next = offset;
+        for batch in batches(result.records.as_bytes().cloned().unwrap_or_default()) {
+            let batch = batch?;
+            batch.verify_crc()?;
+            ensure!(batch.header().base_offset == next, "offset {next} is missing");
+            next = batch.header().next_offset();
+        }
+        Ok(next..result.high_watermark)
     }
 
     pub(crate) fn active_controller(&mut self) -> Result<i32> {
