@@ -1,7 +1,7 @@
 //! The chunks of a partition, in pages.
 //!
 //! A point holds only a summary of each page, so that it stays small however long a topic is retained.
-//! Pages are immutable: a change writes a new one. Each method leaves the list unchanged if it fails.
+//! Pages are immutable: a change writes a new one. The list stays valid if a method fails.
 
 use serde::{Deserialize, Serialize};
 
@@ -29,6 +29,14 @@ pub struct Page {
     first: Chunk,
 }
 
+/// The reason that attached chunks stay in their source.
+#[derive(Debug, thiserror::Error)]
+#[error("cannot copy its records before offset {end}: {cause}")]
+pub struct AdoptError {
+    end: i64,
+    cause: ArchiveError,
+}
+
 /// A topic's limits. Negative values mean none.
 #[derive(Debug, Clone, Copy)]
 pub struct Retention {
@@ -49,8 +57,8 @@ impl Page {
         Ok(chunks)
     }
 
-    /// Returns `None` for a missing or corrupt page. Its readers and the sweep report it, and it must
-    /// not also stop the uploads and the retention of its partition.
+    /// Returns `None` for a missing or corrupt page. Its readers report it, and it must not
+    /// also stop the uploads and the retention of its partition.
     async fn load_unless_damaged(
         &self,
         bucket: &Bucket,
@@ -196,15 +204,18 @@ impl ChunkList {
     /// Copies the attached chunks of one page into this archive, while `may_copy` accepts their size.
     ///
     /// # Errors
-    /// If an object cannot be read or written.
+    /// If an object cannot be read or written. The list keeps the earlier copies if possible.
     pub async fn adopt<F: Future<Output = bool>>(
         &mut self,
         bucket: &Bucket,
         sequence: u64,
         mut may_copy: impl FnMut(u64) -> F,
-    ) -> Result<(), ArchiveError> {
+    ) -> Result<(), AdoptError> {
         let Some(at) = self.pages.iter().position(|page| page.has_attached) else { return Ok(()) };
-        let mut chunks = self.pages[at].load(bucket).await?;
+        let failed_at = |end| move |cause| AdoptError { end, cause };
+        let page_end = self.pages[at].end;
+        let mut chunks = self.pages[at].load(bucket).await.map_err(failed_at(page_end))?;
+        let (mut result, mut has_copied) = (Ok(()), false);
         for chunk in &mut chunks {
             if !chunk.key.is_attached() {
                 continue;
@@ -212,11 +223,19 @@ impl ChunkList {
             if !may_copy(chunk.bytes).await {
                 break;
             }
-            *chunk = chunk.copy(bucket, sequence).await?;
+            match chunk.copy(bucket, sequence).await {
+                Ok(copy) => (*chunk, has_copied) = (copy, true),
+                Err(cause) => {
+                    result = Err(AdoptError { end: chunk.end, cause });
+                    break;
+                }
+            }
         }
-        let pages = Page::write(bucket, sequence, &chunks).await?;
-        self.pages.splice(at..=at, pages);
-        Ok(())
+        if has_copied {
+            let pages = Page::write(bucket, sequence, &chunks).await;
+            self.pages.splice(at..=at, pages.map_err(failed_at(page_end))?);
+        }
+        result
     }
 
     /// Returns the end of the chunks that `retention` deletes, if there are any. `later_bytes` is the

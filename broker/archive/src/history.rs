@@ -7,6 +7,9 @@ use crate::{ArchiveError, Bucket, Key, Point};
 /// The most points that expire per new point. After the clock jumps ahead, this leaves time to notice.
 const MAX_EXPIRED_POINTS: usize = 16;
 
+/// A target that is later than the newest point by more than this is likely in a wrong time zone.
+const MAX_TARGET_LEAD_MS: i64 = 15 * 60 * 1000;
+
 /// The reason that no point matches a [`Target`].
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum SelectError {
@@ -20,6 +23,10 @@ pub enum SelectError {
     BackupAndTime,
     #[error("no retained restore point is that old; `vltava backup list` shows the oldest")]
     TooEarly,
+    #[error(
+        "the time is {minutes} minutes after the newest restore point; correct it, or omit it to select that point"
+    )]
+    TooLate { minutes: i64 },
     #[error("no complete restore point matches, and the nearest one is partial: {reason}")]
     OnlyPartial { reason: String },
 }
@@ -148,6 +155,10 @@ impl<'a> Selector<'a> {
 
     async fn last_before(&self, time_ms: i64) -> Result<u64, SelectError> {
         let newest = &self.newest;
+        let lead_ms = time_ms.saturating_sub(newest.id.time_ms);
+        if lead_ms > MAX_TARGET_LEAD_MS {
+            return Err(SelectError::TooLate { minutes: lead_ms / 60_000 });
+        }
         if time_ms < newest.oldest.time_ms {
             let pinned = newest.backups.values().chain(&newest.last_complete);
             let earlier = pinned.filter(|id| id.time_ms <= time_ms).map(|id| id.sequence);

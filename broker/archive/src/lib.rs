@@ -54,7 +54,7 @@ mod verify;
 
 pub use bucket::Bucket;
 pub use chunk::{Aborted, Block, Chunk, ChunkBuilder, ChunkIndex, EpochStart, Run};
-pub use chunk_list::{ChunkList, Page, Retention};
+pub use chunk_list::{AdoptError, ChunkList, Page, Retention};
 pub use collector::sweep;
 pub use commit::{Commit, PartitionReport, Report, TopicState};
 pub use directory::DirectoryStore;

@@ -167,6 +167,8 @@ async fn selects_the_last_complete_point_before_a_time() {
     assert_eq!(select(Some(29), false).await, Ok(2));
     assert_eq!(select(Some(30), false).await, Ok(3));
     assert_eq!(select(Some(49), false).await, Ok(3));
+    assert_eq!(select(Some(60_060), false).await, Ok(5));
+    assert_eq!(select(Some(3_600_060), false).await, Err(SelectError::TooLate { minutes: 60 }));
     assert_eq!(select(Some(9), true).await, Err(SelectError::TooEarly));
     assert!(matches!(select(Some(10), false).await, Err(SelectError::OnlyPartial { .. })));
 }

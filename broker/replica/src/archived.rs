@@ -28,13 +28,19 @@ impl Replica {
         Ok(true)
     }
 
-    /// Appends a batch of a restore unchanged, before the replica has a role. An empty log starts at it.
+    /// Appends a batch of a restore unchanged, before the replica has a role. An empty log starts at
+    /// `start`, even if compaction has left a gap there, or at the batch if that begins earlier.
     ///
     /// # Errors
     /// [`AppendError`].
     #[doc(hidden)]
-    pub fn append_restored(&mut self, batch: &Batch, wall_ms: i64) -> Result<(), AppendError> {
-        self.skip_restored(batch.header().base_offset, wall_ms)?;
+    pub fn append_restored(
+        &mut self,
+        batch: &Batch,
+        start: i64,
+        wall_ms: i64,
+    ) -> Result<(), AppendError> {
+        self.skip_restored(batch.header().base_offset.min(start), wall_ms)?;
         self.log.append_as_follower(batch, wall_ms).map(drop)
     }
 

@@ -18,7 +18,7 @@ pub(crate) async fn handle(
 ) -> AlterConfigsResponse {
     let changes =
         request.resources.iter().map(|requested| parse(requested, cluster.node_id)).collect();
-    let results = alter(cluster, changes, request.validate_only).await;
+    let results = alter(cluster, None, changes, request.validate_only).await;
     let responses = request
         .resources
         .into_iter()

@@ -1,5 +1,7 @@
 //! IncrementalAlterConfigs (KIP-339), and what it shares with the older AlterConfigs.
 
+use std::sync::Arc;
+
 use protocol::messages::incremental_alter_configs_request::AlterConfigsResource;
 use protocol::messages::incremental_alter_configs_response::AlterConfigsResourceResponse;
 use protocol::messages::{IncrementalAlterConfigsRequest, IncrementalAlterConfigsResponse};
@@ -8,6 +10,7 @@ use quorum::controller::{AlterClientMetrics, AlterConfigs, ConfigError, ConfigOp
 
 use super::resource::{self, Resource};
 use super::submit_error_response;
+use crate::archiving::Archiver;
 use crate::archiving::admin::{self, AdminError};
 use crate::cluster::{Cluster, ControllerHandle};
 use crate::config::client_metrics;
@@ -16,13 +19,14 @@ use crate::session::RequestContext;
 
 pub(crate) async fn handle(
     cluster: &Cluster,
+    archiver: &Option<Arc<Archiver>>,
     _ctx: &RequestContext,
     request: IncrementalAlterConfigsRequest,
     _version: i16,
 ) -> IncrementalAlterConfigsResponse {
     let changes =
         request.resources.iter().map(|requested| parse(requested, cluster.node_id)).collect();
-    let results = alter(cluster, changes, request.validate_only).await;
+    let results = alter(cluster, archiver.as_deref(), changes, request.validate_only).await;
     let responses = request
         .resources
         .into_iter()
@@ -56,6 +60,7 @@ type Outcome = (i16, Option<Str>);
 /// controller command.
 pub(super) async fn alter(
     cluster: &Cluster,
+    archiver: Option<&Archiver>,
     edits: Vec<Result<Edit, ConfigError>>,
     validate_only: bool,
 ) -> Vec<Outcome> {
@@ -71,7 +76,8 @@ pub(super) async fn alter(
                 alter_subscription(controller, name, changes, replace_all, validate_only).await,
             ),
             Ok(Edit { resource: Resource::Archive, changes, .. }) => {
-                Some(match admin::alter(cluster, &changes, validate_only).await {
+                let status = archiver.map(Archiver::status).unwrap_or_default();
+                Some(match admin::alter(cluster, &status, &changes, validate_only).await {
                     Ok(()) => outcome(Ok(())),
                     Err(AdminError::Submit(error)) => submit_error_response(&error),
                     Err(error) => (error.code().0, Some(error.to_string().into())),

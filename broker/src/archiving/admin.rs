@@ -2,7 +2,7 @@
 //! controller then acts.
 
 use archive_api::admin::{BACKUP_PREFIX, RESTORE_PREFIX};
-use archive_api::{Phase, RECOVERY, RestoreRequest, Source};
+use archive_api::{Phase, RECOVERY, RestoreRequest, Source, Status};
 use protocol::ErrorCode;
 use quorum::MetadataImage;
 use quorum::controller::{ArchiveRowEdit, ConfigOp, EditArchiveRows};
@@ -57,13 +57,14 @@ impl AdminError {
 /// [`AdminError`]. Nothing is changed.
 pub(crate) async fn alter(
     cluster: &Cluster,
+    status: &Status,
     changes: &[(String, ConfigOp)],
     validate_only: bool,
 ) -> Result<(), AdminError> {
     let (image, now_ms) = (cluster.image(), cluster.clock.now_ms());
     let mut edits = Vec::new();
     for (key, op) in changes {
-        edits.extend(edit(&cluster.configs, &image, key, op, now_ms)?);
+        edits.extend(edit(&cluster.configs, &image, status, key, op, now_ms)?);
     }
     if validate_only || cluster.controller.submit(EditArchiveRows(edits)).await? {
         return Ok(());
@@ -81,6 +82,7 @@ pub(crate) fn awaits_recovery(configs: &Configs, image: &MetadataImage) -> bool 
 fn edit(
     configs: &Configs,
     image: &MetadataImage,
+    status: &Status,
     key: &str,
     op: &ConfigOp,
     now_ms: i64,
@@ -105,10 +107,12 @@ fn edit(
         ConfigOp::Delete => Ok(Some(rows::remove(image, key)).filter(|edit| edit.old.is_some())),
         ConfigOp::Set(_) if key.starts_with(BACKUP_PREFIX) => {
             require("archive.url")?;
-            if image.archive_rows().contains_key(key) {
+            let listed = rows::backups(image).filter(|(name, row)| !row.is_hidden(name, status));
+            let listed: Vec<_> = listed.map(|(name, _)| name).collect();
+            if listed.contains(&name) {
                 return Ok(None);
             }
-            check_count("backups", rows::backups(image).count(), MAX_BACKUPS)?;
+            check_count("backups", listed.len(), MAX_BACKUPS)?;
             Ok(Some(rows::set(image, key, &BackupRow { requested_ms: now_ms, is_taken: false })))
         }
         ConfigOp::Set(json) => {

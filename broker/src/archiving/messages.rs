@@ -6,7 +6,7 @@
 use std::time::Duration;
 
 use archive::{Report, TopicId};
-use archive_api::Status;
+use archive_api::{PointId, Status};
 use bytes::Bytes;
 use protocol::ErrorCode;
 use protocol::messages::QuorumMessageRequest;
@@ -30,7 +30,7 @@ pub(super) enum Request {
     /// had no commit in progress throughout the hold.
     Release { round: u64 },
     /// The response is a [`Report`] for the given topics, partitions and leader epochs.
-    Upload { round: u64, previous: u64, time_ms: i64, partitions: Vec<(TopicId, i32, i32)> },
+    Upload { round: u64, previous: PointId, time_ms: i64, partitions: Vec<(TopicId, i32, i32)> },
     /// Announces the newest point. The response lists the [`Unrestored`] replicas.
     Sync { newest: u64, metadata_offset: u64, status: Status },
 }

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use archive::{ArchiveError, Report, TopicId};
+use archive_api::PointId;
 use bytes::Bytes;
 use planted_bugs::planted;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -36,6 +37,8 @@ enum ParticipantError {
         "its newest restore point is {found} instead of {expected}; do all nodes have the same archive.url?"
     )]
     OtherPoint { found: u64, expected: u64 },
+    #[error("restore point {0} was replaced after it had read it; restart the broker")]
+    ReplacedPoint(u64),
     #[error(transparent)]
     NotConfigured(#[from] NotConfigured),
     #[error(transparent)]
@@ -126,18 +129,21 @@ impl Archiver {
     async fn upload(
         self: &Arc<Self>,
         round: u64,
-        expected: u64,
+        expected_id: PointId,
         time_ms: i64,
         partitions: &[(TopicId, i32, i32)],
     ) -> Result<Report, ParticipantError> {
         let bucket = self.stores.get(archive_api::Source::Own)?;
         let mut cuts = self.with_round(round, |round| std::mem::take(&mut round.cuts))?;
-        let mut previous = self.newest.get();
+        let (mut previous, expected) = (self.newest.get(), expected_id.sequence);
         if previous.id.sequence < expected {
             previous = self.point_after(expected - 1).await?;
         }
         if previous.id.sequence != expected {
             return Err(ParticipantError::OtherPoint { found: previous.id.sequence, expected });
+        }
+        if previous.id != expected_id {
+            return Err(ParticipantError::ReplacedPoint(expected));
         }
         if expected == 0 {
             // No point shows yet that this broker and the controller reach the same store.

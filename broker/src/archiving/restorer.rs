@@ -164,17 +164,18 @@ impl Archiver {
             let (replica, now_ms) = (Arc::clone(partition), now_ms());
             self.write(move || Ok(replica.resume_after(None, prefix, now_ms)?)).await?;
         }
+        let start = entry.start;
         let mut pieces = reader.read(row.source_topic, partition.index, partition.end_offset());
         while let Some(piece) = pieces.try_next().await? {
             remaining = remaining.saturating_sub(piece.bytes);
             let (replica, now_ms) = (Arc::clone(partition), now_ms());
-            self.write(move || replica.append_restored(piece.batches, now_ms)).await?;
+            self.write(move || replica.append_restored(piece.batches, start, now_ms)).await?;
             self.update(partition, |it| {
                 *it = Progress { remaining_bytes: Some(remaining), error: None }
             });
         }
         let (replica, now_ms) = (Arc::clone(partition), now_ms());
-        let (start, leader_epoch, time_ms) = (entry.start, topic.leader_epoch, point.id.time_ms);
+        let (leader_epoch, time_ms) = (topic.leader_epoch, point.id.time_ms);
         self.write(move || replica.end_restored_log(start, leader_epoch, time_ms, now_ms)).await
     }
 

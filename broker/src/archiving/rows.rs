@@ -4,7 +4,7 @@
 
 use archive::{Point, TopicId};
 use archive_api::admin::{BACKUP_PREFIX, RESTORE_PREFIX};
-use archive_api::{RestoreRequest, RestoreStatus, Source};
+use archive_api::{RestoreRequest, RestoreStatus, Source, Status};
 use quorum::MetadataImage;
 use quorum::controller::ArchiveRowEdit;
 use quorum::image::RESTORING_PREFIX;
@@ -34,6 +34,13 @@ impl BackupRow {
     /// Returns whether the backup's point is in a former archive. It must not get another one.
     pub(super) fn is_lost(&self, name: &str, newest: &Point) -> bool {
         self.is_taken && newest.backup(name, self.requested_ms).is_none()
+    }
+
+    /// Returns whether `status` shows that the backup is lost, so that its name is free. The row stays
+    /// until then, because it retains the point if the cluster returns to that archive.
+    pub(super) fn is_hidden(&self, name: &str, status: &Status) -> bool {
+        let is_later = status.newest_point.is_some_and(|point| point.time_ms > self.requested_ms);
+        self.is_taken && is_later && !status.backups.contains_key(name)
     }
 }
 

@@ -151,7 +151,7 @@ const TABLE: &[Api] = table! {
     AlterConfigs, CLIENTS | TOOLS | CONTROLLER, (configs::alter), (async alter_configs::handle(cluster));
     CreatePartitions, CLIENTS | TOOLS | CONTROLLER, (topics::create_partitions), (async mutations::create_partitions);
     DeleteGroups, CLIENTS, (group_listings::delete), (async delete_groups::handle(groups));
-    IncrementalAlterConfigs, CLIENTS | TOOLS | CONTROLLER, (configs::incremental_alter), (async incremental_alter_configs::handle(cluster));
+    IncrementalAlterConfigs, CLIENTS | TOOLS | CONTROLLER, (configs::incremental_alter), (async incremental_alter_configs::handle(cluster, archiver));
     OffsetDelete, CLIENTS, (offsets::delete), (async offset_delete::handle(groups, image));
     DescribeClientQuotas, CLIENTS, (cluster DescribeConfigs), (async client_quotas::describe(image));
     AlterClientQuotas, CLIENTS | TOOLS | CONTROLLER, (cluster AlterConfigs), (async client_quotas::alter(cluster.controller));

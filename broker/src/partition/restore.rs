@@ -53,6 +53,7 @@ impl Partition {
     pub(crate) fn append_restored(
         self: &Arc<Self>,
         batches: Vec<Batch>,
+        start: i64,
         now_ms: i64,
     ) -> Result<(), RestoreError> {
         if !self.is_writable() {
@@ -61,7 +62,8 @@ impl Partition {
         let batches: Vec<_> = batches.into_iter().map(Batch::with_imported_producer).collect();
         let mut inner = self.inner.lock();
         inner.touched = true;
-        let appended = batches.iter().try_for_each(|it| append(&mut inner.replica, it, now_ms));
+        let appended =
+            batches.iter().try_for_each(|it| append(&mut inner.replica, it, start, now_ms));
         if let Err(RestoreError::Append(AppendError::Disk(error))) = &appended {
             inner.report(self, error);
         }
@@ -91,7 +93,7 @@ impl Partition {
             for producer in open {
                 let marker = ABORT.batch(producer.producer_id, producer.epoch, point_time_ms)?;
                 let marker = placed(&marker, replica.log().end_offset(), leader_epoch)?;
-                replica.append_restored(&marker, now_ms)?;
+                replica.append_restored(&marker, start, now_ms)?;
             }
         }
         replica.start_restored_at(start, now_ms)?;
@@ -101,15 +103,20 @@ impl Partition {
     }
 }
 
-fn append(replica: &mut Replica, batch: &Batch, now_ms: i64) -> Result<(), RestoreError> {
+fn append(
+    replica: &mut Replica,
+    batch: &Batch,
+    start: i64,
+    now_ms: i64,
+) -> Result<(), RestoreError> {
     let (header, end) = (batch.header(), replica.log().end_offset());
     if header.base_offset >= end || header.record_count > 0 {
-        return Ok(replica.append_restored(batch, now_ms)?);
+        return Ok(replica.append_restored(batch, start, now_ms)?);
     }
     // Between two uploads, compaction has merged an empty batch with its predecessor.
     for rest in empty_batches(end..header.next_offset(), header.max_timestamp) {
         let rest = placed(&rest, replica.log().end_offset(), header.partition_leader_epoch)?;
-        replica.append_restored(&rest, now_ms)?;
+        replica.append_restored(&rest, start, now_ms)?;
     }
     Ok(())
 }

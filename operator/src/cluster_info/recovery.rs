@@ -19,8 +19,9 @@ pub(crate) fn is_done(progress: &RestoreProgress) -> bool {
 }
 
 /// Returns the time of a restore point in whole seconds, since a stored status has no fractions.
+/// It is rounded up, so that it does not select an earlier point when used as a target.
 pub(crate) fn point_time(point: PointId) -> Time {
-    whole_seconds(point.time_ms / 1000)
+    whole_seconds(point.time_ms.saturating_add(999) / 1000)
 }
 
 fn whole_seconds(seconds: i64) -> Time {
@@ -96,7 +97,7 @@ mod tests {
             copied_bytes: 1000,
         };
         let running = progress(&reported, &RestoreProgress::default(), at(5));
-        assert_eq!(describe(&running), "restoring to 1970-01-01T00:00:01Z, 33% copied");
+        assert_eq!(describe(&running), "restoring to 1970-01-01T00:00:02Z, 33% copied");
         assert!(!is_done(&running));
         reported.phase = Phase::Completed;
         let completed = progress(&reported, &running, at(6));

@@ -36,7 +36,7 @@ async fn reconcile(cached: &Backup, ctx: &Context) -> Result<Outcome<BackupStatu
             && finalizer::has(&object)
             && let Err(health) = delete(&object.name_any(), &status, &archive).await
         {
-            let text = format!("the backup could not be deleted: {}", health.message());
+            let text = format!("the backup is not deleted yet: {}", health.message());
             return Ok(outcome(Health::reconciling(Reason::Deleting, text), status));
         }
         finalizer::set(&ctx.client, &object, false).await?;
@@ -102,7 +102,15 @@ fn observe(
 
 /// Deletes the backup, unless it is in an archive that the Cluster no longer uses.
 async fn delete(name: &str, status: &BackupStatus, archive: &Archive<'_>) -> Result<(), Health> {
-    if is_in(archive, status) { archive.delete_backup(name).await } else { Ok(()) }
+    if !is_in(archive, status) {
+        return Ok(());
+    }
+    archive.delete_backup(name).await?;
+    // A new Backup of this name would otherwise take the deleted restore point for its own.
+    if archive.status().await?.backups.contains_key(name) {
+        return Err(Health::reconciling(Reason::Deleting, "the brokers still list it"));
+    }
+    Ok(())
 }
 
 /// Returns whether the backup is, or would be, in the Cluster's present archive.
@@ -146,7 +154,7 @@ mod tests {
         assert_eq!(observed(&mut status, None), (Reason::Applying, true));
         assert_eq!(observed(&mut status, Some(None)), (Reason::Applying, false));
         assert_eq!(observed(&mut status, Some(Some(1500))), (Reason::Ready, false));
-        assert_eq!(status.restore_point.unwrap().0.as_millisecond(), 1000);
+        assert_eq!(status.restore_point.unwrap().0.as_millisecond(), 2000);
     }
 
     #[test]

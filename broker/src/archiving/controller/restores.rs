@@ -145,8 +145,11 @@ impl Term<'_> {
             brokers: archiver.cluster.image().brokers().len(),
             has_archive: archiver.stores.own.is_some(),
         };
+        let is_omitted = |topic: &&Topic| {
+            topic.is_restoring || (request.target.allows_partial && has_attached(topic))
+        };
         let (omitted, all): (Vec<_>, Vec<_>) =
-            point.topics.values().filter(|_| is_cluster).partition(|topic| topic.is_restoring);
+            point.topics.values().filter(|_| is_cluster).partition(is_omitted);
         let message = (!omitted.is_empty()).then(|| {
             let names: Vec<_> = omitted.iter().take(MAX_NAMED_TOPICS).map(|it| &*it.name).collect();
             format!(
@@ -251,8 +254,9 @@ impl Term<'_> {
                     status.message = message.or(status.message);
                 }
                 Phase::Completed if row.request.source == Source::Recovery && attached > 0 => {
+                    let omitted = status.message.map(|text| text + "; ").unwrap_or_default();
                     status.message = Some(format!(
-                        "{attached} partitions still read from archive.recovery.url; keep that archive until they are copied"
+                        "{omitted}{attached} partitions still read from archive.recovery.url; keep that archive until they are copied"
                     ));
                 }
                 Phase::Completed | Phase::Failed => {}
@@ -318,7 +322,7 @@ impl Plan<'_> {
         if is_attached && !self.has_archive {
             return Err(StartError::NeedsArchive(name));
         }
-        if self.source == Source::Recovery && partitions.iter().any(|it| it.chunks.has_attached()) {
+        if self.source == Source::Recovery && has_attached(topic) {
             return Err(StartError::Attached(name));
         }
         let replicas = (*replication_factor).min(self.brokers);
@@ -345,6 +349,10 @@ impl Plan<'_> {
         };
         Ok((restored, bytes * replicas as u64))
     }
+}
+
+fn has_attached(topic: &Topic) -> bool {
+    topic.partitions.iter().any(|entry| entry.chunks.has_attached())
 }
 
 fn topic_configs(records: &[MetadataRecord]) -> BTreeMap<String, ConfigMap> {

@@ -124,7 +124,7 @@ impl Term<'_> {
                 led.entry(partition.leader).or_default().push(entry);
             }
         }
-        let (round, previous) = (all.round, self.newest.id.sequence);
+        let (round, previous) = (all.round, self.newest.id);
         let requests = all.brokers.iter().map(|broker| {
             let partitions = led.remove(broker).unwrap_or_default();
             (*broker, Request::Upload { round, previous, time_ms, partitions })

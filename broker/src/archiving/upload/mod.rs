@@ -11,7 +11,9 @@ mod tails;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use archive::{ArchiveError, Bucket, Entry, Key, PartitionReport, Point, Report, TopicId};
+use archive::{
+    AdoptError, ArchiveError, Bucket, Entry, Key, PartitionReport, Point, Report, TopicId,
+};
 use bytes::Bytes;
 use futures_util::{StreamExt, stream};
 use planted_bugs::planted;
@@ -35,6 +37,8 @@ const COPY_QUOTA: &str = "remote.log.manager.copy.max.bytes.per.second";
 enum UploadError {
     #[error(transparent)]
     Archive(#[from] ArchiveError),
+    #[error(transparent)]
+    Adopt(#[from] AdoptError),
     #[error("cannot read the log: {0}")]
     Read(#[from] ReadError),
     #[error("the log has a corrupt batch: {0}")]

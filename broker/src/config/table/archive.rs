@@ -165,7 +165,7 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         default: Some("60000"),
         valid: Range(1, 86_400_000),
         update: ReadOnly,
-        doc: "The timeout of one request to the store.",
+        doc: "The timeout of one request to the store. A broker must be able to upload four objects of archive.chunk.bytes in this time.",
     },
     ConfigDef {
         name: "archive.retention.ms",

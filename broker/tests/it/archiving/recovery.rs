@@ -128,6 +128,33 @@ async fn deleted_topic_returns_while_the_cluster_serves() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn compacted_topic_keeps_its_log_start() {
+    let store = TempDir::new().unwrap();
+    let cluster = start(1, store.path(), &[("log.cleaner.backoff.ms", "50")]).await;
+    let client = cluster.client();
+    let configs =
+        [("cleanup.policy", "compact"), ("segment.ms", "1"), ("min.cleanable.dirty.ratio", "0")];
+    create(&client, "table", &configs).await.unwrap();
+    let producer = crate::cluster::producer(&client);
+    for number in 0..60 {
+        let record = ProducerRecord::new("table", value(number)).with_key("key");
+        producer.send(record).await.unwrap().await.unwrap();
+    }
+    let mut attempts = 0..;
+    let copy = eventually("the archive has the compacted log", async || {
+        let copy = format!("copy-{}", attempts.next()?);
+        backup(&client, &copy).await;
+        restore(&client, &copy, topic("table", Some(&copy))).await;
+        let records = read(&cluster, &copy).await;
+        assert_eq!(records.last(), numbered(59..60).last());
+        (records[0].0 > 0).then_some(copy)
+    })
+    .await;
+    assert_eq!(offset(&cluster, &copy, EARLIEST).await, 0);
+    cluster.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn cluster_that_lost_its_metadata_leaves_the_archive_alone() {
     let store = TempDir::new().unwrap();
     let cluster = start(1, store.path(), &[]).await;

@@ -34,6 +34,8 @@ pub(super) struct VerifyArgs {
 struct Verification {
     point: PointView,
     partial_reason: Option<String>,
+    /// The topics that were being restored, and that the point therefore cannot restore.
+    incomplete_topics: Vec<String>,
     verified_partitions: usize,
     verified_bytes: u64,
     failed_partitions: BTreeSet<String>,
@@ -73,14 +75,16 @@ pub(super) async fn run(
 impl Verification {
     async fn run(bucket: &Bucket, point: Arc<Point>, topics: &[&str]) -> Self {
         let is_selected = |name: &str| topics.is_empty() || topics.contains(&name);
-        let mut partitions = Vec::new();
+        let (mut partitions, mut incomplete_topics) = (Vec::new(), Vec::new());
         for topic in point.topics.values().filter(|topic| is_selected(&topic.name)) {
+            incomplete_topics.extend(topic.is_restoring.then(|| topic.name.clone()));
             let entries = topic.partitions.iter().enumerate();
             partitions.extend(entries.map(|(index, it)| (format!("{}-{index}", topic.name), it)));
         }
         let mut verification = Self {
             point: point.id.into(),
             partial_reason: point.partial_reason.clone(),
+            incomplete_topics,
             verified_partitions: 0,
             verified_bytes: 0,
             failed_partitions: BTreeSet::new(),
@@ -139,6 +143,9 @@ impl Report for Verification {
         }
         if let Some(reason) = &self.partial_reason {
             writeln!(out, "The point is partial: {}", escape::line(reason))?;
+        }
+        for topic in self.incomplete_topics.iter().map(|name| escape::line(name)) {
+            writeln!(out, "The point cannot restore {topic}, which was itself being restored.")?;
         }
         let (verified, size) = (self.verified_partitions, output::bytes(self.verified_bytes));
         let total = verified + self.failed_partitions.len();

@@ -115,7 +115,7 @@ async fn forget(object: &Restore, archive: &Archive<'_>) -> Result<(), Health> {
     let name = plan::name(object);
     let reported = archive.status().await?;
     if reported.restores.get(&name).is_some_and(|restore| restore.phase == Phase::Running) {
-        let text = "waiting for the restore to end, because a running one cannot be cancelled";
+        let text = "waiting for the restore to end; to cancel it, delete its topics";
         return Err(Health::reconciling(Reason::Deleting, text));
     }
     archive.change(admin::delete_restore(&name)).await
