@@ -216,6 +216,35 @@ catalog! {
         TransactionalOffsetsImmediate: "A transactional offset commit takes effect immediately.",
     }
 
+    /// Bugs in tiered storage, restore points and restores.
+    ARCHIVE {
+        ArchiveOwnerIgnored: "A cluster claims the archive of another one.",
+        PointOverwritten: "A restore point is committed without a conditional write.",
+        FailedUploadCommitted: "A restore point names an object whose upload has failed.",
+        TailDroppedEarly: "A restore point omits a tail that it needs.",
+        LaggingPartitionIgnored: "A restore point is complete although a partition is behind.",
+        UncommittedArchived: "Records above the high watermark are archived.",
+        DeposedLeaderCut: "A replaced leader reports its partition for a restore point.",
+        PositionsCutLast: "Committed offsets are cut after the records that they refer to.",
+        CommitsNotHeld: "Transactions commit during a cut.",
+        CommitsNotDrained: "A cut does not wait for the markers of earlier commits.",
+        ExpiredHoldAccepted: "A cut counts as consistent although its hold has expired.",
+        RetentionNotPaused: "Retention deletes segments between a cut and its upload.",
+        CompactionAfterCutIgnored: "Records after a cut may supersede those before it.",
+        ExpiredTombstonesIgnored: "The archive keeps a key whose tombstone expired before its upload.",
+        ArchivedEpochsIgnored: "The archive keeps records that an unclean election has lost.",
+        OpenTransactionChunked: "A chunk includes records of open transactions.",
+        ArchivedAbortsOmitted: "A chunk does not list its aborted transactions.",
+        UnarchivedSegmentEvicted: "A tiered log removes segments that no chunk has.",
+        ArchivedStartForgotten: "A tiered log starts at its first segment after a restart.",
+        ArchivedProducersIgnored: "A replica that starts after the archive lacks the producer state.",
+        RecentObjectCollected: "A sweep deletes objects of a retained restore point.",
+        PinnedPointCollected: "The restore point of a backup expires.",
+        OrphansKept: "A sweep deletes no data.",
+        RestoreEndedEarly: "A restore ends while an eligible leader lacks records.",
+        RestoredTransactionLeftOpen: "A restore does not abort the transactions that were open.",
+    }
+
     /// Bugs in the Streams runtime, and one in its model of Kafka.
     STREAMS {
         StateOverridesGroup: "A task resumes from its state's position after an edit or rollback.",

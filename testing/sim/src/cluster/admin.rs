@@ -19,6 +19,7 @@ use quorum::raft::Voter;
 use quorum::record::ConfigResource;
 use transactions::TRANSACTIONS_TOPIC;
 
+use super::archiving::{QUEUE_TOPIC, TABLE_TOPIC};
 use super::checks::progress::voters_are_healthy;
 use super::clients::Client;
 use super::fault::Fault;
@@ -28,7 +29,7 @@ use super::{
     CHURN_PARTITIONS, CHURN_TOPIC, DATA_TOPIC, OFFSETS_TOPIC, Scenario, one_in, pick, sleep_ms,
 };
 
-const TIMEOUT_MS: i32 = 700;
+pub(super) const TIMEOUT_MS: i32 = 700;
 const TOPIC_RESOURCE: i8 = 2;
 const BROKER_RESOURCE: i8 = 4;
 const GROUP_RESOURCE: i8 = 32;
@@ -36,7 +37,7 @@ const PREFERRED_ELECTION: i8 = 0;
 const UNCLEAN_ELECTION: i8 = 1;
 
 /// Sends a request to the controller, or sometimes to a broker that must forward it.
-fn send<R: Request>(world: &World, version: i16, request: &R) -> Option<R::Response> {
+pub(super) fn send<R: Request>(world: &World, version: i16, request: &R) -> Option<R::Response> {
     let controller = world.controller().filter(|_| !one_in(4));
     let machine = controller.unwrap_or_else(|| fastrand::usize(..world.machines.len()));
     Client::default().call(machine, version, request)
@@ -47,6 +48,9 @@ pub(super) fn reconcile(world: &Rc<World>) {
     let mut is_throttled = false;
     for round in 0.. {
         sleep_ms(fastrand::u64(50..250));
+        if world.phase.get() == Phase::Destroyed {
+            return;
+        }
         reconcile_voters(world);
         if world.phase.get() == Phase::Starting
             && !world.machines.iter().all(|m| m.is_serving.get())
@@ -107,18 +111,22 @@ pub(super) fn change_voters(world: &World) {
 
 fn create_topics(world: &World) {
     let (plan, image) = (&world.plan, world.image());
-    for (name, partitions) in plan.topics().filter(|(name, _)| image.topic(name).is_none()) {
+    for (name, partitions) in plan.all_topics().filter(|(name, _)| image.topic(name).is_none()) {
         let config = |name: &str, value: String| creation::CreatableTopicConfig {
             name: Str::copy(name),
             value: Some(value.into()),
         };
         let is_unclean = plan.scenario == Scenario::AnyLeader;
+        let is_retained = [QUEUE_TOPIC, TABLE_TOPIC].contains(&name);
+        let retention_bytes = if is_retained { -1 } else { plan.retention_bytes };
         let mut configs = vec![
-            config("retention.bytes", plan.retention_bytes.to_string()),
+            config("retention.bytes", retention_bytes.to_string()),
             config("unclean.leader.election.enable", is_unclean.to_string()),
             config("leader.replication.throttled.replicas", "*".to_owned()),
             config("follower.replication.throttled.replicas", "*".to_owned()),
         ];
+        let archived = plan.archive.iter().flat_map(|archive| archive.topic_configs(name));
+        configs.extend(archived.map(|(name, value)| config(name, value)));
         if plan.imports() {
             configs.push(config(IMPORT_CONFIG, "source".to_owned()));
         }
@@ -365,12 +373,12 @@ fn trim(world: &World) {
     let Some((key, _)) = world.partition(DATA_TOPIC, partition_index) else { return };
     let Some(leader) = world.leader(DATA_TOPIC, partition_index) else { return };
     let Some(end) = world.checker.borrow().log_end(leader, key) else { return };
-    delete_records(leader, partition_index, pick(&[-1, end, (end - 10).max(0)]));
+    delete_records(leader, (DATA_TOPIC, partition_index), pick(&[-1, end, (end - 10).max(0)]));
 }
 
-/// Deletes the records below `offset` from a partition of the data topic.
-pub(super) fn delete_records(leader: usize, partition_index: i32, offset: i64) {
+/// Deletes the records below `offset` from a partition.
+pub(super) fn delete_records(leader: usize, (topic, partition_index): (&str, i32), offset: i64) {
     let partitions = vec![trimming::DeleteRecordsPartition { partition_index, offset }];
-    let topics = vec![trimming::DeleteRecordsTopic { name: Str::copy(DATA_TOPIC), partitions }];
+    let topics = vec![trimming::DeleteRecordsTopic { name: Str::copy(topic), partitions }];
     Client::default().call(leader, 2, &DeleteRecordsRequest { topics, timeout_ms: 100 });
 }

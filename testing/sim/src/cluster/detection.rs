@@ -91,6 +91,16 @@ const SCENARIOS: &[(Scenario, &[Bug])] = &[
     ),
     (Throttles, &[InSyncReplicaThrottled, PauseNeverEnds]),
     (AnyLeader, &[EmptyReplicaElected]),
+    (
+        Tiering,
+        &[
+            UnarchivedSegmentEvicted,
+            ArchivedStartForgotten,
+            ArchivedProducersIgnored,
+            RestoreEndedEarly,
+        ],
+    ),
+    (UncleanArchive, &[ArchivedEpochsIgnored]),
 ];
 
 /// The bugs that few seeds detect. `sim rates` estimates the share of seeds for each bug.
@@ -129,6 +139,7 @@ pub fn detections() -> Vec<Detection> {
         (Kills, &[SegmentNamesUnsynced, TopicIdUnsynced]),
         (Groups, GROUPS),
         (Transactions, TRANSACTIONS),
+        (RestorePoints, ARCHIVE),
     ];
     let detection = |default, bug: Bug| {
         let listed = SCENARIOS.iter().find(|(_, bugs)| bugs.contains(&bug));

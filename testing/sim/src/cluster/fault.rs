@@ -80,6 +80,18 @@ pub(super) enum Fault {
     EligibleReplacement,
     /// A follower loses its disk, and loses the next one while it joins the ISR.
     RepeatedReplacement,
+    /// The object store is unreachable for one or all machines.
+    StoreOutage,
+    /// A backup is created or deleted.
+    Backup,
+    /// A topic is restored under a new name.
+    Restore,
+    /// A restored topic is deleted, possibly during its restore.
+    DeleteRestored,
+    /// A leader archives records that only it has, and an unclean election replaces it.
+    LostArchivedRecords,
+    /// A leader is replaced, and applies that change only after several restore points.
+    StaleLeader,
 }
 
 impl Scenario {
@@ -228,6 +240,47 @@ impl Scenario {
                 (StaleIsrChange, 1),
                 (InterimLeader, 1),
                 (IsolatedLeader, 1),
+            ],
+            Scenario::Tiering => &[
+                (Kill, 2),
+                (KillInCall, 2),
+                (Power, 1),
+                (AllPower, 1),
+                (PowerInCall, 2),
+                (Split, 1),
+                (Pause, 2),
+                (Stop, 1),
+                (LostDisk, 3),
+                (FullDisk, 1),
+                (Reassign, 5),
+                (Elect, 2),
+                (StoreOutage, 3),
+                (Backup, 3),
+                (Restore, 3),
+                (DeleteRestored, 1),
+            ],
+            Scenario::RestorePoints => &[
+                (Kill, 1),
+                (Split, 1),
+                (Cut, 1),
+                (Elect, 3),
+                (Resign, 2),
+                (InterimLeader, 1),
+                (MetadataLag, 1),
+                (StaleLeader, 2),
+                (StoreOutage, 2),
+                (Backup, 4),
+                (Restore, 1),
+            ],
+            Scenario::UncleanArchive => &[
+                (LostArchivedRecords, 6),
+                (Kill, 1),
+                (Unclean, 1),
+                (Elect, 1),
+                (Reassign, 1),
+                (StoreOutage, 1),
+                (Backup, 1),
+                (Restore, 1),
             ],
         }
     }

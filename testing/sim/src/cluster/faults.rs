@@ -18,8 +18,8 @@ use super::machine::{Command, Crash, Machine, host};
 use super::plan::Absence;
 use super::world::World;
 use super::{
-    BROKER_SESSION_MS, DATA_TOPIC, MAX_DELAY_MS, OFFSETS_TOPIC, admin, clients, one_in, sleep_ms,
-    trace,
+    BROKER_SESSION_MS, DATA_TOPIC, MAX_DELAY_MS, OFFSETS_TOPIC, admin, archiving, clients, one_in,
+    sleep_ms, trace,
 };
 use crate::bugs;
 
@@ -47,6 +47,10 @@ pub(super) fn disturb(world: &Rc<World>, packet: &Packet<'_>) -> Delivery {
     let is_lossy = world.plan.scenario.has(&[Fault::Cut]);
     match world.intercept(packet) {
         Some(delay_ms) => Delivery::Delayed(Duration::from_millis(delay_ms)),
+        None if world.is_slow_round(packet) => {
+            let longest_ms = world.plan.archive().commit_hold_ms;
+            Delivery::Delayed(Duration::from_millis(fastrand::u64(..longest_ms)))
+        }
         None if is_lossy && one_in(600) => Delivery::Reset,
         None if is_lossy && one_in(150) => {
             Delivery::Delayed(Duration::from_millis(MAX_DELAY_MS >> fastrand::u8(..8)))
@@ -178,6 +182,15 @@ impl World {
             Fault::IdleReplacement => self.replace_idle_follower(),
             Fault::EligibleReplacement => self.replace_eligible_follower(),
             Fault::RepeatedReplacement => self.replace_follower_twice(),
+            Fault::StoreOutage => {
+                let machine = fastrand::bool().then_some(id);
+                self.archives.service.interrupt(machine, self.end_of_fault(duration_ms));
+            }
+            Fault::Backup => archiving::admin::change_backups(self),
+            Fault::Restore => archiving::admin::restore_topic(self),
+            Fault::DeleteRestored => archiving::admin::delete_copy(self),
+            Fault::LostArchivedRecords => self.lose_archived_records(),
+            Fault::StaleLeader => self.replace_stale_leader(),
             Fault::LostDisk
             | Fault::RemovedMetadata
             | Fault::RemovedPartitions

@@ -122,7 +122,7 @@ impl Machine {
 impl World {
     /// Cleans up after processes that have exited, and starts those that are due.
     pub(super) fn supervise(self: &Rc<Self>) {
-        loop {
+        while self.phase.get() != Phase::Destroyed {
             for machine in &self.machines {
                 match machine.process.get() {
                     Some(process) if process.is_killed() => {
@@ -189,7 +189,7 @@ impl World {
         let snapshot_bytes = self.plan.snapshot_bytes;
         process.set_local(Environment {
             disk: Arc::new(ProcessDisk { disk, controls: Arc::clone(&machine.controls) }),
-            stores: Default::default(),
+            stores: self.archives.service.stores(id),
             observer: Box::new(Observer { world: Rc::clone(self), machine: id }),
             journal_limits: crate::journal_limits(&mut fastrand::Rng::new()),
             metadata_limits: Limits {
@@ -202,11 +202,13 @@ impl World {
         machine.commands.replace(Some(sender));
         machine.process.set(Some(process));
         machine.may_fail.set(machine.is_faulty() || machine.lacks_metadata.get());
+        let mut properties = self.plan.properties(id, self.phase.get() > Phase::Starting);
+        properties.extend(self.archive_properties());
         let config = BrokerConfig {
             node_id: id as i32,
             cluster_id: Some(CLUSTER_ID.to_owned()),
             listen: address(id),
-            properties: self.plan.properties(id, self.phase.get() > Phase::Starting),
+            properties,
             ..BrokerConfig::local(data_dir())
         };
         let world = Rc::clone(self);

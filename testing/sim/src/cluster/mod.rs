@@ -4,7 +4,7 @@
 //! flushing, the quorum and the coordinators therefore run unchanged, on the time, threads and
 //! network of [`sim_runtime`] and on a [`SimDisk`](crate::SimDisk). Clients use Kafka's protocol.
 //! TLS, SASL, `sendfile` and the admin port are not simulated. The workload has no moves between
-//! log directories or compacted user topics, and always uses `acks=all`.
+//! log directories, and always uses `acks=all`.
 //!
 //! A run starts a cluster, injects faults under load, and then heals them. The cluster must converge
 //! within a deadline. A check that fails panics, which ends the run.
@@ -16,10 +16,12 @@
 //! | `machine`, `disk` | broker processes and their disks |
 //! | `faults`, `races`, `admin` | random faults, targeted faults and administrative requests |
 //! | `clients` | producers, importers, consumers, group members and transactional producers |
+//! | `archiving` | the object store, backups, restores and the recovery from the loss of all disks |
 //! | `checks` | safety checks after every change of a replica, and liveness checks |
 //! | `detection` | the scenario that exposes each planted bug |
 
 mod admin;
+mod archiving;
 mod checks;
 mod clients;
 mod detection;

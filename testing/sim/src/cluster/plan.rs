@@ -2,6 +2,10 @@
 
 use std::collections::BTreeMap;
 
+use archive_api::Target;
+
+use super::archiving::plan::ArchivePlan;
+use super::archiving::{QUEUE_TOPIC, TABLE_TOPIC};
 use super::fault::Fault;
 use super::machine::address;
 use super::{
@@ -48,7 +52,7 @@ const TIMING: &[(&str, u64)] = &[
     ("transaction.remove.expired.transaction.cleanup.interval.ms", 500),
 ];
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct Plan {
     pub(super) scenario: Scenario,
     pub(super) machines: usize,
@@ -95,6 +99,7 @@ pub(super) struct Plan {
     ids_expire: bool,
     /// Maximum interval between faults.
     pub(super) fault_interval_ms: u64,
+    pub(super) archive: Option<ArchivePlan>,
 }
 
 /// Whether a machine stays down after healing.
@@ -139,7 +144,7 @@ impl Plan {
             Scenario::Groups => pick(&[Classic, Consumer, Consumer, Consumer, Mixed]),
             _ => pick(&[Classic, Classic, Consumer, Consumer, Mixed]),
         };
-        Self {
+        let plan = Self {
             scenario,
             machines,
             controllers: VOTERS + usize::from(has_spare_controller && fastrand::bool()),
@@ -172,7 +177,55 @@ impl Plan {
             transactional_ids: if transacts { fastrand::usize(1..=2) } else { 0 },
             ids_expire: one_in(4),
             fault_interval_ms: pick(&[300, 900, 2_500]),
+            archive: None,
+        };
+        if scenario.has(&[Fault::StoreOutage]) { plan.with_archive() } else { plan }
+    }
+
+    fn with_archive(self) -> Self {
+        let unclean = self.scenario == Scenario::UncleanArchive;
+        let tests_cuts = self.scenario == Scenario::RestorePoints;
+        let transacts = tests_cuts || (!unclean && fastrand::bool());
+        Self {
+            archive: Some(ArchivePlan::new()),
+            // The recovered cluster uses the same addresses.
+            absence: Absence::None,
+            segment_ms: pick(&[300, 1_000]),
+            unclean,
+            min_isr: if unclean { 1 } else { self.min_isr },
+            retention_bytes: if !transacts && one_in(3) { 3_000 } else { -1 },
+            trims: !transacts && one_in(3),
+            producers: 1,
+            groups: self.groups[..1].to_vec(),
+            members: 1,
+            transactional_ids: usize::from(transacts) + usize::from(tests_cuts),
+            fault_interval_ms: pick(&[600, 1_200, 2_500]),
+            ..self
         }
+    }
+
+    /// Returns the plan of a cluster that is recovered from this one's point `sequence`.
+    pub(super) fn for_recovery(&self, target: Target, sequence: u64) -> Self {
+        let mut archive = self.archive().clone();
+        archive.recovery = Some((target, sequence));
+        Self {
+            archive: Some(archive),
+            unclean: false,
+            groups: Vec::new(),
+            transactional_ids: 0,
+            fault_interval_ms: pick(&[300, 900]),
+            ..self.clone()
+        }
+    }
+
+    pub(super) fn archive(&self) -> &ArchivePlan {
+        self.archive.as_ref().expect("the scenario has an archive")
+    }
+
+    /// Returns [`Plan::topics`], and the topics that only test the archive.
+    pub(super) fn all_topics(&self) -> impl Iterator<Item = (&'static str, i32)> + use<> {
+        let archived = self.archive.is_some().then_some([(QUEUE_TOPIC, 1), (TABLE_TOPIC, 1)]);
+        self.topics().chain(archived.into_iter().flatten())
     }
 
     /// Returns the topics that clients use, with their greatest partition counts.

@@ -4,7 +4,7 @@ use std::cell::Cell;
 use std::rc::Rc;
 
 use bytes::Bytes;
-use protocol::messages::{AlterPartitionRequest, FetchRequest};
+use protocol::messages::{AlterPartitionRequest, FetchRequest, QuorumMessageRequest};
 use protocol::{Decoder, Message, Request, frame};
 use sim_runtime::net::Packet;
 use sim_runtime::time::elapsed_ms;
@@ -13,7 +13,8 @@ use super::fault::Fault;
 use super::machine::{Crash, host, machine_at};
 use super::world::{Phase, World};
 use super::{
-    BROKER_SESSION_MS, DATA_TOPIC, Key, MAX_LAG_MS, OFFSETS_TOPIC, admin, one_in, pick, trace,
+    BROKER_SESSION_MS, DATA_TOPIC, Key, MAX_LAG_MS, OFFSETS_TOPIC, Scenario, admin, one_in, pick,
+    trace,
 };
 
 /// The request that is delayed until it is stale.
@@ -107,6 +108,14 @@ impl World {
         self.count("stale requests");
         self.races.trigger.set(None);
         Some(delay_ms)
+    }
+
+    /// Returns whether to delay a request of a round, so that clients act between its steps.
+    pub(super) fn is_slow_round(&self, packet: &Packet<'_>) -> bool {
+        let is_for_archive = |request: QuorumMessageRequest| request.message.starts_with(b"A");
+        self.plan.scenario == Scenario::RestorePoints
+            && one_in(6)
+            && decode(packet).is_some_and(is_for_archive)
     }
 
     /// Returns the replica that a packet adds to an ISR.
@@ -217,7 +226,7 @@ impl World {
         // The leader does not record the first fetch of a session, so one deletion is not enough.
         while self.last(100) && elapsed_ms() < until_ms {
             let Some(end) = self.checker.borrow().log_end(follower, key) else { continue };
-            admin::delete_records(leader, 0, end + 1);
+            admin::delete_records(leader, (DATA_TOPIC, 0), end + 1);
         }
     }
 
@@ -265,6 +274,35 @@ impl World {
         let Some(next) = self.followers(OFFSETS_TOPIC).pop() else { return };
         self.races.isolated.set(Some((next, elapsed_ms() + fastrand::u64(1_000..2_500))));
         admin::move_leader(self, OFFSETS_TOPIC, 0, next);
+    }
+
+    /// Lets a leader commit and archive records alone, and replaces it with a replica that lacks them.
+    pub(super) fn lose_archived_records(&self) {
+        let Some(leader) = self.leader(DATA_TOPIC, 0).filter(|_| self.plan.unclean) else { return };
+        if self.races.isolated.get().is_some_and(|(_, until_ms)| elapsed_ms() < until_ms) {
+            return;
+        }
+        let alone_ms = 2 * MAX_LAG_MS + fastrand::u64(..3 * self.plan.archive().interval_ms);
+        self.races.isolated.set(Some((leader, elapsed_ms() + alone_ms + 100)));
+        if !self.last(alone_ms) || !self.stop(leader, Crash::Process, 2 * BROKER_SESSION_MS, |_| {})
+        {
+            return;
+        }
+        self.last(BROKER_SESSION_MS);
+        while self.machines[leader].process.get().is_none() && self.last(50) {
+            admin::elect_uncleanly(self);
+        }
+    }
+
+    /// Replaces a leader whose metadata lags, so that it still takes part in rounds as the leader.
+    pub(super) fn replace_stale_leader(self: &Rc<Self>) {
+        let (Some(leader), Some(next)) =
+            (self.leader(DATA_TOPIC, 0), self.followers(DATA_TOPIC).pop())
+        else {
+            return;
+        };
+        self.spawn(move |world| world.freeze_metadata(leader, fastrand::u64(1_500..3_500)));
+        admin::move_leader(self, DATA_TOPIC, 0, next);
     }
 
     /// Isolates a leader until it is the only ISR member, and kills it. Leader eligibility (KIP-966)

@@ -38,13 +38,19 @@ pub enum Scenario {
     StreamsGroups,
     /// A copy with gaps and aborted records is imported while leaders change and lose power.
     Imports,
-    /// All faults combined.
+    /// All faults combined, without an archive.
     Everything,
+    /// Replicas of a tiered topic crash, move and lose their disks, while the object store fails.
+    Tiering,
+    /// Restore points are cut slowly, while leaders, coordinators and the controller change.
+    RestorePoints,
+    /// Unclean elections lose records that the archive already has.
+    UncleanArchive,
 }
 
 impl Scenario {
     /// All scenarios.
-    pub const ALL: [Scenario; 18] = [
+    pub const ALL: [Scenario; 21] = [
         Scenario::Kills,
         Scenario::PowerLoss,
         Scenario::Partitions,
@@ -63,6 +69,9 @@ impl Scenario {
         Scenario::StreamsGroups,
         Scenario::Imports,
         Scenario::Everything,
+        Scenario::Tiering,
+        Scenario::RestorePoints,
+        Scenario::UncleanArchive,
     ];
 
     /// Returns the command-line name.
@@ -86,6 +95,9 @@ impl Scenario {
             Scenario::StreamsGroups => "streams-groups",
             Scenario::Imports => "imports",
             Scenario::Everything => "everything",
+            Scenario::Tiering => "tiering",
+            Scenario::RestorePoints => "restore-points",
+            Scenario::UncleanArchive => "unclean-archive",
         }
     }
 }

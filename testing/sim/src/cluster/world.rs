@@ -12,16 +12,19 @@ use sim_runtime::Process;
 use sim_runtime::net::{self, Delivery, Packet};
 use sim_runtime::time::elapsed_ms;
 
+use super::archiving::{self, Archives};
 use super::checks::{Checker, progress};
 use super::machine::Machine;
 use super::plan::{Plan, VOTERS};
 use super::races::Races;
-use super::{Key, Report, Scenario, admin, clients, faults, sleep_ms, trace};
+use super::{Key, Report, Scenario, admin, clients, faults, one_in, sleep_ms, trace};
 
 /// Duration of the phase under load without faults.
 const CALM_MS: u64 = 1_500;
 /// Duration of the fault phase.
 const FAULTS_MS: u64 = 12_000;
+/// Duration of the fault phase if a recovery follows, which has its own.
+const ARCHIVE_FAULTS_MS: u64 = 9_000;
 /// Time allowed for the cluster to start or to converge.
 const DEADLINE_MS: u64 = 40_000;
 
@@ -31,16 +34,20 @@ pub(super) enum Phase {
     Calm,
     Faults,
     Healed,
+    /// All machines are gone, and another cluster may have their addresses.
+    Destroyed,
 }
 
 pub(super) struct World {
     pub(super) plan: Plan,
     pub(super) machines: Vec<Machine>,
     pub(super) checker: RefCell<Checker>,
+    pub(super) archives: Archives,
     pub(super) races: Races,
     pub(super) desired_voters: RefCell<BTreeSet<usize>>,
     /// The clients that have not finished their work.
     pub(super) busy_clients: RefCell<BTreeSet<String>>,
+    pub(super) client_processes: RefCell<Vec<Process>>,
     /// The machine that is permanently lost.
     pub(super) lost_machine: Cell<Option<usize>>,
     pub(super) phase: Cell<Phase>,
@@ -50,52 +57,75 @@ pub(super) struct World {
 }
 
 pub(super) fn run(scenario: Scenario) -> Report {
-    let plan = Plan::new(scenario);
-    trace!("{plan:?}");
-    let world = Rc::new(World {
-        machines: (0..plan.machines).map(|id| Machine::new(id, &plan)).collect(),
-        plan,
-        checker: RefCell::default(),
-        races: Races::default(),
-        desired_voters: RefCell::new((0..VOTERS).collect()),
-        busy_clients: RefCell::default(),
-        lost_machine: Cell::default(),
-        phase: Cell::new(Phase::Starting),
-        heal_ms: Cell::new(u64::MAX),
-        report: RefCell::default(),
-    });
-    let network = Rc::clone(&world);
-    net::set_filter(move |packet| network.deliver(packet));
-    world.spawn(|world| world.supervise());
-    world.spawn(admin::reconcile);
+    let world = World::launch(Plan::new(scenario), Archives::default());
+    let has_archive = world.plan.archive.is_some();
     world.converge(progress::unmet_cluster_condition);
 
     world.enter(Phase::Calm);
     clients::start(&world);
     sleep_ms(CALM_MS);
+    world.inject_faults(if has_archive { ARCHIVE_FAULTS_MS } else { FAULTS_MS });
 
-    world.enter(Phase::Faults);
-    world.heal_ms.set(elapsed_ms() + FAULTS_MS);
-    faults::inject(&world);
-
-    world.enter(Phase::Healed);
-    faults::heal(&world);
-    world.converge(progress::unmet_condition);
-    // The next coordinator must find the same groups in the log.
-    admin::move_coordinator(&world);
-    world.converge(progress::unmet_condition);
-    progress::check_final_state(&world);
-    Report { simulated_ms: elapsed_ms(), ..world.report.take() }
+    // Sometimes all disks are lost in the middle of the faults.
+    if !(has_archive && one_in(4)) {
+        faults::heal(&world);
+        world.converge(progress::unmet_condition);
+        // The next coordinator must find the same groups in the log.
+        admin::move_coordinator(&world);
+        world.converge(progress::unmet_condition);
+        progress::check_final_state(&world);
+    }
+    let report = if has_archive { archiving::recovery::run(&world) } else { world.take_report() };
+    Report { simulated_ms: elapsed_ms(), ..report }
 }
 
 impl World {
-    fn enter(&self, phase: Phase) {
+    /// Starts the machines, the administrator and the object store.
+    pub(super) fn launch(plan: Plan, archives: Archives) -> Rc<Self> {
+        trace!("{plan:?}");
+        let world = Rc::new(World {
+            machines: (0..plan.machines).map(|id| Machine::new(id, &plan)).collect(),
+            plan,
+            archives,
+            checker: RefCell::default(),
+            races: Races::default(),
+            desired_voters: RefCell::new((0..VOTERS).collect()),
+            busy_clients: RefCell::default(),
+            client_processes: RefCell::default(),
+            lost_machine: Cell::default(),
+            phase: Cell::new(Phase::Starting),
+            heal_ms: Cell::new(u64::MAX),
+            report: RefCell::default(),
+        });
+        let network = Rc::clone(&world);
+        net::set_filter(move |packet| network.deliver(packet));
+        world.spawn(|world| world.supervise());
+        world.spawn(admin::reconcile);
+        if world.plan.archive.is_some() {
+            world.spawn(archiving::store::serve);
+        }
+        world
+    }
+
+    pub(super) fn enter(&self, phase: Phase) {
         trace!("phase {phase:?}");
         self.phase.set(phase);
     }
 
+    /// Runs the fault phase.
+    pub(super) fn inject_faults(self: &Rc<Self>, duration_ms: u64) {
+        self.enter(Phase::Faults);
+        self.heal_ms.set(elapsed_ms() + duration_ms);
+        faults::inject(self);
+        self.enter(Phase::Healed);
+    }
+
+    pub(super) fn take_report(&self) -> Report {
+        self.report.take()
+    }
+
     pub(super) fn is_healed(&self) -> bool {
-        self.phase.get() == Phase::Healed
+        self.phase.get() >= Phase::Healed
     }
 
     /// Waits until `unmet_condition` returns `None`.

@@ -4,9 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
 use std::ops::{Bound, Range};
 
+use archive::Entry;
 use protocol::records::{Batch, BatchHeader};
 use sim_runtime::Process;
 
+use super::contents::Contents;
 use super::keyed::Keyed;
 
 /// A producer's id and epoch.
@@ -15,6 +17,8 @@ type Producer = (i64, i16);
 /// Batches that were read from a replica's log.
 pub(super) struct LogContent {
     pub(super) start: i64,
+    /// The first offset that is not only in the archive.
+    pub(super) local_start: i64,
     pub(super) end: i64,
     pub(super) is_compacted: bool,
     pub(super) batches: Vec<Batch>,
@@ -49,9 +53,34 @@ pub(in crate::cluster) struct History {
     lost: BTreeSet<u32>,
     /// The records of a compacted partition.
     pub(in crate::cluster) keyed: Keyed,
+    pub(in crate::cluster) contents: Contents,
+    /// The highest offset that the chunks of any restore point have reached.
+    pub(super) archived_end: i64,
+    /// The log start offset at the restore point, if the partition is restored.
+    pub(super) restored_start: Option<i64>,
 }
 
 impl History {
+    /// Starts the history with the batches of a restore point.
+    pub(super) fn restore(
+        &mut self,
+        entry: &Entry,
+        batches: impl Iterator<Item = Batch>,
+        is_compacted: bool,
+    ) {
+        // Each replica of a compacted partition may merge its empty batches differently.
+        for batch in batches.filter(|batch| !is_compacted || batch.header().record_count > 0) {
+            self.append(&batch, -1);
+            self.contents.may_have_gaps |= batch.header().record_count == 0;
+            if is_compacted {
+                self.keyed.commit(&batch);
+            }
+        }
+        self.end = entry.end;
+        self.archived_end = entry.chunks_end;
+        self.restored_start = Some(entry.start);
+    }
+
     /// Returns the highest valid high watermark of a follower.
     pub(in crate::cluster) fn highest_end(&self) -> i64 {
         self.end.max(self.lost_end)
@@ -86,9 +115,10 @@ impl History {
             if epoch < self.unclean_epoch {
                 // This leader does not know yet that it was replaced.
                 self.lost.insert(header.crc);
+                self.contents.push_lost(batch);
             } else if base >= self.end {
                 assert_eq!(base, self.end, "{name} commits a gap");
-                self.append(header, epoch);
+                self.append(batch, epoch);
                 self.check_sequence(header, log, name);
                 if log.is_compacted {
                     self.keyed.commit(batch);
@@ -101,7 +131,9 @@ impl History {
         }
     }
 
-    fn append(&mut self, header: &BatchHeader, epoch: i32) {
+    fn append(&mut self, batch: &Batch, epoch: i32) {
+        let header = batch.header();
+        self.contents.push(batch.clone());
         self.end = header.next_offset();
         let has_sequence = header.has_producer() && !header.is_control();
         let sequence = has_sequence.then(|| (producer(header), header.last_sequence() + 1));
@@ -154,6 +186,7 @@ impl History {
         assert_eq!(leader, Process::current(), "{name} is the second leader of epoch {epoch}");
         let unclean = self.unclean_elections.iter().copied().rfind(|unclean| *unclean <= epoch);
         if let Some(unclean) = unclean.filter(|unclean| *unclean > self.unclean_epoch) {
+            self.contents.may_have_gaps |= self.unclean_epoch > 0;
             self.unclean_epoch = unclean;
             self.roll_back_to(log);
         }
@@ -172,7 +205,8 @@ impl History {
     fn first_missing_from(&self, log: &LogContent) -> Option<i64> {
         let headers = log.batches.iter().map(Batch::header);
         let crcs: BTreeMap<i64, u32> = headers.map(|h| (h.base_offset, h.crc)).collect();
-        let mut retained = self.committed.iter().filter(|(_, batch)| batch.next_offset > log.start);
+        let mut retained =
+            self.committed.iter().filter(|(_, batch)| batch.next_offset > log.local_start);
         retained.find(|(base, batch)| crcs.get(base) != Some(&batch.crc)).map(|(base, _)| *base)
     }
 
@@ -180,6 +214,7 @@ impl History {
     fn roll_back_to(&mut self, log: &LogContent) {
         let Some(missing) = self.first_missing_from(log) else { return };
         self.lost.extend(self.committed.split_off(&missing).values().map(|batch| batch.crc));
+        self.contents.current.split_off(&missing);
         self.lost_end = self.highest_end();
         self.end = missing;
         let sequences = self.committed.iter().filter_map(|(base, batch)| {

@@ -1,4 +1,4 @@
-//! The committed records of a coordinator's compacted partition.
+//! The committed records of a compacted partition.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Display;
@@ -30,6 +30,8 @@ pub(in crate::cluster) struct Keyed {
     expiries_ms: BTreeMap<Bytes, i64>,
     /// The highest epoch of each member of a consumer or streams group.
     pub(super) member_epochs: BTreeMap<Str, i32>,
+    /// Whether compaction may remove a tombstone within a run.
+    pub(super) expires_tombstones: bool,
 }
 
 /// Returns a batch's records by offset. Markers have none.
@@ -117,12 +119,23 @@ impl Keyed {
         }
     }
 
+    pub(super) fn check_record(&self, record: &protocol::records::Record, name: &dyn Display) {
+        let committed = self.records.get(&record.offset).map(|(key, value)| (Some(key), value));
+        let is_same = committed == Some((record.key.as_ref(), &record.value));
+        assert!(is_same, "{name} has changed {}", record.offset);
+    }
+
+    fn may_have_expired(&self, offset: i64) -> bool {
+        self.expires_tombstones && self.records[&offset].1.is_none()
+    }
+
     /// Checks that compaction has kept each key's latest record below the high watermark. Later
     /// records must not replace it, since they may be lost.
     pub(super) fn check_kept(&self, batches: &[Batch], high_watermark: i64, name: &dyn Display) {
         let found: BTreeSet<i64> = batches.iter().flat_map(records).map(|(at, _)| at).collect();
         for latest in self.latest.values().filter(|latest| **latest < high_watermark) {
-            assert!(found.contains(latest), "{name} has compacted {latest}, the latest of its key");
+            let is_kept = found.contains(latest) || self.may_have_expired(*latest);
+            assert!(is_kept, "{name} has compacted {latest}, the latest of its key");
         }
     }
 
@@ -135,7 +148,8 @@ impl Keyed {
         let found: BTreeMap<Bytes, i64> =
             effective.map(|(offset, (key, _))| (key, offset)).collect();
         for (key, latest) in self.latest.iter().filter(|(_, latest)| **latest < needed) {
-            assert!(found.get(key) >= Some(latest), "{name} lacks {latest}, the latest of its key");
+            let is_kept = found.get(key).map_or(self.may_have_expired(*latest), |at| at >= latest);
+            assert!(is_kept, "{name} lacks {latest}, the latest of its key");
         }
     }
 }

@@ -6,7 +6,7 @@ use quorum::MetadataImage;
 use quorum::image::PartitionImage;
 use quorum::node::QuorumNode;
 
-use super::Checker;
+use super::{Checker, tiers};
 use crate::cluster::world::{Phase, World};
 use crate::cluster::{DATA_TOPIC, Key, Scenario, trace};
 
@@ -24,14 +24,19 @@ pub(super) fn check(world: &World, node: &QuorumNode, image: &Arc<MetadataImage>
     checker.voters = node.committed_voters().cloned().or(checker.voters.take());
     for topic in image.topics().iter() {
         let may_be_unclean = world.plan.unclean && &*topic.name == DATA_TOPIC;
+        // Until a restore ends, its replicas are eligible, but lead only once they have all records.
+        let [was_restoring, is_restoring] = [&previous, image].map(|it| it.is_restoring(&topic.id));
+        if is_restoring && !was_restoring {
+            tiers::begin_restore(world, checker, image, topic);
+        }
         for (index, partition) in topic.iter() {
             let (key, name) = ((topic.id, index), format_args!("{}-{index}", topic.name));
             let before = previous.topic_by_id(&topic.id).and_then(|old| old.partition(index));
-            if before == Some(partition) {
+            if before == Some(partition) && is_restoring == was_restoring {
                 continue;
             }
             trace!("{name} is {partition:?}");
-            if !may_be_unclean {
+            if !may_be_unclean && !is_restoring {
                 checker.check_candidates(key, partition, &name);
             }
             let Some(before) = before else { continue };

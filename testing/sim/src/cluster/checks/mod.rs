@@ -4,13 +4,16 @@
 //! [`Observer`], before any client can see the effect. From these reports the [`Checker`] derives
 //! what is committed, and compares it with what replicas hold and what clients are told.
 
+pub(super) mod contents;
 mod durability;
 pub(super) mod groups;
 mod history;
 mod keyed;
 mod metadata;
+pub(super) mod points;
 pub(super) mod progress;
 mod replicas;
+pub(super) mod tiers;
 pub(super) mod transactions;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -25,6 +28,7 @@ use replica::Replica;
 use sim_runtime::Process;
 
 use super::Key;
+use super::archiving::TABLE_TOPIC;
 use super::world::World;
 use crate::metadata_check::MetadataChecker;
 use history::History;
@@ -55,6 +59,11 @@ impl Checker {
     pub(super) fn log_end(&self, machine: usize, key: Key) -> Option<i64> {
         self.replicas.get(&(machine, key)).map(|state| state.end)
     }
+}
+
+/// Returns whether the name of a topic or a partition directory is that of a compacted one.
+pub(super) fn is_compacted(name: &str) -> bool {
+    name.starts_with("__") || name.starts_with(TABLE_TOPIC)
 }
 
 /// Receives the reports of one machine's broker.

@@ -5,9 +5,10 @@ use std::collections::BTreeSet;
 use sim_disk::data_dir;
 use storage::Disk;
 
+use crate::cluster::archiving::admin::is_copy;
 use crate::cluster::machine::Machine;
 use crate::cluster::world::World;
-use crate::cluster::{Key, admin, clients};
+use crate::cluster::{Key, admin, archiving, clients};
 
 /// Returns whether the desired nodes vote, each with its current disk.
 pub(in crate::cluster) fn voters_are_healthy(world: &World) -> bool {
@@ -26,8 +27,8 @@ fn remaining_machines(world: &World) -> impl Iterator<Item = &Machine> {
     world.machines.iter().filter(|machine| world.lost_machine.get() != Some(machine.id))
 }
 
-/// Describes a broker or partition that is not fully available, if there is one.
-pub(in crate::cluster) fn unmet_cluster_condition(world: &World) -> Option<String> {
+/// Describes a broker or voter that is not available, if there is one.
+pub(in crate::cluster) fn unmet_broker_condition(world: &World) -> Option<String> {
     let image = world.image();
     let serves = |machine: &&Machine| {
         machine.is_up() && machine.is_serving.get() && image.is_active(machine.id as i32)
@@ -35,11 +36,22 @@ pub(in crate::cluster) fn unmet_cluster_condition(world: &World) -> Option<Strin
     if let Some(machine) = remaining_machines(world).find(|machine| !serves(machine)) {
         return Some(format!("broker {} does not serve", machine.id));
     }
-    if !voters_are_healthy(world) {
-        return Some(format!("the voters are {:?}", world.checker.borrow().voters));
+    let voters = || format!("the voters are {:?}", world.checker.borrow().voters);
+    (!voters_are_healthy(world)).then(voters)
+}
+
+/// Describes a broker or partition that is not fully available, if there is one.
+pub(in crate::cluster) fn unmet_cluster_condition(world: &World) -> Option<String> {
+    if let Some(condition) = unmet_broker_condition(world) {
+        return Some(condition);
     }
-    let mut names = world.plan.topics().map(|(name, _)| name).chain(admin::internal_topics(world));
-    names.find_map(|name| {
+    let image = world.image();
+    let mut names: Vec<&str> = world.plan.all_topics().map(|(name, _)| name).collect();
+    for name in admin::internal_topics(world) {
+        names.push(name);
+    }
+    names.extend(image.topics().iter().map(|topic| &*topic.name).filter(|name| is_copy(name)));
+    names.into_iter().find_map(|name| {
         let Some(topic) = image.topic(name) else { return Some(format!("{name} does not exist")) };
         let (index, partition) = topic.iter().find(|(_, partition)| {
             let is_lost = |id: &i32| world.lost_machine.get() == Some(*id as usize);
@@ -126,4 +138,7 @@ fn stray_directory(world: &World) -> Option<String> {
 pub(in crate::cluster) fn check_final_state(world: &World) {
     world.checker.borrow().transactions.check_complete();
     clients::fetch_all_offsets(world);
+    if world.plan.archive.is_some() {
+        archiving::check_final_state(world);
+    }
 }

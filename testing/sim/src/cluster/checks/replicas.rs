@@ -10,8 +10,9 @@ use sim_runtime::Process;
 use storage::Log;
 use storage::log::{Read, ReadError};
 
-use super::durability;
 use super::history::LogContent;
+use super::{durability, is_compacted, tiers};
+use crate::cluster::archiving::TABLE_TOPIC;
 use crate::cluster::clients::Payload;
 use crate::cluster::world::World;
 use crate::cluster::{DATA_TOPIC, Key, Scenario, one_in, pick, trace};
@@ -22,6 +23,7 @@ pub(in crate::cluster) struct ReplicaState {
     /// The epoch in which the replica leads, if it does.
     pub(in crate::cluster) leads_in: Option<i32>,
     start: i64,
+    local_start: i64,
     pub(super) last_stable: i64,
     pub(super) high_watermark: i64,
     pub(super) end: i64,
@@ -39,6 +41,7 @@ pub(super) fn check(
         process: Process::current(),
         leads_in: replica.is_leader().then(|| replica.assignment().leader_epoch),
         start: log.start_offset(),
+        local_start: log.local_start_offset(),
         last_stable: replica.last_stable().offset,
         high_watermark: replica.high_watermark().offset,
         end: log.end_offset(),
@@ -50,8 +53,10 @@ pub(super) fn check(
     }
     let directory = log.dir().file_name().unwrap_or_default().to_string_lossy();
     let name = format_args!("{directory} on {machine}");
-    let ReplicaState { leads_in, start, high_watermark, end, .. } = state;
-    trace!("{name}: {event:?}, leads in {leads_in:?}, {start}..{high_watermark}..{end}");
+    let ReplicaState { leads_in, start, local_start, high_watermark, end, .. } = state;
+    trace!(
+        "{name}: {event:?}, leads in {leads_in:?}, {start}..{local_start}..{high_watermark}..{end}"
+    );
     assert!(high_watermark <= end, "{name} has high watermark {high_watermark}, and ends at {end}");
     if before.is_some_and(|before| end < before.end) {
         world.count("truncations");
@@ -62,7 +67,8 @@ pub(super) fn check(
     let is_elected = leads_in.is_some() && continues.is_none();
     let reads_all = is_elected || event != ReplicaEvent::Changed;
     let checked_end = continues.map_or(0, |before| before.high_watermark);
-    let range = if reads_all { start..end } else { checked_end.max(start)..high_watermark };
+    let range =
+        if reads_all { local_start..end } else { checked_end.max(local_start)..high_watermark };
     let batches = world.machines[machine].inspect(|| read(log, range));
     let batches = match batches {
         Ok(batches) => batches,
@@ -70,16 +76,23 @@ pub(super) fn check(
         Err(_) if Process::current().is_killed() || log.is_failed() => return,
         Err(error) => panic!("{name} cannot be read: {error}"),
     };
-    let is_compacted = directory.starts_with("__");
-    for payload in batches.iter().filter(|_| !is_compacted).flat_map(Payload::of_batch) {
+    let is_compacted = is_compacted(&directory);
+    let is_restored = world.checker.borrow_mut().history(key).restored_start.is_some();
+    let has_own_payloads = !is_compacted && !is_restored;
+    for payload in batches.iter().filter(|_| has_own_payloads).flat_map(Payload::of_batch) {
         assert_eq!(payload.topic_id, key.0, "{name} has a record of another topic");
     }
-    let content = LogContent { start, end, is_compacted, batches };
+    let content = LogContent { start, local_start, end, is_compacted, batches };
 
     let image = world.image();
     let mut checker = world.checker.borrow_mut();
     let history = checker.history(key);
     let committed_before = history.end;
+    history.keyed.expires_tombstones = directory.starts_with(TABLE_TOPIC);
+    let has_moved = before.is_none_or(|old| (old.start, old.local_start) != (start, local_start));
+    if world.plan.archive.is_some() && has_moved {
+        tiers::check_offloaded(world, history, log, &name);
+    }
     if event == ReplicaEvent::Compacted {
         world.count("compactions");
         history.keyed.check_kept(&content.batches, high_watermark, &name);
@@ -103,7 +116,7 @@ pub(super) fn check(
     }
     // A deposed leader can commit what its successor has too, but its view of the ISR is outdated.
     let has_committed = has_committed && leads_in == Some(partition.leader_epoch);
-    if has_committed || event == ReplicaEvent::Opened {
+    if (has_committed || event == ReplicaEvent::Opened) && !image.is_restoring(&key.0) {
         checker.check_candidates(key, partition, &name);
     }
     drop(checker);

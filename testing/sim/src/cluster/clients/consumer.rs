@@ -14,7 +14,7 @@ use crate::cluster::world::World;
 use crate::cluster::{DATA_TOPIC, Key, one_in, pick, sleep_ms};
 
 const LATEST: i64 = -1;
-const EARLIEST: i64 = -2;
+pub(super) const EARLIEST: i64 = -2;
 
 struct Consumer<'a> {
     world: &'a World,
@@ -123,7 +123,11 @@ impl Consumer<'_> {
         for batch in batches(bytes).flatten() {
             let (header, position) = (batch.header(), self.position);
             let (base, next) = (header.base_offset, header.next_offset());
-            let is_read_early = if world.plan.imports() && importer::ends_gap(&batch) {
+            let may_have_gaps =
+                world.plan.archive.is_some() && checker.history(key).contents.may_have_gaps;
+            let ends_gap = (world.plan.imports() && importer::ends_gap(&batch))
+                || (may_have_gaps && header.is_control());
+            let is_read_early = if ends_gap {
                 next > committed
             } else {
                 !checker.history(key).contains(base, header.crc)
@@ -138,7 +142,10 @@ impl Consumer<'_> {
             if world.plan.imports() {
                 importer::check_consumed(header, position, is_visible);
             } else {
-                assert!(base <= position, "a fetch at {position} of {key:?} skips to {base}");
+                assert!(
+                    base <= position || may_have_gaps,
+                    "a fetch at {position} of {key:?} skips to {base}"
+                );
                 if header.is_transactional() && is_visible {
                     for Payload { transaction: (number, record), .. } in Payload::of_batch(&batch) {
                         checker.transactions.read(number as usize, record);
@@ -163,12 +170,21 @@ impl Consumer<'_> {
     }
 
     fn list_offset(&mut self, leader: usize, epoch: i32, timestamp: i64) -> Option<i64> {
-        let partition_index = self.key.1;
-        let partitions =
-            vec![ListOffsetsPartition { partition_index, current_leader_epoch: epoch, timestamp }];
-        let topics = vec![ListOffsetsTopic { name: Str::copy(self.topic), partitions }];
-        let request = ListOffsetsRequest { replica_id: -1, topics, ..Default::default() };
-        let result = self.client.call(leader, 8, &request)?.topics.pop()?.partitions.pop()?;
-        (result.error_code == 0).then_some(result.offset)
+        list_offset(&mut self.client, leader, (self.topic, self.key.1), epoch, timestamp)
     }
+}
+
+pub(super) fn list_offset(
+    client: &mut Client,
+    leader: usize,
+    (topic, partition_index): (&str, i32),
+    current_leader_epoch: i32,
+    timestamp: i64,
+) -> Option<i64> {
+    let partitions =
+        vec![ListOffsetsPartition { partition_index, current_leader_epoch, timestamp }];
+    let topics = vec![ListOffsetsTopic { name: Str::copy(topic), partitions }];
+    let request = ListOffsetsRequest { replica_id: -1, topics, ..Default::default() };
+    let result = client.call(leader, 8, &request)?.topics.pop()?.partitions.pop()?;
+    (result.error_code == 0).then_some(result.offset)
 }

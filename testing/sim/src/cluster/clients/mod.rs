@@ -1,6 +1,8 @@
 //! The workload. Each client is a simulated thread that speaks Kafka's protocol, and checks every
 //! response against what is committed.
 
+mod archived;
+mod auditor;
 mod classic;
 mod connection;
 mod consumer;
@@ -19,7 +21,8 @@ use std::rc::Rc;
 use sim_runtime::Process;
 
 use super::world::World;
-use super::{Key, pick};
+use super::{DATA_TOPIC, Key, pick};
+pub(super) use auditor::{check_restored_offsets, read_all};
 pub(super) use connection::Client;
 pub(super) use offsets::fetch_all_offsets;
 pub(super) use payload::Payload;
@@ -60,13 +63,32 @@ pub(super) fn start(world: &Rc<World>) {
     spawn(world, None, offsets::monitor);
     spawn(world, None, offsets::commit_standalone);
     spawn(world, None, offsets::commit_expiring);
+    if plan.archive.is_some() {
+        start_for_archive(world);
+    }
+}
+
+/// Starts the clients of a cluster that is about to be restored. They wait for their topics.
+pub(super) fn start_in_recovered(world: &Rc<World>) {
+    for index in 0..world.plan.data_partitions {
+        let name = format!("{WRITER} of {DATA_TOPIC}-{index}");
+        spawn(world, Some(name), move |world| producer::run(world, DATA_TOPIC, index));
+    }
+    start_for_archive(world);
+}
+
+fn start_for_archive(world: &Rc<World>) {
+    spawn(world, Some(format!("{WRITER} of the queue")), archived::run_queue);
+    spawn(world, Some(format!("{WRITER} of the table")), archived::run_table);
+    spawn(world, None, auditor::run);
 }
 
 /// Starts a client. The run does not end until a client with a name has returned.
 fn spawn(world: &Rc<World>, name: Option<String>, main: impl FnOnce(&World) + 'static) {
     world.busy_clients.borrow_mut().extend(name.clone());
-    let world = Rc::clone(world);
-    Process::on_host(pick(&HOSTS)).spawn(move || {
+    let (world, process) = (Rc::clone(world), Process::on_host(pick(&HOSTS)));
+    world.client_processes.borrow_mut().push(process);
+    process.spawn(move || {
         main(&world);
         world.busy_clients.borrow_mut().retain(|other| Some(other) != name.as_ref());
     });

@@ -19,7 +19,7 @@ pub(super) fn group_id(group: usize) -> Str {
     format!("g{group}").into()
 }
 
-fn commit_request(group: usize, key: Key, committed_offset: i64) -> OffsetCommitRequest {
+pub(super) fn commit_request(group: usize, key: Key, committed_offset: i64) -> OffsetCommitRequest {
     let partitions = vec![OffsetCommitRequestPartition {
         partition_index: key.1,
         committed_offset,

@@ -3,7 +3,7 @@
 use bytes::{Buf, BufMut, Bytes};
 use protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use protocol::messages::{ProduceRequest, ProduceResponse};
-use protocol::records::{Batch, BatchBuilder, Compression};
+use protocol::records::{Batch, BatchBuilder, Compression, Record};
 use protocol::{ErrorCode, Str, Uuid};
 use sim_runtime::time::now_ms;
 
@@ -17,18 +17,20 @@ pub(in crate::cluster) struct Payload {
     /// The topic that the record was meant for.
     pub(in crate::cluster) topic_id: Uuid,
     /// The number of its transaction, and its number in the transaction.
-    pub(super) transaction: (u32, u32),
+    pub(in crate::cluster) transaction: (u32, u32),
 }
 
 impl Payload {
     pub(in crate::cluster) fn of_batch(batch: &Batch) -> impl Iterator<Item = Payload> + use<> {
         let is_control = batch.header().is_control();
         let records = batch.records().expect("the batch is corrupt").filter(move |_| !is_control);
-        records.map(|record| {
-            let mut value = record.expect("the record is corrupt").value.unwrap_or_default();
-            let topic_id = Uuid(value.get_u128().to_be_bytes());
-            Payload { topic_id, transaction: (value.get_u32(), value.get_u32()) }
-        })
+        records.map(|record| Self::of_record(&record.expect("the record is corrupt")))
+    }
+
+    pub(in crate::cluster) fn of_record(record: &Record) -> Self {
+        let mut value = record.value.as_deref().unwrap_or_default();
+        let topic_id = Uuid(value.get_u128().to_be_bytes());
+        Self { topic_id, transaction: (value.get_u32(), value.get_u32()) }
     }
 
     pub(super) fn encode(self) -> Vec<u8> {
@@ -62,7 +64,14 @@ impl Write {
         for payload in payloads {
             builder.append(now_ms(), None, Some(&payload.encode()), &[]).expect("it is small");
         }
-        let records: Bytes = builder.build().expect("the batch is small");
+        Self::of_batch((topic, key), transactional_id, builder.build().expect("the batch is small"))
+    }
+
+    pub(super) fn of_batch(
+        (topic, key): (&str, Key),
+        transactional_id: Option<Str>,
+        records: Bytes,
+    ) -> Self {
         let crc = Batch::parse(&records).expect("the batch was just built").header().crc;
         let partition_data = vec![PartitionProduceData { index: key.1, records: Some(records) }];
         let topic_data =
