@@ -183,7 +183,12 @@ impl Partitions {
         if let Some(state) = topic.and_then(|topic| topic.partition(partition.index)) {
             partition.assign(state, self.clock.monotonic_ms() as i64);
         }
-        self.notify_of_change();
+        // Fetchers look for new followers only in topics whose entry was replaced.
+        let mut next = PartitionsView::clone(&self.view());
+        if let Some(topic) = next.by_id(&partition.topic_id) {
+            next.insert(Arc::new(HostedTopic::clone(topic)));
+        }
+        self.publish(next);
     }
 
     /// Opens logs that lacked space or descriptors, or have since withdrawn. Blocks on disk.

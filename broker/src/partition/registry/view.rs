@@ -24,7 +24,7 @@ pub(crate) enum Slot {
 }
 
 /// A topic's partitions.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(crate) struct HostedTopic {
     pub(crate) name: Str,
     pub(crate) id: Uuid,
