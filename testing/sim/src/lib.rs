@@ -36,6 +36,9 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 
 pub use sim_disk::SimDisk;
 use storage::journal::JournalLimits;
+use tracing::subscriber::set_default;
+use tracing_subscriber::filter::{LevelFilter, Targets};
+use tracing_subscriber::layer::SubscriberExt;
 
 use bugs::Bug;
 
@@ -74,7 +77,10 @@ pub(crate) fn simulate_threads<T: Send + 'static>(
         // Both apply to the OS thread, which all simulated threads share and which ends with the run.
         planted_bugs::activate(bug.map(|bug| bug.name));
         let logs = tracing_subscriber::fmt().without_time().with_writer(|| TraceWriter);
-        let _logs = trace.then(|| tracing::subscriber::set_default(logs.with_ansi(false).finish()));
+        // The audit log takes locks, which would change the schedule of a traced run.
+        let filter =
+            Targets::new().with_default(LevelFilter::INFO).with_target("audit", LevelFilter::OFF);
+        let _logs = trace.then(|| set_default(logs.with_ansi(false).finish().with(filter)));
         scenario()
     });
     result.map_err(|panic| Violation { seed, step: panic.time_ms as u32, what: panic.message })
