@@ -45,12 +45,8 @@ pub(super) fn inject(world: &Rc<World>) {
 /// Decides the fate of a packet during the fault phase.
 pub(super) fn disturb(world: &Rc<World>, packet: &Packet<'_>) -> Delivery {
     let is_lossy = world.plan.scenario.has(&[Fault::Cut]);
-    match world.intercept(packet) {
+    match world.intercept(packet).or_else(|| world.slow_round(packet)) {
         Some(delay_ms) => Delivery::Delayed(Duration::from_millis(delay_ms)),
-        None if world.is_slow_round(packet) => {
-            let longest_ms = world.plan.archive().commit_hold_ms;
-            Delivery::Delayed(Duration::from_millis(fastrand::u64(..longest_ms)))
-        }
         None if is_lossy && one_in(600) => Delivery::Reset,
         None if is_lossy && one_in(150) => {
             Delivery::Delayed(Duration::from_millis(MAX_DELAY_MS >> fastrand::u8(..8)))

@@ -187,7 +187,7 @@ impl Plan {
         let tests_cuts = self.scenario == Scenario::RestorePoints;
         let transacts = tests_cuts || (!unclean && fastrand::bool());
         Self {
-            archive: Some(ArchivePlan::new()),
+            archive: Some(ArchivePlan::new(tests_cuts)),
             // The recovered cluster uses the same addresses.
             absence: Absence::None,
             segment_ms: pick(&[300, 1_000]),
@@ -199,7 +199,11 @@ impl Plan {
             groups: self.groups[..1].to_vec(),
             members: 1,
             transactional_ids: usize::from(transacts) + usize::from(tests_cuts),
-            fault_interval_ms: pick(&[600, 1_200, 2_500]),
+            fault_interval_ms: pick(if tests_cuts {
+                &[1_200, 3_000]
+            } else {
+                &[600, 1_200, 2_500]
+            }),
             ..self
         }
     }

@@ -4,7 +4,9 @@ use std::cell::Cell;
 use std::rc::Rc;
 
 use bytes::Bytes;
-use protocol::messages::{AlterPartitionRequest, FetchRequest, QuorumMessageRequest};
+use protocol::messages::{
+    AlterPartitionRequest, FetchRequest, QuorumMessageRequest, WriteTxnMarkersRequest,
+};
 use protocol::{Decoder, Message, Request, frame};
 use sim_runtime::net::Packet;
 use sim_runtime::time::elapsed_ms;
@@ -110,12 +112,20 @@ impl World {
         Some(delay_ms)
     }
 
-    /// Returns whether to delay a request of a round, so that clients act between its steps.
-    pub(super) fn is_slow_round(&self, packet: &Packet<'_>) -> bool {
-        let is_for_archive = |request: QuorumMessageRequest| request.message.starts_with(b"A");
-        self.plan.scenario == Scenario::RestorePoints
-            && one_in(6)
-            && decode(packet).is_some_and(is_for_archive)
+    /// Returns the delay of a cut, an upload or a marker, so that clients and the brokers' background
+    /// tasks act between the steps of a round.
+    pub(super) fn slow_round(&self, packet: &Packet<'_>) -> Option<u64> {
+        if self.plan.scenario != Scenario::RestorePoints || !one_in(4) {
+            return None;
+        }
+        let hold_ms = self.plan.archive().commit_hold_ms;
+        if decode::<WriteTxnMarkersRequest>(packet).is_some() {
+            return Some(fastrand::u64(..hold_ms / 3));
+        }
+        let message = decode::<QuorumMessageRequest>(packet)?.message;
+        let json = std::str::from_utf8(message.strip_prefix(b"A")?).ok()?;
+        let is_slow = ["Positions", "Records", "Upload"].iter().any(|step| json.contains(step));
+        is_slow.then(|| fastrand::u64(..hold_ms))
     }
 
     /// Returns the replica that a packet adds to an ISR.

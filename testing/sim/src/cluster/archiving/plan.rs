@@ -33,11 +33,11 @@ pub(in crate::cluster) struct ArchivePlan {
 }
 
 impl ArchivePlan {
-    pub(in crate::cluster) fn new() -> Self {
+    pub(in crate::cluster) fn new(tests_cuts: bool) -> Self {
         Self {
-            interval_ms: pick(&[400, 700]),
+            interval_ms: if tests_cuts { 300 } else { pick(&[400, 700]) },
             retention_ms: pick(&[300, 1_500, 3_000]),
-            commit_hold_ms: pick(&[300, 500]),
+            commit_hold_ms: pick(&[200, 300]),
             chunk_bytes: pick(&[1_024, 8_192, 16_384]),
             chunk_ms: pick(&[300, 1_500]),
             cache_bytes: pick(&[10_000, 1_000_000]),
@@ -47,8 +47,9 @@ impl ArchivePlan {
                 ("local.retention.bytes", 500),
             ]),
             empty_followers_skip_archived: fastrand::bool(),
-            latency_us: pick(&[2_000, 8_000, 20_000]),
-            failure_odds: pick(&[50, 200, 1_000]),
+            // Cuts are checked only in complete points, which need a fast and reliable store.
+            latency_us: if tests_cuts { 2_000 } else { pick(&[2_000, 8_000, 20_000]) },
+            failure_odds: pick(if tests_cuts { &[200, 1_000] } else { &[50, 200, 1_000] }),
             recovery: None,
         }
     }

@@ -72,6 +72,16 @@ enum Fate {
     Late,
 }
 
+const FAILURES: &[Fate] = &[
+    Fate::Slow,
+    Fate::Rejected,
+    Fate::Lost,
+    Fate::FailedAfterEffect,
+    Fate::ResponseLost,
+    Fate::Late,
+    Fate::Late,
+];
+
 /// The objects under one URL. Clones share them.
 #[derive(Debug, Clone, Default)]
 pub(in crate::cluster) struct Objects(Arc<Mutex<BTreeMap<String, Bytes>>>);
@@ -288,8 +298,7 @@ impl World {
         if self.phase.get() != Phase::Faults || !one_in(odds) {
             return Fate::Normal;
         }
-        use Fate::{FailedAfterEffect, Late, Lost, Rejected, ResponseLost, Slow};
-        pick(&[Slow, Rejected, Lost, FailedAfterEffect, ResponseLost, Late, Late])
+        pick(FAILURES)
     }
 
     fn execute(&self, request: &Request) -> Result<Response, StoreError> {

@@ -158,7 +158,8 @@ impl History {
         let known = self.sequences.insert(producer, (header.last_sequence() + 1, base));
         let ((expected, last_offset), actual) = (known.unwrap_or_default(), header.base_sequence);
         // A replica accepts any sequence from a producer whose records are gone (KIP-360).
-        let is_unknown = last_offset < log.start || (known.is_none() && self.unclean_epoch > 0);
+        let start = if self.contents.may_have_gaps { log.local_start } else { log.start };
+        let is_unknown = last_offset < start || (known.is_none() && self.unclean_epoch > 0);
         assert!(
             actual == expected || is_unknown,
             "{name} commits sequence {actual} of {producer:?} at {base}, instead of {expected}"
@@ -189,6 +190,11 @@ impl History {
             self.contents.may_have_gaps |= self.unclean_epoch > 0;
             self.unclean_epoch = unclean;
             self.roll_back_to(log);
+            if self.contents.may_have_gaps {
+                // The leader may have removed records that an earlier election had lost.
+                let first = log.batches.first().map(|batch| batch.header().base_offset);
+                self.end = self.end.max(first.unwrap_or(log.local_start));
+            }
         }
         if epoch < self.unclean_epoch {
             return;

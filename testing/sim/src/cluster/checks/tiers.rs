@@ -94,10 +94,12 @@ impl Goal {
             let Some(topic) = image.topic_by_id(&key.0) else { continue };
             let entry = newest.point.entry(TopicId(key.0), key.1);
             let has_records = entry.is_some_and(|entry| {
-                let last = checker.partitions[key].contents.before(entry.end).last();
+                let contents = &checker.partitions[key].contents;
+                let last = contents.before(entry.end).last();
                 let last_epoch = last.map(|last| last.header().partition_leader_epoch);
                 let is_current = is_compacted(&topic.name)
                     || entry.start == entry.end
+                    || contents.may_have_gaps
                     || (entry.end <= checker.committed_end(*key)
                         && last_epoch == Some(entry.last_epoch));
                 entry.end >= *committed && is_current && !entry.chunks.has_attached()
