@@ -147,11 +147,11 @@ impl Archiver {
                 .await?;
         }
         let confirmed = partitions.iter().filter_map(|&(topic, partition, leader_epoch)| {
-            let cut = cuts.remove(&(topic, partition));
-            planted!(DeposedLeaderCut, return cut);
-            cut.filter(|(_, cut)| cut.leader_epoch == leader_epoch)
+            cuts.remove(&(topic, partition)).filter(|(_, cut)| cut.leader_epoch == leader_epoch)
         });
-        Ok(upload::run(self, bucket, &previous, time_ms, confirmed.collect()).await)
+        let confirmed: Vec<_> = confirmed.collect();
+        planted!(DeposedLeaderCut, mut confirmed => confirmed.extend(cuts.into_values()));
+        Ok(upload::run(self, bucket, &previous, time_ms, confirmed).await)
     }
 
     async fn end_round(self: &Arc<Self>, id: u64) {
