@@ -34,6 +34,13 @@ fn cluster_invariants_hold() {
         ("compactions", 50),
         ("lost disks", 1),
         ("deleted topics", 2),
+        ("complete points", 60),
+        ("partial points", 10),
+        ("deleted objects", 500),
+        ("offloaded logs", 50),
+        ("audited batches", 500),
+        ("store faults", 30),
+        ("recoveries", 5),
     ] {
         assert!(total.count(event) >= least, "too few {event}: {total:?}");
     }
@@ -68,9 +75,13 @@ fn detects_planted_bugs() {
 
 #[test]
 fn same_seed_reproduces_every_packet() {
-    for scenario in
-        [Scenario::Everything, Scenario::Disks, Scenario::Topics, Scenario::Transactions]
-    {
+    for scenario in [
+        Scenario::Everything,
+        Scenario::Disks,
+        Scenario::Topics,
+        Scenario::Transactions,
+        Scenario::Tiering,
+    ] {
         let first = run(scenario, 1, None, false).unwrap();
         assert_eq!(run(scenario, 1, None, false).unwrap(), first);
         assert_ne!(run(scenario, 2, None, false).unwrap().digest, first.digest);

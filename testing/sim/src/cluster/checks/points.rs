@@ -163,14 +163,15 @@ pub(in crate::cluster) fn check_written(world: &World, key: &str) {
     trace!("point {sequence}, from {}: {:?}", point.oldest.sequence, point.partial_reason);
     for (key, batches) in &snapshot.partitions {
         let entry = point.entry(TopicId(key.0), key.1).expect("the snapshot is the point's");
-        let topic = &point.topics[&TopicId(key.0)].name;
-        let name = format!("{topic}-{} at point {sequence}", key.1);
+        let topic = &point.topics[&TopicId(key.0)];
+        let name = format!("{}-{} at point {sequence}", topic.name, key.1);
         trace!("{name}: {}..{}..{}", entry.start, entry.chunks_end, entry.end);
         let history = checker.history(*key);
         history.archived_end = history.archived_end.max(entry.chunks_end);
         assert!(entry.end <= history.highest_end(), "{name} ends at uncommitted {}", entry.end);
-        if is_compacted(topic) {
-            check_keys(history, batches, entry, point.partial_reason.is_none(), &name);
+        if is_compacted(&topic.name) {
+            let is_complete = point.partial_reason.is_none() && !topic.is_restoring;
+            check_keys(history, batches, entry, is_complete, &name);
         } else {
             check_prefix(history, batches, entry, &name);
         }
@@ -245,7 +246,7 @@ fn check_retention(world: &World, points: &Points, point: &Point) {
 
 /// Checks that a point has the records that were committed before its round could begin.
 fn check_recent(world: &World, point: &Point, committed_ends: &BTreeMap<Key, i64>) {
-    for (id, topic) in &point.topics {
+    for (id, topic) in point.topics.iter().filter(|(_, topic)| !topic.is_restoring) {
         for (index, entry) in (0..).zip(&topic.partitions) {
             let committed = committed_ends.get(&(id.0, index)).copied().unwrap_or(0);
             assert!(

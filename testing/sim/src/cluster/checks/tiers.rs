@@ -90,6 +90,9 @@ impl Goal {
         if let Some(reason) = &newest.point.partial_reason {
             return Some(format!("point {sequence} is partial: {reason}"));
         }
+        if let Some(topic) = newest.point.topics.values().find(|topic| topic.is_restoring) {
+            return Some(format!("point {sequence} omits {}", topic.name));
+        }
         for (key, committed) in &self.committed_ends {
             let Some(topic) = image.topic_by_id(&key.0) else { continue };
             let entry = newest.point.entry(TopicId(key.0), key.1);
