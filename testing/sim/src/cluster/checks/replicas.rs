@@ -89,6 +89,9 @@ pub(super) fn check(
     let history = checker.history(key);
     let committed_before = history.end;
     history.keyed.expires_tombstones = directory.starts_with(TABLE_TOPIC);
+    if let Some(before) = before.filter(|before| leads_in.is_none() && before.end < end) {
+        history.keyed.replicated(before.end..end);
+    }
     let has_moved = before.is_none_or(|old| (old.start, old.local_start) != (start, local_start));
     if world.plan.archive.is_some() && has_moved {
         tiers::check_offloaded(world, history, log, &name);
