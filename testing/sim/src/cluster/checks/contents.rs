@@ -48,11 +48,21 @@ pub(in crate::cluster) struct Contents {
 impl Contents {
     pub(super) fn push(&mut self, batch: Batch) {
         let (header, parsed) = (*batch.header(), Parsed::new(batch));
-        let previous = self.current.values().next_back().map(|it| it.header());
+        let previous =
+            self.current.range(..header.base_offset).next_back().map(|(_, it)| it.header());
         let previous_epoch = previous.map(|header| header.partition_leader_epoch);
         let version = (header.base_offset, header.partition_leader_epoch);
         self.versions.entry(version).or_insert((Rc::clone(&parsed), previous_epoch));
         self.current.insert(header.base_offset, parsed);
+    }
+
+    /// Records that a later leader has committed a known batch. After an unclean election, it may be a
+    /// producer's first attempt at the same offset, which differs only in its leader epoch.
+    pub(super) fn confirm(&mut self, batch: &Batch) {
+        let known = self.current.get(&batch.header().base_offset).map(|it| it.header());
+        if known.is_some_and(|known| known.crc == batch.header().crc && known != batch.header()) {
+            self.push(batch.clone());
+        }
     }
 
     /// Records a batch that a leader has committed after an unclean election replaced it.

@@ -127,6 +127,7 @@ impl History {
                 self.keyed.check_unchanged(batch, name);
             } else {
                 assert!(self.contains(base, header.crc), "{name} commits another batch at {base}");
+                self.contents.confirm(batch);
             }
         }
     }
