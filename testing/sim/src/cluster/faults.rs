@@ -18,8 +18,8 @@ use super::machine::{Command, Crash, Machine, host};
 use super::plan::Absence;
 use super::world::World;
 use super::{
-    BROKER_SESSION_MS, DATA_TOPIC, MAX_DELAY_MS, OFFSETS_TOPIC, admin, clients, one_in, sleep_ms,
-    trace,
+    BROKER_SESSION_MS, DATA_TOPIC, MAX_DELAY_MS, OFFSETS_TOPIC, admin, archiving, clients, one_in,
+    sleep_ms, trace,
 };
 use crate::bugs;
 
@@ -45,7 +45,7 @@ pub(super) fn inject(world: &Rc<World>) {
 /// Decides the fate of a packet during the fault phase.
 pub(super) fn disturb(world: &Rc<World>, packet: &Packet<'_>) -> Delivery {
     let is_lossy = world.plan.scenario.has(&[Fault::Cut]);
-    match world.intercept(packet) {
+    match world.intercept(packet).or_else(|| world.slow_round(packet)) {
         Some(delay_ms) => Delivery::Delayed(Duration::from_millis(delay_ms)),
         None if is_lossy && one_in(600) => Delivery::Reset,
         None if is_lossy && one_in(150) => {
@@ -178,6 +178,15 @@ impl World {
             Fault::IdleReplacement => self.replace_idle_follower(),
             Fault::EligibleReplacement => self.replace_eligible_follower(),
             Fault::RepeatedReplacement => self.replace_follower_twice(),
+            Fault::StoreOutage => {
+                let machine = fastrand::bool().then_some(id);
+                self.archives.service.interrupt(machine, self.end_of_fault(duration_ms));
+            }
+            Fault::Backup => archiving::admin::change_backups(self),
+            Fault::Restore => archiving::admin::restore_topic(self),
+            Fault::DeleteRestored => archiving::admin::delete_copy(self),
+            Fault::LostArchivedRecords => self.lose_archived_records(),
+            Fault::StaleLeader => self.replace_stale_leader(),
             Fault::LostDisk
             | Fault::RemovedMetadata
             | Fault::RemovedPartitions
