@@ -47,7 +47,7 @@ fn rejects_invalid_input_with_line_and_hint() {
         (
             format!("{HEAD}metadata: {{name: a}}\n"),
             &[
-                "pipeline.yaml:1: 'kind' is missing; write one of: Cluster, User, Topic, SchemaRegistry, Connect, Connector, StreamsApp",
+                "pipeline.yaml:1: 'kind' is missing; write one of: Cluster, User, Topic, SchemaRegistry, Connect, Connector, StreamsApp, Backup, ScheduledBackup, Restore",
             ],
         ),
         (

@@ -86,13 +86,13 @@ async fn reconcile(cached: &Cluster, ctx: &Context) -> Result<Outcome<ClusterSta
         ctx.metrics.forget_certificates(&namespace, &name);
         return Ok(Outcome::Deleted);
     };
-    let live = dereference::dereference(&object, &ctx.client).await?;
+    let live = Box::pin(dereference::dereference(&object, &ctx.client)).await?;
     claims::apply_deletion_policy(ctx, &object, &live).await?;
     if object.spec.hibernate && hibernation::may_stop(&live) {
         let outcome = Box::pin(hibernation::reconcile(&object, ctx, &live)).await?;
         return Ok(Box::pin(archive::report(&object, ctx, outcome)).await);
     }
-    let outcome = reconcile_brokers(&object, ctx, live).await?;
+    let outcome = Box::pin(reconcile_brokers(&object, ctx, live)).await?;
     let mut outcome = Box::pin(archive::report(&object, ctx, outcome)).await;
     if object.spec.hibernate {
         hibernation::report_delay(&mut outcome);

@@ -40,7 +40,7 @@ pub(super) async fn dereference(
         try_join_all(services),
         api::get(&ctx.client, namespace, &common),
         api::get::<NetworkPolicy>(&ctx.client, namespace, &broker_policy),
-        WorkerAuth::read(ctx, *kind, namespace, name, name),
+        Box::pin(WorkerAuth::read(ctx, *kind, namespace, name, name)),
     )?;
     let services = services.into_iter().flatten().collect();
     let is_upgrade_due = rollout::is_upgrade_due(ctx, name, set.as_ref(), &pods).await?;

@@ -69,7 +69,7 @@ impl Companion<'_> {
         if !may_exist && !set.as_ref().is_some_and(|set| self.owner().owns(set)) {
             return Ok(None);
         }
-        dereference::dereference(self, set).await.map(Some)
+        Box::pin(dereference::dereference(self, set)).await.map(Some)
     }
 
     /// Deletes the companion. Returns `None` once nothing is left.

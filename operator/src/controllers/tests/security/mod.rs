@@ -37,7 +37,7 @@ impl Demo {
     }
 
     async fn pass(&self) -> Value {
-        reconcile_object::<Cluster>(&guard(&self.api, "demo"), &self.ctx).await.unwrap();
+        Box::pin(reconcile_object::<Cluster>(&guard(&self.api, "demo"), &self.ctx)).await.unwrap();
         self.api.get(&path::<Cluster>("demo")).unwrap()["status"].take()
     }
 
