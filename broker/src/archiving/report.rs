@@ -111,8 +111,9 @@ impl Archiver {
 
     /// Appends the metrics.
     pub(crate) fn encode(&self, out: &mut String) -> fmt::Result {
+        type Field = fn(&Counters) -> &AtomicU64;
         let operations = self.stores.counters.by_operation();
-        let fields: [(_, fn(&Counters) -> &AtomicU64); 3] =
+        let fields: [(_, Field); 3] =
             [(REQUESTS, |it| &it.requests), (ERRORS, |it| &it.errors), (BYTES, |it| &it.bytes)];
         for (descriptor, field) in fields {
             let series = operations.iter().map(|(operation, counters)| {

@@ -1,6 +1,6 @@
 //! Copies the records of restored topics into this broker's replicas.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, btree_map};
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -69,8 +69,8 @@ impl Archiver {
             for topic in self.partitions.view().topics() {
                 for partition in topic.online().filter(|it| it.is_restoring()) {
                     let mut progress = self.restores.progress.lock();
-                    if !progress.contains_key(&key(partition)) {
-                        progress.insert(key(partition), Progress::default());
+                    if let btree_map::Entry::Vacant(slot) = progress.entry(key(partition)) {
+                        slot.insert(Progress::default());
                         running.push(self.restore(Arc::clone(partition)));
                     }
                 }

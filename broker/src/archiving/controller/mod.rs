@@ -128,7 +128,6 @@ impl<'a> Term<'a> {
     /// Returns whether a new backup or a restored topic waits for a point.
     fn is_point_requested(&self) -> bool {
         let image = self.archiver.cluster.image();
-
         let is_new = |id: archive::TopicId| {
             image.topic_by_id(&id.0).is_some() && !self.newest.topics.contains_key(&id)
         };

@@ -1,6 +1,6 @@
 //! One round, which ends with a restore point.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, btree_map};
 
 use archive::{Bucket, Commit, Entry, Key, Kind, Point, Report, TopicId, TopicState};
 use archive_api::{RECOVERY, Source};
@@ -183,16 +183,16 @@ impl Term<'_> {
         if self.newest.topics.contains_key(&topic) {
             return Ok(Vec::new());
         }
-
         let Some(row) = row.filter(|row| row.is_attached || row.source == Source::Own) else {
             return Ok(Vec::new());
         };
-        if !sources.contains_key(&(row.source, row.point)) {
-            let point = self.archiver.stores.get(row.source)?.point(row.point).await?;
-            sources.insert((row.source, row.point), point);
-        }
-        let source =
-            sources.get(&(row.source, row.point)).and_then(|it| it.topics.get(&row.source_topic));
+        let point = match sources.entry((row.source, row.point)) {
+            btree_map::Entry::Occupied(known) => known.into_mut(),
+            btree_map::Entry::Vacant(slot) => {
+                slot.insert(self.archiver.stores.get(row.source)?.point(row.point).await?)
+            }
+        };
+        let source = point.topics.get(&row.source_topic);
         let inherit = |entry: &Entry| {
             let mut entry = entry.for_restored();
             if row.source == Source::Recovery {

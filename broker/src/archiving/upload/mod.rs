@@ -229,7 +229,7 @@ struct Put(JoinHandle<Result<(), ArchiveError>>);
 
 impl Put {
     async fn finish(self) -> Result<(), UploadError> {
-        planted!(FailedUploadCommitted, return Ok(drop(self.0.await)));
+        planted!(FailedUploadCommitted, return self.0.await.map(drop).or(Ok(())));
         Ok(self.0.await.map_err(|_| UploadError::Stopping)??)
     }
 }
