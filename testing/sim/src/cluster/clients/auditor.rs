@@ -93,7 +93,7 @@ impl Auditor<'_> {
             };
             match position {
                 Some(next) if next > reached => {
-                    (reached, deadline_ms) = (next, elapsed_ms() + STALL_MS)
+                    (reached, deadline_ms) = (next, elapsed_ms() + STALL_MS);
                 }
                 _ => self.client.back_off(),
             }
