@@ -89,9 +89,10 @@ fn clients_read_committed_records_and_search_by_time_across_the_tiers() -> Resul
     let committed = ["old", "new"].into_iter().flat_map(|label| client::records(label, RECORDS));
     let committed = Vec::from_iter(committed.map(|(key, value)| format!("{key} {value}")));
     let mut results = read_all()?;
-    // kafka-go ignores the aborted transactions in a response, with any broker.
+    // kafka-go ignores the aborted transactions in a response, and returns their markers too.
     let position = results.iter().position(|(name, _)| *name == "kafka-go");
-    let (_, all) = results.remove(position.context("kafka-go is missing")?);
+    let (_, mut all) = results.remove(position.context("kafka-go is missing")?);
+    all.retain(|record| record.key_and_value.starts_with("key-"));
     ensure!(all.len() > committed.len(), "the topic has no aborted records");
     for (name, records) in results {
         let contents = records.iter().map(|record| &record.key_and_value);
@@ -100,13 +101,15 @@ fn clients_read_committed_records_and_search_by_time_across_the_tiers() -> Resul
     }
 
     let first_local = all.partition_point(|record| record.offset < boundary);
+    // A search may end at a marker.
+    let record_at = |offset| all.iter().map(|record| record.offset).find(|found| *found >= offset);
     for index in [0, first_local / 2, first_local - 1, first_local, all.len() - 1] {
         let time = all[index].timestamp;
         let expected = all.iter().find(|record| record.timestamp >= time).map(|it| it.offset);
-        ensure!(Some(offset_at(&time.to_string())?) == expected, "java at {time}");
+        ensure!(record_at(offset_at(&time.to_string())?) == expected, "java at {time}");
         for driver in &drivers {
             let found = driver.search(broker, TOPIC, time)?;
-            ensure!(Some(found) == expected, "{} at {time}: {found}", driver.name());
+            ensure!(record_at(found) == expected, "{} at {time}: {found}", driver.name());
         }
     }
     server.terminate()
