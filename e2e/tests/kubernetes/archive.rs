@@ -157,7 +157,7 @@ fn location(prefix: &str) -> Value {
     })
 }
 
-/// Applies the whole pipeline at once, as GitOps would, and waits until it is ready.
+/// Applies the whole pipeline in one step, as GitOps would, and waits until it is ready.
 fn deploy(namespace: &Namespace, store: &Link, mut cluster: Value) -> Result<()> {
     namespace.apply(&service("s3", 8333, store.address()))?;
     let keys = json!({"id": s3::ACCESS_KEY, "secret": s3::SECRET_KEY});

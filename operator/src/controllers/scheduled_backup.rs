@@ -24,7 +24,7 @@ reconciled!(ScheduledBackup, ScheduledBackupStatus, scheduled_backup);
 const RESYNC_INTERVAL: Duration = Duration::from_secs(60);
 /// Poll interval while waiting for the cluster or a backup.
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
-/// Maximum number of backups that one pass deletes.
+/// Maximum number of backups deleted per pass.
 const MAX_DELETIONS: usize = 20;
 
 async fn reconcile(

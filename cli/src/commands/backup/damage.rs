@@ -1,7 +1,7 @@
 //! Finds the missing and corrupt objects of a restore point that has failed verification.
 //!
 //! Verification reads a partition in order, and stops at its first bad object. This module checks each
-//! object separately, so that one does not hide the others.
+//! object separately, so that no error hides another.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
