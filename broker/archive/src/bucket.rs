@@ -196,7 +196,18 @@ impl Bucket {
         directory: &str,
         after: &str,
     ) -> Result<Vec<Key>, ArchiveError> {
-        match self.store.list(directory, after).await {
+        self.scan(directory, after, |_| true).await
+    }
+
+    /// Lists only the keys that satisfy `filter`.
+    pub(crate) async fn scan(
+        &self,
+        directory: &str,
+        after: &str,
+        filter: impl Fn(&Key) -> bool + Send + Sync + 'static,
+    ) -> Result<Vec<Key>, ArchiveError> {
+        let filter = Arc::new(move |key: &str| filter(&Key::listed(key.to_owned())));
+        match self.store.scan(directory, after, filter).await {
             Ok(keys) => Ok(keys.into_iter().map(Key::listed).collect()),
             Err(error) => Err(self.failed("list", &Key::listed(format!("{directory}/")), error)),
         }

@@ -5,7 +5,8 @@
 //! one, or by no point that can still be read. This covers expired data and failed uploads alike, and
 //! needs no state. The retained points only shrink, so a sweep by a deposed controller is safe too.
 
-use std::collections::BTreeSet;
+use std::collections::HashSet;
+use std::hash::{DefaultHasher, Hash, Hasher};
 
 use futures_util::{StreamExt, TryStreamExt, stream};
 use planted_bugs::planted;
@@ -14,6 +15,21 @@ use crate::key::{DATA, POINTS};
 use crate::{ArchiveError, Bucket, Key, Point};
 
 const CONCURRENT_REQUESTS: usize = 16;
+
+/// The objects that retained points name. There can be many millions, so it stores only the hashes of
+/// their keys. A collision retains an unused object.
+#[derive(Default)]
+struct Named {
+    hashes: Vec<u64>,
+    /// The pages that have been read.
+    pages: HashSet<Key>,
+}
+
+fn hash(key: &Key) -> u64 {
+    let mut hasher = DefaultHasher::new();
+    key.hash(&mut hasher);
+    hasher.finish()
+}
 
 /// Deletes the points that the committed point `newest` does not retain, and then the objects that
 /// only they needed. Returns the number of deleted objects.
@@ -26,37 +42,38 @@ pub async fn sweep(bucket: &Bucket, newest: &Point) -> Result<usize, ArchiveErro
     points.retain(|key| key.sequence().is_some_and(|it| it < oldest && !pinned.contains(&it)));
     delete_all(bucket, &points).await?;
 
-    let mut named = BTreeSet::new();
+    let mut named = Named::default();
     for sequence in pinned.into_iter().chain([oldest]) {
         mark(bucket, &bucket.point(sequence).await?, &mut named).await?;
     }
     planted!(RecentObjectCollected, oldest => oldest + 1);
-    let mut objects = bucket.list(DATA, "").await?;
-    objects.retain(|key| key.sequence().is_some_and(|it| it <= oldest) && !named.contains(key));
-    planted!(OrphansKept, objects.clear());
+    let mut hashes = named.hashes;
+    hashes.sort_unstable();
+    let is_unused = move |key: &Key| {
+        key.sequence().is_some_and(|it| it <= oldest) && hashes.binary_search(&hash(key)).is_err()
+    };
+    let objects = bucket.scan(DATA, "", is_unused).await?;
+    planted!(OrphansKept, objects => Vec::new());
     delete_all(bucket, &objects).await?;
     Ok(points.len() + objects.len())
 }
 
-async fn mark(
-    bucket: &Bucket,
-    point: &Point,
-    named: &mut BTreeSet<Key>,
-) -> Result<(), ArchiveError> {
-    named.insert(point.metadata.clone());
-    named.extend(point.tails.iter().map(|tail| tail.key.clone()));
+async fn mark(bucket: &Bucket, point: &Point, named: &mut Named) -> Result<(), ArchiveError> {
+    named.hashes.push(hash(&point.metadata));
+    named.hashes.extend(point.tails.iter().map(|tail| hash(&tail.key)));
     let mut requests = Vec::new();
     for entry in point.topics.values().flat_map(|topic| &topic.partitions) {
         let rewritten = entry.rewrite.iter().map(|rewrite| &rewrite.chunks);
         for page in rewritten.chain([&entry.chunks]).flat_map(|list| list.pages_from(i64::MIN)) {
-            if !page.key.is_attached() && named.insert(page.key.clone()) {
+            if !page.key.is_attached() && named.pages.insert(page.key.clone()) {
+                named.hashes.push(hash(&page.key));
                 requests.push(page.load(bucket));
             }
         }
     }
     let mut pages = stream::iter(requests).buffer_unordered(CONCURRENT_REQUESTS);
     while let Some(chunks) = pages.try_next().await? {
-        named.extend(chunks.into_iter().map(|chunk| chunk.key));
+        named.hashes.extend(chunks.iter().map(|chunk| hash(&chunk.key)));
     }
     Ok(())
 }

@@ -5,7 +5,7 @@ use std::io::{self, ErrorKind, Read, Seek, SeekFrom, Write};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use archive_api::store::{Store, StoreError, StoreResult};
+use archive_api::store::{KeyFilter, Store, StoreError, StoreResult};
 use bytes::Bytes;
 
 #[derive(Debug)]
@@ -58,7 +58,12 @@ impl Store for DirectoryStore {
         })
     }
 
-    fn list<'a>(&'a self, directory: &'a str, after: &'a str) -> StoreResult<'a, Vec<String>> {
+    fn scan<'a>(
+        &'a self,
+        directory: &'a str,
+        after: &'a str,
+        filter: KeyFilter,
+    ) -> StoreResult<'a, Vec<String>> {
         let (prefix, after) = (directory.to_owned(), after.to_owned());
         self.run(directory, move |path| {
             let entries = match fs::read_dir(path) {
@@ -68,7 +73,7 @@ impl Store for DirectoryStore {
             let mut keys = Vec::new();
             for entry in entries {
                 let key = format!("{prefix}/{}", entry?.file_name().to_string_lossy());
-                keys.extend(Some(key).filter(|key| *key > after));
+                keys.extend(Some(key).filter(|key| *key > after && filter(key)));
             }
             Ok(keys)
         })

@@ -12,7 +12,7 @@ pub struct Entry {
     /// The log start offset. The first chunk or block may begin earlier.
     pub start: i64,
     pub end: i64,
-    /// The leader epoch of the offset before `end`.
+    /// The leader epoch of the offset before `end`. If the entry is empty, an upper bound for it.
     pub last_epoch: i32,
     pub chunks: ChunkList,
     pub chunks_end: i64,
@@ -22,6 +22,8 @@ pub struct Entry {
     pub has_producers: bool,
     /// The last Unix time at which the chunks had every stable record.
     pub chunked_ms: i64,
+    /// The lowest `delete.retention.ms` that compaction has had since then.
+    pub tombstone_ms: Option<i64>,
     /// The highest end of the chunks before an unclean election shortened them. A replica may have
     /// removed its segments up to there.
     pub truncated_from: i64,
@@ -30,8 +32,8 @@ pub struct Entry {
     pub rewrite: Option<Rewrite>,
     /// The Unix time of the last replacement.
     pub rewritten_ms: i64,
-    /// Whether compaction may have removed a tombstone that the archive lacks. Only a rewrite can
-    /// then continue the partition.
+    /// Whether compaction may have removed a record in favor of one that the archive lacks. Only a
+    /// rewrite can then continue the partition.
     pub needs_rewrite: bool,
 }
 
@@ -89,7 +91,7 @@ impl Entry {
     ) -> Result<bool, ArchiveError> {
         planted!(ArchivedEpochsIgnored, return Ok(false));
         let is_match = if self.end == self.start {
-            self.end <= log_end
+            self.end <= log_end && epoch_before(epochs, self.end) <= Some(self.last_epoch)
         } else {
             ends_in(self.end, self.last_epoch, epochs, log_end)
         };
@@ -108,6 +110,7 @@ impl Entry {
             self.has_producers = false;
         }
         self.rewrite = None;
+        self.needs_rewrite = true;
         self.discard_tail();
         if self.chunks_end <= self.start {
             // The next step moves it to the leader's log start.
@@ -186,12 +189,12 @@ impl Entry {
 
     /// Discards all records.
     fn restart_at(&mut self, offset: i64) {
-        let truncated_from = self.truncated_from;
         *self = Self {
             start: offset,
             end: offset,
             chunks_end: offset,
-            truncated_from,
+            tombstone_ms: self.tombstone_ms,
+            truncated_from: self.truncated_from,
             ..Self::default()
         };
     }

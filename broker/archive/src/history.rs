@@ -29,6 +29,14 @@ pub enum SelectError {
     TooLate { minutes: i64 },
     #[error("no complete restore point matches, and the nearest one is partial: {reason}")]
     OnlyPartial { reason: String },
+    #[error(
+        "several topics named {0} were deleted; select a time, which `vltava backup list` shows for each"
+    )]
+    SeveralDeletions(String),
+    #[error(
+        "{earlier} was deleted before the last restore point of {later}; restore them separately, or select a time"
+    )]
+    DifferentPoints { earlier: String, later: String },
 }
 
 impl Bucket {
@@ -132,25 +140,54 @@ impl<'a> Selector<'a> {
         Ok(self.bucket.point(complete.sequence).await?)
     }
 
-    /// Like [`Selector::select`]. By default, it selects a point before the deletion of `topics`.
+    /// Like [`Selector::select`]. By default, it selects the last point before the deletion of `topics`.
     ///
     /// # Errors
-    /// As [`Selector::select`].
+    /// As [`Selector::select`], or if the default would omit records of a topic.
     pub async fn select_with(
         &self,
         target: &Target,
         topics: &[&str],
     ) -> Result<Point, SelectError> {
-        let last_point = |name: &&str| {
-            let deleted = self.newest.deleted_topics.iter().rfind(|topic| topic.name == *name)?;
-            self.newest.topic_named(name).is_none().then_some(deleted.point.sequence)
-        };
-        match topics.iter().filter_map(last_point).min() {
-            Some(sequence) if target.backup.is_none() && target.time_ms.is_none() => {
-                Ok(self.bucket.point(sequence).await?)
-            }
-            _ => self.select(target).await,
+        if target.backup.is_some() || target.time_ms.is_some() {
+            return self.select(target).await;
         }
+        let deletions = topics.iter().map(|name| Ok((self.before_deletion(name)?, *name)));
+        let deletions: Vec<_> = deletions.collect::<Result<_, SelectError>>()?;
+        let deleted = deletions.iter().filter_map(|(point, name)| Some(((*point)?, *name)));
+        let Some((sequence, earlier)) = deleted.min() else { return self.select(target).await };
+        let is_later = |(point, name): &&(Option<u64>, &str)| match point {
+            Some(point) => *point > sequence,
+            None => self.newest.topic_named(name).is_some(),
+        };
+        if let Some((_, later)) = deletions.iter().find(is_later) {
+            let (earlier, later) = (earlier.to_owned(), (*later).to_owned());
+            return Err(SelectError::DifferentPoints { earlier, later });
+        }
+        Ok(self.bucket.point(sequence).await?)
+    }
+
+    /// Returns the last complete point of a topic that no longer exists.
+    fn before_deletion(&self, name: &str) -> Result<Option<u64>, SelectError> {
+        if self.newest.topic_named(name).is_some() {
+            return Ok(None);
+        }
+        let mut deleted = self.newest.deleted_topics.iter().filter(|topic| topic.name == name);
+        match (deleted.next(), deleted.next()) {
+            (Some(_), Some(_)) => Err(SelectError::SeveralDeletions(name.to_owned())),
+            (only, _) => Ok(only.map(|topic| topic.point.sequence)),
+        }
+    }
+
+    /// Returns how much older `point` is than the time that `target` requests. Later points are then
+    /// partial or have expired.
+    pub fn shortfall_ms(&self, target: &Target, point: &Point, topics: &[&str]) -> i64 {
+        let has_deleted = topics.iter().any(|name| self.newest.topic_named(name).is_none());
+        let requested_ms = match target.time_ms {
+            None if has_deleted || target.backup.is_some() => return 0,
+            time_ms => time_ms.unwrap_or(i64::MAX).min(self.newest.id.time_ms),
+        };
+        requested_ms - point.id.time_ms
     }
 
     async fn last_before(&self, time_ms: i64) -> Result<u64, SelectError> {

@@ -10,7 +10,7 @@ pub(crate) const POINTS: &str = "points";
 const ATTACHED: &str = "source:";
 
 /// The key of an object.
-#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[derive(Debug, Clone, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Key(String);
 

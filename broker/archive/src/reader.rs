@@ -29,19 +29,28 @@ pub struct PointReader {
     point: Arc<Point>,
     /// The index of the tail and the block, in the order of the offsets.
     tail_blocks: BTreeMap<(TopicId, i32), Vec<(usize, Block)>>,
+    /// The tails whose indexes are missing or corrupt, by the number of their point.
+    damaged: BTreeMap<u64, ArchiveError>,
 }
 
 impl PointReader {
     /// Reads the indexes of the tails.
     ///
     /// # Errors
-    /// As [`Bucket::read`].
+    /// If the store fails. A damaged tail fails only the partitions that lack its records.
     pub async fn new(bucket: &Bucket, point: Arc<Point>) -> Result<Self, ArchiveError> {
         let requests: Vec<_> = point.tails.iter().map(|tail| tail.index(bucket)).collect();
-        let indexes: Vec<_> = stream::iter(requests).buffered(INDEX_REQUESTS).try_collect().await?;
-        let mut tail_blocks: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        for (at, index) in indexes.into_iter().enumerate() {
+        let mut indexes = stream::iter(requests).buffered(INDEX_REQUESTS).enumerate();
+        let (mut tail_blocks, mut damaged) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::new());
+        while let Some((at, index)) = indexes.next().await {
             let sequence = point.tails[at].key.sequence();
+            let index = match index {
+                Err(error) if error.is_damage() => {
+                    damaged.insert(sequence.unwrap_or(0), error);
+                    continue;
+                }
+                index => index?,
+            };
             for (topic, partition, block) in index {
                 let span = point.entry(topic, partition).and_then(|entry| entry.tail);
                 if span.is_some_and(|span| Some(span.since) <= sequence) {
@@ -49,7 +58,13 @@ impl PointReader {
                 }
             }
         }
-        Ok(Self { bucket: bucket.clone(), point, tail_blocks })
+        drop(indexes);
+        Ok(Self { bucket: bucket.clone(), point, tail_blocks, damaged })
+    }
+
+    /// Returns whether a new reader may find more, because a tail was damaged.
+    pub fn has_damage(&self) -> bool {
+        !self.damaged.is_empty()
     }
 
     pub fn point(&self) -> &Arc<Point> {
@@ -75,15 +90,14 @@ impl PointReader {
         let name = self.point.topics.get(&topic).map_or("", |topic| &topic.name);
         let (point, partition) = (self.point.id.sequence, format!("{name}-{partition}"));
         let (mut next, end) = (offset, entry.end);
+        let damage = entry.tail.and_then(|span| self.damaged.range(span.since..=span.until).next());
+        let damage = damage.map(|(_, error)| error.clone());
         // The last item checks that the blocks reach the end.
         let mut check = move |located: Option<(Key, Block)>| {
             let range = located.as_ref().map_or(end..end, |(_, block)| block.start..block.end);
             if range.start > next {
-                return Err(ArchiveError::Gap {
-                    point,
-                    partition: partition.clone(),
-                    offset: next,
-                });
+                let gap = ArchiveError::Gap { point, partition: partition.clone(), offset: next };
+                return Err(damage.clone().unwrap_or(gap));
             }
             let from = next;
             next = next.max(range.end);

@@ -22,12 +22,15 @@ pub fn install_cloud_stores(opener: Opener) {
 pub fn open_store(settings: &StoreSettings) -> Result<Arc<dyn Store>, StoreError> {
     let invalid = |reason: &str| Err(StoreError::Failed(reason.to_owned()));
     match settings.url.split_once("://") {
-        None => Ok(Arc::new(DirectoryStore::new(&settings.url))),
+        // `s3:/bucket` is a mistyped URL, not a directory.
+        None if !settings.url.split('/').next().is_some_and(|first| first.contains(':')) => {
+            Ok(Arc::new(DirectoryStore::new(&settings.url)))
+        }
         Some(("file", path)) if path.starts_with('/') => Ok(Arc::new(DirectoryStore::new(path))),
         Some(("s3" | "gs" | "az", _)) => match CLOUD_STORES.get() {
             Some(open) => open(settings),
             None => invalid("this build has no cloud stores: build with the feature `objects`"),
         },
-        Some(_) => invalid("expected a directory, or a URL that starts with s3://, gs:// or az://"),
+        _ => invalid("expected a directory, or a URL that starts with s3://, gs:// or az://"),
     }
 }

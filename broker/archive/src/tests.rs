@@ -222,6 +222,7 @@ async fn unclean_election_shortens_a_chunk() {
     assert!(!archive.entry.chunks_match(&leader, 9));
     assert_eq!(archive.entry.truncate_to_match(&archive.bucket, 1, &leader, 9).await, Ok(true));
     assert!(archive.entry.chunks_match(&leader, 9));
+    assert!(archive.entry.needs_rewrite, "the lost records may have replaced earlier ones");
     archive.commit(None, 0).await;
     assert_eq!(archive.offsets(1).await, Ok(vec![0, 1, 2, 3]));
 }
@@ -233,4 +234,63 @@ async fn only_the_first_claim_owns_an_archive() {
     assert_eq!(archive.bucket.claim("a", "cluster").await, Ok(()));
     let other = archive.bucket.claim("b", "cluster").await;
     assert!(matches!(other, Err(ArchiveError::OtherOwner { .. })), "{other:?}");
+}
+
+#[tokio::test]
+async fn empty_entry_restarts_after_an_unclean_election() {
+    let Archive { bucket, mut entry, dir: _dir, .. } = Archive::new();
+    entry.advance_start(&bucket, 1, 100).await.unwrap();
+    let epochs = |start_offset| [EPOCHS[0], EpochStart { epoch: 1, start_offset }];
+    assert!(!entry.truncate_to_match(&bucket, 1, &epochs(100), 120).await.unwrap());
+    assert!(entry.truncate_to_match(&bucket, 1, &epochs(50), 120).await.unwrap());
+    assert_eq!(entry.start, 0);
+}
+
+#[tokio::test]
+async fn damaged_tail_fails_only_the_partitions_that_need_it() {
+    let mut archive = Archive::new();
+    archive.add_tail().await;
+    // Another partition's tail of the same point, which was not uploaded.
+    let mut other = TailBuilder::default();
+    other.push(TOPIC, 1, run(0));
+    archive.tails.push(other.finish(1).0);
+    archive.commit(None, 0).await;
+    assert_eq!((archive.newest.tails.len(), archive.offsets(1).await), (2, Ok(vec![0])));
+}
+
+#[tokio::test]
+async fn default_point_never_omits_records_of_a_deleted_topic() {
+    let mut archive = Archive::new();
+    for _ in 0..3 {
+        archive.commit(None, 1_000).await;
+    }
+    let deleted = [("a", 1), ("b", 1), ("c", 2), ("twice", 1), ("twice", 2)];
+    let mut newest = archive.newest.clone();
+    newest.id.sequence += 1;
+    newest.deleted_topics.extend(deleted.map(|(name, sequence)| DeletedTopic {
+        name: name.to_owned(),
+        point: archive_api::PointId { sequence, time_ms: 0 },
+    }));
+    archive.bucket.commit(&newest).await.unwrap();
+    let selector = Selector::new(&archive.bucket).await.unwrap();
+    let select = async |topics: &[&str]| {
+        selector.select_with(&Target::default(), topics).await.map(|point| point.id.sequence)
+    };
+    assert_eq!(select(&["a", "b"]).await, Ok(1));
+    assert_eq!(select(&["t"]).await, Ok(4));
+    assert_eq!(select(&["twice"]).await, Err(SelectError::SeveralDeletions("twice".into())));
+    for later in ["c", "t"] {
+        let error = SelectError::DifferentPoints { earlier: "a".into(), later: later.into() };
+        assert_eq!(select(&[later, "a"]).await, Err(error));
+    }
+}
+
+#[test]
+fn mistyped_url_is_not_a_directory() {
+    let opens = |url: &str| {
+        let settings = archive_api::store::StoreSettings { url: url.into(), ..Default::default() };
+        open_store(&settings).is_ok()
+    };
+    assert!(!opens("s3:/bucket/prefix") && !opens("s3:bucket"));
+    assert!(opens("backups/09:30"));
 }

@@ -15,7 +15,7 @@ use storage::log::TimestampedOffset;
 
 use crate::archiving::Archiver;
 use crate::cluster::Cluster;
-use crate::partition::{ClientKey, OffsetQuery, Partitions, PartitionsView};
+use crate::partition::{ClientKey, OffsetQuery, Partition, Partitions, PartitionsView};
 use crate::session::RequestContext;
 
 const LATEST: i64 = -1;
@@ -92,7 +92,7 @@ async fn search_archive(
     let timeout = Duration::from_millis(timeout_ms.unsigned_abs());
     let mut searches = Vec::new();
     for topic in &request.topics {
-        for requested in topic.partitions.iter().filter(|requested| requested.timestamp >= 0) {
+        for requested in topic.partitions.iter().filter(|requested| searches_by_time(requested)) {
             let hosted = view.by_name(&topic.name);
             let partition = hosted.and_then(|it| it.partition(requested.partition_index).ok());
             let Some(partition) = partition.filter(|partition| partition.leads()) else { continue };
@@ -100,17 +100,29 @@ async fn search_archive(
             if !offsets.is_empty() {
                 searches.push(async move {
                     let end = offsets.end;
-                    let found = tokio::time::timeout(
-                        timeout,
-                        archiver.search(partition, offsets, timestamp),
-                    );
-                    let found = found.await.unwrap_or(Err(ErrorCode::REQUEST_TIMED_OUT));
+                    let search = async {
+                        if timestamp != MAX_TIMESTAMP {
+                            return archiver.search(partition, offsets, timestamp).await;
+                        }
+                        let minimum = local_max_timestamp(Arc::clone(partition)).await?;
+                        archiver.search_max(partition, offsets, minimum).await
+                    };
+                    let found = tokio::time::timeout(timeout, search).await;
+                    let found = found.unwrap_or(Err(ErrorCode::REQUEST_TIMED_OUT));
                     ((partition.topic_id, partition.index, timestamp), (found, end))
                 });
             }
         }
     }
     join_all(searches).await.into_iter().collect()
+}
+
+/// Returns the largest timestamp on the disk, or 0.
+async fn local_max_timestamp(partition: Arc<Partition>) -> Result<i64, ErrorCode> {
+    let search = move || partition.list_offset(OffsetQuery::MaxTimestamp, false, -1);
+    let found = tokio::task::spawn_blocking(search).await;
+    let found = found.map_err(|_| ErrorCode::UNKNOWN_SERVER_ERROR)??;
+    Ok(found.map_or(0, |found| found.timestamp.max(0)))
 }
 
 fn searches_by_time(partition: &ListOffsetsPartition) -> bool {

@@ -1,6 +1,8 @@
 //! Requests that create and delete backups and restores. They change rows, on which the active
 //! controller then acts.
 
+use std::collections::HashSet;
+
 use archive_api::admin::{BACKUP_PREFIX, RESTORE_PREFIX};
 use archive_api::{Phase, RECOVERY, RestoreRequest, Source, Status};
 use protocol::ErrorCode;
@@ -17,7 +19,7 @@ const MAX_NAME_BYTES: usize = 253;
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum AdminError {
-    #[error("the cluster has no archive: {0} is not set")]
+    #[error("the brokers have no {0}")]
     NoArchive(&'static str),
     #[error(
         "expected a key that starts with {BACKUP_PREFIX} or {RESTORE_PREFIX}, to set or delete"
@@ -29,6 +31,8 @@ pub(crate) enum AdminError {
     Malformed(#[from] serde_json::Error),
     #[error("a restore needs at least one topic")]
     NoTopics,
+    #[error("two topics would both be restored as {0}")]
+    SameName(String),
     #[error("the restore {0} exists with other settings")]
     Exists(String),
     #[error("the restore {0} is running; to cancel it, delete its topics")]
@@ -72,11 +76,14 @@ pub(crate) async fn alter(
     Err(AdminError::Conflict)
 }
 
-/// Returns whether the cluster is about to be restored, so that no topic may be created.
+/// Returns whether a recovery has yet to create its topics, so that no other may be created.
 pub(crate) fn awaits_recovery(configs: &Configs, image: &MetadataImage) -> bool {
-    image.topics().is_empty()
-        && !configs.static_text("archive.recovery.url").is_empty()
-        && !image.archive_rows().contains_key(&rows::restore_key(RECOVERY))
+    match rows::get::<RestoreRow>(image, &rows::restore_key(RECOVERY)) {
+        Some(row) => row.has_more_steps,
+        None => {
+            image.topics().is_empty() && !configs.static_text("archive.recovery.url").is_empty()
+        }
+    }
 }
 
 fn edit(
@@ -127,6 +134,7 @@ fn edit(
                 Some(_) => Err(AdminError::Exists(name.to_owned())),
                 None if request.topics.is_empty() => Err(AdminError::NoTopics),
                 None => {
+                    check_new_names(&request)?;
                     check_count("restores", rows::restores(image).count(), MAX_RESTORES)?;
                     Ok(Some(rows::set(image, key, &RestoreRow { request, ..Default::default() })))
                 }
@@ -134,6 +142,14 @@ fn edit(
         }
         _ => Err(AdminError::UnknownOperation),
     }
+}
+
+fn check_new_names(request: &RestoreRequest) -> Result<(), AdminError> {
+    let mut seen = HashSet::new();
+    let mut names = request.topics.iter().map(|it| it.new_name.as_ref().unwrap_or(&it.name));
+    names
+        .find(|name| !seen.insert(*name))
+        .map_or(Ok(()), |it| Err(AdminError::SameName(it.clone())))
 }
 
 fn check_count(kind: &'static str, count: usize, limit: usize) -> Result<(), AdminError> {

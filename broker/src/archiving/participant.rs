@@ -145,19 +145,21 @@ impl Archiver {
         if previous.id != expected_id {
             return Err(ParticipantError::ReplacedPoint(expected));
         }
+        let identity = rows::identity(&self.cluster.image());
+        let archive_id = identity.ok_or(ParticipantError::StaleMetadata)?.archive_id;
         if expected == 0 {
             // No point shows yet that this broker and the controller reach the same store.
-            let identity = rows::identity(&self.cluster.image());
-            bucket
-                .check_owner(&identity.ok_or(ParticipantError::StaleMetadata)?.archive_id)
-                .await?;
+            bucket.check_owner(&archive_id).await?;
         }
         let confirmed = partitions.iter().filter_map(|&(topic, partition, leader_epoch)| {
             cuts.remove(&(topic, partition)).filter(|(_, cut)| cut.leader_epoch == leader_epoch)
         });
         let confirmed: Vec<_> = confirmed.collect();
         planted!(DeposedLeaderCut, mut confirmed => confirmed.extend(cuts.into_values()));
-        Ok(upload::run(self, bucket, &previous, time_ms, confirmed).await)
+        let report = upload::run(self, bucket, &previous, time_ms, confirmed).await;
+        // The objects may have gone into the empty mount point of a volume.
+        bucket.check_owner(&archive_id).await.inspect_err(|error| self.record_error(error))?;
+        Ok(report)
     }
 
     async fn end_round(self: &Arc<Self>, id: u64) {

@@ -5,6 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use archive::TopicId;
+use archive_api::{Phase, RECOVERY};
 use health::node::{Cause, Finding};
 use parking_lot::Mutex;
 
@@ -70,7 +71,10 @@ impl Archiver {
         let reported_ms = (self.settings.interval * ERROR_INTERVALS).as_millis() as u64;
         let own_error = self.problems.last_error.lock().clone();
         let own_error = own_error.filter(|(_, at_ms)| now_ms < at_ms + reported_ms);
-        let error = status.error.or(own_error.map(|(error, _)| error));
+        let recovery = status.restores.get(RECOVERY).filter(|it| it.phase == Phase::Pending);
+        let blocked = recovery.and_then(|it| it.message.as_ref());
+        let blocked = blocked.map(|cause| format!("the recovery cannot start: {cause}"));
+        let error = blocked.or(status.error).or(own_error.map(|(error, _)| error));
         let failing =
             error.map(|error| (Cause::ArchiveFailing, format!("The archive fails: {error}.")));
 

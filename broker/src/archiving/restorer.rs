@@ -8,7 +8,7 @@ use archive::{ArchiveError, Entry, PointReader, TopicId};
 use archive_api::Source;
 use backoff::Backoff;
 use futures_util::stream::FuturesUnordered;
-use futures_util::{StreamExt, TryStreamExt};
+use futures_util::{FutureExt, StreamExt, TryStreamExt};
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
 
@@ -28,12 +28,15 @@ pub(super) struct Restores {
     /// The points that replicas are reading, by archive and number.
     readers: tokio::sync::Mutex<BTreeMap<(Source, u64), Arc<PointReader>>>,
     slots: Semaphore,
+    /// The replicas that have their records, and wait for [`Restores::finishing`].
+    copied: Mutex<Vec<Arc<Partition>>>,
+    finishing: tokio::sync::Mutex<()>,
 }
 
 impl Default for Restores {
     fn default() -> Self {
-        let slots = Semaphore::new(CONCURRENT_PARTITIONS);
-        Self { progress: Mutex::default(), readers: tokio::sync::Mutex::default(), slots }
+        let (progress, readers, copied, finishing) = Default::default();
+        Self { progress, readers, slots: Semaphore::new(CONCURRENT_PARTITIONS), copied, finishing }
     }
 }
 
@@ -80,7 +83,7 @@ impl Archiver {
             }
             tokio::select! {
                 _ = changes.changed() => {}
-                Some(()) = running.next() => {}
+                Some(()) = running.next() => while let Some(Some(())) = running.next().now_or_never() {},
             }
         }
     }
@@ -112,26 +115,40 @@ impl Archiver {
             let image = self.blocking(|archiver| archiver.partitions.applied_image()).await;
             let Some(image) = image else { return };
             let row = rows::get(&image, &rows::topic_key(TopicId(topic_id)));
-            let copied = match &row {
-                Some(row) => self.copy(&partition, row).await,
-                // The other replicas have finished, and this one can follow them.
-                None => Ok(()),
+            let restored = async {
+                // Without a row, the other replicas have finished, and this one can follow them.
+                if let Some(row) = &row {
+                    self.copy(&partition, row).await?;
+                }
+                self.finish(&partition).await
             };
-            match copied {
-                Ok(()) => {
-                    let partition = Arc::clone(&partition);
-                    self.blocking(move |archiver| archiver.partitions.finish_restore(&partition))
-                        .await;
-                }
-                Err(error) if partition.is_restoring() => {
-                    self.record_error(&error);
-                    self.update(&partition, |progress| progress.error = Some(error.to_string()));
-                    tokio::time::sleep(backoff.next_delay()).await;
-                }
-                Err(_) => {}
+            if let Err(error) = restored.await
+                && partition.is_restoring()
+            {
+                self.record_error(&error);
+                // The object may be repaired before the next attempt.
+                self.restores.readers.lock().await.retain(|_, reader| !reader.has_damage());
+                self.update(&partition, |progress| progress.error = Some(error.to_string()));
+                tokio::time::sleep(backoff.next_delay()).await;
             }
         }
         self.restores.progress.lock().remove(&key(&partition));
+    }
+
+    /// Ends the restore of a replica together with all others that are waiting, because the cost grows
+    /// with the broker's number of partitions. After another replica's error, it is still restoring.
+    async fn finish(self: &Arc<Self>, partition: &Arc<Partition>) -> Result<(), CopyError> {
+        self.restores.copied.lock().push(Arc::clone(partition));
+        let _finishing = self.restores.finishing.lock().await;
+        if partition.is_restored() {
+            return Ok(());
+        }
+        let copied = std::mem::take(&mut *self.restores.copied.lock());
+        if copied.is_empty() {
+            return Ok(());
+        }
+        let partitions = Arc::clone(&self.partitions);
+        self.write(move || Ok(partitions.finish_restore(&copied)?)).await
     }
 
     async fn copy(

@@ -48,6 +48,8 @@ impl BackupRow {
 pub(super) struct RestoreRow {
     pub(super) request: RestoreRequest,
     pub(super) status: RestoreStatus,
+    /// Whether a running recovery has yet to create some of its topics.
+    pub(super) has_more_steps: bool,
 }
 
 /// Exists from the creation of a restored topic until its replicas have their records.

@@ -2,19 +2,16 @@
 
 use std::ops::Range;
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use archive::Bucket;
 use archive_api::Source;
-use archive_api::store::{Store, StoreError, StoreResult, StoreSettings};
+use archive_api::store::{KeyFilter, Store, StoreError, StoreResult, StoreSettings};
 use bytes::Bytes;
 
 use crate::config::{Configs, PropertiesError};
 use crate::platform;
-
-/// A complete listing is many requests, and gets this multiple of the timeout.
-const LISTING_TIMEOUTS: u32 = 16;
 
 /// The configured archives.
 #[derive(Debug)]
@@ -92,17 +89,23 @@ struct Metered {
 }
 
 impl Metered {
+    /// Counts a request. After each timeout, it continues only if `is_alive`.
     fn run<'a, T: Send + 'a>(
         &'a self,
         counters: &'a Counters,
-        timeout: Duration,
-        request: StoreResult<'a, T>,
+        mut request: StoreResult<'a, T>,
+        is_alive: impl Fn() -> bool + Send + 'a,
         bytes: impl FnOnce(&T) -> usize + Send + 'a,
     ) -> StoreResult<'a, T> {
         Box::pin(async move {
             counters.requests.fetch_add(1, Ordering::Relaxed);
-            let result = tokio::time::timeout(timeout, request).await;
-            let result = result.unwrap_or(Err(StoreError::TimedOut));
+            let result = loop {
+                match tokio::time::timeout(self.timeout, &mut request).await {
+                    Ok(result) => break result,
+                    Err(_) if is_alive() => {}
+                    Err(_) => break Err(StoreError::TimedOut),
+                }
+            };
             match &result {
                 Ok(response) => counters.bytes.fetch_add(bytes(response) as u64, Ordering::Relaxed),
                 Err(StoreError::NotFound | StoreError::AlreadyExists) => 0,
@@ -116,26 +119,36 @@ impl Metered {
 impl Store for Metered {
     fn put<'a>(&'a self, key: &'a str, parts: Vec<Bytes>) -> StoreResult<'a, ()> {
         let bytes = parts.iter().map(Bytes::len).sum();
-        self.run(&self.counters.write, self.timeout, self.store.put(key, parts), move |()| bytes)
+        self.run(&self.counters.write, self.store.put(key, parts), || false, move |()| bytes)
     }
 
     fn create<'a>(&'a self, key: &'a str, content: Bytes) -> StoreResult<'a, ()> {
         let bytes = content.len();
-        self.run(&self.counters.write, self.timeout, self.store.create(key, content), move |()| {
-            bytes
-        })
+        self.run(&self.counters.write, self.store.create(key, content), || false, move |()| bytes)
     }
 
     fn get<'a>(&'a self, key: &'a str, range: Option<Range<u64>>) -> StoreResult<'a, Bytes> {
-        self.run(&self.counters.read, self.timeout, self.store.get(key, range), Bytes::len)
+        self.run(&self.counters.read, self.store.get(key, range), || false, Bytes::len)
     }
 
-    fn list<'a>(&'a self, directory: &'a str, after: &'a str) -> StoreResult<'a, Vec<String>> {
-        let timeout = self.timeout * if after.is_empty() { LISTING_TIMEOUTS } else { 1 };
-        self.run(&self.counters.list, timeout, self.store.list(directory, after), |_| 0)
+    fn scan<'a>(
+        &'a self,
+        directory: &'a str,
+        after: &'a str,
+        filter: KeyFilter,
+    ) -> StoreResult<'a, Vec<String>> {
+        // A listing is many requests, so it times out only when no more keys arrive.
+        let has_progressed = Arc::new(AtomicBool::new(false));
+        let progress = Arc::clone(&has_progressed);
+        let filter = Arc::new(move |key: &str| {
+            progress.store(true, Ordering::Relaxed);
+            filter(key)
+        });
+        let is_alive = move || has_progressed.swap(false, Ordering::Relaxed);
+        self.run(&self.counters.list, self.store.scan(directory, after, filter), is_alive, |_| 0)
     }
 
     fn delete<'a>(&'a self, key: &'a str) -> StoreResult<'a, ()> {
-        self.run(&self.counters.delete, self.timeout, self.store.delete(key), |()| 0)
+        self.run(&self.counters.delete, self.store.delete(key), || false, |()| 0)
     }
 }

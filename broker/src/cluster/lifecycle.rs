@@ -168,6 +168,10 @@ impl Lifecycle {
                          If another broker uses the id, change --node-id"
                     );
                 }
+                Ok(_) if self.lacks_archive() => tracing::warn!(
+                    "this broker cannot register, because the cluster has tiered topics or a \
+                     running restore: set archive.url"
+                ),
                 Ok(response) => {
                     let reason = ErrorCode(response.error_code).message();
                     tracing::warn!("the controller rejected this broker's registration: {reason}");
@@ -176,6 +180,11 @@ impl Lifecycle {
             }
             tokio::time::sleep(REGISTER_BACKOFF).await;
         }
+    }
+
+    fn lacks_archive(&self) -> bool {
+        let level = self.cluster.image().feature_level(quorum::features::ARCHIVE);
+        level > 0 && !self.cluster.configs.has_archive()
     }
 
     /// A controller of the first release keeps only the first endpoint. The same registration is

@@ -125,7 +125,7 @@ impl Partitions {
     }
 
     /// Runs `write` for every log directory that has not failed. Returns the first error.
-    fn for_each_directory(
+    pub(super) fn for_each_directory(
         &self,
         write: impl Fn(&LogDir) -> Result<(), DiskError>,
     ) -> Result<(), DiskError> {

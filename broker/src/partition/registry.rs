@@ -20,7 +20,7 @@ mod lost_tests;
 pub(super) mod tests;
 mod view;
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::sync::Arc;
 
 use parking_lot::{Mutex, RwLock};
@@ -175,20 +175,29 @@ impl Partitions {
         Arc::clone(&self.applied.lock())
     }
 
-    /// Gives a replica that has finished its restore the role that the metadata assigns. Blocks.
-    pub(crate) fn finish_restore(&self, partition: &Partition) {
+    /// Gives replicas that have finished their restore the roles that the metadata assigns. Blocks.
+    ///
+    /// # Errors
+    /// If their log start offsets cannot be made durable. They are then still restoring.
+    pub(crate) fn finish_restore(&self, restored: &[Arc<Partition>]) -> Result<(), DiskError> {
+        self.for_each_directory(storage::LogDir::checkpoint)?;
         let applied = self.applied.lock();
-        partition.inner.lock().archive.is_restoring = false;
-        let topic = applied.topic_by_id(&partition.topic_id);
-        if let Some(state) = topic.and_then(|topic| topic.partition(partition.index)) {
-            partition.assign(state, self.clock.monotonic_ms() as i64);
+        for partition in restored {
+            partition.inner.lock().archive.is_restoring = false;
+            let topic = applied.topic_by_id(&partition.topic_id);
+            if let Some(state) = topic.and_then(|topic| topic.partition(partition.index)) {
+                partition.assign(state, self.clock.monotonic_ms() as i64);
+            }
         }
         // Fetchers look for new followers only in topics whose entry was replaced.
         let mut next = PartitionsView::clone(&self.view());
-        if let Some(topic) = next.by_id(&partition.topic_id) {
-            next.insert(Arc::new(HostedTopic::clone(topic)));
+        for id in restored.iter().map(|it| it.topic_id).collect::<BTreeSet<_>>() {
+            if let Some(topic) = next.by_id(&id) {
+                next.insert(Arc::new(HostedTopic::clone(topic)));
+            }
         }
         self.publish(next);
+        Ok(())
     }
 
     /// Opens logs that lacked space or descriptors, or have since withdrawn. Blocks on disk.

@@ -70,8 +70,8 @@ impl Partition {
         appended
     }
 
-    /// Aborts the transactions that were open at the restore point, sets the log start offset, and makes
-    /// the log durable. `leader_epoch` is the last one before the restore. Blocks.
+    /// Aborts the transactions that were open at the restore point, sets the log start offset, and
+    /// flushes the log. `leader_epoch` is the last one before the restore. Blocks.
     ///
     /// # Errors
     /// [`RestoreError`].
@@ -98,8 +98,7 @@ impl Partition {
         }
         replica.start_restored_at(start, now_ms)?;
         drop(inner);
-        self.flush()?;
-        Ok(self.directory().log_dir.checkpoint()?)
+        Ok(self.flush()?)
     }
 }
 

@@ -53,7 +53,8 @@ impl Broker {
         Self::start_unless(CancellationToken::new(), config).await
     }
 
-    /// Like [`Self::start`], but cancelling `stop` ends the wait for a locked directory.
+    /// Like [`Self::start`], but cancelling `stop` ends the wait for a locked directory or for
+    /// the registration.
     ///
     /// # Errors
     /// As [`Self::start`].
@@ -127,7 +128,7 @@ impl Broker {
             failed: Arc::new(failed),
             descriptors,
             background,
-            stop,
+            stop: stop.clone(),
             runtime: tokio::runtime::Handle::current(),
         };
         let opened = tokio::task::spawn_blocking(move || parts.open())
@@ -194,7 +195,11 @@ impl Broker {
         };
         if startup_mode == StartupMode::BootstrapStandalone {
             // Readiness does not depend on any other node.
-            handle.ready().await?;
+            let Some(ready) = stop.run_until_cancelled(handle.ready()).await else {
+                handle.shutdown().await?;
+                return Err(StartError::Failed("it was stopped before it served".into()));
+            };
+            ready?;
         }
         Ok(handle)
     }

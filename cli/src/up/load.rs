@@ -66,6 +66,8 @@ pub(crate) fn load(contents: &BTreeMap<PathBuf, Content>) -> Loaded {
 
 impl Loaded {
     fn add_file(&mut self, file: &Arc<Path>, text: &str) {
+        // The text is searched, because the Cluster may have a syntax error.
+        self.archive.may_recover |= text.contains("recovery:") || text.contains("\"recovery\"");
         for document in documents(text) {
             match document {
                 Ok(document) => {
@@ -102,7 +104,7 @@ impl Loaded {
             match kind {
                 Kind::Cluster => {
                     let spec = origin.root.get("spec");
-                    self.archive.has_bootstrap |= spec.and_then(|it| it.get("bootstrap")).is_some();
+                    self.archive.may_recover |= spec.and_then(|it| it.get("bootstrap")).is_some();
                     read(kind, &origin).map(|spec| self.clusters.push(declared(name, origin, spec)))
                 }
                 Kind::User => {

@@ -109,10 +109,15 @@ impl Platform {
         let bootstrap = brokers.bootstrap();
         let client = Client::new(ClientConfig::new(&bootstrap).with_client_id("vltava-up"));
         let connect = async {
+            let mut properties = connect_properties.clone();
             if broker_properties.contains_key(RECOVERY_URL) {
-                wait::for_recovery(&client.admin(), &env).await.map_err(PlatformError::Recovery)?;
+                let point = wait::for_recovery(&client.admin(), &env).await;
+                if let Some(point) = point.map_err(PlatformError::Recovery)? {
+                    // The worker stops the restored connectors, and the declared ones are resumed.
+                    properties.insert("recovery.id".to_owned(), point.time_ms.to_string());
+                }
             }
-            start_connect(&env, &bootstrap, connect_properties.clone()).await
+            start_connect(&env, &bootstrap, properties).await
         };
         let connect = match connect.await {
             Ok(connect) => connect,

@@ -101,7 +101,7 @@ pub(super) fn choose(
     let fallback = match last {
         Some(last) => Some(last.config.clone()),
         // With other settings, the cluster would get topics and could no longer be recovered.
-        None if component == Component::Broker && desired.archive.has_bootstrap => None,
+        None if component == Component::Broker && desired.archive.may_recover => None,
         None => (!has_data).then(|| interim_settings(component)),
     };
     match (desired.settings(component, last), fallback) {

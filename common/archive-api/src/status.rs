@@ -37,6 +37,13 @@ pub struct Status {
     pub restores: BTreeMap<String, RestoreStatus>,
 }
 
+impl Status {
+    /// Returns whether the cluster's own archive is at `url`.
+    pub fn is_at(&self, url: &str) -> bool {
+        self.location.as_deref() == Some(url.trim().trim_end_matches('/'))
+    }
+}
+
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RestoreStatus {

@@ -14,6 +14,9 @@ pub type StoreResult<'a, T> = BoxFuture<'a, Result<T, StoreError>>;
 /// Opens a store without sending a request.
 pub type Opener = fn(&StoreSettings) -> Result<Arc<dyn Store>, StoreError>;
 
+/// Decides whether a listing returns a key.
+pub type KeyFilter = Arc<dyn Fn(&str) -> bool + Send + Sync>;
+
 /// A strongly consistent object store. Keys are relative to the archive's URL, and consist of
 /// letters, digits, `-`, `.` and at most one `/`.
 pub trait Store: Send + Sync + Debug {
@@ -27,7 +30,17 @@ pub trait Store: Send + Sync + Debug {
     fn get<'a>(&'a self, key: &'a str, range: Option<Range<u64>>) -> StoreResult<'a, Bytes>;
 
     /// Returns the keys in `directory` that sort after the key `after`, in any order.
-    fn list<'a>(&'a self, directory: &'a str, after: &'a str) -> StoreResult<'a, Vec<String>>;
+    fn list<'a>(&'a self, directory: &'a str, after: &'a str) -> StoreResult<'a, Vec<String>> {
+        self.scan(directory, after, Arc::new(|_| true))
+    }
+
+    /// Like [`Store::list`], but applies `filter` as the keys arrive, so that others use no memory.
+    fn scan<'a>(
+        &'a self,
+        directory: &'a str,
+        after: &'a str,
+        filter: KeyFilter,
+    ) -> StoreResult<'a, Vec<String>>;
 
     /// Deletes an object. A missing one is not an error.
     fn delete<'a>(&'a self, key: &'a str) -> StoreResult<'a, ()>;

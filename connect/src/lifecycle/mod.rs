@@ -2,6 +2,7 @@
 
 pub(crate) mod builder;
 mod distributed;
+mod recovery;
 
 use std::time::Duration;
 
@@ -10,6 +11,7 @@ use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 use self::builder::{HerderBuilder, Running, Stores};
+use self::recovery::Recovery;
 use crate::herder::cluster::Role;
 use crate::herder::machine::Machine;
 use crate::herder::service::Phase;
@@ -100,9 +102,16 @@ impl Lifecycle {
         let status_reader = builder.status_reader(&config.status_topic);
         let mut to_herder = builder.config_reader(&config.config_topic);
         let dedicated_group = dedicated_group.clone();
-        let config_reader: Reader = Box::new(move |record| match dedicated_group.take(&record) {
-            true => Box::pin(std::future::ready(())),
-            false => to_herder(record),
+        let recovery = self.settings.recovery_id().map(Recovery::new);
+        let observer = recovery.clone();
+        let config_reader: Reader = Box::new(move |record| {
+            if let Some(recovery) = &observer {
+                recovery.observe(&record);
+            }
+            match dedicated_group.take(&record) {
+                true => Box::pin(std::future::ready(())),
+                false => to_herder(record),
+            }
         });
         let opening = async {
             let offset_spec = spec(OFFSET_STORAGE, &config.offset_topic, config.offset_partitions);
@@ -112,6 +121,9 @@ impl Lifecycle {
             let configs = spec(CONFIG_STORAGE, &config.config_topic, 1);
             let configs = TopicLog::start(client, producer, &configs, config_reader).await?;
             configs.check_single_partition()?;
+            if let Some(recovery) = &recovery {
+                recovery.stop_connectors(&configs).await?;
+            }
             let statuses = spec(STATUS_STORAGE, &config.status_topic, config.status_partitions);
             let statuses = Some(TopicLog::start(client, producer, &statuses, status_reader).await?);
             let (client, producer) = (client.clone(), producer.clone());

@@ -16,6 +16,7 @@ const GRACEFUL_TIMEOUT_MS: &str = "task.shutdown.graceful.timeout.ms";
 const TOPIC_CREATION: &str = "topic.creation.enable";
 const TOPIC_TRACKING: &str = "topic.tracking.enable";
 const TOPIC_RESET: &str = "topic.tracking.allow.reset";
+const RECOVERY_ID: &str = "recovery.id";
 
 const FILES_OUTSIDE: &str = "files.outside.allowed";
 const VALIDATION_TIMEOUT_MS: &str = "connector.validation.timeout.ms";
@@ -76,6 +77,10 @@ pub fn worker_def() -> ConfigDef {
         .define(ConfigKey::with_default(PROVIDERS, ConfigType::List, "").doc(
             Importance::Low,
             "Names of config providers. Each has a class in config.providers.NAME.class.",
+        ))
+        .define(ConfigKey::optional(RECOVERY_ID, ConfigType::String).doc(
+            Importance::Low,
+            "Identifies a recovery of the cluster. The first worker with a new value stops all connectors.",
         ))
         .extend(group_def())
         .extend(task_def())
@@ -193,6 +198,10 @@ impl WorkerSettings {
 
     pub(crate) fn providers(&self) -> &Providers {
         &self.providers
+    }
+
+    pub(crate) fn recovery_id(&self) -> Option<&str> {
+        self.parsed.text(RECOVERY_ID).filter(|id| !id.is_empty())
     }
 
     pub(crate) fn validation_timeout(&self) -> Duration {

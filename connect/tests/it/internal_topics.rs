@@ -32,6 +32,28 @@ async fn starts_when_internal_topic_records_have_expired() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn stops_connectors_once_per_recovery() {
+    async fn restart(env: &mut TestEnv, recovery_id: &str) {
+        env.stop_worker().await;
+        let mut config = env.worker_config();
+        config.properties.insert("recovery.id".to_owned(), recovery_id.to_owned());
+        env.start_worker_with(config).await;
+    }
+    let mut env = TestEnv::start().await;
+    put_sink(&env).await;
+    restart(&mut env, "first").await;
+    env.wait_for_state("sink", None, "STOPPED").await;
+    assert_eq!(env.put("/connectors/sink/resume", None).await.0, 202);
+    env.wait_for_state("sink", Some(0), "RUNNING").await;
+    restart(&mut env, "first").await;
+    env.produce("t", &[Some("after")]).await;
+    env.wait_for_lines("out.txt", &["after"]).await;
+    restart(&mut env, "second").await;
+    env.wait_for_state("sink", None, "STOPPED").await;
+    env.stop_worker().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn rejects_non_compacted_internal_topic() {
     let env = TestEnv::without_worker().await;
     let client = env.client();

@@ -14,6 +14,8 @@ use super::optional_time;
 pub const ARCHIVING: &str = "Archiving";
 
 const DURATION_PATTERN: &str = r"^[1-9][0-9]{0,5}[smhd]$";
+/// Has no `m`, which other operators read as months.
+const RETENTION_PATTERN: &str = r"^[1-9][0-9]{0,5}[shd]$";
 
 /// Declares a struct that starts with the fields of a store. `#[serde(flatten)]` would accept
 /// unknown fields.
@@ -65,10 +67,10 @@ store! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schemars(length(max = 8), regex(pattern = DURATION_PATTERN))]
         pub interval: Option<String>,
-        /// Time for which every restore point is kept. Those of Backups are kept longer. Default:
-        /// `7d`.
+        /// Time for which every restore point is kept, as a number and one of `s`, `h` and `d`.
+        /// Those of Backups are kept longer. Default: `7d`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
-        #[schemars(length(max = 8), regex(pattern = DURATION_PATTERN))]
+        #[schemars(length(max = 8), regex(pattern = RETENTION_PATTERN))]
         pub retention: Option<String>,
     }
 }

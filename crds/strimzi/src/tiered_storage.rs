@@ -61,6 +61,13 @@ pub(crate) fn translate(kafka: &mut Fields<'_>, cluster: &str) -> Output {
         config.reject_all(format!("{} is missing; set spec.archive", backend.bucket));
         return Output::default();
     };
+    let has_placeholder = |key: &str| config.peek(key).as_str().is_some_and(|it| it.contains("${"));
+    let mut location = backend.fields.iter().map(|(_, key)| *key).chain(["key.prefix"]);
+    if bucket.contains("${") || location.any(has_placeholder) {
+        storage.location.untranslated("the store's location has a placeholder; set spec.archive");
+        config.omit_if(|_| true, "spec.archive replaces it");
+        return Output::default();
+    }
     // The formats differ, so the archive must not share a prefix with the plugin's objects.
     let prefix = config.string("key.prefix").unwrap_or_default();
     let parts = [bucket.as_str(), prefix.trim_matches('/'), "vltava", cluster];

@@ -13,6 +13,11 @@ pub(crate) fn is_recovering(cluster: &Cluster) -> bool {
     cluster.spec.recovery().is_some() && !progress.is_some_and(is_done)
 }
 
+/// Returns the restore point that a Cluster was recovered to, if any.
+pub(crate) fn recovery_point(cluster: &Cluster) -> Option<Timestamp> {
+    Some(cluster.status.as_ref()?.recovery.as_ref()?.restore_point.as_ref()?.0)
+}
+
 /// Returns whether a restore has ended without a failure.
 pub(crate) fn is_done(progress: &RestoreProgress) -> bool {
     matches!(progress.phase, Some(RestorePhase::Completed | RestorePhase::Skipped))

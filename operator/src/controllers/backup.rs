@@ -62,11 +62,7 @@ async fn take(
         return Ok(health);
     }
     let url = archive.url()?;
-    let reported = archive.status().await?;
-    if reported.location.is_none() {
-        let text = "the brokers have yet to restart with their archive";
-        return Err(Health::reconciling(Reason::ClusterNotReady, text));
-    }
+    let reported = archive.own_status().await?;
     let (health, must_request) = observe(name, status, url, &reported);
     if must_request {
         archive.change(admin::create_backup(name)).await?;
@@ -105,6 +101,7 @@ async fn delete(name: &str, status: &BackupStatus, archive: &Archive<'_>) -> Res
     if !is_in(archive, status) {
         return Ok(());
     }
+    archive.own_status().await?;
     archive.delete_backup(name).await?;
     // A new Backup of this name would otherwise take the deleted restore point for its own.
     if archive.status().await?.backups.contains_key(name) {

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crds::scheduled_backup::{LABEL, Plan, Schedule};
-use crds::{Backup, BackupSpec, ScheduledBackup, ScheduledBackupStatus};
+use crds::{Backup, BackupSpec, Reason, ScheduledBackup, ScheduledBackupStatus};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
@@ -64,8 +64,7 @@ async fn run(
     let validated = async {
         let schedule = Schedule::new(&name, &object.spec);
         let schedule = schedule.map_err(|error| Health::invalid_spec(error.to_string()))?;
-        archive.url()?;
-        Ok((schedule, archive.status().await?))
+        Ok((schedule, archive.own_status().await?))
     };
     let (schedule, reported) = match validated.await {
         Ok(validated) => validated,
@@ -93,7 +92,16 @@ async fn run(
             return Ok(health);
         }
     }
-    Ok(health(&plan, &reported))
+    Ok(stalled_backup(&plan, &objects).unwrap_or_else(|| health(&plan, &reported)))
+}
+
+/// Reports a pending Backup that needs attention, for example because the archive has too many.
+fn stalled_backup(plan: &Plan, objects: &[Backup]) -> Option<Health> {
+    let name = plan.pending.as_ref().filter(|_| plan.next.is_some())?;
+    let status = objects.iter().find(|backup| backup.name_any() == *name)?.status.as_ref()?;
+    let stalled =
+        status.conditions.iter().find(|it| it.type_ == "Stalled" && it.status == "True")?;
+    Some(Health::stalled(Reason::BrokerRefused, format!("Backup {name}: {}", stalled.message)))
 }
 
 /// Returns the backups in the archive, and those that objects have yet to request. Completed
@@ -143,6 +151,19 @@ mod tests {
         let backup = build(&schedule(), "daily-202701020300");
         assert_eq!(backup.spec.deletion_policy, crds::DeletionPolicy::Retain);
         assert!(backup.owner_references().is_empty());
+    }
+
+    #[test]
+    fn reports_the_cause_of_a_stalled_backup() {
+        let mut plan = Plan::default();
+        plan.pending = Some("daily-1".to_owned());
+        plan.next = Some(Timestamp::UNIX_EPOCH);
+        let mut backup = build(&schedule(), "daily-1");
+        assert_eq!(stalled_backup(&plan, std::slice::from_ref(&backup)), None);
+        let stalled = json!({"type": "Stalled", "status": "True", "reason": "BrokerRefused",
+            "message": "too many", "lastTransitionTime": "2027-01-01T00:00:00Z"});
+        backup.status = serde_json::from_value(json!({"conditions": [stalled]})).unwrap();
+        assert_eq!(stalled_backup(&plan, &[backup]).unwrap().message(), "Backup daily-1: too many");
     }
 
     #[test]

@@ -80,6 +80,16 @@ impl<'a> Archive<'a> {
         status.ok_or_else(|| not_ready(&name, "has yet to restart with its archive"))
     }
 
+    /// Like [`Self::status`], but fails while the brokers use another archive than the spec's.
+    pub(crate) async fn own_status(&self) -> Result<archive_api::Status, Health> {
+        let url = self.url()?;
+        let status = self.status().await?;
+        if status.is_at(url) {
+            return Ok(status);
+        }
+        Err(not_ready(&self.cluster.name_any(), "has yet to restart with its archive"))
+    }
+
     pub(crate) async fn change(
         &self,
         request: IncrementalAlterConfigsRequest,

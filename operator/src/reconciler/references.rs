@@ -10,7 +10,7 @@ use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::{Resource, ResourceExt as _};
 
 use crate::cluster_info::defaults;
-use crate::cluster_info::recovery::is_recovering;
+use crate::cluster_info::recovery::{is_recovering, recovery_point};
 use crate::kubernetes::{Health, KubeError, api, conditions};
 use crate::reconciler::remote::Remote;
 use crate::reconciler::{Context, remote};
@@ -35,6 +35,8 @@ pub(crate) struct ResolvedCluster {
     pub(crate) deleting: bool,
     /// Whether it has yet to finish its `bootstrap.recovery`, before which nothing may use it.
     pub(crate) is_recovering: bool,
+    /// The restore point that it was recovered to.
+    pub(crate) recovery_point: Option<Timestamp>,
     /// The reason of its `Ready` condition.
     pub(crate) reason: String,
     /// Whether it needs user action, possibly on another object.
@@ -69,6 +71,7 @@ impl ResolvedCluster {
             is_serving: ready || (!is_recovering && has_serving_broker(&found, Timestamp::now())),
             deleting: api::is_deleted(&found),
             is_recovering,
+            recovery_point: recovery_point(&found),
             reason: if is_hibernated { "hibernated".to_owned() } else { ready_reason(conditions) },
             stalled: conditions::is_stalled(conditions),
             default_replicas: defaults::default_replication_factor(&found.spec),
@@ -95,6 +98,7 @@ impl ResolvedCluster {
             is_serving: ready,
             deleting: api::is_deleted(&found),
             is_recovering: false,
+            recovery_point: remote.as_ref().ok().and_then(|remote| remote.recovery_point),
             reason: ready_reason(conditions),
             stalled: false,
             default_replicas: 1,
@@ -276,6 +280,7 @@ mod tests {
             is_serving: true,
             deleting: false,
             is_recovering: false,
+            recovery_point: None,
             reason: "PodsNotReady".into(),
             stalled: false,
             default_replicas: 1,

@@ -9,6 +9,7 @@ use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
 
 use crate::clients::remote_connection::{Connection, InvalidSecret};
+use crate::cluster_info::recovery::{is_recovering, recovery_point};
 use crate::kubernetes::labels::REMOTE_CLUSTER_KEY;
 use crate::kubernetes::{Health, KubeError, api};
 use crate::pki::authority::secret_text;
@@ -29,6 +30,8 @@ pub(crate) struct Remote {
     secret: Option<(String, String)>,
     /// The grant, or `None` for an external cluster.
     pub(crate) tenant: Option<Tenant>,
+    /// The restore point that the host of a tenant was recovered to.
+    pub(crate) recovery_point: Option<Timestamp>,
 }
 
 impl Remote {
@@ -41,9 +44,9 @@ impl Remote {
         let missing =
             |reason, text| Ok(Err(missing_reference(object, reason, text, Timestamp::now())));
         let mut secret_name = object.spec.secret_ref.as_ref().map(|secret| secret.name.clone());
-        let mut tenant = None;
+        let (mut tenant, mut point) = (None, None);
         if let Some(reference) = &object.spec.cluster_ref {
-            let Some((_, grant)) = host(object, ctx).await? else {
+            let Some((host, grant)) = host(object, ctx).await? else {
                 // The message does not reveal whether the Cluster exists.
                 let text = format!(
                     "namespace {} has no Cluster {} with {namespace} in its spec.security.tenants",
@@ -51,7 +54,13 @@ impl Remote {
                 );
                 return missing(Reason::ClusterNotFound, text);
             };
-            (secret_name, tenant) = (Some(tenant_user_name(&name)), Some(grant));
+            if is_recovering(&host) {
+                let text = format!("Cluster {} is recovering", reference.name);
+                return Ok(Err(Health::reconciling(Reason::ClusterNotReady, text)));
+            }
+            secret_name = Some(tenant_user_name(&name));
+            tenant = Some(grant);
+            point = recovery_point(&host);
         }
         let mut secret = None;
         if let Some(desired) = &secret_name {
@@ -64,7 +73,7 @@ impl Remote {
                 return missing(Reason::InvalidSpec, text);
             }
         }
-        Ok(Self::connect(object, secret.as_ref(), tenant, ctx).map_err(|error| {
+        Ok(Self::connect(object, secret.as_ref(), tenant, point, ctx).map_err(|error| {
             let text = format!("Secret {}: {error}", secret_name.unwrap_or_default());
             Health::invalid_spec(text)
         }))
@@ -74,6 +83,7 @@ impl Remote {
         object: &RemoteCluster,
         secret: Option<&Secret>,
         tenant: Option<Tenant>,
+        recovery_point: Option<Timestamp>,
         ctx: &Context,
     ) -> Result<Self, InvalidSecret> {
         let issued = secret.and_then(|secret| secret_text(secret, "bootstrap.servers"));
@@ -83,7 +93,7 @@ impl Remote {
         let secret = secret.map(|secret| {
             (secret.name_any(), connection.fingerprint(&secret.uid().unwrap_or_default()))
         });
-        Ok(Self { name: object.name_any(), connection, secret, tenant })
+        Ok(Self { name: object.name_any(), connection, secret, tenant, recovery_point })
     }
 
     /// Gives a worker's pod the credentials.

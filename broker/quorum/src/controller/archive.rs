@@ -5,8 +5,12 @@ use std::collections::HashSet;
 use protocol::Uuid;
 use serde_json::Value;
 
-use super::create_topics::create;
-use super::{Command, Controller, CreateTopicError, Decision, Draft, Entropy, NewTopic};
+use super::create_topics::{create, new_partitions};
+use super::placement::place;
+use super::{
+    Command, Controller, CreateTopicError, Decision, Draft, Entropy, MAX_PARTITIONS_PER_REQUEST,
+    NewTopic,
+};
 use crate::features::ARCHIVE;
 use crate::image::{ConfigMap, MetadataImage, RESTORING_PREFIX};
 use crate::record::{ConfigResource, MetadataRecord, PartitionRecord};
@@ -28,14 +32,15 @@ pub struct EditArchiveRows(pub Vec<ArchiveRowEdit>);
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct UpdateArchiveFeature;
 
-/// Creates the topics of a restore, whose replicas then copy their records.
+/// Creates topics of a restore, whose replicas then copy their records. Existing settings and topic
+/// ids are skipped, so that a recovery can repeat its commands.
 #[derive(Debug, Clone, PartialEq)]
 pub struct RestoreTopics {
     /// The change of the restore's own row.
     pub edit: ArchiveRowEdit,
     pub topics: Vec<RestoredTopic>,
-    /// For a whole cluster, its [`MetadataImage::restorable_records`]. It must have no topics yet.
-    pub cluster: Option<Vec<MetadataRecord>>,
+    /// Some of a cluster's [`MetadataImage::restorable_records`].
+    pub settings: Vec<MetadataRecord>,
 }
 
 #[derive(Debug, Clone, PartialEq)]
@@ -138,13 +143,17 @@ impl RestoreTopics {
         if !self.edit.applies_to(&draft.image) {
             return Err(RestoreError::Changed);
         }
-        if let Some(records) = self.cluster {
-            if !draft.image.topics().is_empty() {
-                return Err(RestoreError::NotEmpty);
-            }
-            draft.add(missing_settings(&controller.image, records));
+        // Only a recovery creates its own row.
+        if self.edit.old.is_none() && !draft.image.topics().is_empty() {
+            return Err(RestoreError::NotEmpty);
+        }
+        if !self.settings.is_empty() {
+            draft.add(missing_settings(&controller.image, self.settings));
         }
         for topic in self.topics {
+            if topic.id.is_some_and(|id| draft.image.topic_by_id(&id).is_some()) {
+                continue;
+            }
             let name = topic.topic.name.clone();
             let records = topic.into_records(controller, &draft.image, entropy);
             draft.add(records.map_err(|reason| RestoreError::Topic { name, reason })?);
@@ -182,7 +191,15 @@ impl RestoredTopic {
         image: &MetadataImage,
         entropy: &mut dyn Entropy,
     ) -> Result<Vec<MetadataRecord>, CreateTopicError> {
-        let (records, created) = create(controller, image, &self.topic, 0, entropy)?;
+        // CreatePartitions may have grown the topic beyond the limit of one request.
+        let first = self.topic.num_partitions.min(MAX_PARTITIONS_PER_REQUEST as i32);
+        let topic = NewTopic { num_partitions: first, ..self.topic.clone() };
+        let (mut records, created) = create(controller, image, &topic, 0, entropy)?;
+        if self.topic.num_partitions > first {
+            let count = (self.topic.num_partitions - first) as usize;
+            let replicas = place(image, first as usize, count, created.replication_factor)?;
+            records.extend(new_partitions(image, created.topic_id, first, replicas));
+        }
         let (name, topic_id) = (self.topic.name, self.id.unwrap_or(created.topic_id));
         let resource = ConfigResource::Topic(name.clone());
         // The archived configs are not validated, so that a stricter release can still restore them.

@@ -3,6 +3,7 @@
 
 mod restores;
 mod round;
+mod steps;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -46,6 +47,11 @@ enum ControllerError {
          their tiering off"
     )]
     Emptied(String),
+    #[error(
+        "the archive at {0} has disappeared: restore its objects or mount its volume, or restart all \
+         nodes to begin a new archive"
+    )]
+    Disappeared(String),
 }
 
 /// The state of one term as the active controller.
@@ -196,6 +202,9 @@ impl<'a> Term<'a> {
                 .submit(EditArchiveRows(vec![rows::set(&image, IDENTITY_KEY, &new)]))
                 .await?;
         };
+        if self.newest.id.sequence.max(self.archiver.newest.get().id.sequence) > 0 {
+            confirm_owner(bucket, &identity.archive_id).await?;
+        }
         bucket.claim(&identity.archive_id, &cluster.id).await?;
         if let Some(point) = bucket.newest_after(self.newest.id.sequence).await? {
             self.newest = Arc::new(point);
@@ -282,6 +291,14 @@ impl Drop for Term<'_> {
         if let Some(sweep) = &self.sweep {
             sweep.abort();
         }
+    }
+}
+
+/// Checks that the location still has the archive. New points would otherwise name missing objects.
+async fn confirm_owner(bucket: &Bucket, archive_id: &str) -> Result<(), ControllerError> {
+    match bucket.check_owner(archive_id).await {
+        Err(ArchiveError::Missing { .. }) => Err(ControllerError::Disappeared(bucket.url().into())),
+        checked => Ok(checked?),
     }
 }
 

@@ -1,6 +1,7 @@
 //! Starts requested restores by creating their topics, and ends them when the replicas have finished.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use archive::{ArchiveError, Point, SelectError, Selector, Topic, TopicId};
 use archive_api::{Phase, RECOVERY, RestoreRequest, RestoreStatus, Source, TopicSelection};
@@ -11,6 +12,7 @@ use quorum::record::ConfigResource;
 use quorum::{MetadataImage, MetadataRecord};
 use tokio::time::Instant;
 
+use super::steps::{self, Step};
 use super::{Term, live_brokers};
 use crate::archiving::admin::awaits_recovery;
 use crate::archiving::messages::Unrestored;
@@ -22,6 +24,9 @@ use crate::partition::is_internal;
 
 /// The number of ticks between two attempts to start a restore.
 const RETRY_TICKS: u32 = 3;
+
+/// A point may be this many intervals older than requested without a warning.
+const USUAL_SHORTFALL_INTERVALS: u32 = 2;
 
 const MAX_NAMED_TOPICS: usize = 20;
 
@@ -89,7 +94,7 @@ impl Term<'_> {
         let (cluster, image) = (&self.archiver.cluster, self.archiver.cluster.image());
         for (name, row) in self.pending_restores(&image) {
             self.restores.messages.remove(&name);
-            let Err(error) = self.start(&image, &name, row.request.clone()).await else { continue };
+            let Err(error) = self.start(&image, &name, row.clone()).await else { continue };
             tracing::warn!(restore = name, %error, "cannot start a restore");
             let message = error.to_string();
             // A failed recovery would let clients create topics in the empty cluster.
@@ -111,7 +116,9 @@ impl Term<'_> {
         if awaits_recovery(&self.archiver.cluster.configs, image) {
             let target = self.archiver.settings.recovery_target.clone();
             let request = RestoreRequest { source: Source::Recovery, target, topics: Vec::new() };
-            return vec![(RECOVERY.to_owned(), RestoreRow { request, ..Default::default() })];
+            let begun = rows::get(image, &rows::restore_key(RECOVERY));
+            let row = begun.unwrap_or(RestoreRow { request, ..Default::default() });
+            return vec![(RECOVERY.to_owned(), row)];
         }
         let pending = rows::restores(image).filter(|(_, row)| row.status.phase == Phase::Pending);
         pending.map(|(name, row)| (name.to_owned(), row)).collect()
@@ -121,12 +128,17 @@ impl Term<'_> {
         &self,
         image: &MetadataImage,
         name: &str,
-        request: RestoreRequest,
+        RestoreRow { request, status, .. }: RestoreRow,
     ) -> Result<(), StartError> {
         let (archiver, is_cluster) = (self.archiver, name == RECOVERY);
         let bucket = archiver.stores.get(request.source)?;
         let names: Vec<&str> = request.topics.iter().map(|topic| &*topic.name).collect();
-        let point = Selector::new(bucket).await?.select_with(&request.target, &names).await?;
+        let selector = Selector::new(bucket).await?;
+        let point = match status.point {
+            Some(begun) => bucket.point(begun.sequence).await?,
+            None => selector.select_with(&request.target, &names).await?,
+        };
+        let shortfall_ms = selector.shortfall_ms(&request.target, &point, &names);
         if request.source == Source::Own && !self.newest.retains(point.id.sequence) {
             return Err(StartError::Expired);
         }
@@ -150,14 +162,7 @@ impl Term<'_> {
         };
         let (omitted, all): (Vec<_>, Vec<_>) =
             point.topics.values().filter(|_| is_cluster).partition(is_omitted);
-        let message = (!omitted.is_empty()).then(|| {
-            let names: Vec<_> = omitted.iter().take(MAX_NAMED_TOPICS).map(|it| &*it.name).collect();
-            format!(
-                "{} topics were being restored at this point, and are omitted: {}",
-                omitted.len(),
-                names.join(", ")
-            )
-        });
+        let message = caveats(&omitted, shortfall_ms, archiver.settings.interval);
         let all = all.into_iter();
         let all =
             all.map(|topic| TopicSelection { name: topic.name.clone(), ..Default::default() });
@@ -174,10 +179,31 @@ impl Term<'_> {
             total_bytes,
             ..Default::default()
         };
-        let edit = rows::set(image, &rows::restore_key(name), &RestoreRow { request, status });
-        let command = RestoreTopics { edit, topics, cluster: is_cluster.then_some(records) };
-        archiver.cluster.controller.submit(command).await??;
+        // A restore of topics creates all or none.
+        let steps =
+            if is_cluster { steps::divide(records, topics) } else { vec![Step::of(topics)] };
+        self.submit(image, name, RestoreRow { request, status, has_more_steps: true }, steps)
+            .await?;
         tracing::info!(restore = name, point = point.id.sequence, total_bytes, "started a restore");
+        Ok(())
+    }
+
+    async fn submit(
+        &self,
+        image: &MetadataImage,
+        name: &str,
+        mut row: RestoreRow,
+        steps: Vec<Step>,
+    ) -> Result<(), StartError> {
+        let mut edit = rows::remove(image, &rows::restore_key(name));
+        let count = steps.len();
+        for (number, Step { settings, topics, .. }) in (1..).zip(steps) {
+            row.has_more_steps = number < count;
+            edit.new = Some(rows::value(&row));
+            let command = RestoreTopics { edit: edit.clone(), topics, settings };
+            self.archiver.cluster.controller.submit(command).await??;
+            edit.old = edit.new.take();
+        }
         Ok(())
     }
 
@@ -193,9 +219,9 @@ impl Term<'_> {
         for (broker, replicas) in unrestored {
             replicas.iter().for_each(|it| lagging.entry(it.topic).or_default().push((*broker, it)));
         }
-        for (name, mut row) in
-            rows::restores(image).filter(|(_, it)| it.status.phase == Phase::Running)
-        {
+        let is_copying =
+            |row: &RestoreRow| row.status.phase == Phase::Running && !row.has_more_steps;
+        for (name, mut row) in rows::restores(image).filter(|(_, row)| is_copying(row)) {
             let topics: Vec<_> =
                 all_topics.iter().filter(|(_, it)| it.restore == name).map(|it| it.0).collect();
             let replicas = topics.iter().filter_map(|id| lagging.get(id)).flatten();
@@ -349,6 +375,27 @@ impl Plan<'_> {
         };
         Ok((restored, bytes * replicas as u64))
     }
+}
+
+/// Describes the data that a restore lacks, if any.
+fn caveats(omitted: &[&Topic], shortfall_ms: i64, interval: Duration) -> Option<String> {
+    let mut caveats = Vec::new();
+    if shortfall_ms > (interval * USUAL_SHORTFALL_INTERVALS).as_millis() as i64 {
+        caveats.push(format!(
+            "the restore point is {} s older than requested, because later ones have expired or are \
+             partial; allowPartial accepts partial ones",
+            shortfall_ms / 1000
+        ));
+    }
+    if !omitted.is_empty() {
+        let names: Vec<_> = omitted.iter().take(MAX_NAMED_TOPICS).map(|it| &*it.name).collect();
+        caveats.push(format!(
+            "{} topics were being restored at this point, and are omitted: {}",
+            omitted.len(),
+            names.join(", ")
+        ));
+    }
+    (!caveats.is_empty()).then(|| caveats.join("; "))
 }
 
 fn has_attached(topic: &Topic) -> bool {

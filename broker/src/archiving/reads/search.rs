@@ -1,5 +1,6 @@
 //! Searches the archived records of a tiered partition by time.
 
+use archive::TopicId;
 use protocol::ErrorCode;
 use protocol::records::{RecordsError, batches};
 use storage::log::TimestampedOffset;
@@ -22,6 +23,35 @@ impl Archiver {
         let _slot = self.reads.searches.acquire().await;
         let found = self.try_search(partition, offsets, timestamp).await;
         found.map_err(|error| self.read_failed(&error))
+    }
+
+    /// Returns the first offloaded record with the largest timestamp, if that is at least `minimum`.
+    ///
+    /// # Errors
+    /// As [`Archiver::search`].
+    pub(crate) async fn search_max(
+        &self,
+        partition: &Partition,
+        offsets: std::ops::Range<i64>,
+        minimum: i64,
+    ) -> Result<Option<TimestampedOffset>, ErrorCode> {
+        let Some(mut best) = self.search(partition, offsets.clone(), minimum).await? else {
+            return Ok(None);
+        };
+        // The summaries also cover deleted and local records, so they give only an upper bound.
+        let point = self.newest.get();
+        let entry = point.entry(TopicId(partition.topic_id), partition.index);
+        let pages = entry.into_iter().flat_map(|entry| entry.chunks.pages_from(offsets.start));
+        let mut bound = pages.map(|page| page.max_timestamp).max().unwrap_or(i64::MAX);
+        let mut guess = bound;
+        while best.timestamp < bound {
+            match self.search(partition, offsets.clone(), guess).await? {
+                Some(found) => best = found,
+                None => bound = guess - 1,
+            }
+            guess = bound - (bound - best.timestamp) / 2;
+        }
+        Ok(Some(best))
     }
 
     async fn try_search(

@@ -20,6 +20,11 @@ impl Uploader<'_> {
 
     async fn try_update_chunks(&self, upload: &mut Upload) -> Result<(), UploadError> {
         self.align(upload).await?;
+        let topic = upload.partition.settings();
+        let tombstone_ms = topic.compaction.map(|rules| rules.delete_retention_ms);
+        // A tiered topic cannot be rewritten, because its log lacks the older records.
+        let earlier_ms = upload.entry.tombstone_ms.filter(|_| topic.tiering.is_none());
+        upload.entry.tombstone_ms = earlier_ms.into_iter().chain(tombstone_ms).min();
         let state = self.log_state(upload);
         if state.tombstone_ms.is_none() {
             upload.entry.rewrite = None;
@@ -35,6 +40,9 @@ impl Uploader<'_> {
         }
         if upload.entry.chunks_end >= state.stable {
             upload.entry.chunked_ms = self.time_ms;
+            if !upload.entry.needs_rewrite && upload.entry.rewrite.is_none() {
+                upload.entry.tombstone_ms = tombstone_ms;
+            }
         }
         self.expire(upload, &state).await
     }
@@ -47,7 +55,7 @@ impl Uploader<'_> {
             unchunked_bytes: upload.new_bytes + upload.entry.tail.map_or(0, |tail| tail.bytes),
             log_bytes: log.size,
             closed_end: topic.tiering.map(|_| log.active_base_offset),
-            tombstone_ms: topic.compaction.map(|rules| rules.delete_retention_ms),
+            tombstone_ms: upload.entry.tombstone_ms,
             compacted_to: log.superseded_by,
             chunk_bytes: self.archiver.settings.chunk_bytes,
             chunk_ms: self.archiver.settings.chunk_ms,
@@ -77,6 +85,9 @@ impl Uploader<'_> {
                 partition = %upload.partition, archived_end = upload.entry.end, end = entry.end,
                 "the leader lacks archived records, which only earlier restore points now have"
             );
+        }
+        if entry.end == entry.start {
+            entry.last_epoch = cut.leader_epoch;
         }
         upload.entry = entry;
         Ok(())

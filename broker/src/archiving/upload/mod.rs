@@ -154,7 +154,8 @@ impl Upload {
         {
             return None;
         }
-        let is_overtaken = self.has_read && log.superseded_by > cut.end;
+        // A restore aborts the transactions after the last stable offset.
+        let is_overtaken = self.has_read && log.superseded_by > cut.stable;
         planted!(CompactionAfterCutIgnored, is_overtaken => false);
         let problem = match &self.error {
             Some(error) => Some(error.to_string()),

@@ -28,7 +28,7 @@ pub(super) struct LogState {
     pub(super) log_bytes: u64,
     /// For a tiered topic, the end of the closed segments.
     pub(super) closed_end: Option<i64>,
-    /// For a compacted topic, `delete.retention.ms`.
+    /// For a compacted topic, the lowest `delete.retention.ms` since its chunks were complete.
     pub(super) tombstone_ms: Option<i64>,
     pub(super) compacted_to: i64,
     pub(super) chunk_bytes: u64,

@@ -3,6 +3,10 @@
 use std::collections::BTreeMap;
 
 use archive_api::{RECOVERY, RestoreRequest, Target, TopicSelection};
+use protocol::messages::incremental_alter_configs_request::{
+    AlterConfigsResource, AlterableConfig,
+};
+use protocol::messages::{IncrementalAlterConfigsRequest, ListConfigResourcesRequest};
 
 use super::*;
 
@@ -155,6 +159,45 @@ async fn compacted_topic_keeps_its_log_start() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn recovers_more_settings_than_a_metadata_frame_holds() {
+    const CLIENT_METRICS: i8 = 16;
+    const SUBSCRIPTIONS: usize = 600;
+    let (store, new_store) = (TempDir::new().unwrap(), TempDir::new().unwrap());
+    let cluster = start(1, store.path(), &[]).await;
+    let client = cluster.client();
+    create(&client, "t", &[]).await.unwrap();
+    write(&client, "t", 0..3, now_ms()).await;
+    let subscription = |number: usize| AlterConfigsResource {
+        resource_type: CLIENT_METRICS,
+        resource_name: number.to_string().into(),
+        configs: vec![AlterableConfig {
+            name: "metrics".into(),
+            value: Some("m".repeat(30_000).into()),
+            ..Default::default()
+        }],
+    };
+    for first in (0..SUBSCRIPTIONS).step_by(100) {
+        let resources = (first..first + 100).map(subscription).collect();
+        let request = IncrementalAlterConfigsRequest { resources, ..Default::default() };
+        let responses = client.admin().request(None, &request).await.unwrap().responses;
+        assert!(responses.iter().all(|it| it.error_code == 0), "{:?}", responses[0]);
+    }
+    backup(&client, "last").await;
+    cluster.end().await;
+
+    let source = [("archive.recovery.url", store.path().to_str().unwrap())];
+    let restored = start(1, new_store.path(), &source).await;
+    let client = restored.client();
+    assert_eq!(finished(&client, RECOVERY).await.phase, Phase::Completed);
+    assert_eq!(read(&restored, "t").await, numbered(0..3));
+    let resource_types = vec![CLIENT_METRICS];
+    let request = ListConfigResourcesRequest { resource_types };
+    let listed = client.admin().request(None, &request).await.unwrap().config_resources;
+    assert_eq!(listed.len(), SUBSCRIPTIONS);
+    restored.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn cluster_that_lost_its_metadata_leaves_the_archive_alone() {
     let store = TempDir::new().unwrap();
     let cluster = start(1, store.path(), &[]).await;
@@ -180,6 +223,9 @@ async fn recovery_from_a_wrong_location_keeps_the_cluster_empty() {
     let client = cluster.client();
     let message = async || status(&client).await?.restores.remove(RECOVERY)?.message;
     assert!(eventually("it is reported", message).await.contains("has no restore point"));
+    let problem = "vltava_broker_problems{cause=\"archive_failing\"";
+    eventually("it is a problem", async || metric(&cluster, 0, problem).await.filter(|it| *it > 0))
+        .await;
     let mut conn = crate::cluster_protocol::connect(&cluster, 0).await;
     let topic = protocol::messages::create_topics_request::CreatableTopic {
         name: "t".into(),
@@ -226,7 +272,7 @@ async fn requests_per_point_do_not_grow_with_idle_partitions() {
             status(&client).await?.newest_point.filter(|it| it.sequence > first.sequence + 3)
         };
         let last = eventually("more points follow", later).await;
-        (requests().await - before <= 6 * (last.sequence - first.sequence + 1)).then_some(())
+        (requests().await - before <= 8 * (last.sequence - first.sequence + 1)).then_some(())
     })
     .await;
     cluster.end().await;

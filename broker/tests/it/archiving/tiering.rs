@@ -2,6 +2,7 @@
 
 use super::*;
 
+const MAX_TIMESTAMP: i64 = -3;
 const LATEST_TIERED: i64 = -5;
 const EARLIEST_PENDING_UPLOAD: i64 = -6;
 
@@ -33,6 +34,23 @@ async fn reads_and_searches_across_the_tiers_after_a_crash() {
     cluster.restart(0).await;
     assert_eq!(read(&cluster, "t").await, numbered(120..210));
     assert_eq!(offset(&cluster, "t", base_ms).await, 120);
+    assert_eq!(offset(&cluster, "t", MAX_TIMESTAMP).await, 209);
+    cluster.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn finds_the_largest_timestamp_in_the_archive() {
+    let store = TempDir::new().unwrap();
+    let cluster = start(1, store.path(), &[]).await;
+    let (client, base_ms) = (cluster.client(), now_ms() - 60_000);
+    create(&client, "t", &TIERED).await.unwrap();
+    for (numbers, ahead_ms) in [(0..2, 9_000), (2..4, 0), (4..6, 5_000), (6..8, 0)] {
+        write(&client, "t", numbers, base_ms + ahead_ms).await;
+    }
+    offloaded(&cluster, "t").await;
+    assert_eq!(offset(&cluster, "t", MAX_TIMESTAMP).await, 1);
+    client.admin().delete_records(&[(TopicPartition::new("t", 0), 2)]).await.unwrap();
+    assert_eq!(offset(&cluster, "t", MAX_TIMESTAMP).await, 5);
     cluster.end().await;
 }
 
@@ -125,6 +143,15 @@ async fn outage_blocks_no_producer_and_loses_no_segment() {
     eventually("it is a problem", async || metric(&cluster, 0, problem).await.filter(|it| *it > 0))
         .await;
     assert_eq!(offset(&cluster, "t", EARLIEST_LOCAL).await, 20);
+
+    // An unmounted volume leaves an empty directory.
+    std::fs::create_dir(dir.path().join("empty")).unwrap();
+    link("empty");
+    let has_disappeared =
+        async || status(&client).await?.error.filter(|it| it.contains("disappeared"));
+    eventually("the empty directory is reported", has_disappeared).await;
+    assert_eq!(offset(&cluster, "t", EARLIEST_LOCAL).await, 20);
+    assert!(!dir.path().join("empty/points").exists());
 
     link("moved");
     offloaded(&cluster, "t").await;

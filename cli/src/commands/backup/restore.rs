@@ -31,7 +31,7 @@ pub(super) struct RestoreArgs {
     /// immediately, so set retention.ms=-1 to keep old ones
     #[arg(short, long = "config", value_name = "KEY=VALUE", value_parser = properties::parse_pair)]
     configs: Vec<(String, String)>,
-    /// Read the archive at the brokers' archive.recovery.url instead of their own
+    /// Read the archive that the cluster was recovered from (archive.recovery.url)
     #[arg(long)]
     from_recovery: bool,
     /// Name under which the cluster keeps the result. If that restore exists, wait for it; --topic is
@@ -96,6 +96,9 @@ pub(super) async fn run(
     if restore.phase == Phase::Failed {
         let reason = restore.message.as_deref().unwrap_or("see the controller's log");
         bail!("restore '{name}' has failed: {reason}");
+    }
+    if let Some(caveat) = &restore.message {
+        terminal.line(&format!("warning: {}", escape::line(caveat)));
     }
     let point = restore.point.map(Into::into);
     Ok(Restored { name, point, copied_bytes: restore.copied_bytes }.print(format)?)

@@ -36,12 +36,18 @@ enum Poll {
     Failed(String),
 }
 
-/// Waits until the recovery has ended, and prints its progress.
-pub(crate) async fn for_recovery(admin: &Admin, env: &Environment) -> Result<(), WaitError> {
+/// Waits until the recovery has ended, and prints its progress. Returns the restored point, unless
+/// the recovery was skipped.
+pub(crate) async fn for_recovery(
+    admin: &Admin,
+    env: &Environment,
+) -> Result<Option<PointId>, WaitError> {
+    let mut point = None;
     until(admin, env, |status| {
         let Some(recovery) = status.restores.get(RECOVERY) else {
             return Poll::Done("recovery: skipped, because the cluster already has topics".into());
         };
+        point = recovery.point;
         let message = recovery.message.clone();
         let error = match recovery.phase {
             Phase::Completed => return Poll::Done(format!("recovery: {}", restored(recovery))),
@@ -51,7 +57,8 @@ pub(crate) async fn for_recovery(admin: &Admin, env: &Environment) -> Result<(),
         };
         Poll::Waiting { progress: format!("recovery: {}", progress(recovery)), error }
     })
-    .await
+    .await?;
+    Ok(point)
 }
 
 /// Waits for a complete restore point that has everything written so far.

@@ -73,6 +73,8 @@ fn rejects_invalid_archives_with_their_line() {
 fn new_cluster_never_starts_without_its_recovery() {
     let chosen = |spec| choose(Component::Broker, &configured(&cluster(spec)), None, false);
     assert!(chosen("bootstrap: {recovery: {sorce: {url: old}}}").is_err());
+    assert!(chosen("bootstrap: {recovery: {source: [url: old}}").is_err());
+    assert!(chosen("boostrap: {recovery: {source: {url: old}}}").is_err());
     let config = [("archive.recovery.url".to_owned(), "/old".to_owned())].into();
     let candidates = chosen("bootstrap: {recovery: {source: {url: /old}}}").unwrap();
     assert_eq!(candidates, Candidates::new(config, None));

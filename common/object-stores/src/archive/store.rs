@@ -5,7 +5,7 @@ use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
-use archive_api::store::{Store, StoreError, StoreResult};
+use archive_api::store::{KeyFilter, Store, StoreError, StoreResult};
 use bytes::Bytes;
 use futures_util::TryStreamExt;
 use object_store::path::Path;
@@ -67,7 +67,12 @@ impl CloudStore {
         in_time(bytes, response.bytes()).await?.map_err(failed)
     }
 
-    async fn keys(&self, directory: &str, after: &str) -> Result<Vec<String>, StoreError> {
+    async fn keys(
+        &self,
+        directory: &str,
+        after: &str,
+        filter: KeyFilter,
+    ) -> Result<Vec<String>, StoreError> {
         let parent = self.path(directory)?;
         let mut objects = match after {
             "" => self.client.list(Some(&parent)),
@@ -79,7 +84,8 @@ impl CloudStore {
             let key = path.strip_prefix(self.location.prefix.as_str()).unwrap_or_default();
             let name = key.strip_prefix(directory).and_then(|rest| rest.strip_prefix('/'));
             // Some stores ignore the offset. Deeper keys can belong to a nested archive.
-            if key > after && name.is_some_and(|name| !name.is_empty() && !name.contains('/')) {
+            let is_child = name.is_some_and(|name| !name.is_empty() && !name.contains('/'));
+            if key > after && is_child && filter(key) {
                 keys.push(key.to_owned());
             }
         }
@@ -110,8 +116,13 @@ impl Store for CloudStore {
         Box::pin(self.read(key, range))
     }
 
-    fn list<'a>(&'a self, directory: &'a str, after: &'a str) -> StoreResult<'a, Vec<String>> {
-        Box::pin(self.keys(directory, after))
+    fn scan<'a>(
+        &'a self,
+        directory: &'a str,
+        after: &'a str,
+        filter: KeyFilter,
+    ) -> StoreResult<'a, Vec<String>> {
+        Box::pin(self.keys(directory, after, filter))
     }
 
     fn delete<'a>(&'a self, key: &'a str) -> StoreResult<'a, ()> {

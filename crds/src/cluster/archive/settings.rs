@@ -40,7 +40,7 @@ pub enum ArchiveError {
     ManagedConfig(String),
     #[error(
         "{0}.url is not valid: write s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER/PREFIX \
-         or a directory, without credentials"
+         or a directory. Names consist of letters, digits, -, ., _ and ="
     )]
     Url(&'static str),
     #[error("{path}.{field} does not apply to {store}: remove it")]
@@ -49,6 +49,10 @@ pub enum ArchiveError {
     MissingKeyId(&'static str),
     #[error("spec.archive.{0} is not valid: write a number and s, m, h or d, such as 30s or 7d")]
     Duration(&'static str),
+    #[error("spec.archive.retention could mean minutes or months: write h or d, such as 30d")]
+    AmbiguousRetention,
+    #[error("{0}.storageAccount is missing: Azure Blob Storage needs it")]
+    MissingAccount(&'static str),
     #[error(
         "spec.archive.url equals spec.bootstrap.recovery.source.url, but a recovered cluster never \
          writes to its source: give spec.archive.url a new, empty prefix"
@@ -78,6 +82,9 @@ impl BrokerSettings {
         let mut settings = Self::default();
         if let Some(archive) = &spec.archive {
             settings.add_store(PREFIX, ARCHIVE_PATH, &archive.store())?;
+            if archive.retention.as_ref().is_some_and(|text| text.ends_with('m')) {
+                return Err(ArchiveError::AmbiguousRetention);
+            }
             let durations = [("interval", &archive.interval), ("retention", &archive.retention)];
             for (field, text) in durations {
                 let Some(text) = text else { continue };
@@ -170,13 +177,12 @@ impl Store {
         let endpoint = ("endpoint", self.endpoint.is_some());
         let ca = ("caSecretRef", self.ca_secret_ref.is_some());
         let (scheme, rest) = self.url.split_once("://").unwrap_or_default();
-        let bucket = rest.split('/').next().unwrap_or_default();
         let (store, inapplicable) = match scheme {
             _ if self.url.contains(char::is_control) => return Err(ArchiveError::Url(path)),
             _ if directory(&self.url).is_some() => {
                 ("a directory", vec![endpoint, region, account, credentials, ca])
             }
-            _ if bucket.is_empty() || bucket.contains(['@', ':']) || rest.contains('?') => {
+            _ if !rest.trim_end_matches('/').split('/').all(is_name) => {
                 return Err(ArchiveError::Url(path));
             }
             "s3" if self.credentials.is_some() && self.access_key_id().is_none() => {
@@ -184,6 +190,9 @@ impl Store {
             }
             "s3" => ("S3", vec![account]),
             "gs" => ("Google Cloud Storage", vec![region, account, key_id]),
+            "az" if self.storage_account.is_none() => {
+                return Err(ArchiveError::MissingAccount(path));
+            }
             "az" => ("Azure Blob Storage", vec![region, key_id]),
             _ => return Err(ArchiveError::Url(path)),
         };
@@ -199,8 +208,16 @@ fn is_managed(key: &str) -> bool {
         || key.strip_prefix(PREFIX).is_some_and(|key| MANAGED_KEYS.contains(&key))
 }
 
+/// Returns whether `segment` can be a bucket or a part of a prefix.
+fn is_name(segment: &str) -> bool {
+    let is_allowed = |c: char| c.is_ascii_alphanumeric() || "-._=".contains(c);
+    !matches!(segment, "" | "." | "..") && segment.chars().all(is_allowed)
+}
+
 fn directory(url: &str) -> Option<&Path> {
     match url.split_once("://") {
+        // `s3:/bucket` is a mistyped URL.
+        None if url.split('/').next().is_some_and(|first| first.contains(':')) => None,
         None => Some(Path::new(url)),
         Some(("file", path)) if path.starts_with('/') => Some(Path::new(path)),
         Some(_) => None,
@@ -277,6 +294,11 @@ mod tests {
             (json!({"url": "s3://id:hunter2@b/p"}), "spec.archive.url is not valid"),
             (json!({"url": "az://c/p?sig=hunter2"}), "spec.archive.url is not valid"),
             (json!({"url": "s3:///p"}), "spec.archive.url is not valid"),
+            (json!({"url": "s3:/b/p"}), "spec.archive.url is not valid"),
+            (json!({"url": "s3://b/a//c"}), "spec.archive.url is not valid"),
+            (json!({"url": "s3://b/my backups"}), "spec.archive.url is not valid"),
+            (json!({"url": "az://c/p"}), "spec.archive.storageAccount is missing"),
+            (json!({"url": "/a", "retention": "6m"}), "could mean minutes or months"),
             (json!({"url": "http://b/p"}), "spec.archive.url is not valid"),
             (json!({"url": "/a\nnode.id=1"}), "spec.archive.url is not valid"),
             (json!({"url": "s3://b", "credentials": secret}), "accessKeyIdRef is missing"),

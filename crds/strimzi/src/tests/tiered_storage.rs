@@ -51,6 +51,8 @@ fn reports_other_stores_and_encryption() {
     let other = with_plugin("filesystem.FileSystemStorage", json!({"storage.root": "/mnt"}));
     assert_eq!(other.untranslated(), ["spec.kafka.tieredStorage"]);
     assert!(other.spec("Cluster")["archive"].is_null());
+    let variable = with_plugin("gcs.GcsStorage", json!({"storage.gcs.bucket.name": "${env:B}"}));
+    assert_eq!(variable.untranslated(), ["spec.kafka.tieredStorage"]);
     let config = json!({"storage.gcs.bucket.name": "b", "encryption.enabled": "true"});
     let encrypted = with_plugin("gcs.GcsStorage", config);
     assert!(encrypted.untranslated().len() == 1 && encrypted.mentions("bucket's encryption"));

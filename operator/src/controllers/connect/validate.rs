@@ -28,6 +28,8 @@ use crate::workload::{
 /// broker. The pod's grace period is 30 s.
 const GRACEFUL_STOP_KEY: &str = "task.shutdown.graceful.timeout.ms";
 const GRACEFUL_STOP_MS: &str = "20000";
+/// Makes the workers stop the restored connectors. Each Connector then resumes its own.
+const RECOVERY_ID_KEY: &str = "recovery.id";
 
 /// The desired state. Later steps do not read the spec.
 #[derive(Clone, Debug)]
@@ -88,6 +90,7 @@ pub(crate) fn validate(
     let name = object.name_any();
     let mut config = internal_topics(&name);
     config.insert(GRACEFUL_STOP_KEY.to_owned(), GRACEFUL_STOP_MS.to_owned());
+    config.extend(cluster.recovery_point.map(|at| (RECOVERY_ID_KEY.to_owned(), at.to_string())));
     config.extend(spec.config.clone());
     let prefix = cluster.prefix();
     for (key, topic) in &mut config {

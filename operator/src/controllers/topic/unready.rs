@@ -55,6 +55,7 @@ mod tests {
             is_serving: ready,
             deleting: false,
             is_recovering: false,
+            recovery_point: None,
             reason: "ScalingUp".into(),
             stalled: false,
             default_replicas: 1,

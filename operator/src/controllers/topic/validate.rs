@@ -97,6 +97,7 @@ mod tests {
             is_serving: ready,
             deleting: false,
             is_recovering: false,
+            recovery_point: None,
             reason: "PodsNotReady".into(),
             stalled: false,
             default_replicas: 1,

@@ -60,7 +60,7 @@ fn archiving(
 ) -> (ConditionStatus, &'static str, String) {
     use ConditionStatus::{False, True, Unknown};
     let reported = match evidence {
-        Evidence::Reported(reported) if reported.location.is_some() => reported,
+        Evidence::Reported(reported) if reported.is_at(&archive.url) => reported,
         Evidence::Unavailable => {
             return (Unknown, "NoReport", "the brokers have not reported".to_owned());
         }
@@ -170,8 +170,10 @@ mod tests {
     #[test]
     fn archiving_is_unknown_without_evidence() {
         let failing = Status { error: Some("access denied".to_owned()), ..reported(Some(990)) };
+        let moved = Status { location: Some("s3://b/other".to_owned()), ..reported(Some(990)) };
         for (evidence, expected) in [
             (Evidence::Unavailable, ["Unknown", "NoReport"]),
+            (Evidence::Reported(moved), ["Unknown", "NoReport"]),
             (Evidence::NotConfigured, ["Unknown", "NoReport"]),
             (Evidence::Reported(reported(None)), ["Unknown", "NoRestorePoint"]),
             (Evidence::Reported(reported(Some(820))), ["True", "RestorePointRecent"]),

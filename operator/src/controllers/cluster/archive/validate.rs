@@ -105,7 +105,5 @@ fn hash_secrets(
             hash.update(part.as_bytes());
         }
     }
-    let hash = hash.finish();
-    let hex = hash.as_ref().iter().map(|byte| format!("{byte:02x}"));
-    Ok((!references.is_empty()).then(|| hex.collect()))
+    Ok((!references.is_empty()).then(|| hex::encode(hash.finish())))
 }

@@ -26,6 +26,7 @@ fn live(ready: bool) -> Live {
         is_serving: ready,
         deleting: false,
         is_recovering: false,
+        recovery_point: None,
         reason: "PodsNotReady".into(),
         stalled: false,
         default_replicas: 1,
@@ -48,6 +49,18 @@ fn workers_get_bootstrap_address_and_advertised_url() {
     ));
     let properties = &children.shared.config.unwrap().data.unwrap()["connect.properties"];
     assert!(properties.contains("offset.storage.topic=connect-demo-offsets\n"), "{properties}");
+}
+
+#[test]
+fn workers_of_recovered_cluster_get_recovery_id() {
+    let properties = |live: &Live| {
+        let config = children(serde_json::json!({}), live).unwrap().shared.config.unwrap();
+        config.data.unwrap()["connect.properties"].clone()
+    };
+    let mut live = live(true);
+    assert!(!properties(&live).contains("recovery.id"));
+    live.cluster.as_mut().unwrap().recovery_point = "2027-01-31T09:30:00Z".parse().ok();
+    assert!(properties(&live).contains("recovery.id=2027-01-31T09"), "{}", properties(&live));
 }
 
 #[test]

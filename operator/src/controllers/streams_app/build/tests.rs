@@ -34,6 +34,7 @@ fn live(topics: Topics) -> Live {
         is_serving: true,
         deleting: false,
         is_recovering: false,
+        recovery_point: None,
         reason: String::new(),
         stalled: false,
         default_replicas: 1,

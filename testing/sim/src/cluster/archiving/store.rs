@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use archive::Bucket;
 use archive_api::Source;
-use archive_api::store::{Store, StoreError, StoreResult};
+use archive_api::store::{KeyFilter, Store, StoreError, StoreResult};
 use bytes::Bytes;
 use parking_lot::Mutex;
 use sim_runtime::sync::{mpsc, oneshot};
@@ -170,9 +170,18 @@ impl Store for Endpoint {
         Box::pin(async move { Ok(self.call(key, Operation::Get(range)).await?.content) })
     }
 
-    fn list<'a>(&'a self, directory: &'a str, after: &'a str) -> StoreResult<'a, Vec<String>> {
+    fn scan<'a>(
+        &'a self,
+        directory: &'a str,
+        after: &'a str,
+        filter: KeyFilter,
+    ) -> StoreResult<'a, Vec<String>> {
         let operation = Operation::List { after: after.to_owned() };
-        Box::pin(async move { Ok(self.call(directory, operation).await?.keys) })
+        Box::pin(async move {
+            let mut keys = self.call(directory, operation).await?.keys;
+            keys.retain(|key| filter(key));
+            Ok(keys)
+        })
     }
 
     fn delete<'a>(&'a self, key: &'a str) -> StoreResult<'a, ()> {
