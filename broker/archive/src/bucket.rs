@@ -97,7 +97,10 @@ impl Bucket {
     }
 
     /// Returns the numbers of the points after `sequence`, in ascending order.
-    pub(crate) async fn points_after(&self, sequence: u64) -> Result<Vec<u64>, ArchiveError> {
+    ///
+    /// # Errors
+    /// If the store fails.
+    pub async fn points_after(&self, sequence: u64) -> Result<Vec<u64>, ArchiveError> {
         let after = if sequence == 0 { Key::default() } else { Key::point(sequence) };
         let keys = self.list(POINTS, after.path()).await?;
         let mut sequences: Vec<u64> = keys.iter().filter_map(Key::sequence).collect();

@@ -117,12 +117,9 @@ async fn search_archive(
     join_all(searches).await.into_iter().collect()
 }
 
-/// Returns the largest timestamp on the disk, or 0.
 async fn local_max_timestamp(partition: Arc<Partition>) -> Result<i64, ErrorCode> {
-    let search = move || partition.list_offset(OffsetQuery::MaxTimestamp, false, -1);
-    let found = tokio::task::spawn_blocking(search).await;
-    let found = found.map_err(|_| ErrorCode::UNKNOWN_SERVER_ERROR)??;
-    Ok(found.map_or(0, |found| found.timestamp.max(0)))
+    let found = tokio::task::spawn_blocking(move || partition.local_max_timestamp()).await;
+    found.map_err(|_| ErrorCode::UNKNOWN_SERVER_ERROR)?
 }
 
 fn searches_by_time(partition: &ListOffsetsPartition) -> bool {

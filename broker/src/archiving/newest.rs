@@ -53,11 +53,12 @@ impl Archiver {
     }
 
     /// Applies each new point to the replicas of tiered topics, and removes their archived segments.
-    /// During an outage of the store, it continues with the last one.
+    /// During an outage of the store, it continues with the last one, unless that has disappeared.
     pub(super) async fn follow_points(self: &Arc<Self>) {
-        if !self.cluster.roles.broker || self.stores.own.is_none() {
+        let Some(bucket) = self.stores.own.as_ref().filter(|_| self.cluster.roles.broker) else {
             return;
-        }
+        };
+        let mut has_disappeared = false;
         loop {
             let announced = self.newest.announced.notified();
             let is_announced =
@@ -69,15 +70,24 @@ impl Archiver {
                 self.record_error(&error);
             }
             self.reads.expire(self.cluster.clock.monotonic_ms());
-            self.blocking(Self::apply_newest).await;
+            // Without the feature, a broker that cannot read the archive could become the leader.
+            if self.cluster.image().feature_level(ARCHIVE) == 0 {
+                continue;
+            }
+            if self.newest.get().id.sequence > known {
+                has_disappeared = false;
+            } else if let Some(before) = known.checked_sub(1)
+                && let Ok(points) = bucket.points_after(before).await
+            {
+                has_disappeared = points.is_empty();
+            }
+            if !has_disappeared {
+                self.blocking(Self::apply_newest).await;
+            }
         }
     }
 
     fn apply_newest(&self) {
-        // Without the feature, a broker that cannot read the archive could become the leader.
-        if self.cluster.image().feature_level(ARCHIVE) == 0 {
-            return;
-        }
         let point = self.newest.get();
         for partition in self.partitions.view().online() {
             if partition.settings().tiering.is_some() {

@@ -5,11 +5,12 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use archive::TopicId;
-use archive_api::{Phase, RECOVERY};
+use archive_api::RECOVERY;
 use health::node::{Cause, Finding};
 use parking_lot::Mutex;
 
 use super::Archiver;
+use super::admin::awaits_recovery;
 use super::stores::Counters;
 use crate::metrics::text::{Descriptor, counter, gauge, label};
 
@@ -71,7 +72,8 @@ impl Archiver {
         let reported_ms = (self.settings.interval * ERROR_INTERVALS).as_millis() as u64;
         let own_error = self.problems.last_error.lock().clone();
         let own_error = own_error.filter(|(_, at_ms)| now_ms < at_ms + reported_ms);
-        let recovery = status.restores.get(RECOVERY).filter(|it| it.phase == Phase::Pending);
+        let is_waiting = awaits_recovery(&self.cluster.configs, &self.cluster.image());
+        let recovery = status.restores.get(RECOVERY).filter(|_| is_waiting);
         let blocked = recovery.and_then(|it| it.message.as_ref());
         let blocked = blocked.map(|cause| format!("the recovery cannot start: {cause}"));
         let error = blocked.or(status.error).or(own_error.map(|(error, _)| error));

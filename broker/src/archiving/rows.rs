@@ -19,8 +19,8 @@ pub(super) const IDENTITY_KEY: &str = "identity";
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub(super) struct Identity {
     pub(super) archive_id: String,
-    /// Whether a point has been committed.
-    pub(super) has_points: bool,
+    /// The URL at which the last point was committed.
+    pub(super) url: Option<String>,
 }
 
 #[derive(Debug, Clone, Serialize, Deserialize)]

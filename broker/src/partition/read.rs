@@ -415,6 +415,16 @@ impl Partition {
         Ok(found.filter(|found| found.offset < end))
     }
 
+    /// Returns the largest timestamp on the disk, committed or not, or 0. Blocks.
+    ///
+    /// # Errors
+    /// The error code for the client.
+    pub(crate) fn local_max_timestamp(&self) -> Result<i64, ErrorCode> {
+        let search = self.inner.lock().replica.log().time_search();
+        let found = search.latest().map_err(|error| self.read_failed(&error))?;
+        Ok(found.map_or(0, |found| found.timestamp.max(0)))
+    }
+
     /// Answers OffsetForLeaderEpoch.
     ///
     /// # Errors

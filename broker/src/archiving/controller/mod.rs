@@ -48,8 +48,8 @@ enum ControllerError {
     )]
     Emptied(String),
     #[error(
-        "the archive at {0} has disappeared: restore its objects or mount its volume, or restart all \
-         nodes to begin a new archive"
+        "the archive at {0} has disappeared: restore its objects or mount its volume, or begin a new \
+         one at another archive.url"
     )]
     Disappeared(String),
 }
@@ -173,8 +173,9 @@ impl<'a> Term<'a> {
         }
         self.newest = Arc::new(self.take_point(bucket, archive_id.clone()).await?);
         let (image, mut edits) = (cluster.image(), Vec::new());
-        if rows::identity(&image).is_some_and(|identity| !identity.has_points) {
-            edits.push(rows::set(&image, IDENTITY_KEY, &Identity { archive_id, has_points: true }));
+        let url = Some(bucket.url().to_owned());
+        if rows::identity(&image).is_some_and(|identity| identity.url != url) {
+            edits.push(rows::set(&image, IDENTITY_KEY, &Identity { archive_id, url }));
         }
         for (name, row) in rows::backups(&image).filter(|(_, row)| !row.is_taken) {
             if self.newest.backup(name, row.requested_ms).is_some() {
@@ -196,22 +197,27 @@ impl<'a> Term<'a> {
             if let Some(identity) = rows::identity(&image) {
                 break identity;
             }
-            let new = Identity { archive_id: SystemEntropy.uuid().to_string(), has_points: false };
+            let new = Identity { archive_id: SystemEntropy.uuid().to_string(), url: None };
             cluster
                 .controller
                 .submit(EditArchiveRows(vec![rows::set(&image, IDENTITY_KEY, &new)]))
                 .await?;
         };
-        if self.newest.id.sequence.max(self.archiver.newest.get().id.sequence) > 0 {
-            confirm_owner(bucket, &identity.archive_id).await?;
+        // An empty location may be a mount point without its volume, so nothing is written there.
+        if let Some(last_url) = &identity.url
+            && bucket.points_after(self.newest.id.sequence.saturating_sub(1)).await?.is_empty()
+        {
+            let url = bucket.url().to_owned();
+            if *last_url == url {
+                return Err(ControllerError::Disappeared(url));
+            }
+            if cluster.image().topics().iter().any(|topic| topic.is_tiered()) {
+                return Err(ControllerError::Emptied(url));
+            }
         }
         bucket.claim(&identity.archive_id, &cluster.id).await?;
         if let Some(point) = bucket.newest_after(self.newest.id.sequence).await? {
             self.newest = Arc::new(point);
-        }
-        let has_tiered = cluster.image().topics().iter().any(|topic| topic.is_tiered());
-        if self.newest.id.sequence == 0 && identity.has_points && has_tiered {
-            return Err(ControllerError::Emptied(bucket.url().to_owned()));
         }
         Ok(identity.archive_id)
     }
@@ -291,14 +297,6 @@ impl Drop for Term<'_> {
         if let Some(sweep) = &self.sweep {
             sweep.abort();
         }
-    }
-}
-
-/// Checks that the location still has the archive. New points would otherwise name missing objects.
-async fn confirm_owner(bucket: &Bucket, archive_id: &str) -> Result<(), ControllerError> {
-    match bucket.check_owner(archive_id).await {
-        Err(ArchiveError::Missing { .. }) => Err(ControllerError::Disappeared(bucket.url().into())),
-        checked => Ok(checked?),
     }
 }
 

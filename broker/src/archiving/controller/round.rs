@@ -11,7 +11,7 @@ use quorum::controller::ReadBarrier;
 use quorum::image::TopicImage;
 use transactions::TRANSACTIONS_TOPIC;
 
-use super::{ControllerError, Term, confirm_owner, live_brokers};
+use super::{ControllerError, Term, live_brokers};
 use crate::archiving::messages::{self, CallError, Request, Stage};
 use crate::archiving::rows;
 
@@ -83,7 +83,12 @@ impl Term<'_> {
         {
             *reason += &format!(" (broker {broker}: {error})");
         }
-        confirm_owner(bucket, &point.archive_id).await?;
+        // The point names the objects of its predecessor.
+        if let Some(before) = self.newest.id.sequence.checked_sub(1)
+            && bucket.points_after(before).await?.is_empty()
+        {
+            return Err(ControllerError::Disappeared(bucket.url().to_owned()));
+        }
         bucket.commit(&point).await?;
         Ok(point)
     }

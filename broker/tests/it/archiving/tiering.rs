@@ -160,6 +160,38 @@ async fn outage_blocks_no_producer_and_loses_no_segment() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn keeps_archived_segments_when_the_archive_disappears() {
+    let dir = TempDir::new().unwrap();
+    let store = dir.path().join("store");
+    let mut cluster = start(1, &store, &[]).await;
+    let client = cluster.client();
+    let configs = [TIERED[0], ("local.retention.ms", "3600000"), ("segment.ms", "1")];
+    create(&client, "t", &configs).await.unwrap();
+    write(&client, "t", 0..20, now_ms() - 60_000).await;
+    let is_archived = async || (offset(&cluster, "t", LATEST_TIERED).await > 10).then_some(());
+    eventually("the segments are archived", is_archived).await;
+
+    std::fs::rename(&store, dir.path().join("moved")).unwrap();
+    let is_reported = async || status(&client).await?.error.filter(|it| it.contains("disappeared"));
+    eventually("it is reported", is_reported).await;
+    let series = "vltava_broker_archive_requests_total{operation=\"list\"}";
+    for _ in 0..2 {
+        let before = metric(&cluster, 0, series).await.unwrap();
+        let has_checked = async || metric(&cluster, 0, series).await.filter(|it| *it > before + 8);
+        eventually("the broker checks the archive", has_checked).await;
+        configure(&client, "t", &[TIERED[1]]).await.unwrap();
+    }
+    assert_eq!(offset(&cluster, "t", EARLIEST_LOCAL).await, 0);
+
+    cluster.stop(0).await;
+    cluster.restart(0).await;
+    eventually("it is reported after a restart", is_reported).await;
+    assert!(!store.join("owner").exists());
+    assert_eq!(read(&cluster, "t").await, numbered(0..20));
+    cluster.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn corrupt_chunk_is_an_error_that_names_it() {
     let store = TempDir::new().unwrap();
     let cluster = start(1, store.path(), &[]).await;
