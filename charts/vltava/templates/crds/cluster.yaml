@@ -154,9 +154,9 @@ spec:
                     minLength: 1
                     type: string
                   retention:
-                    description: "Time for which every restore point is kept. Those of Backups are kept longer. Default: `7d`."
+                    description: "Time for which every restore point is kept, as a number and one of `s`, `h` and `d`. Those of Backups are kept longer. Default: `7d`."
                     maxLength: 8
-                    pattern: ^[1-9][0-9]{0,5}[smhd]$
+                    pattern: ^[1-9][0-9]{0,5}[shd]$
                     type: string
                   storageAccount:
                     description: Name of an Azure storage account.
