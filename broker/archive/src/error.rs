@@ -39,6 +39,11 @@ impl ArchiveError {
         matches!(self, Self::Missing { .. } | Self::Corrupt { .. })
     }
 
+    /// Returns whether the bucket or container does not exist.
+    pub fn is_bucket_missing(&self) -> bool {
+        matches!(self, Self::Store { reason: StoreError::NoBucket(_), .. })
+    }
+
     /// Returns whether the store has failed, rather than its content being wrong.
     pub fn is_transient(&self) -> bool {
         matches!(self, Self::Store { .. } | Self::Superseded { .. })

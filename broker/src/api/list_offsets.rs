@@ -169,7 +169,7 @@ fn find(
         LATEST => OffsetQuery::Latest,
         EARLIEST => OffsetQuery::Earliest,
         EARLIEST_LOCAL => OffsetQuery::EarliestLocal,
-        MAX_TIMESTAMP => OffsetQuery::MaxTimestamp,
+        MAX_TIMESTAMP => OffsetQuery::MaxTimestamp { searched_to },
         LATEST_TIERED => OffsetQuery::LatestTiered,
         EARLIEST_PENDING_UPLOAD => OffsetQuery::EarliestPendingUpload,
         timestamp if timestamp >= 0 => OffsetQuery::AtTime { timestamp, searched_to },

@@ -76,10 +76,11 @@ impl Archiver {
             }
             if self.newest.get().id.sequence > known {
                 has_disappeared = false;
-            } else if let Some(before) = known.checked_sub(1)
-                && let Ok(points) = bucket.points_after(before).await
-            {
-                has_disappeared = points.is_empty();
+            } else if let Some(before) = known.checked_sub(1) {
+                match bucket.points_after(before).await {
+                    Ok(points) => has_disappeared = points.is_empty(),
+                    Err(error) => has_disappeared |= error.is_bucket_missing(),
+                }
             }
             if !has_disappeared {
                 self.blocking(Self::apply_newest).await;

@@ -11,6 +11,7 @@ use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt, TryStreamExt};
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
+use tokio::time::Instant;
 
 use super::Archiver;
 use super::messages::Unrestored;
@@ -26,7 +27,7 @@ const MAX_BACKOFF: Duration = Duration::from_secs(10);
 pub(super) struct Restores {
     progress: Mutex<BTreeMap<(TopicId, i32), Progress>>,
     /// The points that replicas are reading, by archive and number.
-    readers: tokio::sync::Mutex<BTreeMap<(Source, u64), Arc<PointReader>>>,
+    readers: tokio::sync::Mutex<BTreeMap<(Source, u64), SharedReader>>,
     slots: Semaphore,
     /// The replicas that have their records, and wait for [`Restores::finishing`].
     copied: Mutex<Vec<Arc<Partition>>>,
@@ -37,6 +38,19 @@ impl Default for Restores {
     fn default() -> Self {
         let (progress, readers, copied, finishing) = Default::default();
         Self { progress, readers, slots: Semaphore::new(CONCURRENT_PARTITIONS), copied, finishing }
+    }
+}
+
+#[derive(Debug)]
+struct SharedReader {
+    reader: Arc<PointReader>,
+    loaded_at: Instant,
+}
+
+impl SharedReader {
+    /// A damaged object may have been repaired. All replicas share the cost of finding out.
+    fn needs_reload(&self) -> bool {
+        self.reader.has_damage() && self.loaded_at.elapsed() >= MAX_BACKOFF
     }
 }
 
@@ -126,8 +140,6 @@ impl Archiver {
                 && partition.is_restoring()
             {
                 self.record_error(&error);
-                // The object may be repaired before the next attempt.
-                self.restores.readers.lock().await.retain(|_, reader| !reader.has_damage());
                 self.update(&partition, |progress| progress.error = Some(error.to_string()));
                 tokio::time::sleep(backoff.next_delay()).await;
             }
@@ -205,13 +217,15 @@ impl Archiver {
 
     async fn reader(&self, row: &TopicRow) -> Result<Arc<PointReader>, CopyError> {
         let mut readers = self.restores.readers.lock().await;
-        if let Some(reader) = readers.get(&(row.source, row.point)) {
-            return Ok(Arc::clone(reader));
+        if let Some(shared) = readers.get(&(row.source, row.point)).filter(|it| !it.needs_reload())
+        {
+            return Ok(Arc::clone(&shared.reader));
         }
         let bucket = self.stores.get(row.source)?;
         let point = Arc::new(bucket.point(row.point).await?);
         let reader = Arc::new(PointReader::new(bucket, point).await?);
-        readers.insert((row.source, row.point), Arc::clone(&reader));
+        let shared = SharedReader { reader: Arc::clone(&reader), loaded_at: Instant::now() };
+        readers.insert((row.source, row.point), shared);
         Ok(reader)
     }
 

@@ -172,7 +172,11 @@ pub(crate) enum OffsetQuery {
     /// The first offset of a tiered topic that is not.
     EarliestPendingUpload,
     Latest,
-    MaxTimestamp,
+    /// The record with the largest timestamp. The caller has searched the archive before the offset
+    /// `searched_to`.
+    MaxTimestamp {
+        searched_to: i64,
+    },
     /// The first record at or after a Unix time in milliseconds. The caller has found none in the
     /// archive before the offset `searched_to`.
     AtTime {
@@ -392,7 +396,10 @@ impl Partition {
                     return Ok((is_tiered && pending > start).then(|| plain(pending - 1)));
                 }
                 OffsetQuery::EarliestPendingUpload => return Ok(is_tiered.then(|| plain(pending))),
-                OffsetQuery::AtTime { searched_to, .. } if searched_to.max(start) < local_start => {
+                OffsetQuery::AtTime { searched_to, .. }
+                | OffsetQuery::MaxTimestamp { searched_to }
+                    if searched_to.max(start) < local_start =>
+                {
                     return Err(ErrorCode::OFFSET_NOT_AVAILABLE);
                 }
                 _ => {}

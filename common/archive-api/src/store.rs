@@ -54,6 +54,9 @@ pub enum StoreError {
     AlreadyExists,
     #[error("the store did not respond in time")]
     TimedOut,
+    /// A listing has found that the bucket or container does not exist.
+    #[error("{0}")]
+    NoBucket(String),
     /// A description that contains no credentials.
     #[error("{0}")]
     Failed(String),

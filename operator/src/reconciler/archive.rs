@@ -87,7 +87,9 @@ impl<'a> Archive<'a> {
         if status.is_at(url) {
             return Ok(status);
         }
-        Err(not_ready(&self.cluster.name_any(), "has yet to restart with its archive"))
+        // Unlike an unreachable cluster, this must not leave an object ready.
+        let text = format!("Cluster {} has yet to restart with {url}", self.cluster.name_any());
+        Err(Health::reconciling(Reason::Applying, text))
     }
 
     pub(crate) async fn change(

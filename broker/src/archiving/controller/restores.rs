@@ -66,6 +66,8 @@ enum StartError {
     Incomplete(String),
     #[error("the selected restore point has expired")]
     Expired,
+    #[error("the recovery began in another archive: set archive.recovery.url back to it")]
+    OtherSource,
 }
 
 impl From<ArchiveError> for StartError {
@@ -138,6 +140,9 @@ impl Term<'_> {
             Some(begun) => bucket.point(begun.sequence).await?,
             None => selector.select_with(&request.target, &names).await?,
         };
+        if status.point.is_some_and(|begun| begun != point.id) {
+            return Err(StartError::OtherSource);
+        }
         let shortfall_ms = selector.shortfall_ms(&request.target, &point, &names);
         if request.source == Source::Own && !self.newest.retains(point.id.sequence) {
             return Err(StartError::Expired);

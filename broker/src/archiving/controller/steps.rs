@@ -3,6 +3,8 @@
 use quorum::MetadataRecord;
 use quorum::controller::RestoredTopic;
 
+use crate::partition::is_internal;
+
 /// The estimated size of a command. A frame may have 16 MiB.
 const STEP_BYTES: usize = if cfg!(feature = "simulation") { 2 << 10 } else { 2 << 20 };
 /// The estimated size of a record without its keys and values.
@@ -22,7 +24,9 @@ impl Step {
 }
 
 /// Returns at least one step. The settings come first, so that no topic exists without its ACLs.
-pub(super) fn divide(settings: Vec<MetadataRecord>, topics: Vec<RestoredTopic>) -> Vec<Step> {
+/// Internal topics come last, because coordinators delete the offsets of topics that do not exist.
+pub(super) fn divide(settings: Vec<MetadataRecord>, mut topics: Vec<RestoredTopic>) -> Vec<Step> {
+    topics.sort_by_key(|topic| is_internal(&topic.topic.name));
     let mut steps = vec![Step::default()];
     for record in settings {
         let bytes = serde_json::to_vec(&record).map_or(0, |json| json.len());
@@ -47,4 +51,31 @@ fn with_capacity(steps: &mut Vec<Step>, bytes: usize) -> &mut Step {
     let last = steps.len() - 1;
     steps[last].bytes += bytes;
     &mut steps[last]
+}
+
+#[cfg(test)]
+mod tests {
+    use quorum::controller::NewTopic;
+
+    use super::*;
+
+    fn large_topic(name: &str) -> RestoredTopic {
+        let topic = NewTopic {
+            name: name.to_owned(),
+            num_partitions: (STEP_BYTES / RECORD_BYTES) as i32,
+            replication_factor: 1,
+            assignments: Vec::new(),
+            configs: Vec::new(),
+        };
+        let (archived_configs, row) = Default::default();
+        RestoredTopic { topic, archived_configs, id: None, leader_epoch: 0, row }
+    }
+
+    #[test]
+    fn group_offsets_are_created_after_their_topics() {
+        let topics = ["a", "__consumer_offsets", "b"].map(large_topic);
+        let steps = divide(Vec::new(), topics.into());
+        let names: Vec<_> = steps.iter().map(|step| &*step.topics[0].topic.name).collect();
+        assert_eq!(names, ["a", "b", "__consumer_offsets"]);
+    }
 }

@@ -79,7 +79,7 @@ impl CloudStore {
             _ => self.client.list_with_offset(Some(&parent), &self.path(after)?),
         };
         let mut keys = Vec::new();
-        while let Some(object) = in_time(0, objects.try_next()).await?.map_err(failed)? {
+        while let Some(object) = in_time(0, objects.try_next()).await?.map_err(listing_failed)? {
             let path = object_key::from_path(object.location.as_ref());
             let key = path.strip_prefix(self.location.prefix.as_str()).unwrap_or_default();
             let name = key.strip_prefix(directory).and_then(|rest| rest.strip_prefix('/'));
@@ -141,6 +141,13 @@ impl fmt::Debug for CloudStore {
 async fn in_time<T>(bytes: u64, request: impl Future<Output = T>) -> Result<T, StoreError> {
     let timeout = REQUEST_TIMEOUT + Duration::from_secs(bytes / MIN_BYTES_PER_SECOND);
     tokio::time::timeout(timeout, request).await.map_err(|_| StoreError::TimedOut)
+}
+
+fn listing_failed(error: Error) -> StoreError {
+    match Failure::from(&error) {
+        failure if failure.is_missing_bucket() => StoreError::NoBucket(failure.to_string()),
+        failure => failure.into(),
+    }
 }
 
 fn failed(error: Error) -> StoreError {

@@ -88,6 +88,16 @@ async fn only_a_missing_object_is_not_found() {
 }
 
 #[tokio::test]
+async fn a_listing_tells_a_missing_bucket_from_an_outage() {
+    let missing = |_: &str| (StatusCode::NOT_FOUND, "<Error><Code>NoSuchBucket</Code></Error>");
+    let server = Mock::start(missing).await;
+    for (url, options) in CLOUDS {
+        let listed = open(url, options, &server).list("points", "").await;
+        assert!(matches!(listed, Err(StoreError::NoBucket(_))), "{url}: {listed:?}");
+    }
+}
+
+#[tokio::test]
 async fn a_failed_listing_names_the_server_and_the_code() {
     let denied = |_: &str| (StatusCode::FORBIDDEN, "<Error><Code>AccessDenied</Code></Error>");
     let server = Mock::start(denied).await;

@@ -22,7 +22,7 @@ use std::time::Duration;
 
 use crds::connect::resource::Connect;
 use crds::connector::resource::Connector;
-use crds::{ConnectorState, ConnectorStatus, Reason};
+use crds::{ConnectorStatus, Reason};
 use kube::ResourceExt as _;
 
 use crate::clients::connect_rest::{ConnectRest, RestError};
@@ -160,10 +160,8 @@ async fn keep_config(
     live: &LiveConnector,
     health: Health,
 ) -> Result<(Health, ConnectorStatus), RestError> {
-    // A connector does not resume with a configuration that is about to be replaced.
-    let should_change_state =
-        desired.state != ConnectorState::Running || matches!(health, Health::Stalled(..));
-    if let Some(change) = plan::state_change(desired, live).filter(|_| should_change_state) {
+    let is_stalled = matches!(health, Health::Stalled(..));
+    if let Some(change) = plan::without_config(desired, live, is_stalled) {
         apply::apply(rest_client, desired, &change).await?;
     }
     Ok((health, status::status(desired, live).1))

@@ -45,8 +45,22 @@ pub(crate) fn plan(desired: &Desired, live: &LiveConnector) -> Option<Change> {
     state_change(desired, live)
 }
 
-/// Plans the change of state, which does not depend on the configuration.
-pub(super) fn state_change(desired: &Desired, live: &LiveConnector) -> Option<Change> {
+/// Plans the change of state while the desired configuration cannot be applied.
+pub(super) fn without_config(
+    desired: &Desired,
+    live: &LiveConnector,
+    is_stalled: bool,
+) -> Option<Change> {
+    // A stopped connector may have been restored with the configuration of another environment.
+    let is_stopped = live.info.as_ref().is_some_and(|info| info.connector.state == "STOPPED");
+    if is_stopped && plan(desired, live) == Some(Change::Reconfigure) {
+        return None;
+    }
+    // A connector does not resume with a configuration that is about to be replaced.
+    state_change(desired, live).filter(|_| is_stalled || desired.state != ConnectorState::Running)
+}
+
+fn state_change(desired: &Desired, live: &LiveConnector) -> Option<Change> {
     let state = live.info.as_ref()?.connector.state.as_str();
     let is_suspended = matches!(state, "PAUSED" | "STOPPED");
     match desired.state {
@@ -95,6 +109,17 @@ mod tests {
         assert_eq!(plan(&desired, &live), None);
         live.config.as_mut().unwrap().insert("file".into(), "b.txt".into());
         assert_eq!(plan(&desired, &live), Some(Change::Reconfigure));
+    }
+
+    #[test]
+    fn stopped_connector_does_not_resume_with_another_configuration() {
+        let mut desired = desired(ConnectorState::Running);
+        let resume = Some(Change::SetState("resume"));
+        assert_eq!(without_config(&desired, &live("STOPPED"), true), resume);
+        desired.config.insert("file".into(), "b.txt".into());
+        assert_eq!(without_config(&desired, &live("STOPPED"), true), None);
+        assert_eq!(without_config(&desired, &live("PAUSED"), true), resume);
+        assert_eq!(without_config(&desired, &live("PAUSED"), false), None);
     }
 
     #[test]

@@ -75,6 +75,9 @@ async fn advance(
     if let Some(reported) = archive.status().await?.restores.get(&name) {
         return Ok(recovery::progress(reported, before, Timestamp::now()));
     }
+    if object.spec.source == RestoreSource::Archive {
+        archive.own_status().await?;
+    }
     match archive.change(admin::create_restore(&name, &plan::request(&object.spec))).await {
         Ok(()) => Ok(recovery::in_phase(RestorePhase::Pending, None)),
         Err(Health::Stalled(_, cause)) => Ok(recovery::in_phase(RestorePhase::Failed, Some(cause))),

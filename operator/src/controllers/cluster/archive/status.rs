@@ -47,7 +47,7 @@ pub(super) fn update(
             last_transition_time: previous.map_or(Time(now), |it| it.last_transition_time.clone()),
         });
     }
-    status.archive = archive.and_then(|_| restore_points(before.archive, evidence));
+    status.archive = archive.and_then(|it| restore_points(it, before.archive, evidence));
     let before = before.recovery.unwrap_or_default();
     status.recovery = cluster.spec.recovery().map(|_| progress(before, evidence, now));
 }
@@ -81,8 +81,15 @@ fn archiving(
 }
 
 /// Keeps the last known times without evidence, because they matter most after a disaster.
-fn restore_points(before: Option<ArchiveStatus>, evidence: &Evidence) -> Option<ArchiveStatus> {
+fn restore_points(
+    archive: &Archive,
+    before: Option<ArchiveStatus>,
+    evidence: &Evidence,
+) -> Option<ArchiveStatus> {
     let Evidence::Reported(reported) = evidence else { return before };
+    if reported.location.is_some() && !reported.is_at(&archive.url) {
+        return None;
+    }
     let Some(newest) = reported.newest_point.map(point_time) else {
         return before.filter(|_| reported.error.is_some());
     };
@@ -200,7 +207,10 @@ mod tests {
         assert_ne!(later.archive, first.archive);
         assert_eq!(later.conditions, first.conditions);
         pass(&mut cluster, &Evidence::Unavailable, 500);
-        assert_eq!(cluster.status.unwrap().archive, later.archive);
+        assert_eq!(cluster.status.as_ref().unwrap().archive, later.archive);
+        let moved = Status { location: Some("s3://b/other".to_owned()), ..reported(Some(500)) };
+        pass(&mut cluster, &Evidence::Reported(moved), 500);
+        assert_eq!(cluster.status.unwrap().archive, None);
     }
 
     #[test]

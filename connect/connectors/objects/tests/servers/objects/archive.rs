@@ -121,7 +121,9 @@ async fn check_chunk(store: &dyn Store) -> Result<()> {
 /// Checks that a wrong bucket or key does not look like an empty archive.
 async fn check_unusable(store: &dyn Store, expected: &str) {
     for error in [store.get("owner", None).await.err(), store.list("points", "").await.err()] {
-        let Some(StoreError::Failed(message)) = error else { panic!("{expected}: {error:?}") };
+        let Some(StoreError::Failed(message) | StoreError::NoBucket(message)) = error else {
+            panic!("{expected}: {error:?}")
+        };
         assert!(message.contains(expected) && !message.contains("aHVudGVyMg"), "{message}");
     }
 }
