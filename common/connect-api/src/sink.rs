@@ -85,7 +85,8 @@ pub trait SinkTask: Send {
     }
 
     /// Called before a partition is opened, if the brokers support topic ids. A recreated topic has
-    /// a new id, and its partitions are reopened.
+    /// a new id, and its partitions are reopened. The id also changes when the cluster is recovered
+    /// from a backup. Offsets that the sink has stored with another id may refer to other records.
     fn set_topic_id(&mut self, _partition: &TopicPartition, _id: &str) {}
 
     /// Called when partitions are assigned. Returns start offsets that override the committed ones.

@@ -31,6 +31,7 @@ pub(crate) struct Stores {
     pub(crate) client: Client,
     pub(crate) producer: Producer,
     pub(crate) cluster_id: String,
+    pub(crate) recovery_id: Option<String>,
     pub(crate) offsets: OffsetStore,
     pub(crate) configs: TopicLog,
     /// Without a log, statuses are in memory only.
@@ -115,11 +116,13 @@ impl HerderBuilder {
         let role = watch::Sender::new(self.role);
         let config_writer = config_producer(&stores.client, role.subscribe());
         let offset_writer = offset_producer(&stores.client, role.subscribe());
+        let mut settings = lifecycle.settings.clone();
+        settings.tasks.recovery_id = stores.recovery_id;
         let shared = Arc::new(Shared {
             client: stores.client,
             producer: stores.producer,
             plugins: lifecycle.config.plugins.clone(),
-            settings: lifecycle.settings.clone(),
+            settings,
             files_dir: lifecycle.config.files_dir.clone(),
             offsets: stores.offsets.with_producer(Some(offset_writer)),
         });

@@ -102,12 +102,10 @@ impl Lifecycle {
         let status_reader = builder.status_reader(&config.status_topic);
         let mut to_herder = builder.config_reader(&config.config_topic);
         let dedicated_group = dedicated_group.clone();
-        let recovery = self.settings.recovery_id().map(Recovery::new);
+        let recovery = Recovery::new(self.settings.recovery_id());
         let observer = recovery.clone();
         let config_reader: Reader = Box::new(move |record| {
-            if let Some(recovery) = &observer {
-                recovery.observe(&record);
-            }
+            observer.observe(&record);
             match dedicated_group.take(&record) {
                 true => Box::pin(std::future::ready(())),
                 false => to_herder(record),
@@ -121,13 +119,19 @@ impl Lifecycle {
             let configs = spec(CONFIG_STORAGE, &config.config_topic, 1);
             let configs = TopicLog::start(client, producer, &configs, config_reader).await?;
             configs.check_single_partition()?;
-            if let Some(recovery) = &recovery {
-                recovery.stop_connectors(&configs).await?;
-            }
+            let recovery_id = recovery.finish(&configs).await?;
             let statuses = spec(STATUS_STORAGE, &config.status_topic, config.status_partitions);
             let statuses = Some(TopicLog::start(client, producer, &statuses, status_reader).await?);
             let (client, producer) = (client.clone(), producer.clone());
-            Ok::<_, StoreError>(Stores { client, producer, cluster_id, offsets, configs, statuses })
+            Ok::<_, StoreError>(Stores {
+                client,
+                producer,
+                cluster_id,
+                recovery_id,
+                offsets,
+                configs,
+                statuses,
+            })
         };
         let stores = builder.replay_until(opening).await?;
         Ok(builder.launch(self, stores))

@@ -55,6 +55,8 @@ pub(crate) struct TaskSettings {
     pub(crate) reserved: Reserved,
     pub(crate) stall_timeout: Duration,
     pub(crate) budget: Arc<Budget>,
+    /// The id of the cluster's last recovery. It is known once the worker has read its config topic.
+    pub(crate) recovery_id: Option<String>,
 }
 
 impl TaskSettings {
@@ -69,6 +71,7 @@ impl TaskSettings {
             },
             stall_timeout: Duration::from_millis(number(STALL_TIMEOUT_MS)),
             budget: Budget::new(usize::try_from(number(BUFFER_MEMORY)).unwrap_or(usize::MAX)),
+            recovery_id: None,
         }
     }
 }

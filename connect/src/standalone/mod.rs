@@ -108,6 +108,7 @@ async fn start(
         client: client.clone(),
         producer: producer.clone(),
         cluster_id: cluster.cluster_id.unwrap_or_default(),
+        recovery_id: lifecycle.settings.recovery_id().map(str::to_owned),
         offsets: OffsetStore::local(OFFSETS, saved, save, builder.skipped.counter(OFFSETS)),
         configs: TopicLog::local(CONFIGS, builder.config_reader(CONFIGS), None),
         statuses: None,

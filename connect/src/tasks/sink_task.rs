@@ -82,7 +82,7 @@ impl<R: Into<Reporter>> SinkParts<R> {
             paused: self.paused,
             stop: self.stop,
         };
-        run.run_with(Chain::default(), None, Supervision::unsupervised(Arc::default())).await
+        run.run_with(Chain::default(), None, None, Supervision::unsupervised(Arc::default())).await
     }
 }
 
@@ -92,6 +92,7 @@ impl SinkLoop {
         mut self,
         chain: Chain,
         pattern: Option<Pattern>,
+        recovery_id: Option<String>,
         supervision: Supervision,
     ) -> Result<(), ConnectError> {
         let result = match self.start().await {
@@ -107,6 +108,7 @@ impl SinkLoop {
                     consumer,
                     open: Vec::new(),
                     topic_ids: BTreeMap::new(),
+                    recovery_id,
                     put: SinkOffsets::new(),
                     committed: SinkOffsets::new(),
                     retry_batch: None,

@@ -5,7 +5,7 @@ use connect::Worker;
 use connect::kafka::{TopicLog, TopicSpec};
 use serde_json::json;
 
-use crate::support::TestEnv;
+use crate::support::{TestEnv, eventually};
 
 async fn put_sink(env: &TestEnv) {
     let sink = json!({ "connector.class": "FileStreamSink", "file": "out.txt", "topics": "t" });
@@ -31,14 +31,15 @@ async fn starts_when_internal_topic_records_have_expired() {
     env.stop_worker().await;
 }
 
+async fn restart(env: &mut TestEnv, recovery_id: &str) {
+    env.stop_worker().await;
+    let mut config = env.worker_config();
+    config.properties.insert("recovery.id".to_owned(), recovery_id.to_owned());
+    env.start_worker_with(config).await;
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn stops_connectors_once_per_recovery() {
-    async fn restart(env: &mut TestEnv, recovery_id: &str) {
-        env.stop_worker().await;
-        let mut config = env.worker_config();
-        config.properties.insert("recovery.id".to_owned(), recovery_id.to_owned());
-        env.start_worker_with(config).await;
-    }
     let mut env = TestEnv::start().await;
     put_sink(&env).await;
     restart(&mut env, "first").await;
@@ -50,6 +51,31 @@ async fn stops_connectors_once_per_recovery() {
     env.wait_for_lines("out.txt", &["after"]).await;
     restart(&mut env, "second").await;
     env.wait_for_state("sink", None, "STOPPED").await;
+    env.stop_worker().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn sinks_see_another_topic_id_after_a_recovery() {
+    let mut env = TestEnv::start().await;
+    put_sink(&env).await;
+    let (mut lines, mut keys) = (Vec::new(), Vec::new());
+    // The last worker finds the id in the config topic.
+    for recovery_id in ["", "first", ""] {
+        restart(&mut env, recovery_id).await;
+        assert_eq!(env.put("/connectors/sink/resume", None).await.0, 202);
+        env.produce("t", &[Some("line")]).await;
+        lines.push("line");
+        env.wait_for_lines("out.txt", &lines).await;
+        let journaled_key = || async {
+            let journal = std::fs::read(env.file(".out.txt.journal")).unwrap();
+            let journal: serde_json::Value = serde_json::from_slice(&journal).unwrap();
+            let key = journal["partitions"].as_object().unwrap().keys().next().cloned();
+            key.ok_or_else(|| journal.to_string())
+        };
+        keys.push(eventually("the first flush", journaled_key).await);
+    }
+    let recovered = format!("{}/first", keys[0]);
+    assert_eq!(keys[1..], [recovered.clone(), recovered]);
     env.stop_worker().await;
 }
 

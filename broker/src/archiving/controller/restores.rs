@@ -30,6 +30,10 @@ const USUAL_SHORTFALL_INTERVALS: u32 = 2;
 
 const MAX_NAMED_TOPICS: usize = 20;
 
+/// Exceeds the elections that a lost cluster had after its restore point. A client that remembers one of
+/// their epochs then sees a newer leader, and detects the truncation (KIP-320).
+const RECOVERY_EPOCH_GAP: i32 = 1 << 16;
+
 /// The parts of the restores' status that are not in the metadata.
 #[derive(Debug, Default)]
 pub(super) struct Tracker {
@@ -375,7 +379,11 @@ impl Plan<'_> {
             archived_configs,
             // Committed offsets belong to a topic id.
             id: is_cluster.then_some(id.0),
-            leader_epoch: leader_epoch.saturating_add(1),
+            leader_epoch: leader_epoch.saturating_add(if is_cluster {
+                RECOVERY_EPOCH_GAP
+            } else {
+                1
+            }),
             row: rows::value(&row),
         };
         Ok((restored, bytes * replicas as u64))

@@ -6,7 +6,12 @@ use archive_api::{RECOVERY, RestoreRequest, Target, TopicSelection};
 use protocol::messages::incremental_alter_configs_request::{
     AlterConfigsResource, AlterableConfig,
 };
-use protocol::messages::{IncrementalAlterConfigsRequest, ListConfigResourcesRequest};
+use protocol::messages::offset_for_leader_epoch_request::{
+    OffsetForLeaderPartition, OffsetForLeaderTopic,
+};
+use protocol::messages::{
+    IncrementalAlterConfigsRequest, ListConfigResourcesRequest, OffsetForLeaderEpochRequest,
+};
 
 use super::*;
 
@@ -93,6 +98,33 @@ async fn lost_cluster_returns_with_whole_transactions_and_its_settings() {
     }
     let again = read(&restored, "tiered").await;
     assert_eq!((&again[..records.len()], &*again[records.len()].1), (&records[..], "new"));
+    restored.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn epochs_of_the_lost_cluster_end_at_the_restore_point() {
+    let (store, new_store) = (TempDir::new().unwrap(), TempDir::new().unwrap());
+    let cluster = start(1, store.path(), &[]).await;
+    let client = cluster.client();
+    create(&client, "t", &[]).await.unwrap();
+    write(&client, "t", 0..5, now_ms()).await;
+    backup(&client, "last").await;
+    cluster.end().await;
+
+    let source = [("archive.recovery.url", store.path().to_str().unwrap())];
+    let restored = start(1, new_store.path(), &source).await;
+    let client = restored.client();
+    finished(&client, RECOVERY).await;
+    write(&client, "t", 5..20, now_ms()).await;
+    let partition = OffsetForLeaderPartition {
+        leader_epoch: 50,
+        current_leader_epoch: -1,
+        ..Default::default()
+    };
+    let topics = vec![OffsetForLeaderTopic { topic: "t".into(), partitions: vec![partition] }];
+    let request = OffsetForLeaderEpochRequest { topics, ..Default::default() };
+    let response = crate::cluster_protocol::connect(&restored, 0).await.call(&request, 4).await;
+    assert_eq!(response.topics[0].partitions[0].end_offset, 5);
     restored.end().await;
 }
 

@@ -7,7 +7,8 @@
 //!
 //! The consumer group's offsets remain authoritative. Each normally lies between the last commit
 //! known to the journal and the journal's offset, since a worker can crash between the two writes.
-//! Any other value was set by a user or another worker, and takes precedence.
+//! Any other value was set by a user or another worker, and takes precedence. The journal's offsets
+//! also apply only to the topic id that they were written with.
 //!
 //! A lock ensures a single writer. If the file is moved or deleted, the task closes it and creates
 //! a new one. If it is truncated, as by `logrotate` with `copytruncate`, writing continues at the
@@ -46,7 +47,19 @@ struct State {
     length: u64,
     /// Whether a task has the file open for writing, so that it may be longer than `length`.
     open: bool,
+    /// Keyed by `TOPIC-PARTITION`, followed by a space and the topic id if that is known.
     partitions: BTreeMap<String, Checkpoint>,
+    #[serde(skip)]
+    topic_ids: BTreeMap<TopicPartition, String>,
+}
+
+impl State {
+    fn key(&self, partition: &TopicPartition) -> String {
+        match self.topic_ids.get(partition) {
+            Some(id) => format!("{partition} {id}"),
+            None => partition.to_string(),
+        }
+    }
 }
 
 /// The next offset of a partition at the last flush, and the last one that was known to be
@@ -120,10 +133,21 @@ impl JournaledFile {
         Ok(opened)
     }
 
+    /// Discards the partition's checkpoint if it was written with another topic id.
+    pub(crate) fn set_topic_id(&mut self, partition: &TopicPartition, id: &str) {
+        let state = &mut self.state;
+        state.topic_ids.insert(partition.clone(), id.to_owned());
+        let (key, prefix) = (state.key(partition), format!("{partition} "));
+        state.partitions.retain(|other, _| *other == key || !other.starts_with(&prefix));
+        if let Some(without_id) = state.partitions.remove(&partition.to_string()) {
+            state.partitions.insert(key, without_id);
+        }
+    }
+
     /// Returns the journal's offset for a partition if it should override the committed offset
     /// because it is ahead.
     pub fn start(&mut self, partition: &TopicPartition, committed: Option<i64>) -> Option<i64> {
-        let key = partition.to_string();
+        let key = self.state.key(partition);
         if let Some(checkpoint) = self.state.partitions.get_mut(&key) {
             if checkpoint.is_consistent_with(committed) {
                 // Record the committed offset now, so that a later reset can be detected.
@@ -205,7 +229,7 @@ impl JournaledFile {
         let has_new_offsets = offsets.iter().any(|(partition, next)| {
             self.state
                 .partitions
-                .get(&partition.to_string())
+                .get(&self.state.key(partition))
                 .is_none_or(|checkpoint| checkpoint.next != *next)
         });
         if !has_new_offsets && self.length == self.state.length {
@@ -214,7 +238,8 @@ impl JournaledFile {
         self.file.sync_data().map_err(io_error("flush", &self.path))?;
         self.state.length = self.length;
         for (partition, next) in offsets {
-            self.state.partitions.entry(partition.to_string()).or_default().next = *next;
+            let key = self.state.key(partition);
+            self.state.partitions.entry(key).or_default().next = *next;
         }
         self.save()
     }
@@ -225,7 +250,8 @@ impl JournaledFile {
     pub fn committed(&mut self, offsets: &SinkOffsets) {
         let mut is_first_commit = false;
         for (partition, offset) in offsets {
-            if let Some(checkpoint) = self.state.partitions.get_mut(&partition.to_string()) {
+            let key = self.state.key(partition);
+            if let Some(checkpoint) = self.state.partitions.get_mut(&key) {
                 is_first_commit |= checkpoint.committed.replace(*offset).is_none();
             }
         }
@@ -355,6 +381,23 @@ mod tests {
         }
         let mut file = JournaledFile::open(&path).unwrap();
         assert_eq!(file.start(&TopicPartition::new("t", 1), Some(5)), None);
+    }
+
+    #[test]
+    fn offsets_apply_only_to_their_topic_id() {
+        let dir = tempfile::tempdir().unwrap();
+        let path = dir.path().join("out.txt");
+        let mut file = JournaledFile::open(&path).unwrap();
+        assert_eq!(start(&mut file, Some(5)), None);
+        file.flush(&offsets(10)).unwrap();
+        drop(file);
+        // The first id adopts the checkpoint that was written without one.
+        for (id, expected) in [("a", Some(10)), ("a", Some(10)), ("b", None), ("a", None)] {
+            let mut file = JournaledFile::open(&path).unwrap();
+            file.set_topic_id(&TopicPartition::new("t", 0), id);
+            assert_eq!(start(&mut file, Some(5)), expected, "{id}");
+            file.save().unwrap();
+        }
     }
 
     #[test]

@@ -160,6 +160,12 @@ impl SinkTask for FileStreamSinkTask {
         })
     }
 
+    fn set_topic_id(&mut self, partition: &TopicPartition, id: &str) {
+        if let Some(file) = &mut self.file {
+            file.set_topic_id(partition, id);
+        }
+    }
+
     fn open<'a>(
         &'a mut self,
         partitions: &'a [OpenedPartition],

@@ -113,7 +113,12 @@ impl SinkLoop {
                 state.topic_ids.insert(partition.clone(), id);
             }
             if let Some(id) = state.topic_ids.get(partition) {
-                self.task.set_topic_id(partition, &id.to_string());
+                // A recovered topic keeps its id, but has other records at some offsets.
+                let id = match &state.recovery_id {
+                    Some(recovery_id) => format!("{id}/{recovery_id}"),
+                    None => id.to_string(),
+                };
+                self.task.set_topic_id(partition, &id);
             }
         }
         let opened = partitions.into_iter().map(|partition| OpenedPartition {

@@ -17,6 +17,7 @@ pub(super) struct SinkState {
     pub(super) open: Vec<TopicPartition>,
     /// IDs of the topics that `put` and `committed` refer to.
     pub(super) topic_ids: BTreeMap<TopicPartition, Uuid>,
+    pub(super) recovery_id: Option<String>,
     /// Each partition's offset after the last record put.
     pub(super) put: SinkOffsets,
     pub(super) committed: SinkOffsets,

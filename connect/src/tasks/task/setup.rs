@@ -156,7 +156,8 @@ impl Setup<'_> {
             paused: self.start.paused,
             stop: self.start.stop,
         };
-        run.run_with(chain, pattern, self.supervision).await
+        let recovery_id = self.shared.settings.tasks.recovery_id.clone();
+        run.run_with(chain, pattern, recovery_id, self.supervision).await
     }
 
     pub(super) async fn run_source(self, source: &dyn SourceConnector) -> Result<(), ConnectError> {
