@@ -107,7 +107,7 @@ async fn rejects_config_topic_with_multiple_partitions() {
     let topic = TopicSpec::internal("connect-configs", 2, 1);
     topic.create(&env.client().admin()).await.unwrap();
     let worker = Worker::start(env.worker_config()).await.unwrap();
-    crate::support::eventually("the worker reports why it does not start", || async {
+    eventually("the worker reports why it does not start", || async {
         match worker.herder().connectors() {
             Err(reason) if reason.to_string().contains("must have a single partition") => Ok(()),
             other => Err(format!("{other:?}")),
@@ -165,7 +165,7 @@ async fn uniform_topics_ignore_conflicting_keys() {
     config.properties.extend(keys.map(|(key, value)| (key.to_owned(), value.to_owned())));
     assert_eq!(config.take_uniform_topics().unwrap(), ignored.map(|(key, _)| key));
     let worker = Worker::start(config).await.unwrap();
-    crate::support::eventually("the worker has read its topics", || async {
+    eventually("the worker has read its topics", || async {
         worker.herder().connectors().map_err(|reason| reason.to_string())
     })
     .await;
