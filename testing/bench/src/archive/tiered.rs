@@ -63,9 +63,14 @@ impl Tiered {
     }
 
     pub(super) fn restore(&self) -> Result<Vec<Contender<'_>>> {
+        // Reading the topic takes longer than restoring it, so only the first round does.
+        let rounds = |is_tiered| {
+            let mut is_first = true;
+            move || self.restore_round(is_tiered, std::mem::take(&mut is_first))
+        };
         Ok(vec![
-            Contender::subject("Attachment", || self.restore_round(true)),
-            Contender::baseline("Full copy", || self.restore_round(false)),
+            Contender::subject("Attachment", rounds(true)),
+            Contender::baseline("Full copy", rounds(false)),
         ])
     }
 
@@ -96,20 +101,24 @@ impl Tiered {
     }
 
     /// Measures until the restored topic serves its first record from every partition.
-    fn restore_round(&self, is_tiered: bool) -> Result<Round> {
+    fn restore_round(&self, is_tiered: bool, reads_all: bool) -> Result<Round> {
         let (cluster, topic) = (&self.cluster, format!("restored-{}", fastrand::u32(..)));
         let configs = format!("-c remote.storage.enable={is_tiered}");
         let meter = Meter::start(cluster.pids())?;
         self.fixture.run(cluster, &format!("backup restore --topic={TOPIC}={topic} {configs}"))?;
+        let mut records = 0;
         for partition in 0..PARTITIONS {
-            cluster.processes[0].until("the first record", || {
+            records += cluster.processes[0].until("the first record", || {
                 let remaining = self.leader(&topic, partition)?.fetch(&topic, partition, 0)?;
                 ensure!(remaining.start > 0, "the response is empty");
-                Ok(())
+                record_count(remaining.end)
             })?;
         }
         let round = meter.finish(self.records)?;
-        self.read_all(&topic)?;
+        ensure!(records == self.records, "{topic} has {records} records");
+        if reads_all {
+            self.read_all(&topic)?;
+        }
         Wire::connect(&cluster.bootstrap)?.delete_topic(&topic)?;
         Ok(round)
     }
@@ -128,8 +137,7 @@ impl Tiered {
             while !remaining.is_empty() {
                 remaining = wire.fetch(topic, partition, remaining.start)?;
             }
-            // The producer begins each partition with a tombstone.
-            Ok(u64::try_from(remaining.end - 1)?)
+            record_count(remaining.end)
         };
         let leaders = (0..PARTITIONS).map(|partition| self.leader(topic, partition));
         let leaders = leaders.collect::<Result<Vec<_>>>()?;
@@ -141,6 +149,11 @@ impl Tiered {
         ensure!(records == self.records, "{topic} has {records} records");
         Ok(())
     }
+}
+
+/// The producer begins each partition with a tombstone.
+fn record_count(end_offset: i64) -> Result<u64> {
+    Ok(u64::try_from(end_offset - 1)?)
 }
 
 /// Starts two brokers, of which the first has the only replica of the topic.
