@@ -61,6 +61,10 @@ impl Partition {
         }
         let batches: Vec<_> = batches.into_iter().map(Batch::with_imported_producer).collect();
         let mut inner = self.inner.lock();
+        // The replica may have been removed meanwhile, which is no failure of its disk.
+        if inner.replica.log().is_failed() {
+            return Err(RestoreError::Unwritable);
+        }
         inner.touched = true;
         let appended =
             batches.iter().try_for_each(|it| append(&mut inner.replica, it, start, now_ms));

@@ -84,6 +84,8 @@ pub(super) fn check_final_state(world: &World) {
     let goal = tiers::Goal::new(world);
     world.converge(|world| goal.unmet_condition(world));
     world.converge(admin::unreported_state);
+    // A restore may have started meanwhile, and attached more of the source.
+    world.converge(|world| goal.unmet_condition(world));
     // A recovered cluster must not need its source any more.
     world.archives.service.is_source_offline.set(true);
     clients::read_all(world);

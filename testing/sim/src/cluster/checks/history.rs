@@ -223,7 +223,8 @@ impl History {
         self.lost.extend(self.committed.split_off(&missing).values().map(|batch| batch.crc));
         self.contents.current.split_off(&missing);
         self.lost_end = self.highest_end();
-        self.end = missing;
+        // The log may start inside the first missing batch.
+        self.end = missing.max(log.start);
         let sequences = self.committed.iter().filter_map(|(base, batch)| {
             batch.sequence.map(|(producer, next)| (producer, (next, *base)))
         });

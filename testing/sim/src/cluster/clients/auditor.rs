@@ -12,6 +12,7 @@ use sim_runtime::time::elapsed_ms;
 
 use super::consumer::{EARLIEST, list_offset};
 use super::{Client, offsets};
+use crate::cluster::archiving::admin::is_copy;
 use crate::cluster::checks::contents::table;
 use crate::cluster::checks::is_compacted;
 use crate::cluster::world::World;
@@ -167,7 +168,9 @@ impl Auditor<'_> {
                 aborting.retain(|id| marker.is_commit || *id != header.producer_id);
             } else if header.is_transactional() && header.next_offset() > position {
                 let is_visible = !aborting.contains(&header.producer_id);
-                assert_eq!(Some(is_visible), contents.outcome(base), "{name} misreports {base}");
+                // A partial point can end between a chunk and the markers of its transactions.
+                let outcome = contents.outcome(base).or(is_copy(self.topic).then_some(is_visible));
+                assert_eq!(Some(is_visible), outcome, "{name} misreports {base}");
             }
             position = position.max(header.next_offset());
             previous = Some(header);
