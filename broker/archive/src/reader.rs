@@ -62,9 +62,9 @@ impl PointReader {
         Ok(Self { bucket: bucket.clone(), point, tail_blocks, damaged })
     }
 
-    /// Returns whether a new reader may find more, because a tail was damaged.
-    pub fn has_damage(&self) -> bool {
-        !self.damaged.is_empty()
+    /// Returns the error of a tail that is missing or corrupt. A new reader may then find more.
+    pub fn damage(&self) -> Option<&ArchiveError> {
+        self.damaged.values().next()
     }
 
     pub fn point(&self) -> &Arc<Point> {

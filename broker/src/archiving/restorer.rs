@@ -50,7 +50,7 @@ struct SharedReader {
 impl SharedReader {
     /// A damaged object may have been repaired. All replicas share the cost of finding out.
     fn needs_reload(&self) -> bool {
-        self.reader.has_damage() && self.loaded_at.elapsed() >= MAX_BACKOFF
+        self.reader.damage().is_some() && self.loaded_at.elapsed() >= MAX_BACKOFF
     }
 }
 

@@ -29,7 +29,8 @@ impl Damage {
     pub(super) async fn scan(&mut self, bucket: &Bucket, point: &Point, partitions: &[&Entry]) {
         let tails = point.tails.iter().map(|tail| async move {
             let only_tail = Point { tails: vec![tail.clone()], ..Point::default() };
-            PointReader::new(bucket, Arc::new(only_tail)).await.map(drop)
+            let reader = PointReader::new(bucket, Arc::new(only_tail)).await?;
+            reader.damage().cloned().map_or(Ok(()), Err)
         });
         self.run(tails).await;
         for page in partitions.iter().flat_map(|entry| entry.chunks.pages_from(entry.start)) {
