@@ -4,15 +4,16 @@ use std::sync::Arc;
 
 use futures_util::future::{BoxFuture, join_all};
 use groups::{EndedTransaction, OFFSETS_TOPIC};
-use protocol::ErrorCode;
 use protocol::messages::write_txn_markers_request::WritableTxnMarker;
 use protocol::messages::write_txn_markers_response::{
     WritableTxnMarkerPartitionResult, WritableTxnMarkerResult, WritableTxnMarkerTopicResult,
 };
 use protocol::messages::{WriteTxnMarkersRequest, WriteTxnMarkersResponse};
+use protocol::{ErrorCode, Str};
 
 use crate::context::Broker;
-use crate::partition::{Marker, PendingCommit};
+use crate::partition::{Marker, MarkerRequest, PendingCommit};
+use crate::quotas::is_from_node;
 use crate::session::RequestContext;
 
 /// A future for the commit of an appended marker.
@@ -21,14 +22,23 @@ type Committed = BoxFuture<'static, Result<(), ErrorCode>>;
 /// Responds once every marker is committed or has failed.
 pub(crate) async fn handle(
     broker: &Arc<Broker>,
-    _ctx: &RequestContext,
+    ctx: &RequestContext,
     request: WriteTxnMarkersRequest,
     _version: i16,
 ) -> WriteTxnMarkersResponse {
+    let is_remote = is_from_node(&broker.authorization, ctx);
+    let remote = ctx.client_id.as_deref().filter(|_| is_remote).map(|client_id| MarkerRequest {
+        client_id: Str::copy(client_id),
+        peer: ctx.identity.peer,
+        correlation_id: ctx.correlation_id,
+    });
     // All markers are appended first, so that they share one sync and one replica fetch.
     let mut commit = PendingCommit::default();
-    let markers: Vec<_> =
-        request.markers.iter().map(|marker| write(broker, marker, &mut commit)).collect();
+    let markers: Vec<_> = request
+        .markers
+        .iter()
+        .map(|marker| write(broker, marker, remote.as_ref(), &mut commit))
+        .collect();
     drop(commit);
     WriteTxnMarkersResponse { markers: join_all(markers).await }
 }
@@ -37,6 +47,7 @@ pub(crate) async fn handle(
 fn write(
     broker: &Arc<Broker>,
     requested: &WritableTxnMarker,
+    remote: Option<&MarkerRequest>,
     commit: &mut PendingCommit,
 ) -> BoxFuture<'static, WritableTxnMarkerResult> {
     let marker = Marker {
@@ -51,7 +62,8 @@ fn write(
         let name = topic.name.clone();
         let mut partitions = Vec::new();
         for &index in &topic.partition_indexes {
-            partitions.push(partition_result(index, append(broker, &name, index, marker, commit)));
+            let appended = append(broker, &name, index, marker, remote, commit);
+            partitions.push(partition_result(index, appended));
         }
         let partitions = join_all(partitions);
         topics.push(
@@ -78,15 +90,16 @@ fn append(
     topic: &str,
     partition: i32,
     marker: Marker,
+    remote: Option<&MarkerRequest>,
     commit: &mut PendingCommit,
 ) -> Result<Committed, ErrorCode> {
     if topic != OFFSETS_TOPIC {
-        let committed = broker.partitions.write_marker(topic, partition, marker, commit)?;
+        let committed = broker.partitions.write_marker(topic, partition, marker, remote, commit)?;
         return Ok(Box::pin(async move { committed.await.map(drop) }));
     }
     // Otherwise retries would write duplicate markers while the groups are loading.
     broker.groups.check_ready(partition)?;
-    let committed = broker.partitions.write_marker(topic, partition, marker, commit)?;
+    let committed = broker.partitions.write_marker(topic, partition, marker, remote, commit)?;
     let shared_broker = Arc::clone(broker);
     // A disconnect cancels the request, but the groups must still learn of an appended marker.
     let written = broker.transactions.finish(async move {

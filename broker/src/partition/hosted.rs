@@ -17,6 +17,7 @@ use super::archived::ArchiveState;
 use super::commit::Deferred;
 use super::directories::Directory;
 use super::flush::Unflushed;
+use super::marker_senders::MarkerSenders;
 use super::moves::Move;
 use super::offset_lookups::OffsetLookups;
 use super::registry::assignment;
@@ -44,6 +45,8 @@ pub(crate) struct Partition {
     pub(super) inner: Mutex<Inner>,
     pub(crate) traffic: PartitionTraffic,
     pub(crate) offset_lookups: OffsetLookups,
+    /// Locked under the lock of `inner`.
+    pub(super) marker_senders: Mutex<MarkerSenders>,
     /// The log directory that has its log. It changes under the lock of `inner`.
     pub(super) directory: RwLock<Arc<Directory>>,
     /// Replication throttles. `is_throttled` is a lock-free check for whether any is set.
@@ -154,6 +157,7 @@ impl Partition {
             }),
             traffic: PartitionTraffic::default(),
             offset_lookups: OffsetLookups::default(),
+            marker_senders: Mutex::default(),
             directory: RwLock::new(directory),
             throttle_marks: RwLock::default(),
             is_throttled: AtomicBool::new(false),

@@ -9,6 +9,7 @@
 //! | [`commit`] | [`PendingCommit`]: one flush and replica fetch for several requests |
 //! | [`follower`] | follower appends, truncation and ISR changes |
 //! | [`transactions`] | markers and coordinators' transactional writes |
+//! | [`marker_senders`] | markers that arrive on an abandoned connection |
 //! | [`read`] | fetch, search by time, DeleteRecords |
 //! | [`gaps`] | unused offsets, as consumers receive them |
 //! | [`unconsumed`], [`offset_lookups`] | the next record of a consumer, for the lag metrics |
@@ -43,6 +44,7 @@ mod gate;
 mod hosted;
 mod housekeeping;
 mod import;
+mod marker_senders;
 mod moves;
 mod offload;
 mod offset_lookups;
@@ -71,6 +73,7 @@ pub(crate) use follower_lag::FollowerLag;
 pub(crate) use gaps::{end_of_gap, slice_of};
 pub(crate) use gate::{LogDirGate, Probe};
 pub(crate) use hosted::{Accepted, Partition, Produce, ProduceError};
+pub(crate) use marker_senders::MarkerRequest;
 pub(crate) use offset_lookups::ClientKey;
 pub(crate) use read::{OffsetQuery, PartitionRead, ReadRequest, Reader, read_request_for};
 pub(crate) use registry::{HostedTopic, Partitions, PartitionsView};

@@ -6,10 +6,12 @@ use std::time::Duration;
 use planted_bugs::planted;
 use protocol::ErrorCode;
 use protocol::records::{Batch, FIRST_IMPORTED_PRODUCER_ID, TransactionMarker};
+use storage::Log;
 use storage::producers::{MarkerError, ProducerState, SequenceCheck, SequenceError, Verification};
 
 use super::commit::PendingCommit;
 use super::hosted::{Accepted, Partition, ProduceError};
+use super::marker_senders::MarkerRequest;
 use super::registry::Partitions;
 use super::waiters::CommitWait;
 
@@ -28,9 +30,22 @@ pub(crate) struct Marker {
     pub(crate) transaction_version: i8,
 }
 
+impl Marker {
+    /// Returns whether this could be a copy of the producer's last marker that would end an open transaction.
+    fn may_end_next_transaction(&self, log: &Log) -> bool {
+        log.producers().states().any(|producer| {
+            producer.producer_id == self.producer_id
+                && producer.epoch == self.producer_epoch
+                && producer.coordinator_epoch == self.coordinator_epoch
+                && producer.transaction_start.is_some()
+        })
+    }
+}
+
 impl Partitions {
     /// Appends a marker to a partition led here. Dropping `commit` starts its flush and
-    /// replication. The future returns its offset once it is known to be committed.
+    /// replication. The future returns its offset once it is known to be committed. `request` is set
+    /// if the marker is from another broker.
     ///
     /// # Errors
     /// If the append fails.
@@ -39,12 +54,13 @@ impl Partitions {
         topic: &str,
         partition: i32,
         marker: Marker,
+        request: Option<&MarkerRequest>,
         commit: &mut PendingCommit,
     ) -> Result<impl Future<Output = Result<i64, ErrorCode>> + Send + use<>, ErrorCode> {
         let partition = self.get(topic, partition)?;
         let wait = CommitWait::deferred();
         commit.add(&partition);
-        let accepted = partition.append_marker(&marker, &wait, self.now_ms());
+        let accepted = partition.append_marker(&marker, request, &wait, self.now_ms());
         let offset = accepted.map_err(|error| error.code)?.base_offset;
         Ok(async move {
             planted!(MarkerAckedBeforeCommit, return Ok(offset));
@@ -103,6 +119,7 @@ impl Partition {
     fn append_marker(
         self: &Arc<Self>,
         marker: &Marker,
+        request: Option<&MarkerRequest>,
         wait: &Arc<CommitWait>,
         now_ms: i64,
     ) -> Result<Accepted, ProduceError> {
@@ -120,8 +137,16 @@ impl Partition {
         let wait = Some((wait, 0));
         self.append_batch(&batch, timestamp_type, -1, wait, now_ms, |log| {
             let version = marker.transaction_version;
+            let is_trusted = request.is_none_or(|request| {
+                self.marker_senders.lock().record(request, log.epochs().latest())
+            });
             let checked = log.producers().check_marker(producer_id, epoch, &record, version);
-            checked.map(|()| SequenceCheck::Append).map_err(|error| marker_produce_error(&error))
+            checked.map_err(|error| marker_produce_error(&error))?;
+            if !is_trusted && marker.may_end_next_transaction(log) {
+                // A coordinator that is still waiting repeats it on this connection.
+                return Err(ProduceError::new(ErrorCode::REQUEST_TIMED_OUT));
+            }
+            Ok(SequenceCheck::Append)
         })
     }
 

@@ -99,11 +99,18 @@ impl Link {
         let client_id = Some(&*peers.settings.client_id);
         let frame = frame::encode_request(correlation_id, client_id, version, request)?;
         let outgoing = Outgoing { correlation_id, frame, reply_to };
+        // Leaders rely on a connection having at most one unanswered request with markers, also if the
+        // caller stops waiting.
+        let close_on_drop =
+            (self.channel == Channel::Markers).then(|| connection.end.clone().drop_guard());
         let sent = timeout_at(deadline, connection.requests.send(outgoing));
         let sent = sent.await.map_err(|_| PeerError::TimedOut)?;
         sent.map_err(|_| PeerError::Closed)?;
         match timeout_at(deadline, response).await {
             Ok(Ok(frame)) => {
+                if let Some(guard) = close_on_drop {
+                    guard.disarm();
+                }
                 Ok((frame::decode_response::<R>(frame, version)?.1, connection.address))
             }
             Ok(Err(_)) => Err(PeerError::Closed),

@@ -102,6 +102,24 @@ async fn timeout_and_malformed_frame_close_connection() {
 
 /// The old address has another node, then none. A peer's hint leads to the new one.
 #[tokio::test]
+async fn abandoned_marker_request_closes_connection() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let peers = peers();
+    peers.set_addresses([(2, "127.0.0.1".to_owned(), listener.local_addr().unwrap().port())]);
+    let request = HeartbeatRequest::default();
+    let received = async {
+        let (mut stream, _) = listener.accept().await.unwrap();
+        read_request(&mut stream).await;
+        stream
+    };
+    let mut stream = tokio::select! {
+        response = peers.call(2, Channel::Markers, 4, &request, TIMEOUT) => panic!("{response:?}"),
+        stream = received => stream,
+    };
+    assert!(stream.read_u8().await.is_err());
+}
+
+#[tokio::test]
 async fn finds_moved_peer() {
     let old = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let new = TcpListener::bind("127.0.0.1:0").await.unwrap();

@@ -132,6 +132,28 @@ async fn reports_aborted_transactions_after_restart() {
 }
 
 #[tokio::test]
+async fn marker_on_abandoned_connection_does_not_end_next_transaction() {
+    let dir = tempfile::tempdir().unwrap();
+    let broker = start(dir.path()).await;
+    let mut producer = Conn::to(broker.addr()).await;
+    let mut abandoned = Conn::to(broker.addr()).await;
+    let mut current = Conn::to(broker.addr()).await;
+    (abandoned.client_id, current.client_id) = ("broker-2", "broker-2");
+    producer.create(TOPIC, &[]).await;
+    for (sequence, coordinator) in [(0, &mut abandoned), (1, &mut current)] {
+        produce(&mut producer, transactional(7, 0, sequence, &["committed"])).await;
+        if sequence > 0 {
+            assert_eq!(end(coordinator, marker(7, 0, true)).await, ErrorCode::REQUEST_TIMED_OUT);
+        }
+        assert_eq!(end(coordinator, marker(7, 0, true)).await, ErrorCode::NONE);
+    }
+    assert_eq!(produce(&mut producer, transactional(7, 0, 2, &["open"])).await.1, 4);
+
+    assert_eq!(end(&mut abandoned, marker(7, 0, true)).await, ErrorCode::REQUEST_TIMED_OUT);
+    assert_eq!(latest(&mut producer, READ_COMMITTED).await, 4);
+}
+
+#[tokio::test]
 async fn late_markers_and_producers_are_fenced() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;

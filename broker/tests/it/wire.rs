@@ -35,19 +35,20 @@ pub(crate) fn config(dir: &Path) -> BrokerConfig {
 pub(crate) struct Conn {
     stream: TcpStream,
     correlation_id: i32,
+    pub(crate) client_id: &'static str,
 }
 
 impl Conn {
     pub(crate) async fn to(addr: SocketAddr) -> Self {
         let stream = TcpStream::connect(addr).await.expect("connect");
-        Self { stream, correlation_id: 0 }
+        Self { stream, correlation_id: 0, client_id: "test" }
     }
 
     pub(crate) async fn send<R: Request>(&mut self, version: i16, request: &R) -> i32 {
         self.correlation_id += 1;
         let id = self.correlation_id;
-        let frame = frame::encode_request(id, Some("test"), version, request).expect("encodes");
-        self.write(&frame).await;
+        let frame = frame::encode_request(id, Some(self.client_id), version, request);
+        self.write(&frame.expect("encodes")).await;
         id
     }
 
