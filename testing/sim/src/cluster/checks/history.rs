@@ -112,12 +112,14 @@ impl History {
         };
         for batch in log.batches.iter().filter(is_in_range) {
             let (header, base) = (batch.header(), batch.header().base_offset);
+            // After an unclean election, the log can start inside a batch that the history lacks.
+            let contains_start = self.end == start && header.next_offset() > start;
             if epoch < self.unclean_epoch {
                 // This leader does not know yet that it was replaced.
                 self.lost.insert(header.crc);
                 self.contents.push_lost(batch);
-            } else if base >= self.end {
-                assert_eq!(base, self.end, "{name} commits a gap");
+            } else if base >= self.end || (contains_start && !log.is_compacted) {
+                assert!(base <= self.end, "{name} commits {base} after a gap at {}", self.end);
                 self.append(batch, epoch);
                 self.check_sequence(header, log, name);
                 if log.is_compacted {

@@ -12,7 +12,6 @@ use sim_runtime::time::elapsed_ms;
 
 use super::consumer::{EARLIEST, list_offset};
 use super::{Client, offsets};
-use crate::cluster::archiving::admin::is_copy;
 use crate::cluster::checks::contents::table;
 use crate::cluster::checks::is_compacted;
 use crate::cluster::world::World;
@@ -112,6 +111,8 @@ impl Auditor<'_> {
             let checker = self.world.checker.borrow();
             let contents = &checker.partitions.get(&self.key)?.contents;
             let timestamp = contents.before(end).last()?.header().max_timestamp;
+            // An empty batch has no timestamp.
+            let timestamp = Some(timestamp).filter(|timestamp| *timestamp >= 0)?;
             let mut records = contents.before(end).flat_map(|batch| batch.records());
             (timestamp, records.find(|record| record.timestamp >= timestamp)?.offset)
         };
@@ -168,9 +169,10 @@ impl Auditor<'_> {
                 aborting.retain(|id| marker.is_commit || *id != header.producer_id);
             } else if header.is_transactional() && header.next_offset() > position {
                 let is_visible = !aborting.contains(&header.producer_id);
-                // A partial point can end between a chunk and the markers of its transactions.
-                let outcome = contents.outcome(base).or(is_copy(self.topic).then_some(is_visible));
-                assert_eq!(Some(is_visible), outcome, "{name} misreports {base}");
+                // A restarted replica may have a marker that is not committed yet, and a partial point can
+                // end before one. The consumers check those outcomes against the coordinator's.
+                let outcome = contents.outcome(base).unwrap_or(is_visible);
+                assert_eq!(is_visible, outcome, "{name} misreports {base}");
             }
             position = position.max(header.next_offset());
             previous = Some(header);
