@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crds::ConnectorState;
 
-use super::compare::{differs, is_foreign};
+use super::compare::differs;
 use super::validate::Desired;
 use crate::clients::connect_rest::ConnectorInfo;
 
@@ -51,9 +51,9 @@ pub(super) fn without_config(
     live: &LiveConnector,
     is_stalled: bool,
 ) -> Option<Change> {
-    // A foreign connector may have been restored with the configuration of another environment.
+    // A stopped connector may have been restored with a destination that it must no longer use.
     let is_stopped = live.info.as_ref().is_some_and(|info| info.connector.state == "STOPPED");
-    if is_stopped && is_foreign(desired, live) {
+    if is_stopped && plan(desired, live) == Some(Change::Reconfigure) {
         return None;
     }
     // A connector does not resume with a configuration that is about to be replaced.
@@ -112,9 +112,8 @@ mod tests {
     }
 
     #[test]
-    fn foreign_connector_stays_stopped_until_it_is_reconfigured() {
+    fn stopped_connector_does_not_resume_with_another_configuration() {
         let mut desired = desired(ConnectorState::Running);
-        super::super::marker::insert(&mut desired.config, "staging", "demo", "in");
         let resume = Some(Change::SetState("resume"));
         assert_eq!(without_config(&desired, &live("STOPPED"), true), resume);
         desired.config.insert("file".into(), "b.txt".into());
