@@ -102,7 +102,7 @@ impl Lifecycle {
         let status_reader = builder.status_reader(&config.status_topic);
         let mut to_herder = builder.config_reader(&config.config_topic);
         let dedicated_group = dedicated_group.clone();
-        let recovery = Recovery::new(self.settings.recovery_id());
+        let recovery = Recovery::new(self.settings.recovery_id(), &cluster_id);
         let observer = recovery.clone();
         let config_reader: Reader = Box::new(move |record| {
             observer.observe(&record);

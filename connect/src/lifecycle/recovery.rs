@@ -40,9 +40,11 @@ struct IdRecord {
 }
 
 impl Recovery {
-    pub(super) fn new(configured_id: Option<&str>) -> Self {
+    pub(super) fn new(configured_id: Option<&str>, cluster_id: &str) -> Self {
+        // Two recoveries to the same restore point differ only in their cluster ids.
+        let configured_id = configured_id.map(|id| format!("{id}/{cluster_id}"));
         let observed = Arc::new(Mutex::new(Some(Observed::default())));
-        Self { configured_id: configured_id.map(str::to_owned), observed }
+        Self { configured_id, observed }
     }
 
     pub(super) fn observe(&self, record: &LogRecord) {

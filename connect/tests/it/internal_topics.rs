@@ -74,7 +74,8 @@ async fn sinks_see_another_topic_id_after_a_recovery() {
         };
         keys.push(eventually("the first flush", journaled_key).await);
     }
-    let recovered = format!("{}/first", keys[0]);
+    let cluster = env.client().admin().describe_cluster().await.unwrap();
+    let recovered = format!("{}/first/{}", keys[0], cluster.cluster_id.unwrap());
     assert_eq!(keys[1..], [recovered.clone(), recovered]);
     env.stop_worker().await;
 }
