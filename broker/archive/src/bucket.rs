@@ -108,6 +108,15 @@ impl Bucket {
         Ok(sequences)
     }
 
+    /// Returns whether point `sequence` or a later one exists. The newest point is never deleted, so
+    /// otherwise the archive has disappeared.
+    ///
+    /// # Errors
+    /// If the store fails.
+    pub async fn has_reached(&self, sequence: u64) -> Result<bool, ArchiveError> {
+        Ok(!self.points_after(sequence.saturating_sub(1)).await?.is_empty())
+    }
+
     /// Writes `value` as a new object for point `sequence`.
     ///
     /// # Errors

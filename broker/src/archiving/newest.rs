@@ -76,9 +76,9 @@ impl Archiver {
             }
             if self.newest.get().id.sequence > known {
                 has_disappeared = false;
-            } else if let Some(before) = known.checked_sub(1) {
-                match bucket.points_after(before).await {
-                    Ok(points) => has_disappeared = points.is_empty(),
+            } else if known > 0 {
+                match bucket.has_reached(known).await {
+                    Ok(exists) => has_disappeared = !exists,
                     Err(error) => has_disappeared |= error.is_bucket_missing(),
                 }
             }

@@ -67,7 +67,14 @@ impl Retries {
         }
         slot.fail();
         let (partition, delay) = (slot.leadership.partition, self.backoff.next_delay());
-        tracing::warn!(partition, %error, "cannot load {description}; trying again in {delay:?}");
+        // A partition is not served during a leader change or its restore.
+        if matches!(error, LoadError::Partition(ErrorCode::NOT_LEADER_OR_FOLLOWER))
+            && delay < MAX_BACKOFF / 2
+        {
+            tracing::debug!(partition, %error, "cannot load {description} yet");
+        } else {
+            tracing::warn!(partition, %error, "cannot load {description}; trying again in {delay:?}");
+        }
         tokio::time::sleep(delay).await;
         true
     }

@@ -66,8 +66,6 @@ pub(crate) fn load(contents: &BTreeMap<PathBuf, Content>) -> Loaded {
 
 impl Loaded {
     fn add_file(&mut self, file: &Arc<Path>, text: &str) {
-        // The text is searched, because the Cluster may have a syntax error.
-        self.archive.may_recover |= text.contains("recovery:") || text.contains("\"recovery\"");
         for document in documents(text) {
             match document {
                 Ok(document) => {
@@ -81,6 +79,10 @@ impl Loaded {
                     self.unreadable.insert(absolute(file));
                 }
             }
+        }
+        if self.unreadable.contains(&absolute(file)) {
+            // The object that cannot be read may be the Cluster.
+            self.archive.may_recover |= text.contains("recovery:") || text.contains("\"recovery\"");
         }
     }
 

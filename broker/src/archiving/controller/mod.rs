@@ -205,7 +205,7 @@ impl<'a> Term<'a> {
         };
         // An empty location may be a mount point without its volume, so nothing is written there.
         if let Some(last_url) = &identity.url
-            && bucket.points_after(self.newest.id.sequence.saturating_sub(1)).await?.is_empty()
+            && !bucket.has_reached(self.newest.id.sequence).await?
         {
             let url = bucket.url().to_owned();
             if *last_url == url {

@@ -84,9 +84,8 @@ impl Term<'_> {
             *reason += &format!(" (broker {broker}: {error})");
         }
         // The point names the objects of its predecessor.
-        if let Some(before) = self.newest.id.sequence.checked_sub(1)
-            && bucket.points_after(before).await?.is_empty()
-        {
+        let previous = self.newest.id.sequence;
+        if previous > 0 && !bucket.has_reached(previous).await? {
             return Err(ControllerError::Disappeared(bucket.url().to_owned()));
         }
         bucket.commit(&point).await?;
