@@ -22,7 +22,7 @@ pub(crate) async fn observe(
     if let Some(info) = &mut info {
         add_messages(rest_client, &desired.name, connect, &mut info.tasks).await;
     }
-    Ok(LiveConnector { config, info })
+    Ok(LiveConnector { config, info, may_be_restored: false })
 }
 
 /// Fetches each task's message from the worker that runs it, since workers do not share them.

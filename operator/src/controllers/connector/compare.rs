@@ -40,10 +40,18 @@ pub(super) fn with_secrets(desired: &Desired, live: &LiveConnector) -> Option<Co
 }
 
 /// Returns whether the object needs a finalizer, since only marked connectors are cleaned up as
-/// orphans. Returns `None` if there is no connector, or if an unmarked one differs from the spec
-/// and so may be foreign.
+/// orphans. Returns `None` if there is no connector, or a foreign one.
 pub(super) fn needs_finalizer(desired: &Desired, live: &LiveConnector) -> Option<bool> {
     let config = live.config.as_ref()?;
-    let has_mark = config.get(marker::KEY) == desired.config.get(marker::KEY);
-    (has_mark || !differs(&desired.config, config)).then_some(!has_mark)
+    (!is_foreign(desired, live)).then(|| !has_mark(desired, config))
+}
+
+/// Returns whether the connector has neither the object's mark nor its configuration.
+pub(super) fn is_foreign(desired: &Desired, live: &LiveConnector) -> bool {
+    let config = live.config.as_ref();
+    config.is_some_and(|config| !has_mark(desired, config) && differs(&desired.config, config))
+}
+
+fn has_mark(desired: &Desired, live: &Config) -> bool {
+    live.get(marker::KEY) == desired.config.get(marker::KEY)
 }

@@ -35,6 +35,13 @@ pub(super) async fn workers(
     Ok((ctx.connect.with_login(auth.https(ctx).await?, is_https_only), auth))
 }
 
+/// Returns whether the Connect's cluster was recovered from an archive.
+pub(super) async fn is_recovered(connect: &Connect, ctx: &Context) -> Result<bool, KubeError> {
+    let namespace = connect.namespace().unwrap_or_default();
+    let cluster = ResolvedCluster::get(ctx, &namespace, &connect.spec.cluster_ref.name).await?;
+    Ok(cluster.is_some_and(|cluster| cluster.recovery_point.is_some()))
+}
+
 /// Returns a health status if the connector cannot work with its Connect's RemoteCluster.
 pub(super) async fn remote_problem(
     object: &Connector,

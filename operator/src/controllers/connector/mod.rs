@@ -88,10 +88,11 @@ async fn observe_and_apply(
     desired: &Desired,
 ) -> Result<Result<(Health, ConnectorStatus), RestError>, KubeError> {
     let (rest_client, auth) = dereference::workers(connect, ctx).await?;
-    let live = match apply::observe(&rest_client, desired, connect).await {
+    let mut live = match apply::observe(&rest_client, desired, connect).await {
         Ok(live) => live,
         Err(failure) => return Ok(Err(failure)),
     };
+    live.may_be_restored = live.is_stopped() && dereference::is_recovered(connect, ctx).await?;
     // Dedicated workers are deleted with the object.
     if object.spec.workers.is_none()
         && let Some(needed) = compare::needs_finalizer(desired, &live)

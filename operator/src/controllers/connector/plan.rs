@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crds::ConnectorState;
 
-use super::compare::differs;
+use super::compare::{differs, is_foreign};
 use super::validate::Desired;
 use crate::clients::connect_rest::ConnectorInfo;
 
@@ -14,6 +14,14 @@ pub(crate) struct LiveConnector {
     pub(crate) config: Option<BTreeMap<String, String>>,
     /// The status of the connector and its tasks, or `None` if the workers report none yet.
     pub(crate) info: Option<ConnectorInfo>,
+    /// Whether the connector is stopped in a cluster that was recovered from an archive.
+    pub(crate) may_be_restored: bool,
+}
+
+impl LiveConnector {
+    pub(super) fn is_stopped(&self) -> bool {
+        self.info.as_ref().is_some_and(|info| info.connector.state == "STOPPED")
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -51,9 +59,9 @@ pub(super) fn without_config(
     live: &LiveConnector,
     is_stalled: bool,
 ) -> Option<Change> {
-    // A stopped connector may have been restored with a destination that it must no longer use.
-    let is_stopped = live.info.as_ref().is_some_and(|info| info.connector.state == "STOPPED");
-    if is_stopped && plan(desired, live) == Some(Change::Reconfigure) {
+    // Its configuration may name another environment, or a destination whose offsets are now reused.
+    let is_outdated = live.may_be_restored && plan(desired, live) == Some(Change::Reconfigure);
+    if live.is_stopped() && (is_outdated || is_foreign(desired, live)) {
         return None;
     }
     // A connector does not resume with a configuration that is about to be replaced.
@@ -96,7 +104,8 @@ mod tests {
         let info =
             serde_json::from_value(serde_json::json!({"connector": {"state": state}, "tasks": []}))
                 .unwrap();
-        LiveConnector { config: Some(desired(ConnectorState::Running).config), info: Some(info) }
+        let config = Some(desired(ConnectorState::Running).config);
+        LiveConnector { config, info: Some(info), ..LiveConnector::default() }
     }
 
     #[test]
@@ -112,14 +121,26 @@ mod tests {
     }
 
     #[test]
-    fn stopped_connector_does_not_resume_with_another_configuration() {
+    fn foreign_connector_stays_stopped_until_it_is_reconfigured() {
         let mut desired = desired(ConnectorState::Running);
+        super::super::marker::insert(&mut desired.config, "staging", "demo", "in");
         let resume = Some(Change::SetState("resume"));
         assert_eq!(without_config(&desired, &live("STOPPED"), true), resume);
         desired.config.insert("file".into(), "b.txt".into());
         assert_eq!(without_config(&desired, &live("STOPPED"), true), None);
         assert_eq!(without_config(&desired, &live("PAUSED"), true), resume);
         assert_eq!(without_config(&desired, &live("PAUSED"), false), None);
+    }
+
+    #[test]
+    fn restored_connector_stays_stopped_until_it_is_reconfigured() {
+        let mut desired = desired(ConnectorState::Running);
+        let restored = LiveConnector { may_be_restored: true, ..live("STOPPED") };
+        let resume = Some(Change::SetState("resume"));
+        assert_eq!(without_config(&desired, &restored, true), resume);
+        desired.config.insert("file".into(), "b.txt".into());
+        assert_eq!(without_config(&desired, &live("STOPPED"), true), resume);
+        assert_eq!(without_config(&desired, &restored, true), None);
     }
 
     #[test]

@@ -133,7 +133,7 @@ mod tests {
 
     fn observe(spec: ConnectorState, info: serde_json::Value) -> (Health, ConnectorStatus) {
         let info = serde_json::from_value(info).unwrap();
-        status(&desired(spec), &LiveConnector { config: None, info: Some(info) })
+        status(&desired(spec), &LiveConnector { info: Some(info), ..LiveConnector::default() })
     }
 
     #[test]
