@@ -66,6 +66,10 @@ pub(crate) fn load(contents: &BTreeMap<PathBuf, Content>) -> Loaded {
 
 impl Loaded {
     fn add_file(&mut self, file: &Arc<Path>, text: &str) {
+        // The text is searched, because the Cluster may have a syntax error or a misspelled key.
+        let mut lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
+        self.archive.may_recover |=
+            lines.any(|line| line.contains("recovery:") || line.contains("\"recovery\""));
         for document in documents(text) {
             match document {
                 Ok(document) => {
@@ -79,10 +83,6 @@ impl Loaded {
                     self.unreadable.insert(absolute(file));
                 }
             }
-        }
-        if self.unreadable.contains(&absolute(file)) {
-            // The object that cannot be read may be the Cluster.
-            self.archive.may_recover |= text.contains("recovery:") || text.contains("\"recovery\"");
         }
     }
 
