@@ -29,7 +29,7 @@ use crate::workload::{
 const GRACEFUL_STOP_KEY: &str = "task.shutdown.graceful.timeout.ms";
 const GRACEFUL_STOP_MS: &str = "20000";
 /// Makes the workers stop the restored connectors. Each Connector then resumes its own.
-const RECOVERY_ID_KEY: &str = "recovery.id";
+pub(crate) const RECOVERY_ID_KEY: &str = "recovery.id";
 
 /// The desired state. Later steps do not read the spec.
 #[derive(Clone, Debug)]

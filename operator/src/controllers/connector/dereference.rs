@@ -7,6 +7,7 @@ use kube::ResourceExt as _;
 
 use super::permissions::is_sink;
 use crate::clients::connect_rest::ConnectRest;
+use crate::controllers::connect::RECOVERY_ID_KEY;
 use crate::controllers::user::worker::{Kind, WorkerAuth};
 use crate::kubernetes::{Health, KubeError, api};
 use crate::names::connect::group_id;
@@ -37,6 +38,9 @@ pub(super) async fn workers(
 
 /// Returns whether the Connect's cluster was recovered from an archive.
 pub(super) async fn is_recovered(connect: &Connect, ctx: &Context) -> Result<bool, KubeError> {
+    if connect.spec.config.contains_key(RECOVERY_ID_KEY) {
+        return Ok(true);
+    }
     let namespace = connect.namespace().unwrap_or_default();
     let cluster = ResolvedCluster::get(ctx, &namespace, &connect.spec.cluster_ref.name).await?;
     Ok(cluster.is_some_and(|cluster| cluster.recovery_point.is_some()))

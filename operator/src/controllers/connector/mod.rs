@@ -134,7 +134,15 @@ async fn execute(
     desired: &Desired,
     live: &LiveConnector,
 ) -> Result<(Health, ConnectorStatus), RestError> {
-    if let Some(change) = plan::plan(desired, live) {
+    let change = plan::plan(desired, live);
+    // A redacted value may name the destination, so a restored connector gets it before it starts.
+    let is_starting = live.may_be_restored && matches!(change, Some(Change::SetState(_)));
+    if (change.is_none() || is_starting)
+        && let Some(config) = compare::with_secrets(desired, live)
+    {
+        rest_client.reconfigure(&desired.url, &desired.name, &config).await?;
+    }
+    if let Some(change) = change {
         tracing::info!(
             connector = desired.name,
             change = change.describe(),
@@ -147,9 +155,6 @@ async fn execute(
             .map(|info| status::from_info(info, &desired.config))
             .unwrap_or_default();
         return Ok((Health::reconciling(Reason::Applying, change.describe()), status));
-    }
-    if let Some(config) = compare::with_secrets(desired, live) {
-        rest_client.reconfigure(&desired.url, &desired.name, &config).await?;
     }
     Ok(status::status(desired, live))
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crds::ConnectorState;
 
-use super::compare::{differs, is_foreign};
+use super::compare::{differs, is_foreign, with_secrets};
 use super::validate::Desired;
 use crate::clients::connect_rest::ConnectorInfo;
 
@@ -60,7 +60,9 @@ pub(super) fn without_config(
     is_stalled: bool,
 ) -> Option<Change> {
     // Its configuration may name another environment, or a destination whose offsets are now reused.
-    let is_outdated = live.may_be_restored && plan(desired, live) == Some(Change::Reconfigure);
+    let is_outdated = live.may_be_restored
+        && (plan(desired, live) == Some(Change::Reconfigure)
+            || with_secrets(desired, live).is_some());
     if live.is_stopped() && (is_outdated || is_foreign(desired, live)) {
         return None;
     }
@@ -135,11 +137,13 @@ mod tests {
     #[test]
     fn restored_connector_stays_stopped_until_it_is_reconfigured() {
         let mut desired = desired(ConnectorState::Running);
-        let restored = LiveConnector { may_be_restored: true, ..live("STOPPED") };
+        let mut restored = LiveConnector { may_be_restored: true, ..live("STOPPED") };
         let resume = Some(Change::SetState("resume"));
         assert_eq!(without_config(&desired, &restored, true), resume);
         desired.config.insert("file".into(), "b.txt".into());
         assert_eq!(without_config(&desired, &live("STOPPED"), true), resume);
+        assert_eq!(without_config(&desired, &restored, true), None);
+        restored.config.as_mut().unwrap().insert("file".into(), "[hidden]".into());
         assert_eq!(without_config(&desired, &restored, true), None);
     }
 

@@ -2,7 +2,7 @@
 
 use crds::connector::resource::Connector;
 
-use super::connectors::{api_with_worker, create};
+use super::connectors::{api_with_worker, create, start_worker};
 use super::*;
 
 fn finalizers(api: &FakeApi, name: &str) -> Value {
@@ -66,5 +66,23 @@ async fn connector_with_redacted_secret_is_ready_and_gets_updates() {
         assert_eq!(worker.get("in").unwrap()["password"], password);
         let connector = api.get(&path::<Connector>("in")).unwrap();
         assert_eq!(condition(&connector, "Ready"), ("True".to_owned(), "Ready".to_owned()));
+    }
+}
+
+#[tokio::test]
+async fn restored_connector_gets_redacted_values_before_it_resumes() {
+    let (api, worker, ctx) = api_with_worker().await;
+    edit(&api, &path::<Connect>("demo"), |connect| {
+        connect["spec"]["config"] = json!({"recovery.id": "1"});
+    });
+    start_worker(&api, &ctx, "demo").await;
+    for password in ["old", "new"] {
+        let config = json!({"file": "a", "password": password});
+        let spec =
+            json!({"connectRef": {"name": "demo"}, "class": "FileStreamSink", "config": config});
+        api.put(&path::<Connector>("in"), object("Connector", "in", spec));
+        reconcile_object::<Connector>(&guard(&api, "in"), &ctx).await.unwrap();
+        assert_eq!(worker.get("in").unwrap()["password"], password);
+        worker.set_state("STOPPED");
     }
 }
