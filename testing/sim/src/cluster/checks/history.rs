@@ -113,7 +113,8 @@ impl History {
         for batch in log.batches.iter().filter(is_in_range) {
             let (header, base) = (batch.header(), batch.header().base_offset);
             // After an unclean election, the log can start inside a batch that the history lacks.
-            let contains_start = self.end == start && header.next_offset() > start;
+            let contains_start =
+                self.unclean_epoch > 0 && self.end == start && header.next_offset() > start;
             if epoch < self.unclean_epoch {
                 // This leader does not know yet that it was replaced.
                 self.lost.insert(header.crc);

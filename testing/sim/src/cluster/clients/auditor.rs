@@ -11,7 +11,8 @@ use protocol::records::{TransactionMarker, batches};
 use sim_runtime::time::elapsed_ms;
 
 use super::consumer::{EARLIEST, list_offset};
-use super::{Client, offsets};
+use super::{Client, Payload, offsets};
+use crate::cluster::archiving::admin::is_copy;
 use crate::cluster::checks::contents::table;
 use crate::cluster::checks::is_compacted;
 use crate::cluster::world::World;
@@ -155,6 +156,7 @@ impl Auditor<'_> {
         let name = format!("a fetch at {position} of {}-{}", self.topic, self.key.1);
         let mut aborted = data.aborted_transactions.unwrap_or_default();
         let (mut aborting, mut previous) = (BTreeSet::new(), None);
+        let mut unconfirmed = Vec::new();
         for batch in batches(data.records.as_bytes().cloned().unwrap_or_default()).flatten() {
             self.world.count("audited batches");
             let (header, base) = (*batch.header(), batch.header().base_offset);
@@ -169,13 +171,20 @@ impl Auditor<'_> {
                 aborting.retain(|id| marker.is_commit || *id != header.producer_id);
             } else if header.is_transactional() && header.next_offset() > position {
                 let is_visible = !aborting.contains(&header.producer_id);
-                // A restarted replica may have a marker that is not committed yet, and a partial point can
-                // end before one. The consumers check those outcomes against the coordinator's.
-                let outcome = contents.outcome(base).unwrap_or(is_visible);
-                assert_eq!(is_visible, outcome, "{name} misreports {base}");
+                match contents.outcome(base) {
+                    Some(outcome) => assert_eq!(is_visible, outcome, "{name} misreports {base}"),
+                    // A partial point can end between a chunk and the markers of its transactions.
+                    None if is_copy(self.topic) => {}
+                    // A restarted replica may have a marker that is not committed yet.
+                    None => unconfirmed
+                        .extend(Payload::of_batch(&batch).map(|it| (it.transaction.0, is_visible))),
+                }
             }
             position = position.max(header.next_offset());
             previous = Some(header);
+        }
+        for (number, is_committed) in unconfirmed {
+            checker.transactions.ended(number as usize, is_committed, &name);
         }
         position
     }
