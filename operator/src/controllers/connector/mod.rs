@@ -92,7 +92,7 @@ async fn observe_and_apply(
         Ok(live) => live,
         Err(failure) => return Ok(Err(failure)),
     };
-    live.may_be_restored = live.is_stopped() && dereference::is_recovered(connect, ctx).await?;
+    live.may_be_restored = live.is_idle() && dereference::is_recovered(connect, ctx).await?;
     // Dedicated workers are deleted with the object.
     if object.spec.workers.is_none()
         && let Some(needed) = compare::needs_finalizer(desired, &live)
@@ -105,13 +105,13 @@ async fn observe_and_apply(
     }
     let request_health =
         operations::run_requests(object, ctx, &rest_client, desired, &live).await?;
-    let sends_config =
-        matches!(plan::plan(desired, &live), Some(Change::Create | Change::Reconfigure));
+    let change = plan::plan(desired, &live);
+    let sends_config = matches!(change, Some(Change::Create | Change::Reconfigure));
     if let Some(health) = access::check_acls(object, &auth).filter(|_| sends_config) {
         return Ok(keep_config(&rest_client, desired, &live, health).await);
     }
     let result = match execute(&rest_client, desired, &live).await {
-        Err(mut failure) if sends_config && live.config.is_some() => {
+        Err(mut failure) if change.is_some() && live.config.is_some() => {
             if let RestError::Rejected(text) = &mut failure {
                 text.push_str("; the connector keeps its previous configuration");
             }
@@ -135,9 +135,8 @@ async fn execute(
     live: &LiveConnector,
 ) -> Result<(Health, ConnectorStatus), RestError> {
     let change = plan::plan(desired, live);
-    // A redacted value may name the destination, so a restored connector gets it before it starts.
-    let is_starting = live.may_be_restored && matches!(change, Some(Change::SetState(_)));
-    if (change.is_none() || is_starting)
+    // A redacted value may name the destination, so it is sent before a change that starts tasks.
+    if matches!(change, None | Some(Change::SetState("resume" | "pause")))
         && let Some(config) = compare::with_secrets(desired, live)
     {
         rest_client.reconfigure(&desired.url, &desired.name, &config).await?;

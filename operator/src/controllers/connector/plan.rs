@@ -14,13 +14,18 @@ pub(crate) struct LiveConnector {
     pub(crate) config: Option<BTreeMap<String, String>>,
     /// The status of the connector and its tasks, or `None` if the workers report none yet.
     pub(crate) info: Option<ConnectorInfo>,
-    /// Whether the connector is stopped in a cluster that was recovered from an archive.
+    /// Whether the connector is idle in a cluster that was recovered from an archive.
     pub(crate) may_be_restored: bool,
 }
 
 impl LiveConnector {
-    pub(super) fn is_stopped(&self) -> bool {
-        self.info.as_ref().is_some_and(|info| info.connector.state == "STOPPED")
+    fn state(&self) -> Option<&str> {
+        Some(&self.info.as_ref()?.connector.state)
+    }
+
+    /// Returns whether the connector may be stopped. Its status shows that only once it is assigned.
+    pub(super) fn is_idle(&self) -> bool {
+        matches!(self.state(), Some("STOPPED" | "PAUSED" | "UNASSIGNED"))
     }
 }
 
@@ -63,15 +68,15 @@ pub(super) fn without_config(
     let is_outdated = live.may_be_restored
         && (plan(desired, live) == Some(Change::Reconfigure)
             || with_secrets(desired, live).is_some());
-    if live.is_stopped() && (is_outdated || is_foreign(desired, live)) {
-        return None;
+    if is_outdated || (live.state() == Some("STOPPED") && is_foreign(desired, live)) {
+        return state_change(desired, live).filter(|_| desired.state == ConnectorState::Stopped);
     }
     // A connector does not resume with a configuration that is about to be replaced.
     state_change(desired, live).filter(|_| is_stalled || desired.state != ConnectorState::Running)
 }
 
 fn state_change(desired: &Desired, live: &LiveConnector) -> Option<Change> {
-    let state = live.info.as_ref()?.connector.state.as_str();
+    let state = live.state()?;
     let is_suspended = matches!(state, "PAUSED" | "STOPPED");
     match desired.state {
         ConnectorState::Running if is_suspended => Some(Change::SetState("resume")),
@@ -145,6 +150,23 @@ mod tests {
         assert_eq!(without_config(&desired, &restored, true), None);
         restored.config.as_mut().unwrap().insert("file".into(), "[hidden]".into());
         assert_eq!(without_config(&desired, &restored, true), None);
+    }
+
+    #[test]
+    fn restored_connector_with_outdated_configuration_can_only_stop() {
+        for state in ["PAUSED", "UNASSIGNED"] {
+            let restored = LiveConnector { may_be_restored: true, ..live(state) };
+            assert!(restored.is_idle());
+            for (spec, change) in [
+                (ConnectorState::Running, None),
+                (ConnectorState::Paused, None),
+                (ConnectorState::Stopped, Some(Change::SetState("stop"))),
+            ] {
+                let mut desired = desired(spec);
+                desired.config.insert("file".into(), "b.txt".into());
+                assert_eq!(without_config(&desired, &restored, true), change, "{state} {spec:?}");
+            }
+        }
     }
 
     #[test]

@@ -2,7 +2,7 @@
 
 use crds::connector::resource::Connector;
 
-use super::connectors::{api_with_worker, create, start_worker};
+use super::connectors::{api_with_worker, create};
 use super::*;
 
 fn finalizers(api: &FakeApi, name: &str) -> Value {
@@ -70,12 +70,8 @@ async fn connector_with_redacted_secret_is_ready_and_gets_updates() {
 }
 
 #[tokio::test]
-async fn restored_connector_gets_redacted_values_before_it_resumes() {
+async fn connector_gets_redacted_values_before_it_resumes() {
     let (api, worker, ctx) = api_with_worker().await;
-    edit(&api, &path::<Connect>("demo"), |connect| {
-        connect["spec"]["config"] = json!({"recovery.id": "1"});
-    });
-    start_worker(&api, &ctx, "demo").await;
     for password in ["old", "new"] {
         let config = json!({"file": "a", "password": password});
         let spec =
