@@ -15,9 +15,10 @@ use super::{Archiver, rows, upload};
 use crate::partition::{Cut, Partition};
 
 /// The state of the latest round.
-#[derive(Debug, Default)]
+#[derive(Debug)]
 pub(super) struct Round {
     id: u64,
+    started_at: Instant,
     /// The drained partitions of `__transaction_state`, with their leader epochs.
     coordinators: Vec<(i32, i32)>,
     /// The offsets at the start of the round.
@@ -84,8 +85,9 @@ impl Archiver {
     }
 
     async fn hold(self: &Arc<Self>, id: u64, metadata_offset: u64) -> Result<(), ParticipantError> {
+        let started_at = Instant::now();
         // The controller waits for half of the hold, and needs the other half for the cut.
-        let deadline = Instant::now() + self.settings.commit_hold * 2 / 5;
+        let deadline = started_at + self.settings.commit_hold * 2 / 5;
         // Otherwise a broker that keeps missing its rounds would never apply retention.
         let unfinished = self.round.lock().as_ref().map(|round| round.id);
         if let Some(unfinished) = unfinished {
@@ -98,7 +100,13 @@ impl Archiver {
         let initial = view.online().filter_map(|it| Some((key(it), it.cut()?))).collect();
         {
             let mut round = self.round.lock();
-            *round = Some(Round { id, initial, ..Round::default() });
+            *round = Some(Round {
+                id,
+                started_at,
+                coordinators: Vec::new(),
+                initial,
+                cuts: BTreeMap::new(),
+            });
             self.transactions.hold_commits(self.settings.commit_hold);
         }
         let coordinators = timeout_at(deadline, self.transactions.drain_commits()).await;
@@ -134,7 +142,8 @@ impl Archiver {
         partitions: &[(TopicId, i32, i32)],
     ) -> Result<Report, ParticipantError> {
         let bucket = self.stores.get(archive_api::Source::Own)?;
-        let mut cuts = self.with_round(round, |round| std::mem::take(&mut round.cuts))?;
+        let (mut cuts, started_at) =
+            self.with_round(round, |round| (std::mem::take(&mut round.cuts), round.started_at))?;
         let (mut previous, expected) = (self.newest.get(), expected_id.sequence);
         if previous.id.sequence < expected {
             previous = self.point_after(expected - 1).await?;
@@ -156,7 +165,7 @@ impl Archiver {
         });
         let confirmed: Vec<_> = confirmed.collect();
         planted!(DeposedLeaderCut, mut confirmed => confirmed.extend(cuts.into_values()));
-        let report = upload::run(self, bucket, &previous, time_ms, confirmed).await;
+        let report = upload::run(self, bucket, &previous, time_ms, started_at, confirmed).await;
         // The objects may have gone into the empty mount point of a volume. A failure discards the
         // uploads, so the check has a second attempt.
         let checked = match bucket.check_owner(&archive_id).await {

@@ -39,7 +39,7 @@ impl Uploader<'_> {
             },
         }
         if upload.entry.chunks_end >= state.stable {
-            upload.entry.chunked_ms = self.time_ms;
+            upload.entry.chunked_ms = self.time_ms - self.time_error_ms;
             if !upload.entry.needs_rewrite && upload.entry.rewrite.is_none() {
                 upload.entry.tombstone_ms = tombstone_ms;
             }
@@ -50,7 +50,8 @@ impl Uploader<'_> {
     pub(super) fn log_state(&self, upload: &Upload) -> LogState {
         let (topic, log) = (upload.partition.settings(), &upload.source.log);
         LogState {
-            now_ms: self.time_ms,
+            // A tombstone can expire until the log is opened.
+            now_ms: self.time_ms + self.time_error_ms,
             stable: upload.source.cut.stable,
             unchunked_bytes: upload.new_bytes + upload.entry.tail.map_or(0, |tail| tail.bytes),
             log_bytes: log.size,

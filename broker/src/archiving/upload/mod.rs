@@ -69,8 +69,11 @@ struct Uploader<'a> {
     archiver: &'a Arc<Archiver>,
     bucket: &'a Bucket,
     sequence: u64,
-    /// The Unix time of the cut.
+    /// The controller's Unix time after the cut.
     time_ms: i64,
+    /// The cuts were made at most this long before `time_ms`, and the logs were opened at most this long
+    /// after it.
+    time_error_ms: i64,
     deadline: Instant,
     /// Whether `log.retention.check.interval.ms` has passed.
     applies_retention: bool,
@@ -86,6 +89,7 @@ pub(super) async fn run(
     bucket: &Bucket,
     previous: &Arc<Point>,
     time_ms: i64,
+    round_started_at: Instant,
     cuts: Vec<(Arc<Partition>, Cut)>,
 ) -> Report {
     let settings = &archiver.settings;
@@ -104,6 +108,7 @@ pub(super) async fn run(
         bucket,
         sequence: previous.id.sequence + 1,
         time_ms,
+        time_error_ms: round_started_at.elapsed().as_millis() as i64 + 1,
         deadline: Instant::now() + settings.interval,
         applies_retention: is_retention_due(archiver),
         memory: Arc::new(Semaphore::new((CONCURRENT_CHUNKS * kib(settings.chunk_bytes)) as usize)),
