@@ -6,6 +6,9 @@ use crds::cluster::resource::Cluster;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::Timestamp;
 
+/// The worker setting that makes Connect stop the restored connectors.
+pub(crate) const RECOVERY_ID_KEY: &str = "recovery.id";
+
 /// Returns whether a Cluster is not known to have finished its `bootstrap.recovery`. Until it has,
 /// clients would see incomplete topics, users and group offsets.
 pub(crate) fn is_recovering(cluster: &Cluster) -> bool {

@@ -30,7 +30,6 @@ use crate::reconciler::volumes::{self, Existing};
 use crate::reconciler::{Context, Outcome, Reconcile as _, reconciled, stuck_pods};
 use crate::workload::{ConfigVersions, PodState, is_observed, is_updating, pod_state, set_state};
 pub(crate) use network_policy::operator_peer;
-pub(crate) use validate::RECOVERY_ID_KEY;
 
 reconciled!(Connect, ConnectStatus, connect, while_paused = while_paused);
 

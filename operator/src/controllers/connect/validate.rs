@@ -13,6 +13,7 @@ use kube::{Resource as _, ResourceExt as _};
 use super::dereference::Live;
 use super::mounts::{self, Mount};
 use super::size;
+use crate::cluster_info::recovery::RECOVERY_ID_KEY;
 use crate::controllers::user::worker::Login;
 use crate::kubernetes::Health;
 use crate::names::connect as names;
@@ -28,8 +29,6 @@ use crate::workload::{
 /// broker. The pod's grace period is 30 s.
 const GRACEFUL_STOP_KEY: &str = "task.shutdown.graceful.timeout.ms";
 const GRACEFUL_STOP_MS: &str = "20000";
-/// Makes the workers stop the restored connectors. Each Connector then resumes its own.
-pub(crate) const RECOVERY_ID_KEY: &str = "recovery.id";
 
 /// The desired state. Later steps do not read the spec.
 #[derive(Clone, Debug)]

@@ -7,7 +7,7 @@ use kube::ResourceExt as _;
 
 use super::permissions::is_sink;
 use crate::clients::connect_rest::ConnectRest;
-use crate::controllers::connect::RECOVERY_ID_KEY;
+use crate::cluster_info::recovery::RECOVERY_ID_KEY;
 use crate::controllers::user::worker::{Kind, WorkerAuth};
 use crate::kubernetes::{Health, KubeError, api};
 use crate::names::connect::group_id;
