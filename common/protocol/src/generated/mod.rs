@@ -410,6 +410,14 @@ pub mod share_group_target_assignment_metadata_key;
 #[rustfmt::skip]
 pub mod share_group_target_assignment_metadata_value;
 #[rustfmt::skip]
+pub mod share_snapshot_key;
+#[rustfmt::skip]
+pub mod share_snapshot_value;
+#[rustfmt::skip]
+pub mod share_update_key;
+#[rustfmt::skip]
+pub mod share_update_value;
+#[rustfmt::skip]
 pub mod snapshot_footer_record;
 #[rustfmt::skip]
 pub mod snapshot_header_record;
@@ -688,6 +696,10 @@ pub use share_group_target_assignment_member_key::ShareGroupTargetAssignmentMemb
 pub use share_group_target_assignment_member_value::ShareGroupTargetAssignmentMemberValue;
 pub use share_group_target_assignment_metadata_key::ShareGroupTargetAssignmentMetadataKey;
 pub use share_group_target_assignment_metadata_value::ShareGroupTargetAssignmentMetadataValue;
+pub use share_snapshot_key::ShareSnapshotKey;
+pub use share_snapshot_value::ShareSnapshotValue;
+pub use share_update_key::ShareUpdateKey;
+pub use share_update_value::ShareUpdateValue;
 pub use snapshot_footer_record::SnapshotFooterRecord;
 pub use snapshot_header_record::SnapshotHeaderRecord;
 pub use streams_group_current_member_assignment_key::StreamsGroupCurrentMemberAssignmentKey;
@@ -946,6 +958,10 @@ macro_rules! with_every_message {
             ShareGroupTargetAssignmentMemberValue
             ShareGroupTargetAssignmentMetadataKey
             ShareGroupTargetAssignmentMetadataValue
+            ShareSnapshotKey
+            ShareSnapshotValue
+            ShareUpdateKey
+            ShareUpdateValue
             SnapshotFooterRecord
             SnapshotHeaderRecord
             StreamsGroupCurrentMemberAssignmentKey
