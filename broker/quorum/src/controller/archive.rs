@@ -32,8 +32,8 @@ pub struct EditArchiveRows(pub Vec<ArchiveRowEdit>);
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct UpdateArchiveFeature;
 
-/// Creates topics of a restore, whose replicas then copy their records. Existing settings and topic
-/// ids are skipped, so that a recovery can repeat its commands.
+/// Creates topics of a restore, whose replicas then copy their records. Existing settings and the
+/// topics of earlier commands are skipped, so that a recovery can repeat its commands.
 #[derive(Debug, Clone, PartialEq)]
 pub struct RestoreTopics {
     /// The change of the restore's own row.
@@ -151,7 +151,8 @@ impl RestoreTopics {
             draft.add(missing_settings(&controller.image, self.settings));
         }
         for topic in self.topics {
-            if topic.id.is_some_and(|id| draft.image.topic_by_id(&id).is_some()) {
+            // The row outlives a deleted topic, whose id and leader epochs must not be reused.
+            if topic.id.is_some_and(|id| draft.image.is_restoring(&id)) {
                 continue;
             }
             let name = topic.topic.name.clone();

@@ -4,6 +4,7 @@ use super::*;
 use crate::image::ConfigMap;
 use crate::record::ConfigResource;
 
+mod archive;
 mod credentials;
 mod endpoints;
 mod features;

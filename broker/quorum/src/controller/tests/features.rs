@@ -9,7 +9,7 @@ const VERSION: &str = "metadata.version";
 const TRANSACTIONS: &str = "transaction.version";
 
 /// Creates a cluster at these levels, with a broker that supports no higher ones.
-fn begun_with(features: &[(&str, i16)]) -> World {
+pub(super) fn begun_with(features: &[(&str, i16)]) -> World {
     let mut world = World::new(0);
     register(&mut world, 0, features).unwrap();
     world.heartbeat(0, false);
