@@ -22,6 +22,7 @@ use crate::producer_ids::ProducerIds;
 use crate::quotas::Usage;
 use crate::safety::Safety;
 use crate::session::Identity;
+use crate::share::Shares;
 use crate::transactions::TransactionCoordinator;
 
 /// A broker's components, shared by handlers. Each has a separate lock, and locks are never nested.
@@ -41,6 +42,7 @@ pub struct Broker {
     pub(crate) first_batches: FirstBatches,
     pub(crate) groups: GroupCoordinator,
     pub(crate) transactions: TransactionCoordinator,
+    pub(crate) shares: Arc<Shares>,
     pub(crate) archiver: Option<Arc<Archiver>>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) metrics: Arc<Metrics>,

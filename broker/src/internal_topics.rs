@@ -4,6 +4,7 @@
 
 pub(crate) mod load;
 pub(crate) mod log;
+pub(crate) mod min_isr;
 pub(crate) mod slots;
 #[cfg(test)]
 pub(crate) mod test_log;

@@ -25,6 +25,7 @@
 //! | [`throttle`] | replication throttling |
 //! | [`group`] | the group coordinator: a state machine, and its log |
 //! | [`transactions`] | the transaction coordinator, likewise |
+//! | [`share`] | record delivery for share groups, and the share coordinator |
 //! | [`cluster`] | quorum, registration and controller requests |
 //! | [`producer_ids`] | ids for idempotent producers |
 //! | [`traffic`] | bytes in and out of each partition, as averages |
@@ -103,6 +104,7 @@ mod replication;
 mod roles;
 mod safety;
 mod session;
+mod share;
 mod start;
 mod throttle;
 mod traffic;

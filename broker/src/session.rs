@@ -9,6 +9,7 @@ use parking_lot::Mutex;
 use protocol::{DecodeError, EncodeError, Str};
 use security::Principal;
 use tokio::time::Instant;
+use tokio_util::sync::CancellationToken;
 use transport::SecurityProtocol;
 use transport::tls::HandshakeError;
 
@@ -27,6 +28,8 @@ pub(crate) struct Identity {
     pub(crate) auth_method: AuthMethod,
     pub(crate) pause: Arc<ThrottleDeadline>,
     pub(crate) phases: Arc<ReportedPhases>,
+    /// Cancelled when the connection ends.
+    pub(crate) disconnected: CancellationToken,
 }
 
 /// How a client authenticated.
@@ -112,6 +115,12 @@ impl Session {
     }
 }
 
+impl Drop for Session {
+    fn drop(&mut self) {
+        self.identity.disconnected.cancel();
+    }
+}
+
 impl Identity {
     /// A client that has not authenticated.
     pub(crate) fn anonymous(listener: Str, protocol: SecurityProtocol, peer: SocketAddr) -> Self {
@@ -124,6 +133,7 @@ impl Identity {
             auth_method,
             pause: Arc::default(),
             phases: Arc::default(),
+            disconnected: CancellationToken::new(),
         }
     }
 

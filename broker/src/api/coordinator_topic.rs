@@ -1,4 +1,4 @@
-//! Creates coordinator topics on the first lookup of a group or transactional id.
+//! Creates coordinator topics on the first lookup of one of their keys.
 
 use std::time::Duration;
 
@@ -11,8 +11,8 @@ use transactions::TRANSACTIONS_TOPIC;
 
 use crate::cluster::{Cluster, to_controller};
 use crate::config::Configs;
+use crate::internal_topics::min_isr;
 use crate::peers::Channel;
-use crate::transactions::transactions_min_isr;
 
 /// A coordinator's state topic and the configs used to create it.
 #[derive(Debug)]
@@ -21,8 +21,8 @@ pub(super) struct CoordinatorTopic {
     partitions: &'static str,
     replication_factor: &'static str,
     segment_bytes: &'static str,
-    /// Computes the minimum ISR from the replica count. If `None`, the broker default applies.
-    min_insync_replicas: Option<fn(&Configs, usize) -> i64>,
+    /// The topic configs that are the same in every cluster.
+    fixed_configs: &'static [(&'static str, &'static str)],
 }
 
 pub(super) const OFFSETS: CoordinatorTopic = CoordinatorTopic {
@@ -30,7 +30,7 @@ pub(super) const OFFSETS: CoordinatorTopic = CoordinatorTopic {
     partitions: "offsets.topic.num.partitions",
     replication_factor: "offsets.topic.replication.factor",
     segment_bytes: "offsets.topic.segment.bytes",
-    min_insync_replicas: None,
+    fixed_configs: &[("cleanup.policy", "compact"), ("compression.type", "producer")],
 };
 
 pub(super) const TRANSACTIONS: CoordinatorTopic = CoordinatorTopic {
@@ -38,7 +38,21 @@ pub(super) const TRANSACTIONS: CoordinatorTopic = CoordinatorTopic {
     partitions: "transaction.state.log.num.partitions",
     replication_factor: "transaction.state.log.replication.factor",
     segment_bytes: "transaction.state.log.segment.bytes",
-    min_insync_replicas: Some(transactions_min_isr),
+    fixed_configs: &[("cleanup.policy", "compact"), ("compression.type", "uncompressed")],
+};
+
+pub(super) const SHARE_STATE: CoordinatorTopic = CoordinatorTopic {
+    name: share::STATE_TOPIC,
+    partitions: "share.coordinator.state.topic.num.partitions",
+    replication_factor: "share.coordinator.state.topic.replication.factor",
+    segment_bytes: "share.coordinator.state.topic.segment.bytes",
+    // Only its coordinators delete records.
+    fixed_configs: &[
+        ("cleanup.policy", "delete"),
+        ("compression.type", "producer"),
+        ("retention.bytes", "-1"),
+        ("retention.ms", "-1"),
+    ],
 };
 
 const CREATE_TIMEOUT: Duration = Duration::from_secs(5);
@@ -124,19 +138,16 @@ async fn is_controller_only(cluster: &Cluster, id: i32) -> bool {
 impl CoordinatorTopic {
     fn topic(&self, configs: &Configs, replication_factor: i16) -> CreatableTopic {
         let mut topic_configs = vec![
-            config("cleanup.policy", "compact"),
             // Kafka's minimum for the broker config is lower than for the topic config.
             config("segment.bytes", configs.static_long(self.segment_bytes).max(1024 * 1024)),
         ];
-        if let Some(min_insync_replicas) = self.min_insync_replicas {
+        topic_configs.extend(self.fixed_configs.iter().map(|(name, value)| config(name, value)));
+        if let Some(key) = min_isr::config_key(self.name) {
             let replicas = usize::try_from(replication_factor).unwrap_or(1);
             topic_configs.extend([
-                config("compression.type", "uncompressed"),
-                config("min.insync.replicas", min_insync_replicas(configs, replicas)),
+                config("min.insync.replicas", min_isr::for_replicas(configs, key, replicas)),
                 config("unclean.leader.election.enable", false),
             ]);
-        } else {
-            topic_configs.push(config("compression.type", "producer"));
         }
         CreatableTopic {
             name: Str::from(self.name),

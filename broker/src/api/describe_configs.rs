@@ -169,9 +169,8 @@ fn configs(
             Err((ErrorCode::INVALID_REQUEST, "the resource name must be a group id".to_owned()))
         }
         ConfigResource::Group(id) => {
-            let describe_one = |def| {
-                Described::new(def, ignored::for_group, configs.explain_group(image, id, def))
-            };
+            let describe_one =
+                |def| Described::new(def, |_| None, configs.explain_group(image, id, def));
             Ok(group_configs().filter(is_requested).map(describe_one).collect())
         }
     }

@@ -5,7 +5,7 @@
 //! id 0, which the protocol allows.
 
 mod follower;
-mod quota;
+pub(super) mod quota;
 mod session;
 
 use std::sync::Arc;
@@ -42,9 +42,9 @@ const RACK_VERSION: i16 = 11;
 /// First version with leader hints and divergence (KIP-320, KIP-595).
 const EPOCH_VERSION: i16 = 12;
 /// Hard limit on record bytes per response, whose length must fit in 31 bits.
-const MAX_RESPONSE_BYTES: usize = 1024 * 1024 * 1024;
+pub(super) const MAX_RESPONSE_BYTES: usize = 1024 * 1024 * 1024;
 /// Longest long poll.
-const MAX_WAIT_MS: u64 = 5 * 60 * 1000;
+pub(super) const MAX_WAIT_MS: u64 = 5 * 60 * 1000;
 const READ_COMMITTED: i8 = 1;
 const SESSIONLESS_EPOCH: i32 = -1;
 

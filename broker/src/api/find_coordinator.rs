@@ -1,5 +1,5 @@
-//! FindCoordinator: returns the leader of a key's partition of `__consumer_offsets` or
-//! `__transaction_state`. The first lookup creates the topic.
+//! FindCoordinator: returns the leader of a key's partition of `__consumer_offsets`,
+//! `__transaction_state` or `__share_group_state`. The first lookup creates the topic.
 
 use std::sync::Arc;
 
@@ -10,15 +10,19 @@ use protocol::{ErrorCode, Str};
 use quorum::MetadataImage;
 use quorum::image::BrokerImage;
 
-use super::coordinator_topic::{self, CoordinatorTopic, OFFSETS, TRANSACTIONS};
+use super::coordinator_topic::{self, CoordinatorTopic, OFFSETS, SHARE_STATE, TRANSACTIONS};
 use crate::cluster::Cluster;
 use crate::listener::Listeners;
 use crate::session::RequestContext;
+use crate::share::{self, ShareKey};
 use crate::transactions::{DISABLED_MESSAGE, is_disabled};
 
-/// Key types; 2 are share groups.
+/// Key types.
 const GROUP: i8 = 0;
 const TRANSACTIONAL_ID: i8 = 1;
+const SHARE_PARTITION: i8 = 2;
+/// First version with share partitions.
+const SHARE_FROM: i16 = 6;
 /// First version that asks for several keys.
 const BATCHED_FROM: i16 = 4;
 
@@ -38,9 +42,12 @@ pub(crate) async fn handle(
                 Err((ErrorCode::COORDINATOR_NOT_AVAILABLE, DISABLED_MESSAGE.to_owned()))
             }
             TRANSACTIONAL_ID => find(cluster, listeners, ctx, &TRANSACTIONS, &key).await,
-            _ => Err((
+            SHARE_PARTITION if version >= SHARE_FROM => {
+                find_share(cluster, listeners, ctx, &key).await
+            }
+            other => Err((
                 ErrorCode::INVALID_REQUEST,
-                "only coordinators of consumer groups and transactions are served; share groups are not".to_owned(),
+                format!("version {version} has no key type {other}"),
             )),
         };
         coordinators.push(coordinator(key, found));
@@ -81,6 +88,25 @@ fn coordinator(key: Str, found: Lookup) -> Coordinator {
             ..Default::default()
         },
     }
+}
+
+async fn find_share(
+    cluster: &Cluster,
+    listeners: &Listeners,
+    ctx: &RequestContext,
+    key: &str,
+) -> Lookup {
+    let Some(key) = ShareKey::parse(key) else {
+        return Err((
+            ErrorCode::INVALID_REQUEST,
+            "the key must be group:topicId:partition".to_owned(),
+        ));
+    };
+    if !share::is_enabled(&cluster.image()) {
+        let message = "share groups are disabled; raise the feature share.version";
+        return Err((ErrorCode::COORDINATOR_NOT_AVAILABLE, message.to_owned()));
+    }
+    find(cluster, listeners, ctx, &SHARE_STATE, &key.to_string()).await
 }
 
 async fn find(

@@ -40,6 +40,8 @@ pub(super) enum Request {
 pub(super) enum Stage {
     /// The committed offsets of groups and of source connectors.
     Positions,
+    /// The delivery state of share groups. It is initialized before a group refers to it.
+    Deliveries,
     /// Other compacted topics, which may hold positions too.
     Tables,
     Records,
@@ -81,10 +83,12 @@ pub(super) enum CallError {
 }
 
 impl Stage {
-    pub(super) const ALL: [Self; 4] = [Self::Positions, Self::Tables, Self::Records, Self::Schemas];
+    pub(super) const ALL: [Self; 5] =
+        [Self::Positions, Self::Deliveries, Self::Tables, Self::Records, Self::Schemas];
 
     pub(super) fn of(topic: &str, is_compacted: bool) -> Self {
         match topic.to_ascii_lowercase() {
+            _ if topic == share::STATE_TOPIC => Self::Deliveries,
             _ if !is_compacted => Self::Records,
             name if name.contains("offset") => Self::Positions,
             name if name.contains("schemas") => Self::Schemas,

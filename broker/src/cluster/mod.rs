@@ -15,6 +15,7 @@
 //! | [`isr`] | sends ISR proposals to the controller |
 //! | [`startup_mode`] | whether to bootstrap or join a cluster |
 //! | [`bootstrap`] | controller discovery |
+//! | [`to_broker`] | requests to leaders and coordinators |
 //! | [`watchdog`] | notices dead brokers before their sessions end |
 
 pub(crate) mod bootstrap;
@@ -30,6 +31,7 @@ pub(crate) mod metadata;
 pub(crate) mod periodic;
 pub(crate) mod quorum_thread;
 pub(crate) mod startup_mode;
+mod to_broker;
 pub(crate) mod to_controller;
 pub(crate) mod watchdog;
 
@@ -37,3 +39,4 @@ pub(crate) use controller::ControllerHandle;
 pub(crate) use lifecycle::Lifecycle;
 pub(crate) use member::{Cluster, Loopback};
 pub(crate) use quorum_thread::{QuorumHandle, SubmitError};
+pub(crate) use to_broker::call_node;

@@ -53,7 +53,6 @@ const INTERNAL: &[&str] = &[
     "remote.log.manager.task.retry.jitter",
     "server.max.startup.time.ms",
     "share.coordinator.cold.partition.snapshot.interval.ms",
-    "share.coordinator.state.topic.prune.interval.ms",
     "unclean.leader.election.interval.ms",
     "unstable.api.versions.enable",
     "unstable.feature.versions.enable",

@@ -8,7 +8,7 @@ use super::conflicts;
 use super::def::ConfigDef;
 use super::properties::{self, PropertiesError};
 use super::synonyms;
-use super::table::{broker_config, topic_config};
+use super::table::{broker_config, group_config, topic_config};
 
 /// The effective configuration of this broker and its topics.
 #[derive(Clone, Default)]
@@ -112,6 +112,12 @@ impl Configs {
 
     pub(crate) fn topic_long(&self, image: &MetadataImage, topic: &TopicImage, key: &str) -> i64 {
         integer(key, &self.topic(image, topic, key))
+    }
+
+    /// Returns a group config's value, or its default.
+    pub(crate) fn group(&self, image: &MetadataImage, group_id: &str, key: &str) -> String {
+        let value = group_config(key).and_then(|def| self.explain_group(image, group_id, def).0);
+        value.unwrap_or_default().trim().to_owned()
     }
 
     /// A broker config's value; `None` when nothing is set and there is no default.

@@ -51,6 +51,10 @@ pub(crate) enum ValueError {
     UnknownSelector,
     #[error(transparent)]
     Principal(#[from] PrincipalError),
+    #[error("must be earliest, latest, or by_duration: and an ISO 8601 duration such as PT1H")]
+    OffsetReset,
+    #[error("must be a valid topic name that does not start with __")]
+    DeadLetterTopic,
     #[error("it is below {name} ({min})")]
     BelowLimit { name: String, min: i64 },
     #[error("it is above {name} ({max})")]

@@ -1,26 +1,57 @@
 //! Validates group configs against the broker's limits.
 
-use quorum::controller::ConfigError;
+use quorum::MetadataImage;
+use quorum::controller::{ConfigError, check_topic_name};
 use quorum::image::ConfigMap;
 
 use super::effective::Configs;
 use super::error::ValueError;
+use super::offset_reset::OffsetReset;
 
 /// The protocols with per-group configs, used as key prefixes.
-const PROTOCOLS: [&str; 2] = ["consumer", "streams"];
+const PROTOCOLS: [&str; 3] = ["consumer", "share", "streams"];
+/// The group config that names a share group's dead-letter topic.
+pub(crate) const DEAD_LETTER_TOPIC: &str = "errors.deadletterqueue.topic.name";
 
 /// Returns the broker keys for the minimum and maximum of `<protocol>.<what>`, if any.
 pub(crate) fn limit_keys(protocol: &str, setting: &str) -> Option<(Option<String>, String)> {
     let key = |bound: &str, setting: &str| format!("group.{protocol}.{bound}.{setting}");
     match setting {
-        "initial.rebalance.delay.ms" | "auto.offset.reset" => None,
+        "initial.rebalance.delay.ms" | "redelivery.backoff.ms" | "redelivery.backoff.max.ms" => {
+            None
+        }
         "num.standby.replicas" => Some((None, key("max", "standby.replicas"))),
         _ => Some((Some(key("min", setting)), key("max", setting))),
     }
 }
 
-/// Checks a group override against the broker's limits.
+impl Configs {
+    /// Returns a group's `share.<setting>`. It is clamped, because the broker's limits may have narrowed
+    /// since it was set.
+    pub(crate) fn share_group_long(
+        &self,
+        image: &MetadataImage,
+        group_id: &str,
+        setting: &str,
+    ) -> i64 {
+        let value = self.group(image, group_id, &format!("share.{setting}")).parse().unwrap_or(0);
+        let Some((min, max)) = limit_keys("share", setting) else { return value };
+        min.map_or(0, |min| self.static_long(&min)).max(value).min(self.static_long(&max))
+    }
+}
+
+/// Checks a group override.
 pub(super) fn check(configs: &Configs, key: &str, value: &str) -> Result<(), ValueError> {
+    match (key, value.trim()) {
+        ("share.auto.offset.reset", value) => value.parse::<OffsetReset>().map(drop),
+        (DEAD_LETTER_TOPIC, "") => Ok(()),
+        (DEAD_LETTER_TOPIC, name) if name.starts_with("__") => Err(ValueError::DeadLetterTopic),
+        (DEAD_LETTER_TOPIC, name) => check_topic_name(name).or(Err(ValueError::DeadLetterTopic)),
+        _ => check_limits(configs, key, value),
+    }
+}
+
+fn check_limits(configs: &Configs, key: &str, value: &str) -> Result<(), ValueError> {
     let limits = key.split_once('.').and_then(|(protocol, setting)| limit_keys(protocol, setting));
     let (Some((min, max)), Ok(value)) = (limits, value.trim().parse::<i64>()) else {
         return Ok(());

@@ -40,8 +40,8 @@ pub(super) const GROUPS: &[Group] = &[
         keys: &["remote."],
     },
     Group {
-        reason: "Share groups are not served yet.",
-        keys: &["group.share.", "share."],
+        reason: "Share groups always use the simple assignor, and their state is not compressed.",
+        keys: &["group.share.assignors", "share.coordinator.state.topic.compression.codec"],
     },
     Group {
         reason: "Java classes are not loaded.",
@@ -112,11 +112,6 @@ pub(crate) fn for_broker(key: &str) -> Option<&'static str> {
 /// Why a topic's config has no effect; `None`: it has one.
 pub fn for_topic(key: &str) -> Option<&'static str> {
     (!support::topic_has_effect(key)).then(|| reason(key))
-}
-
-/// Returns the reason that a group config has no effect, if any.
-pub(crate) fn for_group(key: &str) -> Option<&'static str> {
-    key.starts_with("share.").then(|| reason(key))
 }
 
 #[cfg(test)]

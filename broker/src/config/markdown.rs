@@ -16,8 +16,7 @@ pub fn markdown() -> String {
     let (topics, ignored_topics): (Vec<_>, Vec<_>) =
         topic_configs().partition(|def| ignored::for_topic(def.name).is_none());
     section(&mut page, "Topic configs", &topics);
-    let groups = group_configs().filter(|def| ignored::for_group(def.name).is_none());
-    section(&mut page, "Group configs", &groups.collect::<Vec<_>>());
+    section(&mut page, "Group configs", &group_configs().collect::<Vec<_>>());
     let (brokers, ignored_brokers): (Vec<_>, Vec<_>) =
         broker_configs().partition(|def| ignored::for_broker(def.name).is_none());
     section(&mut page, "Broker configs", &brokers);
@@ -28,13 +27,8 @@ pub fn markdown() -> String {
             ignored_topics.iter().filter(|def| ignored::for_topic(def.name) == Some(reason));
         let brokers =
             ignored_brokers.iter().filter(|def| ignored::for_broker(def.name) == Some(reason));
-        let groups = group_configs().filter(|def| ignored::for_group(def.name) == Some(reason));
-        let names: BTreeSet<String> = topics
-            .chain(brokers)
-            .copied()
-            .chain(groups)
-            .map(|def| format!("`{}`", def.name))
-            .collect();
+        let names: BTreeSet<String> =
+            topics.chain(brokers).map(|def| format!("`{}`", def.name)).collect();
         let names: Vec<String> = names.into_iter().collect();
         // Writing to a string does not fail.
         let _ = write!(page, "\n**{reason}** {}\n", names.join(", "));

@@ -7,7 +7,7 @@
 //! | `synonyms` | which broker configs a topic config falls back to, with their units |
 //! | `effective` | [`Configs`]: effective values and their sources |
 //! | `schema` | the same table as the controller sees it ([`quorum::controller::ConfigSchema`]) |
-//! | `group_rules` | limits on group configs |
+//! | `group_rules`, `offset_reset` | limits and formats of group configs |
 //! | `client_metrics` | the configs of client metrics subscriptions |
 //! | `properties` | a broker's properties file |
 //! | `accepted` | undocumented keys that Kafka accepts |
@@ -29,6 +29,7 @@ mod group_rules;
 pub(crate) mod ignored;
 mod markdown;
 mod nearest;
+mod offset_reset;
 mod properties;
 mod schema;
 mod support;
@@ -39,9 +40,10 @@ mod tiering;
 pub(crate) use accepted::listener_config;
 pub(crate) use def::{ConfigDef, Kind, Update, list_items};
 pub(crate) use effective::{Configs, Entry, Source};
-pub(crate) use group_rules::limit_keys;
+pub(crate) use group_rules::{DEAD_LETTER_TOPIC, limit_keys};
 pub use ignored::for_topic as why_topic_config_is_ignored;
 pub use markdown::markdown;
+pub(crate) use offset_reset::OffsetReset;
 pub use properties::{
     PropertiesError, check as check_broker_configs, is_known as is_broker_config,
     why_ignored as why_broker_config_is_ignored,

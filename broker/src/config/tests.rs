@@ -142,6 +142,27 @@ fn values_are_checked_by_type_and_range() {
 }
 
 #[test]
+fn share_group_configs_are_validated() {
+    let group = ConfigResource::Group("g".into());
+    for (key, value, is_valid) in [
+        ("share.auto.offset.reset", "by_duration:P1DT2H0.5S", true),
+        ("share.auto.offset.reset", "by_duration:-PT1H", false),
+        ("share.auto.offset.reset", "by_duration:1h", false),
+        ("share.auto.offset.reset", "none", false),
+        ("share.delivery.count.limit", "11", false),
+        ("share.record.lock.duration.ms", "1000", false),
+        ("share.redelivery.backoff.ms", "1000", true),
+        (DEAD_LETTER_TOPIC, "", true),
+        (DEAD_LETTER_TOPIC, "7", true),
+        (DEAD_LETTER_TOPIC, "__consumer_offsets", false),
+        (DEAD_LETTER_TOPIC, "dlq.a b", false),
+    ] {
+        let result = TableSchema::default().check(&group, key, value);
+        assert_eq!(result.is_ok(), is_valid, "{key}={value}: {result:?}");
+    }
+}
+
+#[test]
 fn dynamic_updates_follow_kafka_update_modes() {
     let (one, all) = (ConfigResource::Broker(Some(1)), ConfigResource::Broker(None));
     let table = [

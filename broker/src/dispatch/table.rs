@@ -122,6 +122,9 @@ macro_rules! table {
 const TABLE: &[Api] = table! {
     Produce, CLIENTS, (records::produce), (hot produce::handle);
     Fetch, CLIENTS, (records::fetch), (hot fetch::handle);
+    ShareFetch, CLIENTS, (share_delivery::fetch), (async share_fetch::handle);
+    ShareAcknowledge, CLIENTS, (share_delivery::acknowledge), (async share_acknowledge::handle);
+    WriteShareGroupState, CLIENTS, (share_delivery::state), (hot share_state::write);
     ListOffsets, CLIENTS, (partitions::list_offsets), (async list_offsets::handle(cluster, partitions, archiver));
     Metadata, CLIENTS, (metadata::topics), (async metadata::handle);
     OffsetCommit, CLIENTS, (offsets::commit), (async offset_commit::handle(groups, image, configs));
@@ -183,6 +186,10 @@ const TABLE: &[Api] = table! {
     RenewDelegationToken, CLIENTS | TOOLS | CONTROLLER, (unrestricted), (async delegation_tokens::renew(cluster, authenticator));
     ExpireDelegationToken, CLIENTS | TOOLS | CONTROLLER, (unrestricted), (async delegation_tokens::expire(cluster, authenticator));
     DescribeDelegationToken, CLIENTS | TOOLS, (tokens::describe), (async describe_delegation_token::handle(image, authenticator));
+    InitializeShareGroupState, CLIENTS, (share_delivery::state), (hot share_state::initialize);
+    ReadShareGroupState, CLIENTS, (share_delivery::state), (hot share_state::read);
+    ReadShareGroupStateSummary, CLIENTS, (share_delivery::state), (hot share_state::read_summary);
+    DeleteShareGroupState, CLIENTS, (share_delivery::state), (hot share_state::delete);
     PartitionTraffic, BROKERS, (cluster ClusterAction), (async partition_traffic::handle(cluster, partitions));
     QuorumMessage, NODES, (cluster ClusterAction), (async quorum_message::handle(cluster, listeners, archiver));
     BrokerRegistration, NODES, (cluster ClusterAction), (async broker_registration::handle(cluster));
@@ -239,8 +246,9 @@ mod tests {
     #[test]
     fn administrative_apis_are_audited() {
         let verbs = ["Alter", "Create", "Delete"];
-        for api in TABLE.iter().filter(|api| api.has(CLIENTS) && api.key != ApiKey::DescribeQuorum)
-        {
+        // Brokers delete share group state on behalf of requests that are audited.
+        let exempt = [ApiKey::DescribeQuorum, ApiKey::DeleteShareGroupState];
+        for api in TABLE.iter().filter(|api| api.has(CLIENTS) && !exempt.contains(&api.key)) {
             let is_change =
                 api.is_forwarded() || verbs.iter().any(|verb| api.key.name().contains(verb));
             assert!(!is_change || audit::APIS.contains(&api.key), "{:?}", api.key);

@@ -36,9 +36,11 @@ impl Phase {
         use Phase::{Append, Flush, Handle, Queue, Replication, Send, Wait};
         match api {
             ApiKey::Produce => &[Queue, Append, Flush, Replication, Send],
-            ApiKey::Fetch | ApiKey::JoinGroup | ApiKey::SyncGroup | ApiKey::QuorumMessage => {
-                &[Queue, Handle, Wait, Send]
-            }
+            ApiKey::Fetch
+            | ApiKey::ShareFetch
+            | ApiKey::JoinGroup
+            | ApiKey::SyncGroup
+            | ApiKey::QuorumMessage => &[Queue, Handle, Wait, Send],
             _ => &[Queue, Handle, Send],
         }
     }

@@ -75,7 +75,7 @@ pub(crate) use gate::{LogDirGate, Probe};
 pub(crate) use hosted::{Accepted, Partition, Produce, ProduceError};
 pub(crate) use marker_senders::MarkerRequest;
 pub(crate) use offset_lookups::ClientKey;
-pub(crate) use read::{OffsetQuery, PartitionRead, ReadRequest, Reader, read_request_for};
+pub(crate) use read::{OffsetQuery, PartitionRead, ReadRequest, Reader, join, read_request_for};
 pub(crate) use registry::{HostedTopic, Partitions, PartitionsView};
 pub(crate) use restore::{RestoreError, placed};
 pub(crate) use resume::ResumeRequest;
@@ -84,4 +84,6 @@ pub(crate) use settings::is_internal;
 pub(crate) use storage::producers::Verification;
 pub(crate) use transactions::Marker;
 pub(crate) use unconsumed::Unconsumed;
-pub(crate) use waiters::{CommitOutcome, CommitWait, FetchWait, SessionEvents, Subscription};
+pub(crate) use waiters::{
+    CommitOutcome, CommitWait, FetchWait, PartitionEvent, SessionEvents, Subscription,
+};

@@ -500,7 +500,7 @@ impl Partition {
     }
 }
 
-pub(super) fn join(slice: &LogSlice) -> Result<Bytes, ErrorCode> {
+pub(crate) fn join(slice: &LogSlice) -> Result<Bytes, ErrorCode> {
     if let [Segment::Bytes(bytes)] = &slice.segments[..] {
         return Ok(bytes.clone());
     }

@@ -227,7 +227,7 @@ impl Default for TopicSettings {
 }
 
 const INTERNAL_TOPICS: [&str; 3] =
-    [groups::OFFSETS_TOPIC, transactions::TRANSACTIONS_TOPIC, "__share_group_state"];
+    [groups::OFFSETS_TOPIC, transactions::TRANSACTIONS_TOPIC, share::STATE_TOPIC];
 
 /// Returns whether the topic is internal, so that clients cannot write or auto-create it.
 pub(crate) fn is_internal(topic: &str) -> bool {

@@ -146,7 +146,7 @@ impl FetchWait {
         .await;
     }
 
-    fn wake(&self) {
+    pub(crate) fn wake(&self) {
         self.woken.store(true, Ordering::Release);
         self.waker.wake();
     }

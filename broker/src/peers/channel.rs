@@ -21,6 +21,10 @@ pub(crate) enum Channel {
     Verification,
     /// One request that adds partitions to a transaction and may wait, by its index in a pool.
     AddPartitions(u8),
+    /// Pipelined requests to share coordinators, by their index in a pool.
+    ShareState(u8),
+    /// The dead letters of share groups, which wait for replication.
+    DeadLetters,
     /// The controller's requests for restore points, which wait for uploads.
     Archive,
     /// Metadata log fetches.

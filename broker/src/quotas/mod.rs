@@ -100,6 +100,11 @@ impl Usage {
         meters.of(quota.owner, now_ms).take(bytes as f64, quota.limit, self.windows, now_ms)
     }
 
+    /// Charges fetched bytes even above the quota, and returns the delay.
+    pub(crate) fn share_fetch(&self, quota: Quota<'_>, bytes: usize, now_ms: u64) -> u64 {
+        self.record(&self.fetched, quota, bytes as f64, now_ms)
+    }
+
     /// Charges partition mutations and returns the delay. If `is_strict`, a client already over
     /// quota is rejected, and one that goes over is not delayed (KIP-599).
     pub(crate) fn mutate(

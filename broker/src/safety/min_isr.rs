@@ -1,22 +1,21 @@
-//! Adjusts the `min.insync.replicas` override of `__transaction_state` when its replication factor
+//! Adjusts the `min.insync.replicas` override of an internal topic when its replication factor
 //! changes, which nothing else would do.
 
 use quorum::MetadataImage;
 use quorum::controller::ConfigOp;
 use quorum::image::TopicImage;
 use quorum::record::ConfigResource;
-use transactions::TRANSACTIONS_TOPIC;
 
 use super::Safety;
 use super::actions::{ActionError, set_config};
 use crate::config::Configs;
-use crate::transactions::{TRANSACTIONS_MIN_ISR, transactions_min_isr};
+use crate::internal_topics::min_isr::{config_key, for_replicas};
 
 const MIN_ISR: &str = "min.insync.replicas";
 
 /// Returns an error if the replication factor would be below the topic's minimum ISR.
 ///
-/// The override on `__transaction_state` dates from its creation. Administrators change the broker
+/// The override on an internal topic dates from its creation. Administrators change the broker
 /// config instead, as for other topics.
 pub(super) fn check_replication_factor(
     configs: &Configs,
@@ -26,9 +25,9 @@ pub(super) fn check_replication_factor(
 ) -> Option<String> {
     let mut min = configs.topic_long(image, topic, MIN_ISR);
     let mut remedy = "lower it first".to_owned();
-    if *topic.name == *TRANSACTIONS_TOPIC {
-        let (key, configured) = if configs.is_static(TRANSACTIONS_MIN_ISR) {
-            (TRANSACTIONS_MIN_ISR, configs.static_long(TRANSACTIONS_MIN_ISR))
+    if let Some(key) = config_key(&topic.name) {
+        let (key, configured) = if configs.is_static(key) {
+            (key, configs.static_long(key))
         } else {
             let configured = configs.topic_default(image, MIN_ISR);
             (MIN_ISR, configured.trim().parse().unwrap_or(min))
@@ -53,13 +52,11 @@ pub(super) async fn raise(
 ) -> Result<(), ActionError> {
     let fewest = topic.iter().map(|(_, partition)| partition.target_replicas().len()).min();
     let Some(fewest) = fewest.filter(|fewest| *fewest < replicas) else { return Ok(()) };
-    if *topic.name != *TRANSACTIONS_TOPIC {
-        return Ok(());
-    }
+    let Some(key) = config_key(&topic.name) else { return Ok(()) };
     let configs = &safety.cluster.configs;
     let current = configs.topic_long(&safety.cluster.image(), topic, MIN_ISR);
     let Some(adjusted) =
-        adjusted(current, |replicas| transactions_min_isr(configs, replicas), (fewest, replicas))
+        adjusted(current, |replicas| for_replicas(configs, key, replicas), (fewest, replicas))
     else {
         return Ok(());
     };

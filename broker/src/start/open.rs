@@ -50,6 +50,7 @@ use crate::quotas::Usage;
 use crate::replication::fetch_from_follower;
 use crate::roles::{Roles, RolesError};
 use crate::safety::Safety;
+use crate::share::Shares;
 use crate::transactions::{ClusterClient, TransactionCoordinator};
 use crate::voters::StaticVoters;
 
@@ -192,7 +193,7 @@ impl Parts {
             Arc::clone(&clock),
             (Arc::clone(&image), Arc::clone(&metrics)),
             Box::new(client),
-            background,
+            background.clone(),
         );
         let archiver = stores.map(|stores| {
             let (cluster, partitions) = (Arc::clone(&cluster), Arc::clone(&partitions));
@@ -202,6 +203,12 @@ impl Parts {
             first_batches: FirstBatches::default(),
             groups,
             transactions,
+            shares: Shares::new(
+                Arc::clone(&cluster),
+                Arc::clone(&partitions),
+                archiver.clone(),
+                background,
+            ),
             usage: Arc::new(Usage::new(
                 &configs,
                 Arc::clone(&image),

@@ -7,8 +7,6 @@
 use quorum::MetadataImage;
 use transactions::TransactionVersion;
 
-use crate::config::Configs;
-
 /// The error message used while transactions are disabled.
 pub(crate) const DISABLED_MESSAGE: &str = "transactions are off in this cluster until `transaction.version` is raised, once all brokers are upgraded: \
      kafka-features.sh upgrade --feature transaction.version=2";
@@ -19,18 +17,4 @@ pub(crate) fn is_disabled(image: &MetadataImage) -> bool {
 
 pub(super) fn version(image: &MetadataImage) -> TransactionVersion {
     TransactionVersion(image.feature_level("transaction.version"))
-}
-
-pub(crate) const TRANSACTIONS_MIN_ISR: &str = "transaction.state.log.min.isr";
-
-/// Returns the configured minimum ISR. If unset, two replicas tolerate one failure. A single
-/// replica gets the same value as three, since the minimum is capped at the replica count and the
-/// topic may grow.
-pub(crate) fn transactions_min_isr(configs: &Configs, replicas: usize) -> i64 {
-    let configured = configs.static_long(TRANSACTIONS_MIN_ISR);
-    if replicas == 2 && !configs.is_static(TRANSACTIONS_MIN_ISR) {
-        configured.min(1)
-    } else {
-        configured
-    }
 }

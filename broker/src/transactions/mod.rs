@@ -33,7 +33,5 @@ mod verify;
 
 pub(crate) use client::ClusterClient;
 pub(crate) use coordinator::{TransactionCoordinator, WhenBusy};
-pub(crate) use features::{
-    DISABLED_MESSAGE, TRANSACTIONS_MIN_ISR, is_disabled, transactions_min_isr,
-};
+pub(crate) use features::{DISABLED_MESSAGE, is_disabled};
 pub(crate) use verify::{BATCHED_ADD_VERSION, ProducerContext, verify};

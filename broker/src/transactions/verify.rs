@@ -27,10 +27,9 @@ use transactions::record::by_topic;
 use transactions::{TRANSACTIONS_TOPIC, TopicPartition};
 
 use super::TransactionCoordinator;
-use super::client::call_node;
 use super::coordinator::Inner;
 use super::retry::{Codes, Retry, verify_with_retry};
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, call_node};
 use crate::peers::Channel;
 
 /// The AddPartitionsToTxn version of batches, which never wait for a busy transactional id.

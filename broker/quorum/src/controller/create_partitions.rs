@@ -14,7 +14,7 @@ use crate::image::MetadataImage;
 use crate::record::MetadataRecord;
 
 /// Topics that are partitioned by hash, and the consequence of changing their partition count.
-const HASH_PARTITIONED_TOPICS: [(&str, &str); 2] = [
+const HASH_PARTITIONED_TOPICS: [(&str, &str); 3] = [
     (
         "__consumer_offsets",
         "it maps consumer groups to partitions, so they would lose their committed offsets",
@@ -22,6 +22,10 @@ const HASH_PARTITIONED_TOPICS: [(&str, &str); 2] = [
     (
         TRANSACTIONS_TOPIC,
         "it maps transactional ids to partitions, so their open transactions would never end",
+    ),
+    (
+        "__share_group_state",
+        "it maps share groups to partitions, so they would lose their delivery state",
     ),
 ];
 

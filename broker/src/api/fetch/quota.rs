@@ -6,11 +6,11 @@ use std::time::Duration;
 use security::quota::Kind;
 
 use crate::context::Broker;
-use crate::quotas::quota_for;
+use crate::quotas::{quota_for, throttle_time_ms};
 use crate::session::RequestContext;
 
 /// Returns the largest response that the client's quota allows.
-pub(super) fn max_bytes(broker: &Broker, ctx: &RequestContext) -> i32 {
+pub(crate) fn max_bytes(broker: &Broker, ctx: &RequestContext) -> i32 {
     let quota = quota_for(&broker.usage, broker.image().quotas().all(), ctx, Kind::Fetch);
     quota.map_or(i32::MAX, |quota| broker.usage.fetch_max_bytes(quota))
 }
@@ -25,4 +25,11 @@ pub(super) fn take(broker: &Broker, ctx: &RequestContext, bytes: usize) -> Resul
         Some(delay_ms) => return Err(delay_ms),
     }
     quota(Kind::Fetch).map_or(Ok(()), |quota| broker.usage.fetch(quota, bytes, now_ms))
+}
+
+/// Charges the bytes of a share fetch, which are sent regardless, and returns the throttle time.
+pub(crate) fn charge(broker: &Broker, ctx: &RequestContext, bytes: usize) -> i32 {
+    let quota = quota_for(&broker.usage, broker.image().quotas().all(), ctx, Kind::Fetch);
+    let now_ms = broker.clock.monotonic_ms();
+    throttle_time_ms(quota.map_or(0, |quota| broker.usage.share_fetch(quota, bytes, now_ms)))
 }

@@ -26,7 +26,7 @@ pub(crate) fn find_coordinator(
     let authorized = |key: &Str| match key_type {
         0 => access.require(Describe, Group, key),
         1 => access.require(Describe, TransactionalId, key),
-        // Share groups. The handler rejects these and unknown key types.
+        // Share partitions. The handler rejects older versions and unknown key types.
         2 if access.version >= 6 => access.require_on_cluster(ClusterAction),
         _ => Ok(()),
     };

@@ -102,7 +102,10 @@ impl Term<'_> {
         all.keep(self.call_all::<()>(&all.brokers, &request, hold / 2).await);
         let stages = Stage::ALL;
         planted!(PositionsCutLast, mut stages => stages.reverse());
-        for stage in stages {
+        let has_deliveries = image.topic(share::STATE_TOPIC).is_some();
+        for stage in
+            stages.into_iter().filter(|stage| has_deliveries || *stage != Stage::Deliveries)
+        {
             all.keep(self.call_all::<()>(&all.brokers, &Request::Cut { round, stage }, hold).await);
         }
         let released =

@@ -1,12 +1,28 @@
 //! Configs of a broker: consumer, share and streams groups, committed offsets.
 
 use crate::config::def::ConfigDef;
-use crate::config::def::Kind::{Int, List, Long, Short, Text};
+use crate::config::def::Kind::{Boolean, Int, List, Long, Short, Text};
 use crate::config::def::Update::{ClusterWide, ReadOnly};
 use crate::config::def::Valid::{Any, AtLeast, ListOf, OneOfAnyCase, Range};
 
 #[rustfmt::skip]
 pub(super) const CONFIGS: &[ConfigDef] = &[
+    ConfigDef {
+        name: "errors.deadletterqueue.auto.create.topics.enable",
+        kind: Boolean,
+        default: Some("false"),
+        valid: Any,
+        update: ClusterWide,
+        doc: "Whether the broker creates a share group's missing dead-letter topic. Added in Kafka 4.4.",
+    },
+    ConfigDef {
+        name: "errors.deadletterqueue.topic.name.prefix",
+        kind: Text,
+        default: Some("dlq."),
+        valid: Any,
+        update: ClusterWide,
+        doc: "The required prefix of share groups' dead-letter topics. Added in Kafka 4.4.",
+    },
     ConfigDef {
         name: "group.consumer.assignment.interval.ms",
         kind: Int,

@@ -58,6 +58,14 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         doc: "The amount of time to retain delete tombstone markers for log compacted topics. This setting also gives a bound on the time in which a consumer must complete a read if they begin from offset 0 to ensure that they get a valid snapshot of the final stage (otherwise delete tombstones may be collected before they complete their scan).",
     },
     ConfigDef {
+        name: "errors.deadletterqueue.group.enable",
+        kind: Boolean,
+        default: Some("false"),
+        valid: Any,
+        update: ClusterWide,
+        doc: "Whether share groups may use this topic for their dead letters. Added in Kafka 4.4.",
+    },
+    ConfigDef {
         name: "file.delete.delay.ms",
         kind: Long,
         default: Some("60000"),

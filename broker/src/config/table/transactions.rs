@@ -96,6 +96,14 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         doc: "The number of partitions for the share-group state topic (should not change after deployment).",
     },
     ConfigDef {
+        name: "share.coordinator.state.topic.prune.interval.ms",
+        kind: Int,
+        default: Some("300000"),
+        valid: AtLeast(1),
+        update: ReadOnly,
+        doc: "How often the share coordinator writes snapshots and deletes the records before them.",
+    },
+    ConfigDef {
         name: "share.coordinator.state.topic.replication.factor",
         kind: Short,
         default: Some("3"),
