@@ -1,14 +1,15 @@
-//! The group coordinator for classic, consumer (KIP-848) and streams (KIP-1071) groups and their
-//! offsets, as a state machine without I/O, threads or a clock. The owner of a [`Coordinator`]
-//! appends its records, reports commits and sends its responses.
+//! The group coordinator for classic, consumer (KIP-848), streams (KIP-1071) and share (KIP-932)
+//! groups and their offsets, as a state machine without I/O, threads or a clock. The owner of a
+//! [`Coordinator`] appends its records, reports commits and sends its responses.
 //!
 //! | module | purpose |
 //! |---|---|
 //! | [`coordinator`] | request handling on the leader of an offsets partition |
 //! | [`machine`] | one group of the classic protocol as a state machine |
 //! | [`consumer`] | one consumer group: members, target assignment and reconciliation |
-//! | [`assignors`] | partition assignors for consumer groups |
+//! | [`assignors`] | partition assignors for consumer and share groups |
 //! | [`streams`] | one streams group: its topology, its tasks and internal topics, and which member runs which task |
+//! | [`share`] | one share group: its members, and the partitions that have delivery state |
 //! | [`offsets`] | a group's committed offsets, and when they expire |
 //! | [`shard`] | the groups of one `__consumer_offsets` partition, and their loading |
 //! | [`transactional`] | pending transactional offsets |
@@ -33,6 +34,7 @@ mod pending;
 pub mod record;
 mod replay;
 pub mod shard;
+pub mod share;
 pub mod streams;
 mod subscription;
 mod timers;

@@ -4,7 +4,7 @@ use protocol::Str;
 
 use crate::coordinator::WriteId;
 
-/// Consumer or streams group requests that are waiting for a commit.
+/// Consumer, streams or share group requests that are waiting for a commit.
 #[derive(Debug, Default)]
 pub(crate) struct Pending {
     /// Pending requests per member. They block later requests on the same connection.

@@ -91,6 +91,11 @@ pub(crate) fn decode_versioned<M: Message>(value: &Bytes) -> Result<M, DecodeErr
     M::decode(&mut d, version)
 }
 
+/// Decodes a copy of the value, so the result does not keep the batch in memory.
+pub(crate) fn decode_owned<M: Message>(value: Option<&Bytes>) -> Result<Option<M>, DecodeError> {
+    value.map(|value| decode_versioned(&Bytes::copy_from_slice(value))).transpose()
+}
+
 pub(crate) fn encode<M: Message>(
     head: i16,
     message: &M,

@@ -13,6 +13,7 @@ use crate::machine::{Group, Now};
 use crate::offsets::Offsets;
 use crate::record::{self, Entry};
 use crate::shard::{Cell, Shard};
+use crate::share::{Share, ShareGroup};
 use crate::streams::{Streams, StreamsGroup};
 use crate::transactional::{EndedTransaction, RunningTransactions};
 use crate::uncommitted::{LogEntry, TransactionalOffset};
@@ -25,6 +26,7 @@ pub struct Replay {
     groups: HashMap<Str, GroupMetadataValue>,
     consumers: HashMap<Str, Option<ConsumerGroup>>,
     streams: HashMap<Str, Option<StreamsGroup>>,
+    shares: HashMap<Str, Option<ShareGroup>>,
     uncommitted: Vec<(i64, LogEntry)>,
 }
 
@@ -71,6 +73,9 @@ impl Replay {
             }
             LogEntry::Streams(id, change) => {
                 StreamsGroup::apply(self.streams.entry(id).or_default(), &change);
+            }
+            LogEntry::Share(id, change) => {
+                ShareGroup::apply(self.shares.entry(id).or_default(), &change);
             }
             LogEntry::Transactional(offset) => self.running.put(offset),
             LogEntry::Ended(ended) => {
@@ -137,6 +142,13 @@ impl Replay {
                 cell.streams = Some(Box::new(streams));
             }
         }
+        for (id, group) in self.shares {
+            if group.as_ref().is_some_and(ShareGroup::has_epoch) {
+                let cell = shard.cells.entry(id.clone()).or_insert_with(|| new(&id));
+                let share = Share { latest: group.clone(), committed: group, ..Share::default() };
+                cell.share = Some(Box::new(share));
+            }
+        }
         for id in self.running.groups() {
             shard.cells.entry(id.clone()).or_insert_with(|| new(id));
         }
@@ -145,6 +157,7 @@ impl Replay {
             if let LogEntry::Entry(Entry::Offset { group: id, .. })
             | LogEntry::Consumer(id, _)
             | LogEntry::Streams(id, _)
+            | LogEntry::Share(id, _)
             | LogEntry::Transactional(TransactionalOffset { group: id, .. }) = &entry
             {
                 shard.cells.entry(id.clone()).or_insert_with(|| new(id));

@@ -12,6 +12,7 @@ use crate::consumer::ConsumerGroup;
 use crate::machine::{Group, Now, RequestId};
 use crate::offsets::CommittedOffset;
 use crate::record::{self, Entry, KeyValue};
+use crate::share::ShareGroup;
 use crate::streams::StreamsGroup;
 use crate::transactional::{EndedTransaction, RunningTransactions};
 use crate::uncommitted::{LogEntry, OffsetKey, TransactionalOffset, Uncommitted};
@@ -97,16 +98,18 @@ impl<W> Shard<W> {
         self.uncommitted.push(log_offset, entry);
     }
 
-    /// Rolls back consumer or streams group changes that are not in the log.
+    /// Rolls back consumer, streams or share group changes that are not in the log.
     pub(crate) fn undo(&mut self, id: &str) {
         let Some(cell) = self.cells.get_mut(id) else { return };
         cell.consumer
             .iter_mut()
             .for_each(|consumer| consumer.latest.clone_from(&consumer.committed));
         cell.streams.iter_mut().for_each(|streams| streams.latest.clone_from(&streams.committed));
+        cell.share.iter_mut().for_each(|share| share.latest.clone_from(&share.committed));
         self.uncommitted.for_group(id).for_each(|entry| cell.apply(entry, None));
         cell.consumer.take_if(|consumer| consumer.is_absent());
         cell.streams.take_if(|streams| streams.is_absent());
+        cell.share.take_if(|share| share.is_absent());
     }
 
     /// Advances the high watermark to `end_offset`.
@@ -148,13 +151,28 @@ impl<W> Shard<W> {
                         self.remove_unused(&id, now);
                     }
                 }
+                LogEntry::Share(id, change) => {
+                    let share = cell.share.get_or_insert_default();
+                    ShareGroup::apply(&mut share.committed, &change);
+                    if share.is_absent() {
+                        cell.share = None;
+                        self.remove_unused(&id, now);
+                    }
+                }
                 LogEntry::Entry(Entry::Group { .. } | Entry::Other(_)) | LogEntry::Ended(_) => {}
             }
         }
     }
 
     fn remove_unused(&mut self, id: &str, now: Now) {
-        if self.cells.get(id).is_some_and(Cell::is_removable) && !self.running.has_group(id) {
+        let Some(cell) = self.cells.get_mut(id) else { return };
+        if !cell.is_removable() || self.running.has_group(id) {
+            return;
+        }
+        if cell.share.is_some() {
+            // The deleted group was hiding a share group.
+            cell.group = Group::new(cell.group.id().clone(), now);
+        } else {
             self.remove(id, now);
         }
     }
@@ -185,7 +203,7 @@ impl<W> Shard<W> {
                 tombstones.push(record::offset_record(id, topic, *partition, None)?);
             }
             let is_empty = expired.len() == cell.offsets.count() && !self.running.has_group(id);
-            if is_empty && cell.is_idle() {
+            if is_empty && cell.is_idle() && cell.latest_share().is_none() {
                 tombstones.extend(cell.group_tombstones()?);
             }
             if !tombstones.is_empty() {

@@ -6,8 +6,8 @@ use protocol::{DecodeError, Str};
 use crate::consumer::{self, Change};
 use crate::offsets::CommittedOffset;
 use crate::record::{self, Entry};
-use crate::streams;
 use crate::transactional::EndedTransaction;
+use crate::{share, streams};
 
 /// A decoded log record.
 #[derive(Debug)]
@@ -16,6 +16,7 @@ pub(crate) enum LogEntry {
     Entry(Entry),
     Consumer(Str, Change),
     Streams(Str, streams::Change),
+    Share(Str, share::Change),
     /// An offset that takes effect when its transaction commits.
     Transactional(TransactionalOffset),
     Ended(EndedTransaction),
@@ -50,6 +51,9 @@ impl LogEntry {
         if let Some((id, change)) = streams::record::read(key, value)? {
             return Ok(Self::Streams(id, change));
         }
+        if let Some((id, change)) = share::record::read(key, value)? {
+            return Ok(Self::Share(id, change));
+        }
         Ok(match (record::decode(key, value, log_offset)?, transaction) {
             (
                 Entry::Offset { group, topic, partition, committed: Some(committed) },
@@ -70,6 +74,7 @@ impl LogEntry {
             Self::Entry(Entry::Offset { group, .. } | Entry::Group { group, .. })
             | Self::Consumer(group, _)
             | Self::Streams(group, _)
+            | Self::Share(group, _)
             | Self::Transactional(TransactionalOffset { group, .. }) => Some(group),
             Self::Entry(Entry::Other(_)) | Self::Ended(_) => None,
         }

@@ -1,9 +1,10 @@
-//! Server-side partition assignors for consumer groups (KIP-848).
+//! Server-side partition assignors for consumer groups (KIP-848) and share groups (KIP-932).
 //!
 //! Identical subscriptions are stored once ([`Subject::subscriptions`]), so the cost is
 //! proportional to the sum of members and partitions, not their product.
 
 mod range;
+pub(crate) mod simple;
 mod uniform;
 
 use std::collections::{BTreeMap, BTreeSet};

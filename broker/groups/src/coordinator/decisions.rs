@@ -156,6 +156,11 @@ impl<W> Coordinator<W> {
         {
             streams.transient.resume(group, self.streams.of(group_id), now.monotonic_ms);
         }
+        if let Some(share) = &mut cell.share
+            && let Some(group) = &share.latest
+        {
+            share.transient.resume(group, self.shares.of(group_id), now.monotonic_ms);
+        }
     }
 
     /// Appends a consumer group update and responds once it is committed.

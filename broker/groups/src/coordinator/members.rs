@@ -22,6 +22,11 @@ use crate::subscription::CONSUMER;
 pub(super) const TOO_MANY_GROUPS: Rejection =
     Rejection(ErrorCode::COORDINATOR_NOT_AVAILABLE, "There are too many groups.");
 
+pub(super) const IS_SHARE_GROUP: Rejection = Rejection(
+    ErrorCode::GROUP_ID_NOT_FOUND,
+    "The group is a share group. Delete it, or use another group id.",
+);
+
 /// The code that [`crate::refusal`] returns for an oversized batch.
 pub(super) const TOO_LARGE: ErrorCode = ErrorCode::INVALID_COMMIT_OFFSET_SIZE;
 
@@ -44,7 +49,7 @@ impl<W> Coordinator<W> {
         if self.has_consumers(group_id) {
             return self.join_consumers(group_id, &join, waiter, now);
         }
-        if self.has_streams_members(group_id) {
+        if self.has_streams_members(group_id) || self.is_share_group(group_id) {
             let response = reject(join.member_id, ErrorCode::INCONSISTENT_GROUP_PROTOCOL);
             return vec![Output::Answer(waiter, response)];
         }
@@ -244,6 +249,9 @@ impl<W> Coordinator<W> {
         let group_not_found = |message| Err(Rejection(ErrorCode::GROUP_ID_NOT_FOUND, message));
         if self.cell(group_id).is_some_and(|cell| cell.latest().is_some()) {
             return Ok(None);
+        }
+        if self.is_share_group(group_id) {
+            return Err(IS_SHARE_GROUP);
         }
         if member_epoch > 0 {
             // The member was removed before the group was downgraded or deleted. Kafka's consumer

@@ -12,6 +12,7 @@
 mod decisions;
 mod members;
 mod offsets;
+mod share;
 mod streams;
 mod transactional;
 
@@ -25,6 +26,7 @@ use crate::consumer::{ConsumerConfigs, NoTopics, Topics};
 use crate::machine::{Effect, GroupSettings, JoinAnswer, Now, RequestId, SyncAnswer};
 use crate::offsets::CommittedOffset;
 use crate::shard::{Cell, Shard};
+use crate::share::ShareConfigs;
 use crate::streams::{StreamsAnswer, StreamsConfigs};
 use decisions::{PendingWrite, Reply};
 
@@ -44,6 +46,7 @@ pub struct Coordinator<W> {
     followers: HashMap<WriteId, Vec<Reply<W>>>,
     consumers: Arc<ConsumerConfigs>,
     streams: Arc<StreamsConfigs>,
+    shares: Arc<ShareConfigs>,
     topics: Arc<dyn Topics>,
     topics_version: u64,
 }
@@ -69,7 +72,7 @@ pub enum Answer {
     Joined(JoinAnswer),
     /// A SyncGroup response.
     Synced(SyncAnswer),
-    /// The result of an offset commit or a deletion.
+    /// The result of an offset commit, a deletion or a share group update.
     Written(Result<(), ErrorCode>),
     /// A LeaveGroup response: one code per member, or a top-level error.
     Left(Result<Vec<ErrorCode>, ErrorCode>),
@@ -93,6 +96,20 @@ impl<W> Coordinator<W> {
         (consumers, streams): (Arc<ConsumerConfigs>, Arc<StreamsConfigs>),
         topics: Arc<dyn Topics>,
     ) -> (Self, Vec<Output<W>>) {
+        Self::with_all_configs(shard, settings, (consumers, streams, Arc::default()), topics)
+    }
+
+    /// Creates a coordinator with the configs of consumer, streams and share groups.
+    pub fn with_all_configs(
+        shard: Shard<W>,
+        settings: GroupSettings,
+        (consumers, streams, shares): (
+            Arc<ConsumerConfigs>,
+            Arc<StreamsConfigs>,
+            Arc<ShareConfigs>,
+        ),
+        topics: Arc<dyn Topics>,
+    ) -> (Self, Vec<Output<W>>) {
         let mut new = Self {
             shard,
             settings,
@@ -101,6 +118,7 @@ impl<W> Coordinator<W> {
             followers: HashMap::new(),
             consumers,
             streams,
+            shares,
             topics,
             topics_version: 0,
         };
@@ -157,6 +175,7 @@ impl<W> Coordinator<W> {
         cell.group.tick(&self.settings, now, &mut effects);
         self.expire_consumers(group_id, now, &mut out);
         self.expire_streams(group_id, now, &mut out);
+        self.expire_share(group_id, now, &mut out);
         self.execute(group_id, effects, now, &mut out);
         out
     }

@@ -87,6 +87,9 @@ impl<W> Coordinator<W> {
         now: Now,
     ) -> Result<(), ErrorCode> {
         let group_id = &committer.group_id;
+        if self.is_share_group(group_id) {
+            return Err(ErrorCode::GROUP_ID_NOT_FOUND);
+        }
         if committer.generation >= 0 && !self.shard.cells.contains_key(group_id) {
             return Err(committer.unknown_group);
         }
@@ -117,6 +120,9 @@ impl<W> Coordinator<W> {
         partitions: &[(Str, i32)],
         waiter: W,
     ) -> Result<(Vec<ErrorCode>, Vec<Output<W>>), ErrorCode> {
+        if self.is_share_group(group_id) {
+            return Err(ErrorCode::GROUP_ID_NOT_FOUND);
+        }
         let cell = self.cell(group_id).ok_or(ErrorCode::GROUP_ID_NOT_FOUND)?;
         let subscribed = match cell.group.state() {
             _ if cell.latest().is_some() => {
@@ -147,9 +153,11 @@ impl<W> Coordinator<W> {
     }
 
     /// Deletes an empty group and its offsets, and responds to `waiter` on commit.
+    /// A share group needs [`crate::share::StateRequest::DeleteGroup`] instead.
     pub fn delete(&mut self, group_id: &Str, waiter: W) -> Vec<Output<W>> {
         let records = match self.cell(group_id) {
             None => Err(ErrorCode::GROUP_ID_NOT_FOUND),
+            Some(cell) if cell.latest_share().is_some() => Err(ErrorCode::NON_EMPTY_GROUP),
             Some(cell) if !cell.has_no_members() => Err(ErrorCode::NON_EMPTY_GROUP),
             Some(_) => self.shard.tombstones(group_id).map_err(|_| ErrorCode::INVALID_REQUEST),
         };

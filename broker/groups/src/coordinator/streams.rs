@@ -6,7 +6,7 @@ use protocol::messages::streams_group_describe_response::DescribedGroup;
 use protocol::{ErrorCode, Str};
 
 use super::decisions::Reply;
-use super::members::TOO_MANY_GROUPS;
+use super::members::{IS_SHARE_GROUP, TOO_MANY_GROUPS};
 use super::{Answer, Coordinator, Output};
 use crate::consumer::{NO_MEMBER, Rejection};
 use crate::machine::Now;
@@ -70,6 +70,9 @@ impl<W> Coordinator<W> {
     fn open_streams(&mut self, group_id: &Str, epoch: i32, now: Now) -> Result<(), Rejection> {
         if self.cell(group_id).is_some_and(|cell| cell.latest_streams().is_some()) {
             return Ok(());
+        }
+        if self.is_share_group(group_id) {
+            return Err(IS_SHARE_GROUP);
         }
         if epoch != 0 {
             // The member was removed and the group deleted. Kafka Streams treats a missing group as

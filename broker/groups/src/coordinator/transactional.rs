@@ -44,6 +44,9 @@ impl<W> Coordinator<W> {
         now: Now,
     ) -> Result<Vec<KeyValue>, ErrorCode> {
         let (group_id, generation) = (&committer.group_id, committer.generation);
+        if self.is_share_group(group_id) {
+            return Err(ErrorCode::GROUP_ID_NOT_FOUND);
+        }
         if generation >= 0 && !self.shard.cells.contains_key(group_id) {
             return Err(committer.unknown_group);
         }

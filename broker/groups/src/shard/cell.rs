@@ -7,6 +7,7 @@ use crate::machine::{Group, Now, State};
 use crate::offsets::{Expiry, Offsets, Subscribed};
 use crate::pending::Pending;
 use crate::record::{self, KeyValue};
+use crate::share::{Share, ShareGroup};
 use crate::streams::{Streams, StreamsGroup};
 use crate::subscription::subscribed_topics;
 use crate::uncommitted::LogEntry;
@@ -17,6 +18,7 @@ pub(crate) enum Protocol {
     Classic,
     Consumer,
     Streams,
+    Share,
 }
 
 /// A group with its offsets.
@@ -26,6 +28,7 @@ pub struct Cell {
     pub group: Group,
     pub(crate) consumer: Option<Box<Consumer>>,
     pub(crate) streams: Option<Box<Streams>>,
+    pub(crate) share: Option<Box<Share>>,
     pub(crate) pending: Pending,
     /// The committed offsets.
     pub offsets: Offsets,
@@ -42,6 +45,7 @@ impl Cell {
             group,
             consumer: None,
             streams: None,
+            share: None,
             pending: Pending::default(),
             offsets,
             commits_in_flight: 0,
@@ -75,10 +79,33 @@ impl Cell {
         Some(committed).filter(|group| !group.is_empty() || self.group.state() == State::Empty)
     }
 
-    /// Returns whether a consumer or streams member's latest state is committed.
+    /// Returns the latest share group state, including uncommitted changes.
+    pub(crate) fn latest_share(&self) -> Option<&ShareGroup> {
+        self.share.as_ref()?.latest.as_ref().filter(|_| !self.has_offset_group())
+    }
+
+    /// Returns the committed share group state.
+    pub fn share_group(&self) -> Option<&ShareGroup> {
+        self.share.as_ref()?.committed.as_ref().filter(|_| !self.has_offset_group())
+    }
+
+    /// Returns whether a classic, consumer or streams group uses this id.
+    ///
+    /// A release without share groups can create such a group with a share group's id. It then hides
+    /// the share group until it is deleted.
+    pub(crate) fn has_offset_group(&self) -> bool {
+        self.group.protocol_type().is_some()
+            || self.group.next_deadline().is_some()
+            || self.consumer.is_some()
+            || self.streams.is_some()
+            || !self.offsets.is_empty()
+    }
+
+    /// Returns whether a consumer, streams or share member's latest state is committed.
     pub(crate) fn is_committed(&self, member_id: &str) -> bool {
         self.consumer.as_ref().is_none_or(|consumer| consumer.is_committed(member_id))
             && self.streams.as_ref().is_none_or(|streams| streams.is_committed(member_id))
+            && self.share.as_ref().is_none_or(|share| share.is_committed(member_id))
     }
 
     /// Returns tombstones for this group's records in all protocols except `retained`.
@@ -87,6 +114,10 @@ impl Cell {
         retained: Protocol,
     ) -> Result<Vec<KeyValue>, EncodeError> {
         let (id, mut tombstones) = (self.group.id(), Vec::new());
+        if retained == Protocol::Share {
+            // A share group never replaces another group.
+            return Ok(tombstones);
+        }
         if retained != Protocol::Classic && self.group.protocol_type().is_some() {
             tombstones.push(record::group_tombstone(id)?);
         }
@@ -110,6 +141,9 @@ impl Cell {
             LogEntry::Streams(_, change) if decided != Some(Protocol::Streams) => {
                 StreamsGroup::apply(&mut self.streams.get_or_insert_default().latest, change);
             }
+            LogEntry::Share(_, change) if decided != Some(Protocol::Share) => {
+                ShareGroup::apply(&mut self.share.get_or_insert_default().latest, change);
+            }
             _ => {}
         }
     }
@@ -117,7 +151,8 @@ impl Cell {
     pub(crate) fn next_deadline(&self) -> Option<u64> {
         let consumer = self.consumer.as_ref().and_then(|consumer| consumer.transient.timers.next());
         let streams = self.streams.as_ref().and_then(|streams| streams.transient.timers.next());
-        self.group.next_deadline().into_iter().chain(consumer).chain(streams).min()
+        let share = self.share.as_ref().and_then(|share| share.transient.timers.next());
+        self.group.next_deadline().into_iter().chain(consumer).chain(streams).chain(share).min()
     }
 
     pub(crate) fn has_no_members(&self) -> bool {

@@ -18,7 +18,7 @@ use super::group::{Change, StreamsGroup};
 use super::record_values::{epoch, group_value, progress, progress_value, target, target_value};
 use super::topology::Topology;
 use crate::consumer::record::{VERSION, record};
-use crate::record::{KeyValue, decode_versioned};
+use crate::record::{KeyValue, decode_owned};
 
 impl StreamsGroup {
     /// Returns the tombstones that delete the group and its members.
@@ -110,9 +110,4 @@ pub(crate) fn read(
         _ => return Ok(None),
     };
     Ok(Some((Str::copy(&group_id), change)))
-}
-
-/// Decodes a copy of the value, so the result does not keep the batch in memory.
-fn decode_owned<M: Message>(value: Option<&Bytes>) -> Result<Option<M>, DecodeError> {
-    value.map(|value| decode_versioned(&Bytes::copy_from_slice(value))).transpose()
 }
