@@ -114,7 +114,10 @@ async fn encode_metrics(
         tokio::time::timeout(READ_TIMEOUT, join(read, measured)).await.ok();
     }
     let mut text = lag.text();
-    let monitored = readiness.broker().map_or(Ok(()), |broker| broker.monitor.encode(&mut text));
+    let monitored = readiness.broker().map_or(Ok(()), |broker| {
+        broker.monitor.encode(&mut text)?;
+        broker.telemetry.encode(&mut text)
+    });
     match monitored.and_then(|()| metrics.encode()) {
         Ok(registered) => {
             ([(header::CONTENT_TYPE, OPEN_METRICS)], text + registered.as_str()).into_response()

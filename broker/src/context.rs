@@ -12,7 +12,7 @@ use crate::cluster::{Cluster, Lifecycle};
 use crate::config::Configs;
 use crate::fetch_sessions::cache::Sessions;
 use crate::first_batches::FirstBatches;
-use crate::group::GroupCoordinator;
+use crate::group::{GroupCoordinator, ShareGroups};
 use crate::image_cell::ImageCell;
 use crate::listener::Listeners;
 use crate::metrics::Metrics;
@@ -22,6 +22,7 @@ use crate::producer_ids::ProducerIds;
 use crate::quotas::Usage;
 use crate::safety::Safety;
 use crate::session::Identity;
+use crate::telemetry::Telemetry;
 use crate::transactions::TransactionCoordinator;
 
 /// A broker's components, shared by handlers. Each has a separate lock, and locks are never nested.
@@ -40,11 +41,13 @@ pub struct Broker {
     pub(crate) producer_ids: Arc<ProducerIds>,
     pub(crate) first_batches: FirstBatches,
     pub(crate) groups: GroupCoordinator,
+    pub(crate) share_groups: ShareGroups,
     pub(crate) transactions: TransactionCoordinator,
     pub(crate) archiver: Option<Arc<Archiver>>,
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) metrics: Arc<Metrics>,
     pub(crate) monitor: Arc<Monitor>,
+    pub(crate) telemetry: Arc<Telemetry>,
     /// Followers' fetch sessions.
     pub(crate) sessions: Sessions,
     /// Client quota usage.

@@ -34,6 +34,7 @@
 //! | [`safety`] | safety checks for the operator |
 //! | [`admin`], [`metrics`] | probes and metrics |
 //! | [`monitor`] | the node's health, and traffic by topic and client |
+//! | [`telemetry`] | the metrics that clients push |
 //! | [`lag`] | consumer lag, measured when the metrics are scraped |
 //!
 //! Top-level modules depend in one direction. Only `api`, `dispatch`, `admin` and `start` use
@@ -104,6 +105,7 @@ mod roles;
 mod safety;
 mod session;
 mod start;
+mod telemetry;
 mod throttle;
 mod traffic;
 mod transactions;

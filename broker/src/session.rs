@@ -3,7 +3,7 @@
 pub(crate) mod login;
 
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
 use protocol::{DecodeError, EncodeError, Str};
@@ -27,6 +27,14 @@ pub(crate) struct Identity {
     pub(crate) auth_method: AuthMethod,
     pub(crate) pause: Arc<ThrottleDeadline>,
     pub(crate) phases: Arc<ReportedPhases>,
+    pub(crate) software: Arc<OnceLock<ClientSoftware>>,
+}
+
+/// The client library, as reported in ApiVersions (KIP-511).
+#[derive(Debug)]
+pub(crate) struct ClientSoftware {
+    pub(crate) name: String,
+    pub(crate) version: String,
 }
 
 /// How a client authenticated.
@@ -124,6 +132,7 @@ impl Identity {
             auth_method,
             pause: Arc::default(),
             phases: Arc::default(),
+            software: Arc::default(),
         }
     }
 

@@ -24,6 +24,8 @@ pub const SUPPORTED: &[Feature] = &[
     Feature { name: "eligible.leader.replicas.version", min: 1, max: 1, may_be_off: false },
     // 1: groups of the consumer protocol (KIP-848).
     Feature { name: "group.version", min: 1, max: 1, may_be_off: true },
+    // 1: share groups (KIP-932); 2: their dead letters (KIP-1191).
+    Feature { name: SHARE, min: 1, max: 2, may_be_off: true },
     // 1: streams groups (KIP-1071).
     Feature { name: "streams.version", min: 1, max: 1, may_be_off: true },
     // 1: flexible transaction records; 2: an epoch per transaction (KIP-890).
@@ -47,6 +49,9 @@ pub(crate) fn is_any_unknown(
 pub fn supported(name: &str) -> Option<&'static Feature> {
     SUPPORTED.iter().find(|feature| feature.name == name)
 }
+
+/// The feature that enables share groups.
+pub const SHARE: &str = "share.version";
 
 /// The feature that is on while a topic is tiered or being restored. The controller sets it, and only
 /// brokers with an archive support it.

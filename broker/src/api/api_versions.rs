@@ -8,10 +8,12 @@ use protocol::messages::{ApiVersionsRequest, ApiVersionsResponse};
 use protocol::{ApiKey, ErrorCode, Str};
 use quorum::MetadataImage;
 
-use crate::session::RequestContext;
+use crate::session::{ClientSoftware, RequestContext};
 
 /// First version in which clients give their software's name and version.
 const SOFTWARE_VERSION: i16 = 3;
+/// Length to which a connection truncates the name and version that it keeps.
+const MAX_SOFTWARE_CHARS: usize = 128;
 
 /// First version that accepts features with minimum level 0. Older clients get only their finalized
 /// levels.
@@ -35,6 +37,12 @@ pub(crate) fn handle(
     if version >= SOFTWARE_VERSION && !has_valid_software {
         let error_code = ErrorCode::INVALID_REQUEST.0;
         return (version, ApiVersionsResponse { error_code, ..Default::default() });
+    }
+    if has_valid_software {
+        ctx.identity.software.get_or_init(|| ClientSoftware {
+            name: request.client_software_name.chars().take(MAX_SOFTWARE_CHARS).collect(),
+            version: request.client_software_version.chars().take(MAX_SOFTWARE_CHARS).collect(),
+        });
     }
     tracing::debug!(
         peer = %ctx.identity.peer, client_id = ctx.client_id.as_deref().unwrap_or_default(),

@@ -199,7 +199,7 @@ fn subscription(image: &MetadataImage, name: &str) -> Vec<Described> {
                 Some(value) => (Some(value.clone()), Source::ClientMetrics),
                 None => (def.default.map(str::to_owned), Source::Default),
             };
-        Described::single(def, |_| Some(client_metrics::IGNORED_REASON), value, source)
+        Described::single(def, |_| None, value, source)
     };
     client_metrics::CONFIGS.iter().map(describe_one).collect()
 }

@@ -18,7 +18,7 @@ use crate::cluster::Cluster;
 use crate::partition::{ClientKey, OffsetQuery, Partition, Partitions, PartitionsView};
 use crate::session::RequestContext;
 
-const LATEST: i64 = -1;
+pub(super) const LATEST: i64 = -1;
 const EARLIEST: i64 = -2;
 /// KIP-734.
 const MAX_TIMESTAMP: i64 = -3;

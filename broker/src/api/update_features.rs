@@ -8,6 +8,7 @@ use protocol::messages::update_features_response::UpdatableFeatureResult;
 use protocol::messages::{UpdateFeaturesRequest, UpdateFeaturesResponse};
 use protocol::{ErrorCode, Str};
 use quorum::controller::{FeatureUpdate, UpdateFeatures, UpdateFeaturesUnsafely};
+use quorum::features::SHARE;
 
 use super::submit_error_response;
 use crate::cluster::Cluster;
@@ -71,7 +72,7 @@ async fn update(
     });
     let is_release =
         request.feature_updates.iter().any(|update| update.feature == "metadata.version");
-    let updates = updates.filter(|update| !is_no_op(update, is_release));
+    let updates = updates.filter(|update| !is_no_op(cluster, update, is_release));
     let validate_only = version >= WITH_UPGRADE_TYPE && request.validate_only;
     let command = UpdateFeatures { updates: updates.collect(), validate_only };
     if let Some(reason) = support::missing(cluster, &command.updates).await {
@@ -90,15 +91,17 @@ async fn update(
     result.map_err(|error| (error.code().0, Some(Str::from(error.to_string()))))
 }
 
-/// Returns whether an update concerns one of Kafka's features that has no level here.
-/// `kafka-features.sh --release-version` sends them all, together with `metadata.version`.
-fn is_no_op(update: &FeatureUpdate, is_release: bool) -> bool {
-    match (update.name.as_str(), update.level) {
-        // Dynamic voters are always on, and share groups always off.
-        ("kraft.version", 1) | ("share.version", 0) => true,
-        ("share.version", 1) if is_release => {
-            tracing::warn!("share.version stays at level 0: share groups are not supported");
-            true
+/// Returns whether an update asks for something that the cluster already has.
+/// `kafka-features.sh --release-version` sends all of Kafka's features with `metadata.version`.
+fn is_no_op(cluster: &Cluster, update: &FeatureUpdate, is_release: bool) -> bool {
+    match update.name.as_str() {
+        // Dynamic voters are always on.
+        "kraft.version" => update.level == 1,
+        // Level 2 is above the default of every release that `metadata.version` can name.
+        SHARE => {
+            is_release
+                && !update.allow_downgrade
+                && update.level < cluster.image().feature_level(SHARE)
         }
         _ => false,
     }

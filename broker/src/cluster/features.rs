@@ -7,7 +7,7 @@ use protocol::messages::UpdateFeaturesRequest;
 use protocol::messages::update_features_request::FeatureUpdateKey;
 use protocol::{ErrorCode, Str};
 use quorum::MetadataImage;
-use quorum::features::SUPPORTED;
+use quorum::features::{Feature, SHARE, SUPPORTED};
 
 use super::{Cluster, to_controller};
 
@@ -24,13 +24,21 @@ pub(crate) enum RaiseError {
     Rejected { code: ErrorCode, message: Option<Str> },
 }
 
+/// Returns the features that the operator and `vltava up` raise after an upgrade.
+///
+/// The previous release cannot start while share groups are enabled. An administrator enables them, so
+/// that an upgrade alone never prevents a rollback.
+pub(crate) fn automatic() -> impl Iterator<Item = &'static Feature> {
+    SUPPORTED.iter().filter(|feature| feature.name != SHARE)
+}
+
 /// Returns the upgradable features and their maximum levels.
 fn upgradable(image: &MetadataImage) -> Vec<(&'static str, i16)> {
-    let lower = SUPPORTED.iter().filter(|feature| image.feature_level(feature.name) < feature.max);
+    let lower = automatic().filter(|feature| image.feature_level(feature.name) < feature.max);
     lower.map(|feature| (feature.name, feature.max)).collect()
 }
 
-/// Raises all features, and returns those that were raised.
+/// Raises the [`automatic`] features, and returns those that were raised.
 ///
 /// # Errors
 /// If a node does not support a level, or there is no active controller.

@@ -1,6 +1,4 @@
 //! Configs of client metrics subscriptions (KIP-714).
-//!
-//! Like Kafka without a telemetry plugin, the broker stores subscriptions but collects no metrics.
 
 use quorum::controller::{ConfigError, ConfigOp};
 
@@ -8,8 +6,7 @@ use super::def::Kind::{Int, List};
 use super::def::Update::ClusterWide;
 use super::def::Valid::{Any, Range};
 use super::def::{ConfigDef, list_items};
-
-pub(crate) const IGNORED_REASON: &str = "Client metrics are not collected.";
+use crate::re2;
 
 pub(crate) const CONFIGS: &[ConfigDef] = &[
     ConfigDef {
@@ -68,6 +65,12 @@ pub(crate) fn check(key: &str, op: &ConfigOp) -> Result<(), ConfigError> {
             "expected selector=regex with one of {}",
             SELECTORS.join(", ")
         )));
+    }
+    // An invalid expression that an earlier release accepted must remain removable.
+    if key == "match" && !matches!(op, ConfigOp::Subtract(_)) {
+        for (_, pattern) in list_items(value).filter_map(|item| item.split_once('=')) {
+            re2::compile(pattern.trim()).map_err(|error| invalid(error.to_string()))?;
+        }
     }
     def.check(value).map_err(|error| ConfigError::Request(invalid(error.to_string()).to_string()))
 }

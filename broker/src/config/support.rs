@@ -208,6 +208,7 @@ const BROKER: &[&str] = &[
     "ssl.truststore.password",
     "ssl.truststore.type",
     "super.users",
+    "telemetry.max.bytes",
     "transaction.abort.timed.out.transaction.cleanup.interval.ms",
     "transaction.max.timeout.ms",
     "transaction.partition.verification.enable",

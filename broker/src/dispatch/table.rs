@@ -135,6 +135,8 @@ const TABLE: &[Api] = table! {
     ConsumerGroupDescribe, CLIENTS, (group_listings::describe_consumers), (async consumer_group_describe::handle(groups));
     StreamsGroupHeartbeat, CLIENTS, (groups::streams_heartbeat), (async streams_group_heartbeat::handle);
     StreamsGroupDescribe, CLIENTS, (group_listings::describe_streams), (async streams_group_describe::handle(groups));
+    ShareGroupHeartbeat, CLIENTS, (groups::share_heartbeat), (async share_group_heartbeat::handle(share_groups));
+    ShareGroupDescribe, CLIENTS, (group_listings::describe_shares), (async share_group_describe::handle(share_groups));
     DescribeGroups, CLIENTS, (group_listings::describe), (async describe_groups::handle(groups));
     ListGroups, CLIENTS, (group_listings::list), (async list_groups::handle(groups));
     ApiVersions, CLIENTS | TOOLS | NODES, (unrestricted), (api_versions);
@@ -150,9 +152,14 @@ const TABLE: &[Api] = table! {
     DescribeConfigs, CLIENTS | TOOLS, (configs::describe), (async describe_configs::handle(cluster, monitor, archiver, authorization));
     AlterConfigs, CLIENTS | TOOLS | CONTROLLER, (configs::alter), (async alter_configs::handle(cluster));
     CreatePartitions, CLIENTS | TOOLS | CONTROLLER, (topics::create_partitions), (async mutations::create_partitions);
-    DeleteGroups, CLIENTS, (group_listings::delete), (async delete_groups::handle(groups));
+    DeleteGroups, CLIENTS, (group_listings::delete), (async delete_groups::handle(groups, share_groups));
     IncrementalAlterConfigs, CLIENTS | TOOLS | CONTROLLER, (configs::incremental_alter), (async incremental_alter_configs::handle(cluster, archiver));
     OffsetDelete, CLIENTS, (offsets::delete), (async offset_delete::handle(groups, image));
+    DescribeShareGroupOffsets, CLIENTS, (share_offsets::describe), (async describe_share_group_offsets::handle(share_groups, cluster));
+    AlterShareGroupOffsets, CLIENTS, (share_offsets::alter), (async alter_share_group_offsets::handle(share_groups, image));
+    DeleteShareGroupOffsets, CLIENTS, (share_offsets::delete), (async delete_share_group_offsets::handle(share_groups, image));
+    GetTelemetrySubscriptions, CLIENTS, (unrestricted), (async client_telemetry::subscriptions(telemetry));
+    PushTelemetry, CLIENTS, (unrestricted), (async client_telemetry::push(telemetry));
     DescribeClientQuotas, CLIENTS, (cluster DescribeConfigs), (async client_quotas::describe(image));
     AlterClientQuotas, CLIENTS | TOOLS | CONTROLLER, (cluster AlterConfigs), (async client_quotas::alter(cluster.controller));
     DescribeCluster, CLIENTS | TOOLS, (metadata::cluster), (async describe_cluster::handle);
@@ -223,11 +230,13 @@ mod tests {
     }
 
     #[test]
-    fn only_login_and_token_owner_apis_skip_authorization() {
+    fn only_login_telemetry_and_token_owner_apis_skip_authorization() {
         let open = [
             ApiKey::ApiVersions,
             ApiKey::SaslHandshake,
             ApiKey::SaslAuthenticate,
+            ApiKey::GetTelemetrySubscriptions,
+            ApiKey::PushTelemetry,
             ApiKey::RenewDelegationToken,
             ApiKey::ExpireDelegationToken,
         ];

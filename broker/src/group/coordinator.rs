@@ -439,7 +439,7 @@ impl Inner {
     fn coordinator(&self, replay: Replay) -> (Coordinator, Vec<Output<oneshot::Sender<Answer>>>) {
         let (configs, topics) = (self.metadata.configs(), self.metadata.topics());
         let shard = replay.finish(self.now());
-        Coordinator::with_configs(shard, self.settings.clone(), configs, topics)
+        Coordinator::with_all_configs(shard, self.settings.clone(), configs, topics)
     }
 
     /// Reads all records. Markers may be appended concurrently, and their writers report them once

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use groups::share::ShareConfigs;
 use groups::streams::StreamsConfigs;
 use groups::{ConsumerConfigs, Topic, Topics};
 use parking_lot::RwLock;
@@ -28,7 +29,7 @@ struct Snapshot {
     image: Arc<MetadataImage>,
 }
 
-type Settings = (Arc<ConsumerConfigs>, Arc<StreamsConfigs>);
+type Settings = (Arc<ConsumerConfigs>, Arc<StreamsConfigs>, Arc<ShareConfigs>);
 
 #[derive(Debug, Default)]
 pub(super) struct ImageTopics {
@@ -85,9 +86,10 @@ impl MetadataCache {
     pub(super) fn update_coordinator(&self, coordinator: &mut Coordinator) {
         let snapshot = self.snapshot.read().clone();
         coordinator.set_topics(snapshot.topics);
-        let (consumers, streams) = snapshot.configs;
+        let (consumers, streams, shares) = snapshot.configs;
         coordinator.set_configs(consumers);
         coordinator.set_streams_configs(streams);
+        coordinator.set_share_configs(shares);
     }
 }
 
@@ -99,7 +101,11 @@ fn dynamic_configs(
 }
 
 fn settings_from(configs: &Configs, image: &MetadataImage) -> Settings {
-    (Arc::new(settings::consumers(configs, image)), Arc::new(settings::streams(configs, image)))
+    (
+        Arc::new(settings::consumers(configs, image)),
+        Arc::new(settings::streams(configs, image)),
+        Arc::new(settings::shares(configs, image)),
+    )
 }
 
 /// Returns whether the topic id and partition count are unchanged.

@@ -5,6 +5,7 @@
 //! | [`coordinator`] | leadership, loading, timers and log writes |
 //! | [`metadata_cache`] | the cluster metadata that groups use |
 //! | [`operations`] | classic, consumer and streams group requests |
+//! | [`share`] | share group requests, and their calls to the share coordinator |
 //! | [`expressions`] | regex subscriptions |
 //! | [`offsets`] | offset commits, fetches and deletions |
 //! | [`settings`] | configs of groups |
@@ -25,9 +26,11 @@ mod metadata_cache;
 mod offsets;
 mod operations;
 mod settings;
+mod share;
 mod views;
 
 pub(crate) use coordinator::GroupCoordinator;
 pub(crate) use groups::coordinator::{CommitPartition, Committer};
 pub(crate) use offsets::{Begin, FetchedOffset};
+pub(crate) use share::ShareGroups;
 pub(crate) use views::{GroupDescription, MemberDescription};

@@ -158,6 +158,11 @@ impl GroupCoordinator {
             .read_coordinator(group_id, |coordinator, _| coordinator.describe_consumers(group_id))
     }
 
+    /// Whether share groups are enabled. As in Kafka, only the feature decides this.
+    pub(crate) fn serves_share_groups(&self) -> bool {
+        self.inner.image().feature_level(quorum::features::SHARE) > 0
+    }
+
     /// Whether members may use the streams protocol.
     pub(crate) fn serves_streams_groups(&self) -> bool {
         self.serves("streams", "streams.version")

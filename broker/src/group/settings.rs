@@ -3,6 +3,7 @@
 use std::collections::HashMap;
 use std::ops::RangeInclusive;
 
+use groups::share::{ShareConfigs, ShareSettings};
 use groups::streams::{StreamsConfigs, StreamsSettings};
 use groups::{Assignor, ConsumerConfigs, ConsumerSettings, GroupConfigs, GroupSettings, Migration};
 use protocol::Str;
@@ -33,11 +34,11 @@ pub(super) fn codec(configs: &Configs) -> Compression {
     code.ok().and_then(|code| Compression::from_code(code).ok()).unwrap_or_default()
 }
 
-/// Warns about ignored consumer and streams group values. They are not errors, so that older files
+/// Warns about ignored values of group configs. They are not errors, so that older files
 /// keep working.
 pub(super) fn warn_about_conflicts(configs: &Configs) {
     let intervals = ["session.timeout.ms", "heartbeat.interval.ms", "assignment.interval.ms"];
-    let keys = ["consumer", "streams"]
+    let keys = ["consumer", "streams", "share"]
         .into_iter()
         .flat_map(|protocol| intervals.map(|setting| (protocol, setting)));
     for (protocol, setting) in keys.chain([("streams", STANDBY_REPLICAS)]) {
@@ -88,15 +89,7 @@ pub(super) fn consumers(configs: &Configs, image: &MetadataImage) -> ConsumerCon
 /// Returns the streams group defaults and per-group overrides.
 pub(super) fn streams(configs: &Configs, image: &MetadataImage) -> StreamsConfigs {
     let settings = |overrides: Option<&ConfigMap>| {
-        let value = |setting: &str| {
-            let overrides = overrides.and_then(|overrides| {
-                overrides.get(&*format!("streams.{setting}"))?.trim().parse().ok()
-            });
-            let all = configs.broker_long(image, &format!("group.streams.{setting}"));
-            let value = overrides.unwrap_or(i32::try_from(all).unwrap_or(i32::MAX));
-            // Clamp, because the bounds may have narrowed since the override was set.
-            clamp(value, &limits(configs, "streams", setting))
-        };
+        let value = |setting: &str| effective(configs, image, overrides, "streams", setting);
         let ms = |setting: &str| u64::try_from(value(setting)).unwrap_or(0);
         StreamsSettings {
             session_timeout_ms: ms("session.timeout.ms"),
@@ -111,6 +104,37 @@ pub(super) fn streams(configs: &Configs, image: &MetadataImage) -> StreamsConfig
         all: settings(None),
         groups: overrides(image, |overrides| settings(Some(overrides))),
     }
+}
+
+/// Returns the share group defaults and per-group overrides.
+pub(super) fn shares(configs: &Configs, image: &MetadataImage) -> ShareConfigs {
+    let settings = |overrides: Option<&ConfigMap>| {
+        let value = |setting: &str| effective(configs, image, overrides, "share", setting);
+        let ms = |setting: &str| u64::try_from(value(setting)).unwrap_or(0);
+        let mut settings = ShareSettings::default();
+        settings.session_timeout_ms = ms("session.timeout.ms");
+        settings.heartbeat_interval_ms = value("heartbeat.interval.ms");
+        settings.assignment_interval_ms = ms("assignment.interval.ms");
+        settings.max_size = size(configs, "group.share.max.size");
+        settings
+    };
+    ShareConfigs::new(settings(None), overrides(image, |overrides| settings(Some(overrides))))
+}
+
+/// Returns a group's override of a setting, or else the broker's value.
+fn effective(
+    configs: &Configs,
+    image: &MetadataImage,
+    overrides: Option<&ConfigMap>,
+    protocol: &str,
+    setting: &str,
+) -> i32 {
+    let key = format!("{protocol}.{setting}");
+    let overridden = overrides.and_then(|overrides| overrides.get(&*key)?.trim().parse().ok());
+    let default = configs.broker_long(image, &format!("group.{key}"));
+    let value = overridden.unwrap_or(i32::try_from(default).unwrap_or(i32::MAX));
+    // Clamp, because the bounds may have narrowed since the override was set.
+    clamp(value, &limits(configs, protocol, setting))
 }
 
 /// Returns the allowed range of a group override.
@@ -203,6 +227,7 @@ mod tests {
         let image = MetadataImage::default();
         assert_eq!(consumers(&configs(&[]), &image), ConsumerConfigs::default());
         assert_eq!(streams(&configs(&[]), &image), StreamsConfigs::default());
+        assert_eq!(shares(&configs(&[]), &image), ShareConfigs::default());
     }
 
     #[test]

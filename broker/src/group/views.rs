@@ -30,7 +30,7 @@ pub(crate) struct GroupListing {
     pub(crate) group_id: Str,
     pub(crate) protocol_type: Str,
     pub(crate) state: &'static str,
-    /// `classic`, `consumer` or `streams`: the protocol of its members.
+    /// `classic`, `consumer`, `streams` or `share`: the protocol of its members.
     pub(crate) kind: &'static str,
 }
 
@@ -39,6 +39,8 @@ const CLASSIC: &str = "classic";
 const CONSUMER: &str = "consumer";
 /// The type and the protocol type of groups with the streams protocol.
 const STREAMS: &str = "streams";
+/// The type and the protocol type of share groups.
+const SHARE: &str = "share";
 
 impl GroupCoordinator {
     /// Describes a group of the classic protocol; `None` when there is none.
@@ -47,8 +49,11 @@ impl GroupCoordinator {
     /// If this broker cannot serve the group.
     pub(crate) fn describe(&self, group_id: &Str) -> Result<Option<GroupDescription>, ErrorCode> {
         self.inner.read_coordinator(group_id, |coordinator, _| {
-            let is_classic =
-                |cell: &&Cell| cell.consumer_group().is_none() && cell.streams_group().is_none();
+            let is_classic = |cell: &&Cell| {
+                cell.consumer_group().is_none()
+                    && cell.streams_group().is_none()
+                    && cell.share_group().is_none()
+            };
             let cell = coordinator.cell(group_id).filter(is_classic);
             cell.map(|cell| describe(&cell.group))
         })
@@ -81,7 +86,8 @@ fn listing(cell: &Cell) -> GroupListing {
     let group = &cell.group;
     let consumers = cell.consumer_group().map(|group| (CONSUMER, group.state().name()));
     let streams = cell.streams_group().map(|group| (STREAMS, group.state().name()));
-    if let Some((kind, state)) = consumers.or(streams) {
+    let share = cell.share_group().map(|group| (SHARE, group.state_name()));
+    if let Some((kind, state)) = consumers.or(streams).or(share) {
         return GroupListing {
             group_id: group.id().clone(),
             protocol_type: kind.into(),

@@ -4,11 +4,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use groups::State;
+use protocol::messages::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestGroup;
 use protocol::messages::list_groups_response::ListedGroup;
 use protocol::messages::offset_fetch_request::OffsetFetchRequestGroup;
 use protocol::messages::{
-    ConsumerGroupDescribeRequest, DescribeGroupsRequest, ListGroupsRequest, OffsetFetchRequest,
-    OffsetFetchResponse, StreamsGroupDescribeRequest,
+    ConsumerGroupDescribeRequest, DescribeGroupsRequest, DescribeShareGroupOffsetsRequest,
+    ListGroupsRequest, OffsetFetchRequest, ShareGroupDescribeRequest, StreamsGroupDescribeRequest,
 };
 use protocol::{Request, Str};
 
@@ -20,6 +21,9 @@ use crate::session::CloseReason;
 const LIST_GROUPS_VERSION: i16 = 5;
 const OFFSET_FETCH_VERSION: i16 = 8;
 const DESCRIBE_GROUPS_VERSION: i16 = 5;
+const SHARE_DESCRIBE_VERSION: i16 = 1;
+/// The version without the lag, for which the coordinator would query the partition leaders.
+const SHARE_OFFSETS_VERSION: i16 = 0;
 const TIMEOUT: Duration = Duration::from_secs(2);
 
 #[derive(Debug, thiserror::Error)]
@@ -28,9 +32,11 @@ pub(super) enum QueryError {
     Local(#[from] CloseReason),
     #[error(transparent)]
     Remote(#[from] PeerError),
+    #[error("the share coordinators did not respond in time")]
+    Timeout,
 }
 
-/// The member that a partition is assigned to.
+/// The member that a partition is assigned to. In a share group, it is one of several.
 #[derive(Debug, Clone)]
 pub(super) struct Owner {
     pub(super) member_id: Str,
@@ -46,6 +52,9 @@ impl Owner {
 /// The owners by group, and then by topic and partition.
 pub(super) type Owners = BTreeMap<Str, BTreeMap<(Str, i32), Owner>>;
 
+/// The topics, partitions and offsets of each group. A negative offset is absent.
+pub(super) type Offsets = BTreeMap<Str, Vec<(Str, i32, i64)>>;
+
 pub(super) struct Coordinator<'a> {
     pub(super) cluster: &'a Cluster,
     pub(super) node: i32,
@@ -56,17 +65,66 @@ impl Coordinator<'_> {
         Ok(self.call(LIST_GROUPS_VERSION, &ListGroupsRequest::default()).await?.groups)
     }
 
-    pub(super) async fn offsets(
-        &self,
-        groups: &[ListedGroup],
-    ) -> Result<OffsetFetchResponse, QueryError> {
+    /// Returns the committed offsets. A group whose query failed is missing.
+    pub(super) async fn offsets(&self, groups: &[ListedGroup]) -> Result<Offsets, QueryError> {
         let mut request = OffsetFetchRequest::default();
         request.groups.extend(groups.iter().map(|group| OffsetFetchRequestGroup {
             group_id: group.group_id.clone(),
             topics: None,
             ..Default::default()
         }));
-        self.call(OFFSET_FETCH_VERSION, &request).await
+        let response = self.call(OFFSET_FETCH_VERSION, &request).await?;
+        let mut offsets = Offsets::new();
+        for group in response.groups.into_iter().filter(|group| group.error_code == 0) {
+            let found = offsets.entry(group.group_id).or_default();
+            for topic in group.topics {
+                for partition in topic.partitions {
+                    found.push((
+                        topic.name.clone(),
+                        partition.partition_index,
+                        partition.committed_offset,
+                    ));
+                }
+            }
+        }
+        Ok(offsets)
+    }
+
+    /// Like [`Self::offsets`], with the start offsets of share groups.
+    pub(super) async fn share_offsets(
+        &self,
+        groups: &[ListedGroup],
+    ) -> Result<Offsets, QueryError> {
+        let mut request = DescribeShareGroupOffsetsRequest::default();
+        request.groups.extend(groups.iter().map(|group| DescribeShareGroupOffsetsRequestGroup {
+            group_id: group.group_id.clone(),
+            topics: None,
+        }));
+        // Even a local call waits for the share coordinators.
+        let call = tokio::time::timeout(TIMEOUT, self.call(SHARE_OFFSETS_VERSION, &request));
+        let response = call.await.map_err(|_| QueryError::Timeout)??;
+        let mut offsets = Offsets::new();
+        for group in response.groups {
+            let has_failed = group
+                .topics
+                .iter()
+                .flat_map(|topic| &topic.partitions)
+                .any(|it| it.error_code != 0);
+            if has_failed || group.error_code != 0 {
+                continue;
+            }
+            let found = offsets.entry(group.group_id).or_default();
+            for topic in group.topics {
+                for partition in topic.partitions {
+                    found.push((
+                        topic.topic_name.clone(),
+                        partition.partition_index,
+                        partition.start_offset,
+                    ));
+                }
+            }
+        }
+        Ok(offsets)
     }
 
     /// Returns the owners of the partitions that this broker leads.
@@ -123,6 +181,18 @@ impl Coordinator<'_> {
                         for topic in inputs.get(&tasks.subtopology_id).into_iter().flatten() {
                             add(&group.group_id, &owner, topic, &tasks.partitions);
                         }
+                    }
+                }
+            }
+        }
+        if let Some(group_ids) = with_members(listed, "share", "share") {
+            let request = ShareGroupDescribeRequest { group_ids, ..Default::default() };
+            for group in self.call(SHARE_DESCRIBE_VERSION, &request).await?.groups {
+                for member in &group.members {
+                    let owner =
+                        Owner::new(&member.member_id, &member.client_id, &member.client_host);
+                    for topic in &member.assignment.topic_partitions {
+                        add(&group.group_id, &owner, &topic.topic_name, &topic.partitions);
                     }
                 }
             }

@@ -8,12 +8,11 @@ use std::sync::Arc;
 use futures_util::{StreamExt as _, stream};
 use groups::OFFSETS_TOPIC;
 use parking_lot::Mutex;
+use protocol::Str;
 use protocol::messages::list_groups_response::ListedGroup;
-use protocol::messages::offset_fetch_response::OffsetFetchResponseGroup;
-use protocol::{ErrorCode, Str};
 
 use super::Sources;
-use super::coordinator::{Coordinator, Owner, Owners, QueryError, has_members};
+use super::coordinator::{Coordinator, Offsets, Owner, Owners, QueryError, has_members};
 use crate::partition::Partition;
 
 const GROUPS_PER_REQUEST: usize = 100;
@@ -45,7 +44,7 @@ impl Positions {
         &mut self,
         sources: &Sources,
         listed: &ListedGroup,
-        offsets: &OffsetFetchResponseGroup,
+        offsets: Vec<(Str, i32, i64)>,
         mut owners: BTreeMap<(Str, i32), Owner>,
     ) {
         let view = sources.partitions.view();
@@ -70,12 +69,10 @@ impl Positions {
                 has_members: has_members(listed),
             });
         };
-        for topic in &offsets.topics {
-            for offset in topic.partitions.iter().filter(|offset| offset.committed_offset >= 0) {
-                let key = (topic.name.clone(), offset.partition_index);
-                let owner = owners.remove(&key);
-                push(key, Some(offset.committed_offset), owner);
-            }
+        for (topic, index, offset) in offsets.into_iter().filter(|(_, _, offset)| *offset >= 0) {
+            let key = (topic, index);
+            let owner = owners.remove(&key);
+            push(key, Some(offset), owner);
         }
         for (key, owner) in owners {
             push(key, None, Some(owner));
@@ -124,21 +121,39 @@ async fn collect_from(
     positions: &Mutex<Positions>,
 ) -> Result<(), QueryError> {
     let coordinator = Coordinator { cluster: &sources.cluster, node };
-    for listed in coordinator.list().await?.chunks(GROUPS_PER_REQUEST) {
-        let mut owners = coordinator.owners(listed).await.unwrap_or_else(|error| {
-            tracing::debug!(node, %error, "cannot fetch assignments for the lag metrics");
-            positions.lock().omitted += 1;
-            Owners::new()
-        });
-        for (offsets, listed) in coordinator.offsets(listed).await?.groups.iter().zip(listed) {
-            // After an error, every assigned partition would appear to have no commit.
-            if offsets.error_code == ErrorCode::NONE.0 {
-                let owners = owners.remove(&listed.group_id).unwrap_or_default();
-                positions.lock().add(sources, listed, offsets, owners);
-            } else {
-                positions.lock().omitted += 1;
-            }
-        }
+    let mut groups = coordinator.list().await?;
+    let share_groups: Vec<_> = groups.extract_if(.., |group| group.group_type == "share").collect();
+    for listed in groups.chunks(GROUPS_PER_REQUEST) {
+        let offsets = coordinator.offsets(listed).await?;
+        add_groups(sources, &coordinator, listed, offsets, positions).await;
+    }
+    // These come last, so that an unavailable share coordinator does not hide the other groups.
+    for listed in share_groups.chunks(GROUPS_PER_REQUEST) {
+        let offsets = coordinator.share_offsets(listed).await?;
+        add_groups(sources, &coordinator, listed, offsets, positions).await;
     }
     Ok(())
+}
+
+async fn add_groups(
+    sources: &Sources,
+    coordinator: &Coordinator<'_>,
+    listed: &[ListedGroup],
+    mut offsets: Offsets,
+    positions: &Mutex<Positions>,
+) {
+    let mut owners = coordinator.owners(listed).await.unwrap_or_else(|error| {
+        let node = coordinator.node;
+        tracing::debug!(node, %error, "cannot fetch assignments for the lag metrics");
+        positions.lock().omitted += 1;
+        Owners::new()
+    });
+    for group in listed {
+        let owners = owners.remove(&group.group_id).unwrap_or_default();
+        match offsets.remove(&group.group_id) {
+            Some(offsets) => positions.lock().add(sources, group, offsets, owners),
+            // After an error, every assigned partition would appear to have no commit.
+            None => positions.lock().omitted += 1,
+        }
+    }
 }

@@ -1,7 +1,7 @@
 //! Feature levels (KIP-584). An upgrade leaves them unchanged, which allows a downgrade until they
 //! are raised explicitly.
 
-use quorum::features::{Feature, SUPPORTED};
+use quorum::features::Feature;
 
 use super::Safety;
 use super::actions::ActionError;
@@ -9,7 +9,7 @@ use super::queries::{NotActive, confirm_active};
 use super::responses::{FeatureLevel, FeaturesResponse};
 use crate::cluster::features;
 
-/// The finalized levels, and the highest that this version supports.
+/// The finalized levels of the automatic features, and the highest that this version supports.
 pub(super) async fn get(safety: &Safety) -> Result<FeaturesResponse, NotActive> {
     confirm_active(safety).await?;
     let image = safety.cluster.image();
@@ -18,7 +18,7 @@ pub(super) async fn get(safety: &Safety) -> Result<FeaturesResponse, NotActive> 
         level: image.feature_level(feature.name),
         highest: feature.max,
     };
-    Ok(FeaturesResponse { features: SUPPORTED.iter().map(level).collect() })
+    Ok(FeaturesResponse { features: features::automatic().map(level).collect() })
 }
 
 /// Raises all of them to the highest level that this version supports, or none if any node does not

@@ -243,6 +243,7 @@ async fn serve_when_ready(
         return readiness.mark_recovered(&broker);
     }
     broker.groups.start();
+    broker.share_groups.start();
     broker.transactions.start();
     readiness.mark_recovered(&broker);
     let logs = Arc::new(Maintenance {

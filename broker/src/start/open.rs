@@ -36,7 +36,7 @@ use crate::descriptors;
 use crate::entropy::SystemEntropy;
 use crate::fetch_sessions::cache::Sessions;
 use crate::first_batches::FirstBatches;
-use crate::group::GroupCoordinator;
+use crate::group::{GroupCoordinator, ShareGroups};
 use crate::image_cell::ImageCell;
 use crate::internal_topics::log::CoordinatorLog;
 use crate::listener::Listeners;
@@ -50,6 +50,8 @@ use crate::quotas::Usage;
 use crate::replication::fetch_from_follower;
 use crate::roles::{Roles, RolesError};
 use crate::safety::Safety;
+use crate::share::StateClient;
+use crate::telemetry::Telemetry;
 use crate::transactions::{ClusterClient, TransactionCoordinator};
 use crate::voters::StaticVoters;
 
@@ -200,6 +202,7 @@ impl Parts {
         });
         Broker {
             first_batches: FirstBatches::default(),
+            share_groups: ShareGroups::new(groups.clone(), StateClient::new(Arc::clone(&cluster))),
             groups,
             transactions,
             usage: Arc::new(Usage::new(
@@ -222,6 +225,7 @@ impl Parts {
                 archiver.clone(),
             )),
             archiver,
+            telemetry: Arc::new(Telemetry::new(&configs, Arc::clone(&image), Arc::clone(&clock))),
             sessions: Sessions::default(),
             fetch_from_follower: fetch_from_follower(&configs, &image.load()),
             cluster,

@@ -8,6 +8,7 @@ mod health_report;
 mod import;
 mod listings;
 mod requests;
+mod share_groups;
 
 use std::time::Duration;
 
@@ -32,7 +33,8 @@ fn admin(port: u16) -> Admin {
 /// Starts a broker with topics `mine` and `hidden`, whose clients are super users.
 async fn start() -> TestBroker {
     let small = ("transaction.state.log.num.partitions", "1");
-    let broker = TestBroker::start(&[AUTHORIZER, SUPER_USER, small]).await;
+    let small_shares = ("share.coordinator.state.topic.num.partitions", "1");
+    let broker = TestBroker::start(&[AUTHORIZER, SUPER_USER, small, small_shares]).await;
     broker.create(&[("mine", 1), ("hidden", 1)]).await;
     broker
 }

@@ -2,7 +2,7 @@
 
 use protocol::messages::UpdateFeaturesRequest;
 use protocol::messages::update_features_request::FeatureUpdateKey;
-use quorum::features::{SUPPORTED, supported};
+use quorum::features::{SHARE, SUPPORTED, supported};
 
 use crate::cluster_protocol::{call_controller, connect};
 use crate::test_cluster::Cluster;
@@ -19,7 +19,7 @@ async fn features_are_raised_to_the_highest_levels() {
         body
     };
     let new = levels().await;
-    for feature in SUPPORTED {
+    for feature in SUPPORTED.iter().filter(|feature| feature.name != SHARE) {
         let (name, max) = (feature.name, feature.max);
         let expected = format!(r#"{{"name":"{name}","level":{max},"highest":{max}}}"#);
         assert!(new.contains(&expected), "a new cluster begins with them: {new}");

@@ -27,7 +27,7 @@ pub(crate) fn reserve_addresses(count: usize) -> Vec<SocketAddr> {
 
 /// A broker that can be restarted on the same directory.
 pub(crate) struct TestBroker {
-    dir: TempDir,
+    pub(crate) dir: TempDir,
     properties: Vec<(String, String)>,
     handle: Option<BrokerHandle>,
 }

@@ -34,7 +34,7 @@ async fn session_epoch_decides_whether_a_fetch_is_full() {
 }
 
 #[tokio::test]
-async fn share_version_is_skipped_only_in_a_release_upgrade() {
+async fn lower_share_version_is_skipped_only_in_a_release_upgrade() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
     let mut conn = Conn::to(broker.addr()).await;

@@ -75,12 +75,14 @@ fn adds_a_broker_then_downgrades_and_upgrades_features() -> Result<()> {
     expect(&shell, &reassign, "Successfully started")?;
     expect(&shell, &reassign.replace("--execute", "--verify"), "orders-0 is completed")?;
 
-    let [disable, commit] = commands("docs/guides/upgrade/downgrade.md")?;
+    let [disable_shares, disable, commit] = commands("docs/guides/upgrade/downgrade.md")?;
     shell.run("vltava consume orders --group GROUP --from-beginning --max 1")?;
+    expect(&shell, &disable_shares, "share.version was disabled")?;
     expect(&shell, &disable, "transaction.version was downgraded to 0")?;
     expect(&shell, &commit, "orders")?;
-    let [under_replicated, enable] = commands("docs/guides/upgrade/upgrade.md")?;
+    let [under_replicated, enable, enable_shares] = commands("docs/guides/upgrade/upgrade.md")?;
     ensure!(!shell.run(&under_replicated)?.contains("orders"));
+    expect(&shell, &enable_shares, "share.version was upgraded to 2")?;
     expect(&shell, &enable, "transaction.version was upgraded to 2").map(drop)
 }
 

@@ -14,6 +14,7 @@ mod java;
 mod kafka_tools;
 mod kcat;
 mod migrate;
+mod queues;
 mod security;
 mod shared_group;
 mod streams;

@@ -107,6 +107,7 @@ fn reference_lists_every_metric() -> Result<()> {
         ("vltava_broker_", "broker/src/metrics/quotas.rs"),
         ("vltava_broker_", "broker/src/metrics/state.rs"),
         ("vltava_broker_", "broker/src/monitor/export.rs"),
+        ("vltava_broker_", "broker/src/telemetry/store.rs"),
         ("vltava_connect_", "connect/src/metrics.rs"),
         ("vltava_connect_", "connect/src/tasks/metrics.rs"),
         ("vltava_connect_", "connect/connectors/mirror/src/source/partition/status.rs"),

@@ -3,7 +3,8 @@
 //! A release without transactions would treat aborted records as committed. Its metadata does not
 //! prevent that, and only a newer active controller rejects it. Every release does reject an
 //! unknown file version. The file therefore has version 2 from before such a feature's first record
-//! is written until the feature is disabled. Version 4 does the same for tiered storage.
+//! is written until the feature is disabled. Version 4 does the same for tiered storage and share
+//! groups.
 //!
 //! Kafka's tools reject version 2, so [`FOR_KAFKA_TOOLS`] follows it. Java uses the last value of a
 //! key, whereas every Vltava release ignores a line without `=`.
@@ -22,7 +23,7 @@ use crate::record::MetadataRecord;
 pub(super) const FIRST: u8 = 1;
 /// Readable by releases that support the optional features.
 pub(super) const WITH_FEATURES: u8 = 2;
-/// Readable by releases that know that a log may start in the archive. The journal uses version 3.
+/// Readable by releases with an archive and share groups. The journal uses version 3.
 pub(super) const WITH_ARCHIVE: u8 = 4;
 
 const FOR_KAFKA_TOOLS: [&str; 2] =
@@ -91,7 +92,7 @@ fn required_by_record(record: &MetadataRecord) -> u8 {
 fn required(feature: &str, level: i16) -> u8 {
     match feature {
         _ if level <= 0 => FIRST,
-        features::ARCHIVE => WITH_ARCHIVE,
+        features::ARCHIVE | features::SHARE => WITH_ARCHIVE,
         _ if features::supported(feature).is_some_and(|known| known.may_be_off) => WITH_FEATURES,
         _ => FIRST,
     }

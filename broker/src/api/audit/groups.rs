@@ -32,6 +32,37 @@ impl Audited for OffsetDeleteRequest {
     }
 }
 
+impl Audited for AlterShareGroupOffsetsRequest {
+    fn describe(&self, _: &Broker, changes: &mut Changes) {
+        let entry = changes.add("Group", &self.group_id);
+        for topic in &self.topics {
+            let name = truncate(&topic.topic_name);
+            let partitions = topic.partitions.iter();
+            entry.details(
+                partitions
+                    .map(|it| format!("{name}-{} to {}", it.partition_index, it.start_offset)),
+            );
+        }
+    }
+
+    fn record(response: &Self::Response, changes: &mut Changes) {
+        let partitions = response.responses.iter().flat_map(|topic| &topic.partitions);
+        changes.record_remaining(partitions.map(|it| it.error_code));
+        changes.record_remaining([response.error_code]);
+    }
+}
+
+impl Audited for DeleteShareGroupOffsetsRequest {
+    fn describe(&self, _: &Broker, changes: &mut Changes) {
+        changes.add("Group", &self.group_id).details(self.topics.iter().map(|it| &it.topic_name));
+    }
+
+    fn record(response: &Self::Response, changes: &mut Changes) {
+        changes.record_remaining(response.responses.iter().map(|it| it.error_code));
+        changes.record_remaining([response.error_code]);
+    }
+}
+
 /// An offset reset is a commit from outside the group.
 impl Audited for OffsetCommitRequest {
     fn describe(&self, broker: &Broker, changes: &mut Changes) {

@@ -86,6 +86,17 @@ describe_with_topics!(
     describe_streams, StreamsGroupDescribeRequest -> StreamsGroupDescribeResponse, streams_group_describe_response,
     serves_streams_groups, topics_of_topology
 );
+describe_with_topics!(
+    describe_shares, ShareGroupDescribeRequest -> ShareGroupDescribeResponse, share_group_describe_response,
+    serves_share_groups, shared_topics
+);
+
+fn shared_topics(
+    group: &share_group_describe_response::DescribedGroup,
+) -> impl Iterator<Item = &Str> {
+    let topics = group.members.iter().flat_map(|member| &member.assignment.topic_partitions);
+    topics.map(|topic| &topic.topic_name)
+}
 
 fn assigned_topics(
     group: &consumer_group_describe_response::DescribedGroup,

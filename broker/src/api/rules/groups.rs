@@ -13,7 +13,7 @@ use crate::api::streams_group_heartbeat::{check_names, topic_names};
 ///
 /// Consumers often have Read on all groups, with which they could take or evict a Connect worker's
 /// tasks. An ACL that names the leader's transactional id limits the group to its possible leaders.
-fn require_member(access: &Access<'_>, group: &str) -> Result<(), ErrorCode> {
+pub(super) fn require_member(access: &Access<'_>, group: &str) -> Result<(), ErrorCode> {
     access.require(Read, Group, group)?;
     let leader = [CONNECT_LEADER_PREFIX, group].concat();
     let mut acls = access.image.acls().index().literal(TransactionalId, &leader);
@@ -106,6 +106,22 @@ pub(crate) fn streams_heartbeat(
     let authorized = authorized
         .map_err(|error| unless_disabled(access.broker.groups.serves_streams_groups(), error));
     Decision::for_request(authorized, |error_code| StreamsGroupHeartbeatResponse {
+        error_code,
+        ..Default::default()
+    })
+}
+
+pub(crate) fn share_heartbeat(
+    access: &Access<'_>,
+    request: &mut ShareGroupHeartbeatRequest,
+) -> Decision<ShareGroupHeartbeatResponse> {
+    let authorized = require_member(access, &request.group_id).and_then(|()| {
+        let mut topics = request.subscribed_topic_names.iter().flatten();
+        topics.try_for_each(|topic| access.require(Describe, Topic, topic))
+    });
+    let authorized = authorized
+        .map_err(|error| unless_disabled(access.broker.groups.serves_share_groups(), error));
+    Decision::for_request(authorized, |error_code| ShareGroupHeartbeatResponse {
         error_code,
         ..Default::default()
     })

@@ -16,6 +16,7 @@ pub(crate) mod partitions;
 mod quotas;
 pub(crate) mod records;
 pub(crate) mod replicas;
+pub(crate) mod share_offsets;
 pub(crate) mod tokens;
 pub(crate) mod topics;
 pub(crate) mod transactions;

@@ -15,6 +15,8 @@ use crate::support::{Conn, TestBroker};
 const NEVER_REJECTED: &[ApiKey] = &[
     ApiKey::ApiVersions,
     ApiKey::DescribeCluster,
+    ApiKey::GetTelemetrySubscriptions,
+    ApiKey::PushTelemetry,
     ApiKey::ListGroups,
     ApiKey::ListTransactions,
     ApiKey::SaslHandshake,

@@ -45,6 +45,11 @@ pub(super) async fn check_resource_apis(checker: &mut ApiChecker, name: &'static
     checker.check(|v| with!(DescribeGroupsRequest, groups: vec![n()], include_authorized_operations: v >= 3)).await;
     checker.check(|_| with!(ConsumerGroupDescribeRequest, group_ids: vec![n()])).await;
     checker.check(|_| with!(StreamsGroupDescribeRequest, group_ids: vec![n()])).await;
+    checker.check(|_| with!(ShareGroupHeartbeatRequest, group_id: n())).await;
+    checker.check(|_| with!(ShareGroupDescribeRequest, group_ids: vec![n()])).await;
+    checker.check(|_| with!(DescribeShareGroupOffsetsRequest, groups: vec![with!(describe_share_group_offsets_request/DescribeShareGroupOffsetsRequestGroup, group_id: n())])).await;
+    checker.check(|_| with!(AlterShareGroupOffsetsRequest, group_id: n())).await;
+    checker.check(|_| with!(DeleteShareGroupOffsetsRequest, group_id: n())).await;
     checker.check(|_| with!(OffsetDeleteRequest, group_id: n())).await;
     checker.check(|_| DeleteGroupsRequest { groups_names: vec![n()] }).await;
     checker.check(|_| with!(InitProducerIdRequest, transactional_id: Some(n()))).await;

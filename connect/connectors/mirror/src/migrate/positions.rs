@@ -20,7 +20,7 @@ impl Migration {
         let source = self.groups(&self.source.admin(), "source").await;
         selection.failures.groups.extend(source.errors);
         for id in source.share_groups {
-            selection.omissions.insert(format!("share group {id}: not supported by the target"));
+            selection.omissions.insert(format!("share group {id}: its delivery state is not copied"));
         }
         let (mut desired, mut blockers) = (BTreeMap::new(), Vec::new());
         for (id, mut group) in source.by_id {
