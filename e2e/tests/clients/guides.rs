@@ -201,9 +201,23 @@ fn keeps_a_quota_when_a_broker_with_two_disks_is_restored() -> Result<()> {
 }
 
 #[test]
+fn exports_the_metrics_of_a_java_producer() -> Result<()> {
+    let shell = Shell::new(PRELUDE)?;
+    let [up, broker_metrics, subscribe] = commands("docs/reference/metrics.md")?;
+    let _broker = start(&shell, &up, 9644)?;
+    shell.run(&subscribe)?;
+    // The producer pushes when it closes.
+    shell.run(
+        "tool $tools.ProducerPerformance --bootstrap-server localhost:9092 --topic orders \
+         --num-records 30 --record-size 10 --throughput 10",
+    )?;
+    expect(&shell, &broker_metrics, "vltava_client_producer_request_latency_avg{").map(drop)
+}
+
+#[test]
 fn inspects_a_pipeline_and_resets_its_app() -> Result<()> {
     let shell = Shell::new(PRELUDE)?;
-    let [up, broker_metrics] = commands("docs/reference/metrics.md")?;
+    let [up, broker_metrics, _] = commands("docs/reference/metrics.md")?;
     let [connect_metrics, loggers, set_level] = commands("docs/concepts/connect.md")?;
     let [status, restart] = commands("docs/troubleshooting.md")?;
     shell.run("vltava init examples/wordcount && vltava up -f examples/wordcount --once")?;

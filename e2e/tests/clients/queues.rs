@@ -26,7 +26,7 @@ fn java_clients_consume_and_administer_a_queue() -> Result<()> {
         expect(&tools, "consumer.group.ShareGroupCommand", &args, expected)
     };
     expect(&tools, "TopicCommand", "--create --topic jobs --partitions 1", "Created")?;
-    let mut produce = vltava::command(["produce", "jobs", "--bootstrap-server", &broker])?;
+    let mut produce = vltava::command(["produce", "jobs", "--bootstrap", &broker])?;
     process::run(&mut produce, "ACCEPT\nRELEASE\nREJECT\n")?;
     let rewind = "--reset-offsets --topic jobs --to-earliest --execute";
     share_groups(rewind, "workers jobs 0 0")?;

@@ -1,6 +1,8 @@
 //! Topics whose older records are only in the archive.
 
 use super::*;
+use crate::share_groups::set_share_version;
+use crate::support::Conn;
 
 const MAX_TIMESTAMP: i64 = -3;
 const LATEST_TIERED: i64 = -5;

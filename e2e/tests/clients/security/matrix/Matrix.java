@@ -17,8 +17,9 @@ import org.apache.kafka.common.protocol.*;
 public final class Matrix {
     /** Answers of a broker that is not ready yet. */
     private static final String TRANSIENT = ".*(COORDINATOR_LOAD|COORDINATOR_NOT_AVAILABLE|NOT_COORDINATOR|NOT_LEADER|CONCURRENT_TRANS).*";
-    /** These need no permission: a client sends them before it has a principal. */
-    private static final Set<ApiKeys> OPEN = Set.of(ApiKeys.API_VERSIONS, ApiKeys.SASL_HANDSHAKE, ApiKeys.SASL_AUTHENTICATE);
+    /** These need no permission. */
+    private static final Set<ApiKeys> OPEN = Set.of(
+        ApiKeys.API_VERSIONS, ApiKeys.SASL_HANDSHAKE, ApiKeys.SASL_AUTHENTICATE, ApiKeys.GET_TELEMETRY_SUBSCRIPTIONS, ApiKeys.PUSH_TELEMETRY);
 
     public static void main(String[] args) throws Exception {
         List<Case> cases = new ArrayList<>();

@@ -110,6 +110,48 @@
 - api: OffsetDelete
   rights: [Delete Group $group, Read Topic $topic]
   request: {groupId: $group, topics: [{name: $topic, partitions: [{}]}]}
+- api: ShareGroupHeartbeat
+  rights: [Read Group $fresh, Describe Topic $topic]
+  request: {groupId: $fresh, memberId: m, subscribedTopicNames: [$topic]}
+- api: ShareGroupHeartbeat
+  rights: [Read Group $group, Describe Topic $topic]
+  request: {groupId: $group, memberId: m, subscribedTopicNames: [$topic]}
+- api: ShareGroupHeartbeat
+  rights: [Read Group $fresh]
+  request: {groupId: $fresh, memberId: m, memberEpoch: 1}
+- api: ShareGroupDescribe
+  rights: [Describe Group $fresh]
+  request: {groupIds: [$fresh], includeAuthorizedOperations: true}
+- api: AlterShareGroupOffsets
+  rights: [Read Group $fresh, Read Topic $topic]
+  request: {groupId: $fresh, topics: [{topicName: $topic, partitions: [{}]}]}
+- api: DescribeShareGroupOffsets
+  rights: [Describe Group $fresh, Describe Topic $topic]
+  request: {groups: [{groupId: $fresh, topics: [{topicName: $topic, partitions: [0, 7]}]}]}
+- api: DeleteShareGroupOffsets
+  rights: [Delete Group $fresh, Read Topic $topic]
+  request: {groupId: $fresh, topics: [{topicName: $topic}]}
+- api: ShareFetch
+  rights: [Read Group $fresh, Read Topic $topic]
+  request: {groupId: $fresh, memberId: m, topics: [{topicId: $unknown, partitions: [{}]}]}
+- api: ShareAcknowledge
+  rights: [Read Group $fresh, Read Topic $topic]
+  request: {groupId: $fresh, memberId: m, shareSessionEpoch: 1, topics: [{topicId: $id, partitions: [{}]}]}
+- api: InitializeShareGroupState
+  rights: [ClusterAction Cluster]
+  request: {groupId: $fresh, topics: [{topicId: $id, partitions: [{}]}]}
+- api: ReadShareGroupState
+  rights: [ClusterAction Cluster]
+  request: {groupId: $fresh, topics: [{topicId: $id, partitions: [{}]}]}
+- api: WriteShareGroupState
+  rights: [ClusterAction Cluster]
+  request: {groupId: $fresh, topics: [{topicId: $id, partitions: [{}]}]}
+- api: DeleteShareGroupState
+  rights: [ClusterAction Cluster]
+  request: {groupId: $fresh, topics: [{topicId: $id, partitions: [{}]}]}
+- api: ReadShareGroupStateSummary
+  rights: [ClusterAction Cluster]
+  request: {groupId: $fresh, topics: [{topicId: $id, partitions: [{}]}]}
 - api: CreateTopics
   rights: [Create Topic $new]
   request: {topics: [{name: $new, numPartitions: 1, replicationFactor: 1}]}
