@@ -116,7 +116,8 @@ async fn encode_metrics(
     let mut text = lag.text();
     let monitored = readiness.broker().map_or(Ok(()), |broker| {
         broker.shares.encode_metrics(&mut text)?;
-        broker.monitor.encode(&mut text)
+        broker.monitor.encode(&mut text)?;
+        broker.telemetry.encode(&mut text)
     });
     match monitored.and_then(|()| metrics.encode()) {
         Ok(registered) => {

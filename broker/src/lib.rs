@@ -35,6 +35,7 @@
 //! | [`safety`] | safety checks for the operator |
 //! | [`admin`], [`metrics`] | probes and metrics |
 //! | [`monitor`] | the node's health, and traffic by topic and client |
+//! | [`telemetry`] | the metrics that clients push |
 //! | [`lag`] | consumer lag, measured when the metrics are scraped |
 //!
 //! Top-level modules depend in one direction. Only `api`, `dispatch`, `admin` and `start` use
@@ -106,6 +107,7 @@ mod safety;
 mod session;
 mod share;
 mod start;
+mod telemetry;
 mod throttle;
 mod traffic;
 mod transactions;

@@ -3,7 +3,7 @@
 pub(crate) mod login;
 
 use std::net::SocketAddr;
-use std::sync::Arc;
+use std::sync::{Arc, OnceLock};
 
 use parking_lot::Mutex;
 use protocol::{DecodeError, EncodeError, Str};
@@ -30,6 +30,14 @@ pub(crate) struct Identity {
     pub(crate) phases: Arc<ReportedPhases>,
     /// Cancelled when the connection ends.
     pub(crate) disconnected: CancellationToken,
+    pub(crate) software: Arc<OnceLock<ClientSoftware>>,
+}
+
+/// The client library, as reported in ApiVersions (KIP-511).
+#[derive(Debug)]
+pub(crate) struct ClientSoftware {
+    pub(crate) name: String,
+    pub(crate) version: String,
 }
 
 /// How a client authenticated.
@@ -134,6 +142,7 @@ impl Identity {
             pause: Arc::default(),
             phases: Arc::default(),
             disconnected: CancellationToken::new(),
+            software: Arc::default(),
         }
     }
 

@@ -75,12 +75,14 @@ fn adds_a_broker_then_downgrades_and_upgrades_features() -> Result<()> {
     expect(&shell, &reassign, "Successfully started")?;
     expect(&shell, &reassign.replace("--execute", "--verify"), "orders-0 is completed")?;
 
-    let [disable, commit] = commands("docs/guides/upgrade/downgrade.md")?;
+    let [disable_shares, disable, commit] = commands("docs/guides/upgrade/downgrade.md")?;
     shell.run("vltava consume orders --group GROUP --from-beginning --max 1")?;
+    expect(&shell, &disable_shares, "share.version was disabled")?;
     expect(&shell, &disable, "transaction.version was downgraded to 0")?;
     expect(&shell, &commit, "orders")?;
-    let [under_replicated, enable] = commands("docs/guides/upgrade/upgrade.md")?;
+    let [under_replicated, enable, enable_shares] = commands("docs/guides/upgrade/upgrade.md")?;
     ensure!(!shell.run(&under_replicated)?.contains("orders"));
+    expect(&shell, &enable_shares, "share.version was upgraded to 2")?;
     expect(&shell, &enable, "transaction.version was upgraded to 2").map(drop)
 }
 
@@ -199,9 +201,23 @@ fn keeps_a_quota_when_a_broker_with_two_disks_is_restored() -> Result<()> {
 }
 
 #[test]
+fn exports_the_metrics_of_a_java_producer() -> Result<()> {
+    let shell = Shell::new(PRELUDE)?;
+    let [up, broker_metrics, subscribe] = commands("docs/reference/metrics.md")?;
+    let _broker = start(&shell, &up, 9644)?;
+    shell.run(&subscribe)?;
+    // The producer pushes when it closes.
+    shell.run(
+        "tool $tools.ProducerPerformance --bootstrap-server localhost:9092 --topic orders \
+         --num-records 30 --record-size 10 --throughput 10",
+    )?;
+    expect(&shell, &broker_metrics, "vltava_client_producer_request_latency_avg{").map(drop)
+}
+
+#[test]
 fn inspects_a_pipeline_and_resets_its_app() -> Result<()> {
     let shell = Shell::new(PRELUDE)?;
-    let [up, broker_metrics] = commands("docs/reference/metrics.md")?;
+    let [up, broker_metrics, _] = commands("docs/reference/metrics.md")?;
     let [connect_metrics, loggers, set_level] = commands("docs/concepts/connect.md")?;
     let [status, restart] = commands("docs/troubleshooting.md")?;
     shell.run("vltava init examples/wordcount && vltava up -f examples/wordcount --once")?;

@@ -17,6 +17,7 @@ mod quotas;
 pub(crate) mod records;
 pub(crate) mod replicas;
 pub(crate) mod share_delivery;
+pub(crate) mod share_offsets;
 pub(crate) mod tokens;
 pub(crate) mod topics;
 pub(crate) mod transactions;
