@@ -4,6 +4,7 @@
 //! now belong to new ones. The state has the epoch of its last leader, and cannot validly extend beyond
 //! that epoch's end in the log. If it does, it is rewound, so that the new records are delivered.
 
+use planted_bugs::planted;
 use protocol::ErrorCode;
 use protocol::messages::ListOffsetsRequest;
 use protocol::messages::list_offsets_request::{ListOffsetsPartition, ListOffsetsTopic};
@@ -50,6 +51,7 @@ async fn rewind(
     if state.end_offset() <= valid_end {
         return Ok(false);
     }
+    planted!(TruncationIgnoredByShareGroup, return Ok(false));
     let start_offset = state.start_offset.min(valid_end);
     tracing::warn!(
         group = ?partition.key.group_id,

@@ -1,5 +1,6 @@
 //! Tiered storage, backup and restore, with a directory as the store.
 
+mod queues;
 mod recovery;
 mod tiering;
 
@@ -43,7 +44,10 @@ async fn start(brokers: usize, store: &Path, more: &[(&str, &str)]) -> Cluster {
 }
 
 /// Repeats `attempt` until it returns a value.
-async fn eventually<T>(condition: &str, mut attempt: impl AsyncFnMut() -> Option<T>) -> T {
+pub(crate) async fn eventually<T>(
+    condition: &str,
+    mut attempt: impl AsyncFnMut() -> Option<T>,
+) -> T {
     let started = Instant::now();
     loop {
         if let Some(value) = attempt().await {
@@ -54,7 +58,7 @@ async fn eventually<T>(condition: &str, mut attempt: impl AsyncFnMut() -> Option
     }
 }
 
-async fn create(
+pub(crate) async fn create(
     client: &Client,
     name: &str,
     configs: &[(&str, &str)],
@@ -64,7 +68,7 @@ async fn create(
     Ok(client.admin().create_topics(vec![topic]).await?.remove(0).1?)
 }
 
-async fn configure(
+pub(crate) async fn configure(
     client: &Client,
     topic: &str,
     configs: &[(&str, &str)],
@@ -95,7 +99,7 @@ fn numbered(numbers: std::ops::Range<usize>) -> Records {
     numbers.map(|number| (number as i64, value(number))).collect()
 }
 
-async fn transactional(client: &Client, id: &str) -> TransactionalProducer {
+pub(crate) async fn transactional(client: &Client, id: &str) -> TransactionalProducer {
     let config = ProducerConfig { linger_ms: 0, ..ProducerConfig::default() };
     let producer = TransactionalProducer::new(client, config, TransactionConfig::new(id));
     producer.init_transactions().await.unwrap();
@@ -103,7 +107,7 @@ async fn transactional(client: &Client, id: &str) -> TransactionalProducer {
 }
 
 /// Begins a transaction that writes `value` to each topic.
-async fn begin(producer: &TransactionalProducer, topics: &[&str], value: &str) {
+pub(crate) async fn begin(producer: &TransactionalProducer, topics: &[&str], value: &str) {
     producer.begin_transaction().await.unwrap();
     for topic in topics {
         producer.send(ProducerRecord::new(topic.to_string(), value.to_owned())).await.unwrap();
@@ -130,7 +134,7 @@ async fn offset(cluster: &Cluster, topic: &str, timestamp: i64) -> i64 {
 }
 
 /// Reads the committed records of the topic's only partition, up to its high watermark.
-async fn read(cluster: &Cluster, topic: &str) -> Records {
+pub(crate) async fn read(cluster: &Cluster, topic: &str) -> Records {
     let (end, partition) =
         (offset(cluster, topic, LATEST).await, TopicPartition::new(topic.to_owned(), 0));
     let config = ConsumerConfig {

@@ -33,6 +33,7 @@ mod lost_volume;
 mod many_partitions;
 mod monitoring;
 mod offsets_topic;
+mod queues;
 mod quotas;
 mod rebalance;
 mod recovery;

@@ -1,5 +1,6 @@
 //! A test broker in a temporary directory, and a client for raw requests of any version.
 
+use std::io;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::sync::atomic::{AtomicU16, Ordering};
 
@@ -110,24 +111,40 @@ pub(crate) struct Conn {
 
 impl Conn {
     pub(crate) async fn to(addr: SocketAddr) -> Self {
-        Self { stream: TcpStream::connect(addr).await.unwrap(), next: 0 }
+        Self::try_to(addr).await.unwrap()
+    }
+
+    pub(crate) async fn try_to(addr: SocketAddr) -> io::Result<Self> {
+        Ok(Self { stream: TcpStream::connect(addr).await?, next: 0 })
     }
 
     pub(crate) async fn send<R: Request>(&mut self, request: &R, version: i16) {
+        self.try_send(request, version).await.unwrap();
+    }
+
+    async fn try_send<R: Request>(&mut self, request: &R, version: i16) -> io::Result<()> {
         self.next += 1;
         let bytes = frame::encode_request(self.next, Some("test"), version, request)
             .unwrap_or_else(|e| panic!("{} v{version}: {e}", R::NAME));
-        self.stream.write_all(&bytes).await.unwrap();
+        self.stream.write_all(&bytes).await
     }
 
     pub(crate) async fn call<R: Request>(&mut self, request: &R, version: i16) -> R::Response {
-        self.send(request, version).await;
-        let len = self.stream.read_u32().await.unwrap();
+        self.try_call(request, version).await.unwrap()
+    }
+
+    pub(crate) async fn try_call<R: Request>(
+        &mut self,
+        request: &R,
+        version: i16,
+    ) -> io::Result<R::Response> {
+        self.try_send(request, version).await?;
+        let len = self.stream.read_u32().await?;
         let mut response = vec![0; len as usize];
-        self.stream.read_exact(&mut response).await.unwrap();
+        self.stream.read_exact(&mut response).await?;
         let (id, response) = frame::decode_response::<R>(Bytes::from(response), version).unwrap();
         assert_eq!(id, self.next);
-        response
+        Ok(response)
     }
 
     /// Produces one record with acks=all and returns the error code.

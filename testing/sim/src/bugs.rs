@@ -216,6 +216,18 @@ catalog! {
         TransactionalOffsetsImmediate: "A transactional offset commit takes effect immediately.",
     }
 
+    /// Bugs in the delivery of records to share groups.
+    QUEUES {
+        AcknowledgementConfirmedEarly: "A leader confirms an acknowledgement before it is stored.",
+        ShareStateConfirmedBeforeCommit: "The share coordinator responds before its write is committed.",
+        ShareBatchesNotLoaded: "A new leader ignores the acknowledgements after the start offset.",
+        AcquiredRecordsStoredAsFinished: "The stored start offset passes records that are only acquired.",
+        DeadLettersNotResumed: "A new leader archives records whose dead letters are pending.",
+        DeposedShareLeaderWrites: "The share coordinator accepts the writes of a replaced leader.",
+        ShareStatePrunedWithoutSnapshot: "The share coordinator deletes records that it still needs.",
+        TruncationIgnoredByShareGroup: "A share group skips the offsets that an unclean election reuses.",
+    }
+
     /// Bugs in tiered storage, restore points and restores.
     ARCHIVE {
         ArchiveOwnerIgnored: "A cluster claims the archive of another one.",

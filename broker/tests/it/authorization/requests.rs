@@ -52,6 +52,8 @@ pub(super) async fn check_resource_apis(checker: &mut ApiChecker, name: &'static
     checker.check(|_| with!(DeleteShareGroupOffsetsRequest, group_id: n())).await;
     checker.check(|_| with!(OffsetDeleteRequest, group_id: n())).await;
     checker.check(|_| DeleteGroupsRequest { groups_names: vec![n()] }).await;
+    checker.check(|_| with!(ShareFetchRequest, group_id: Some(n()))).await;
+    checker.check(|_| with!(ShareAcknowledgeRequest, group_id: Some(n()))).await;
     checker.check(|_| with!(InitProducerIdRequest, transactional_id: Some(n()))).await;
     checker.check(|_| with!(AddOffsetsToTxnRequest, transactional_id: n(), group_id: n())).await;
     checker.check(|_| with!(EndTxnRequest, transactional_id: n())).await;
@@ -92,6 +94,11 @@ pub(super) async fn check_cluster_apis(checker: &mut ApiChecker) {
     checker.check(|_| DeleteAclsRequest { filters: one() }).await;
     checker.check(|_| with!(AlterClientQuotasRequest, entries: one())).await;
     checker.check(|_| with!(AlterUserScramCredentialsRequest, deletions: one())).await;
+    checker.check(|_| with!(InitializeShareGroupStateRequest, topics: vec![with!(initialize_share_group_state_request/InitializeStateData, partitions: one())])).await;
+    checker.check(|_| with!(ReadShareGroupStateRequest, topics: vec![with!(read_share_group_state_request/ReadStateData, partitions: one())])).await;
+    checker.check(|_| with!(ReadShareGroupStateSummaryRequest, topics: vec![with!(read_share_group_state_summary_request/ReadStateSummaryData, partitions: one())])).await;
+    checker.check(|_| with!(WriteShareGroupStateRequest, topics: vec![with!(write_share_group_state_request/WriteStateData, partitions: one())])).await;
+    checker.check(|_| with!(DeleteShareGroupStateRequest, topics: vec![with!(delete_share_group_state_request/DeleteStateData, partitions: one())])).await;
     macro_rules! empty { ($($request:ident),*) => { $(checker.check(|_| $request::default()).await;)* } }
     empty!(
         ListConfigResourcesRequest, AlterPartitionReassignmentsRequest, ListPartitionReassignmentsRequest, UpdateFeaturesRequest,

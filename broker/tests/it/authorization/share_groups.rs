@@ -5,6 +5,7 @@ use security::acl::{Operation, ResourceType};
 
 use super::{allow, restrict, start};
 use crate::groups::find;
+use crate::queues::support::{self, ACCEPT, Queue};
 use crate::share_groups::{GROUP, delete_offsets, describe, heartbeat, join_queue, offsets, reset};
 
 #[tokio::test]
@@ -25,4 +26,20 @@ async fn topics_of_a_share_group_need_their_own_permissions() {
     assert_eq!(offsets(conn, Some("hidden")).await, Err(denied));
     assert_eq!(reset(conn, "mine", 0).await, Ok(()));
     assert_eq!(offsets(conn, None).await, Ok(vec![(0, 0)]));
+}
+
+#[tokio::test]
+async fn fetches_and_acknowledgements_need_read_on_the_topic() {
+    let mut broker = start().await;
+    let acls = [
+        allow(Operation::Read, ResourceType::Group, support::GROUP),
+        allow(Operation::Describe, ResourceType::Topic, "hidden"),
+    ];
+    restrict(&mut broker, &acls).await;
+    let mut worker = Queue::open(broker.handle().addr(), "hidden").await.worker("a").await;
+    let denied = ErrorCode::TOPIC_AUTHORIZATION_FAILED;
+    assert_eq!(worker.fetch().await.error_code, denied.0);
+    assert_eq!(worker.acknowledge(0, 0, &[ACCEPT]).await, Err(denied));
+    worker.request.topics.clear();
+    assert_eq!(worker.fetch().await.error_code, denied.0, "the session still has the partition");
 }

@@ -10,6 +10,7 @@ use tokio::net::TcpStream;
 
 use super::{ANONYMOUS, TIMEOUT, WINDOWS, call, call_on, set};
 use crate::monitoring::expect_finding;
+use crate::queues::support as queues;
 use crate::support::TestBroker;
 
 /// Builds a request that a quota of one byte per second admits once.
@@ -109,4 +110,16 @@ async fn closes_connections_above_ip_quota() {
     }
     let read = tokio::time::timeout(TIMEOUT, ends.join_next()).await.unwrap();
     assert_eq!(read.unwrap().unwrap(), 0);
+}
+
+#[tokio::test]
+async fn throttled_share_fetch_keeps_its_records() {
+    let (broker, queue) = queues::start(&WINDOWS).await;
+    queue.produce(&[&"x".repeat(9_000)]).await;
+    set(&broker, ANONYMOUS, "consumer_byte_rate", Some(1.0)).await;
+    let mut worker = queue.worker("a").await;
+    worker.request.max_wait_ms = 60_000;
+    let response = worker.exchange(&[]).await.unwrap();
+    assert!(response.throttle_time_ms > 0);
+    assert_eq!(queues::deliveries(&queues::partition_of(response)), [(0, 1)]);
 }

@@ -21,6 +21,7 @@ use transactions::TRANSACTIONS_TOPIC;
 
 use super::archiving::{QUEUE_TOPIC, TABLE_TOPIC};
 use super::checks::progress::voters_are_healthy;
+use super::checks::queues::{self, DEAD_LETTER_TOPIC};
 use super::clients::Client;
 use super::fault::Fault;
 use super::plan::VOTERS;
@@ -127,6 +128,9 @@ fn create_topics(world: &World) {
         ];
         let archived = plan.archive.iter().flat_map(|archive| archive.topic_configs(name));
         configs.extend(archived.map(|(name, value)| config(name, value)));
+        if name == DEAD_LETTER_TOPIC {
+            configs.push(config("errors.deadletterqueue.group.enable", true.to_string()));
+        }
         if plan.imports() {
             configs.push(config(IMPORT_CONFIG, "source".to_owned()));
         }
@@ -163,7 +167,7 @@ pub(super) fn internal_topics(world: &World) -> impl Iterator<Item = &'static st
 }
 
 /// Returns whether the change was acknowledged.
-fn set_configs(world: &World, resource: (i8, &str), values: &[(&str, u64)]) -> bool {
+fn set_configs(world: &World, resource: (i8, &str), values: &[(&str, impl ToString)]) -> bool {
     let configs = values.iter().map(|(name, value)| configs::AlterableConfig {
         name: Str::copy(name),
         config_operation: 0,
@@ -176,6 +180,24 @@ fn set_configs(world: &World, resource: (i8, &str), values: &[(&str, u64)]) -> b
     }];
     let request = IncrementalAlterConfigsRequest { resources, validate_only: false };
     send(world, 1, &request).is_some_and(|response| response.responses[0].error_code == 0)
+}
+
+/// Configures the share group, and waits until the brokers have applied that.
+pub(super) fn configure_queue(world: &World) {
+    let configs = [
+        ("errors.deadletterqueue.copy.record.enable", "true"),
+        ("errors.deadletterqueue.topic.name", DEAD_LETTER_TOPIC),
+        ("share.auto.offset.reset", "earliest"),
+        ("share.delivery.count.limit", pick(&["2", "5"])),
+        ("share.isolation.level", "read_committed"),
+        ("share.partition.max.record.locks", pick(&["100", "2000"])),
+        ("share.redelivery.backoff.ms", pick(&["0", "20"])),
+    ];
+    world.converge(|world| {
+        let is_set = set_configs(world, (GROUP_RESOURCE, queues::GROUP), &configs);
+        (!is_set).then(|| "the share group is not configured".to_owned())
+    });
+    sleep_ms(TIMEOUT_MS as u64);
 }
 
 /// Checks that an acknowledged change of the metadata is committed.

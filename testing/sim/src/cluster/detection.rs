@@ -139,6 +139,7 @@ pub fn detections() -> Vec<Detection> {
         (Kills, &[SegmentNamesUnsynced, TopicIdUnsynced]),
         (Groups, GROUPS),
         (Transactions, TRANSACTIONS),
+        (Queues, QUEUES),
         (RestorePoints, ARCHIVE),
     ];
     let detection = |default, bug: Bug| {

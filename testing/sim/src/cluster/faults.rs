@@ -13,6 +13,7 @@ use storage::Disk;
 use storage::checkpoint::{self, PartitionName};
 
 use super::checks::progress::{unmet_cluster_condition, voters_are_healthy};
+use super::checks::queues::STATE_TOPIC;
 use super::fault::Fault;
 use super::machine::{Command, Crash, Machine, host};
 use super::plan::Absence;
@@ -211,6 +212,7 @@ impl World {
             0 => self.controller(),
             1 | 2 => self.leader(DATA_TOPIC, 0),
             3 => self.leader(OFFSETS_TOPIC, 0),
+            4 => self.leader(STATE_TOPIC, 0),
             _ => None,
         };
         leader.unwrap_or_else(|| fastrand::usize(..self.machines.len()))

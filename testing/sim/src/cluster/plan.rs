@@ -6,6 +6,7 @@ use archive_api::Target;
 
 use super::archiving::plan::ArchivePlan;
 use super::archiving::{QUEUE_TOPIC, TABLE_TOPIC};
+use super::checks::queues::{DEAD_LETTER_TOPIC, LOCK_MS};
 use super::fault::Fault;
 use super::machine::address;
 use super::{
@@ -30,6 +31,8 @@ const TIMING: &[(&str, u64)] = &[
     ("group.consumer.session.timeout.ms", MEMBER_SESSION_MS),
     ("group.initial.rebalance.delay.ms", 100),
     ("group.min.session.timeout.ms", MEMBER_SESSION_MS),
+    ("group.share.min.record.lock.duration.ms", LOCK_MS),
+    ("group.share.record.lock.duration.ms", LOCK_MS),
     ("group.streams.assignment.interval.ms", 0),
     ("group.streams.heartbeat.interval.ms", 200),
     ("group.streams.initial.rebalance.delay.ms", 100),
@@ -47,6 +50,8 @@ const TIMING: &[(&str, u64)] = &[
     ("replica.lag.time.max.ms", MAX_LAG_MS),
     ("replica.socket.timeout.ms", 1_000),
     ("request.timeout.ms", 1_000),
+    ("share.coordinator.state.topic.prune.interval.ms", 1_700),
+    ("share.coordinator.write.timeout.ms", 600),
     ("socket.connection.setup.timeout.ms", 700),
     ("transaction.abort.timed.out.transaction.cleanup.interval.ms", 300),
     ("transaction.remove.expired.transaction.cleanup.interval.ms", 500),
@@ -135,8 +140,8 @@ impl Plan {
         let imports = scenario == Scenario::Imports;
         let transacts =
             scenario == Scenario::Transactions || (!unclean && !must_trim && !imports && one_in(6));
-        // Transactions cannot be read in full after deletions.
-        let may_delete = !transacts && !imports;
+        // Transactions and queues cannot be read in full after deletions.
+        let may_delete = !transacts && !imports && scenario != Scenario::Queues;
         let is_everything = scenario == Scenario::Everything;
         let tests_groups = matches!(scenario, Scenario::Groups | Scenario::StreamsGroups);
         let protocol = || match scenario {
@@ -226,10 +231,11 @@ impl Plan {
         self.archive.as_ref().expect("the scenario has an archive")
     }
 
-    /// Returns [`Plan::topics`], and the topics that only test the archive.
+    /// Returns [`Plan::topics`], and the topics that only test the archive or dead letters.
     pub(super) fn all_topics(&self) -> impl Iterator<Item = (&'static str, i32)> + use<> {
         let archived = self.archive.is_some().then_some([(QUEUE_TOPIC, 1), (TABLE_TOPIC, 1)]);
-        self.topics().chain(archived.into_iter().flatten())
+        let dead_letters = self.has_queue().then_some((DEAD_LETTER_TOPIC, 1));
+        self.topics().chain(archived.into_iter().flatten()).chain(dead_letters)
     }
 
     /// Returns the topics that clients use, with their greatest partition counts.
@@ -241,6 +247,11 @@ impl Plan {
     /// Returns whether the data topic is written by imports instead of producers.
     pub(super) fn imports(&self) -> bool {
         self.scenario == Scenario::Imports
+    }
+
+    /// Returns whether a share group consumes the data topic.
+    pub(super) fn has_queue(&self) -> bool {
+        self.scenario == Scenario::Queues
     }
 
     /// Returns whether committed records may be deleted or lost.
@@ -274,6 +285,8 @@ impl Plan {
             ("min.insync.replicas", min_isr.to_string()),
             ("offsets.topic.num.partitions", "1".to_owned()),
             ("replica.fetch.max.bytes", self.fetch_bytes.to_string()),
+            ("share.coordinator.snapshot.update.records.per.snapshot", "20".to_owned()),
+            ("share.coordinator.state.topic.num.partitions", "1".to_owned()),
             ("transaction.state.log.num.partitions", "1".to_owned()),
             ("transactional.id.expiration.ms", id_expiration_ms.to_string()),
         ];

@@ -11,6 +11,7 @@ use protocol::{Decoder, Message, Request, frame};
 use sim_runtime::net::Packet;
 use sim_runtime::time::elapsed_ms;
 
+use super::checks::queues::STATE_TOPIC;
 use super::fault::Fault;
 use super::machine::{Crash, host, machine_at};
 use super::world::{Phase, World};
@@ -261,7 +262,8 @@ impl World {
     /// leader lacks them.
     pub(super) fn elect_interim_leader(&self) {
         let transactions = transactions::TRANSACTIONS_TOPIC;
-        let topic = pick(&[OFFSETS_TOPIC, OFFSETS_TOPIC, DATA_TOPIC, transactions]);
+        let groups = if self.plan.has_queue() { STATE_TOPIC } else { OFFSETS_TOPIC };
+        let topic = pick(&[groups, groups, DATA_TOPIC, transactions]);
         let (Some(leader), [interim, next, ..]) =
             (self.leader(topic, 0), &self.followers(topic)[..])
         else {

@@ -46,11 +46,13 @@ pub enum Scenario {
     RestorePoints,
     /// Unclean elections lose records that the archive already has.
     UncleanArchive,
+    /// A share group works on a queue while its leaders and its share coordinator change.
+    Queues,
 }
 
 impl Scenario {
     /// All scenarios.
-    pub const ALL: [Scenario; 21] = [
+    pub const ALL: [Scenario; 22] = [
         Scenario::Kills,
         Scenario::PowerLoss,
         Scenario::Partitions,
@@ -72,6 +74,7 @@ impl Scenario {
         Scenario::Tiering,
         Scenario::RestorePoints,
         Scenario::UncleanArchive,
+        Scenario::Queues,
     ];
 
     /// Returns the command-line name.
@@ -98,6 +101,7 @@ impl Scenario {
             Scenario::Tiering => "tiering",
             Scenario::RestorePoints => "restore-points",
             Scenario::UncleanArchive => "unclean-archive",
+            Scenario::Queues => "queues",
         }
     }
 }

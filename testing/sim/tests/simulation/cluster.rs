@@ -26,6 +26,7 @@ fn cluster_invariants_hold() {
         ("consumed batches", 2_000),
         ("offset commits", 300),
         ("transactions", 20),
+        ("confirmed acknowledgements", 200),
         ("imports", 10),
         ("elections", 300),
         ("crashes", 100),
@@ -81,6 +82,7 @@ fn same_seed_reproduces_every_packet() {
         Scenario::Topics,
         Scenario::Transactions,
         Scenario::Tiering,
+        Scenario::Queues,
     ] {
         let first = run(scenario, 1, None, false).unwrap();
         assert_eq!(run(scenario, 1, None, false).unwrap(), first);

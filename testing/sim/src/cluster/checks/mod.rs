@@ -12,6 +12,7 @@ mod keyed;
 mod metadata;
 pub(super) mod points;
 pub(super) mod progress;
+pub(super) mod queues;
 mod replicas;
 pub(super) mod tiers;
 pub(super) mod transactions;
@@ -44,6 +45,7 @@ pub(super) struct Checker {
     pub(super) partitions: BTreeMap<Key, History>,
     pub(super) groups: groups::GroupChecker,
     pub(super) transactions: transactions::TransactionChecker,
+    pub(super) queues: queues::QueueChecker,
     pub(super) producer_ids: BTreeSet<i64>,
 }
 
@@ -63,7 +65,8 @@ impl Checker {
 
 /// Returns whether the name of a topic or a partition directory is that of a compacted one.
 pub(super) fn is_compacted(name: &str) -> bool {
-    name.starts_with("__") || name.starts_with(TABLE_TOPIC)
+    (name.starts_with("__") && !name.starts_with(queues::STATE_TOPIC))
+        || name.starts_with(TABLE_TOPIC)
 }
 
 /// Receives the reports of one machine's broker.

@@ -11,6 +11,7 @@ use storage::Log;
 use storage::log::{Read, ReadError};
 
 use super::history::LogContent;
+use super::queues::{DEAD_LETTER_TOPIC, STATE_TOPIC};
 use super::{durability, is_compacted, tiers};
 use crate::cluster::archiving::TABLE_TOPIC;
 use crate::cluster::clients::Payload;
@@ -78,7 +79,9 @@ pub(super) fn check(
     };
     let is_compacted = is_compacted(&directory);
     let is_restored = world.checker.borrow_mut().history(key).restored_start.is_some();
-    let has_own_payloads = !is_compacted && !is_restored;
+    let is_written_by_brokers =
+        [STATE_TOPIC, DEAD_LETTER_TOPIC].iter().any(|topic| directory.starts_with(topic));
+    let has_own_payloads = !is_written_by_brokers && !is_compacted && !is_restored;
     for payload in batches.iter().filter(|_| has_own_payloads).flat_map(Payload::of_batch) {
         assert_eq!(payload.topic_id, key.0, "{name} has a record of another topic");
     }

@@ -13,6 +13,7 @@ mod payload;
 mod producer;
 mod subscriber;
 mod transactor;
+mod worker;
 
 use std::collections::BTreeSet;
 use std::net::Ipv4Addr;
@@ -21,7 +22,7 @@ use std::rc::Rc;
 use sim_runtime::Process;
 
 use super::world::World;
-use super::{DATA_TOPIC, Key, pick};
+use super::{DATA_TOPIC, Key, admin, pick};
 pub(super) use auditor::{check_restored_offsets, read_all};
 pub(super) use connection::Client;
 pub(super) use offsets::fetch_all_offsets;
@@ -63,6 +64,15 @@ pub(super) fn start(world: &Rc<World>) {
     spawn(world, None, offsets::monitor);
     spawn(world, None, offsets::commit_standalone);
     spawn(world, None, offsets::commit_expiring);
+    if plan.has_queue() {
+        admin::configure_queue(world);
+        for number in 0..2 * plan.data_partitions {
+            let index = number / 2;
+            spawn(world, Some(format!("worker {number} of {DATA_TOPIC}-{index}")), move |world| {
+                worker::run(world, index)
+            });
+        }
+    }
     if plan.archive.is_some() {
         start_for_archive(world);
     }

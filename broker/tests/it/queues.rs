@@ -1,0 +1,6 @@
+//! Record delivery to share groups.
+
+mod cluster;
+mod dead_letters;
+mod delivery;
+pub(crate) mod support;
