@@ -7,6 +7,8 @@ use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use crate::common::{LocalRef, one};
+#[allow(deprecated)]
+pub use crate::compat::topic::CLUSTER_TOPICS;
 use crate::condition::Condition;
 use crate::config;
 use crate::rules::{fixed, fixed_ref, fixed_text};
@@ -20,16 +22,17 @@ pub const CONFIRM_PARTITIONS: &str = "vltava.dev/confirm-partitions";
 pub const CONFIRM_DELETION: &str = "vltava.dev/confirm-deletion";
 
 /// Broker-managed internal topics and their replication factor configs.
-pub const CLUSTER_TOPICS: [(&str, &str); 2] = [
+pub const INTERNAL_TOPICS: &[(&str, &str)] = &[
     ("__consumer_offsets", "offsets.topic.replication.factor"),
     ("__transaction_state", "transaction.state.log.replication.factor"),
+    ("__share_group_state", "share.coordinator.state.topic.replication.factor"),
 ];
 
-/// Returns the replication factor config of a topic in [`CLUSTER_TOPICS`], or `None` for other
+/// Returns the replication factor config of a topic in [`INTERNAL_TOPICS`], or `None` for other
 /// topics.
 #[must_use]
 pub fn cluster_topic_config(topic: &str) -> Option<&'static str> {
-    CLUSTER_TOPICS.iter().find(|(name, _)| *name == topic).map(|(_, config)| *config)
+    INTERNAL_TOPICS.iter().find(|(name, _)| *name == topic).map(|(_, config)| *config)
 }
 
 /// Desired state of the topic.

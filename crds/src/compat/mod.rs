@@ -31,5 +31,7 @@ pub(crate) mod connector;
     note = "use the types in `crds::streams_app::resource` and `app_spec`"
 )]
 pub(crate) mod streams_app;
+#[deprecated(since = "0.3.0", note = "use `crds::topic::INTERNAL_TOPICS`")]
+pub(crate) mod topic;
 #[deprecated(since = "0.2.0", note = "use the types in `crds::user::resource`")]
 pub(crate) mod user;

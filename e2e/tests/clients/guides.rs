@@ -14,6 +14,7 @@ tool() { java -XX:TieredStopAtLevel=1 -Xmx256m -cp "$KAFKA_CLASSPATH" "$@"; }
 tools=org.apache.kafka.tools
 kafka-acls.sh() { tool $tools.AclCommand "$@"; }
 kafka-configs.sh() { tool kafka.admin.ConfigCommand "$@"; }
+kafka-console-share-consumer.sh() { tool $tools.consumer.ConsoleShareConsumer "$@"; }
 kafka-consumer-groups.sh() { tool $tools.consumer.group.ConsumerGroupCommand "$@"; }
 kafka-features.sh() { tool $tools.FeatureCommand "$@"; }
 kafka-metadata-quorum.sh() { tool $tools.MetadataQuorumCommand "$@"; }
@@ -198,6 +199,20 @@ fn keeps_a_quota_when_a_broker_with_two_disks_is_restored() -> Result<()> {
     shell.run(&mark_restored.replace("DATA_DIR", "disk-1/vltava"))?;
     let _broker = start(&shell, &two_disks, 9092)?;
     expect(&shell, &describe, "producer_byte_rate=1048576").map(drop)
+}
+
+#[test]
+fn consumes_a_queue_and_keeps_a_rejected_record() -> Result<()> {
+    let shell = Shell::new(PRELUDE)?;
+    let [up, broker_metrics, _] = commands("docs/reference/metrics.md")?;
+    let _broker = start(&shell, &up, 9644)?;
+    let [create, configure, produce, consume, create_dlq, configure_dlq] =
+        commands("docs/guides/operate/queues.md")?;
+    for command in [&create, &configure, &create_dlq, &configure_dlq, &produce] {
+        shell.run(command)?;
+    }
+    expect(&shell, &format!("{} --reject", consume.trim_end()), "resize-42")?;
+    expect(&shell, &broker_metrics, "share_dead_letters_total{group=\"workers\"} 1").map(drop)
 }
 
 #[test]

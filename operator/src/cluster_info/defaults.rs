@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crds::cluster::canary;
 use crds::cluster::resource::ClusterSpec;
-use crds::topic::CLUSTER_TOPICS;
+use crds::topic::INTERNAL_TOPICS;
 
 const REPLICATION_FACTOR_KEY: &str = "default.replication.factor";
 const MIN_ISR_KEY: &str = "min.insync.replicas";
@@ -18,7 +18,7 @@ pub(crate) const MIN_REPLICATED_BROKERS: usize = DEFAULT_REPLICATION_FACTOR;
 /// Returns the internal topics and their replication factors, using Kafka's defaults for unset
 /// keys.
 pub(crate) fn internal_topics(config: &BTreeMap<String, String>) -> Vec<InternalTopic> {
-    let topics = CLUSTER_TOPICS.iter().map(|(name, key)| {
+    let topics = INTERNAL_TOPICS.iter().map(|(name, key)| {
         let provided = config.get(*key).and_then(|replicas| replicas.trim().parse().ok());
         InternalTopic { name, replicas: provided.unwrap_or(DEFAULT_REPLICATION_FACTOR) }
     });
@@ -132,9 +132,9 @@ mod tests {
             let config = config.iter().map(|(k, v)| ((*k).to_owned(), (*v).to_owned())).collect();
             internal_topics(&config).iter().map(|topic| topic.replicas).collect::<Vec<_>>()
         };
-        assert_eq!(replicas(&[]), [3, 3, 1]);
-        assert_eq!(replicas(&[(OFFSETS_REPLICATION_FACTOR_KEY, "5")]), [5, 3, 1]);
-        assert_eq!(replicas(&[("transaction.state.log.replication.factor", " 2 ")]), [3, 2, 1]);
+        assert_eq!(replicas(&[]), [3, 3, 3, 1]);
+        assert_eq!(replicas(&[(OFFSETS_REPLICATION_FACTOR_KEY, "5")]), [5, 3, 3, 1]);
+        assert_eq!(replicas(&[("transaction.state.log.replication.factor", " 2 ")]), [3, 2, 3, 1]);
     }
 
     #[test]

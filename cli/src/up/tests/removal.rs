@@ -117,7 +117,7 @@ fn deletes_topic_after_grace_period() {
 
 #[test]
 fn never_deletes_internal_topics() {
-    for (topic, _) in crds::topic::CLUSTER_TOPICS {
+    for &(topic, _) in crds::topic::INTERNAL_TOPICS {
         let mut removed = WithoutTopic::of(topic, "pipeline");
         assert!(removed.after(0, &[]).is_empty() && removed.after(100, &[]).is_empty(), "{topic}");
     }

@@ -155,7 +155,7 @@ mod tests {
 
     #[test]
     fn internal_topics_are_rejected_and_never_deleted() {
-        for (name, config) in crds::topic::CLUSTER_TOPICS {
+        for &(name, config) in crds::topic::INTERNAL_TOPICS {
             let own = topic(serde_json::json!({
                 "clusterRef": {"name": "demo"}, "topicName": name, "deletionPolicy": "delete"}));
             let health = validate(&own, &found(true)).unwrap_err();

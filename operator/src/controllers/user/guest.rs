@@ -8,7 +8,7 @@ use std::collections::BTreeSet;
 
 use crds::Topic;
 use crds::cluster::resource::Cluster;
-use crds::topic::CLUSTER_TOPICS;
+use crds::topic::INTERNAL_TOPICS;
 use crds::user::resource::User;
 use kube::ResourceExt as _;
 use security::Principal;
@@ -52,7 +52,7 @@ impl Grant {
         let (mut internal_topics, mut home_topics): (BTreeSet<String>, BTreeSet<String>) =
             brokers.topics().await?.into_iter().partition(|topic| internal.owner(topic).is_some());
         internal_topics.extend(internal.names().cloned());
-        internal_topics.extend(CLUSTER_TOPICS.map(|(name, _)| name.to_owned()));
+        internal_topics.extend(INTERNAL_TOPICS.iter().map(|&(name, _)| name.to_owned()));
         home_topics.retain(|topic| topic.starts_with(&prefix));
         if !home_topics.is_empty() {
             let declared = read_declared_topics(ctx, &home, &name).await?;
