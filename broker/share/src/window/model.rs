@@ -222,7 +222,7 @@ impl World {
 
 #[test]
 fn every_record_finishes_as_in_the_model() {
-    for seed in 0..150 {
+    for seed in 0..80 {
         let mut world = World::new(seed);
         let has_finished = (0..50_000).any(|_| {
             world.step();

@@ -74,8 +74,8 @@ const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// Requeue delay after recording an intent.
 const IMMEDIATE_REQUEUE: Duration = Duration::from_millis(50);
 /// Maximum queries and failed steps per reconcile, plus two per broker and one per departing
-/// broker. The plan needs fourteen.
-const MAX_QUERIES: usize = 16;
+/// broker. The plan needs sixteen.
+const MAX_QUERIES: usize = 18;
 
 async fn reconcile(cached: &Cluster, ctx: &Context) -> Result<Outcome<ClusterStatus>, KubeError> {
     let (name, namespace) = (cached.name_any(), cached.namespace().unwrap_or_default());
