@@ -11,6 +11,7 @@ pub const INITIAL_EPOCH: i32 = 0;
 pub const FINAL_EPOCH: i32 = -1;
 /// The maximum number of partitions in all sessions of a broker.
 const MAX_PARTITIONS: usize = 1_000_000;
+const MAX_SESSION_PARTITIONS: usize = 20_000;
 
 /// A topic id and partition index.
 pub type PartitionId = (Uuid, i32);
@@ -121,7 +122,9 @@ impl<G> Sessions<G> {
         let session = self.by_member.get_mut(&id.member).filter(|session| session.id == *id);
         let session = session.ok_or(ErrorCode::SHARE_SESSION_NOT_FOUND)?;
         let added: BTreeSet<_> = listed.filter(|id| !session.partitions.contains(id)).collect();
-        if self.partitions + added.len() > MAX_PARTITIONS {
+        if self.partitions + added.len() > MAX_PARTITIONS
+            || session.partitions.len() + added.len() > MAX_SESSION_PARTITIONS
+        {
             return Err(ErrorCode::SHARE_SESSION_LIMIT_REACHED);
         }
         session.partitions.extend(&added);

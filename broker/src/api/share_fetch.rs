@@ -82,7 +82,9 @@ async fn fetch(
             max_bytes: max_bytes(broker, ctx, request),
             max_wait: max_wait(request),
         };
-        for (id, result) in fetch.run(partitions).await {
+        for (id, result) in
+            fetch.run(partitions.iter().map(|partition| partition.id).collect()).await
+        {
             match result {
                 Ok(delivery) => response.add_records(id, delivery),
                 Err(code) => response.failed(id, code).error_code = code.0,
@@ -106,6 +108,7 @@ fn limits(request: &ShareFetchRequest) -> Result<FetchLimits, ErrorCode> {
         mode,
         max_records: request.max_records.into(),
         batch_size: request.batch_size.into(),
+        has_other_records: false,
     })
 }
 

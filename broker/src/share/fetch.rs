@@ -7,7 +7,7 @@ use std::time::Duration;
 use protocol::ErrorCode;
 use protocol::messages::share_fetch_response::AcquiredRecords;
 use replica::ReadRange;
-use share::sessions::{PartitionId, SessionId, SessionPartition};
+use share::sessions::{PartitionId, SessionId};
 use share::window::FetchLimits;
 use storage::log::LogSlice;
 use tokio::time::{Instant, timeout_at};
@@ -18,7 +18,7 @@ use super::share_partition::{Closed, Next, SharePartition};
 use super::state_client::key;
 use crate::partition::{FetchWait, PartitionEvent};
 
-/// The time for which a fetch may exceed its maximum wait, to load a partition that it has added or to
+/// The time for which a fetch may exceed its maximum wait, to wait for the coordinator or to
 /// skip offsets without records.
 const GRACE_PERIOD: Duration = Duration::from_secs(1);
 
@@ -44,7 +44,7 @@ pub(crate) struct Fetch<'a> {
 }
 
 struct Source {
-    listed: SessionPartition,
+    id: PartitionId,
     partition: Result<Arc<SharePartition>, ErrorCode>,
 }
 
@@ -54,17 +54,18 @@ struct Pass {
     results: Results,
     records: i64,
     bytes: usize,
+    /// Whether it has a record's last attempt, whose failure must not affect other records.
+    is_isolated: bool,
     /// Whether another pass may find records without waiting.
     should_repeat: bool,
-    /// Whether an added partition waits for the coordinator.
-    is_loading: bool,
+    /// Whether a partition waits for the coordinator.
+    is_unconfirmed: bool,
 }
 
 impl Fetch<'_> {
-    pub(crate) async fn run(&self, partitions: Vec<SessionPartition>) -> Results {
+    pub(crate) async fn run(&self, partitions: Vec<PartitionId>) -> Results {
         let deadline = Instant::now() + self.max_wait;
-        let mut sources: Vec<_> =
-            partitions.into_iter().map(|listed| self.source(listed)).collect();
+        let mut sources: Vec<_> = partitions.into_iter().map(|id| self.source(id)).collect();
         let wait = FetchWait::new();
         let is_unserved = sources.iter().all(|source| source.partition.is_err());
         while self.shares.sessions.lock().is_open(self.session) {
@@ -73,13 +74,20 @@ impl Fetch<'_> {
             if is_due || is_unserved || self.has_min_bytes(&sources, &wait).await {
                 for source in &mut sources {
                     let result = self.visit(source, &wait, &mut pass).await.transpose();
-                    pass.results.extend(result.map(|result| (source.listed.id, result)));
+                    pass.results.extend(result.map(|result| (source.id, result)));
                 }
             }
-            let is_extended = pass.should_repeat || pass.is_loading;
+            let is_extended = pass.should_repeat || pass.is_unconfirmed;
             let until = if is_extended { deadline + GRACE_PERIOD } else { deadline };
-            let has_failed = pass.results.len() == sources.len();
-            if pass.records > 0 || has_failed || (is_due && Instant::now() >= until) {
+            // Other errors wait for the deadline, because clients repeat the fetch immediately.
+            let moved = pass.results.iter().filter(|(_, result)| {
+                matches!(
+                    result,
+                    Err(ErrorCode::NOT_LEADER_OR_FOLLOWER | ErrorCode::FENCED_LEADER_EPOCH)
+                )
+            });
+            let have_all_moved = moved.count() == sources.len();
+            if pass.records > 0 || have_all_moved || (is_due && Instant::now() >= until) {
                 return pass.results;
             }
             if pass.should_repeat {
@@ -91,11 +99,9 @@ impl Fetch<'_> {
         Results::new()
     }
 
-    fn source(&self, listed: SessionPartition) -> Source {
-        Source {
-            listed,
-            partition: self.shares.get_or_load(&key(&self.session.member.group_id, listed.id)),
-        }
+    fn source(&self, id: PartitionId) -> Source {
+        let partition = self.shares.get_or_load(&key(&self.session.member.group_id, id));
+        Source { id, partition: partition.inspect(|partition| partition.begin_fetch()) }
     }
 
     /// Returns whether enough bytes are available, or a partition needs a visit for another reason.
@@ -131,22 +137,22 @@ impl Fetch<'_> {
     ) -> Result<Option<Delivery>, ErrorCode> {
         let partition = source.partition.as_ref().map_err(|code| *code)?;
         let max_records = self.limits.max_records - pass.records;
-        if max_records <= 0 {
+        if max_records <= 0 || pass.is_isolated {
             return Ok(None);
         }
         match partition.next(max_records, wait) {
             Next::Read(offsets) => {
                 // Register before reading, so that no wakeup is lost.
                 partition.log.watch(wait, PartitionEvent::Committed);
-                return self
-                    .acquire(partition, offsets, FetchLimits { max_records, ..self.limits }, pass)
-                    .await;
+                let limits =
+                    FetchLimits { max_records, has_other_records: pass.records > 0, ..self.limits };
+                return self.acquire(partition, offsets, limits, pass).await;
             }
             Next::Full => {}
-            Next::Unconfirmed => pass.is_loading |= source.listed.is_new,
+            Next::Unconfirmed => pass.is_unconfirmed = true,
             Next::Closed(Closed::Failed(code)) => return Err(code),
             Next::Closed(Closed::Unloaded) => {
-                *source = self.source(source.listed);
+                *source = self.source(source.id);
                 pass.should_repeat = true;
             }
         }
@@ -186,6 +192,7 @@ impl Fetch<'_> {
         let records = batches.covering(first.first_offset..last.last_offset + 1);
         pass.records += acquired.iter().map(|it| it.last_offset - it.first_offset + 1).sum::<i64>();
         pass.bytes += records.len;
+        pass.is_isolated = partition.settings().window.is_isolated(first.delivery_count);
         partition.log.traffic.fetched(records.len);
         Ok(Some(Delivery { acquired, records }))
     }

@@ -91,18 +91,22 @@ pub(super) async fn read_batches(
 ) -> Result<Batches, ErrorCode> {
     let committed_only = partition.settings().is_read_committed;
     let mut size = partition.read_size.load(Ordering::Relaxed) + MIN_READ_BYTES;
+    let mut previous_len = None;
     loop {
         let limited = ReadRange { max_bytes: size.min(range.max_bytes), ..range };
         let found = read(partition, limited, committed_only).await?;
         let aborted = if committed_only { &found.aborted[..] } else { &[] };
         let batches = Batches::index(found.slice, aborted, end_offset)?;
-        if batches.reaches(end_offset) || !found.has_more || size >= range.max_bytes {
+        // A read also stops at the end of a segment or of an archived block.
+        let has_grown = previous_len.replace(batches.slice.len) < Some(batches.slice.len)
+            || batches.list.is_empty();
+        if batches.reaches(end_offset) || !found.has_more || !has_grown || size >= range.max_bytes {
             if let [_, .., used] = batches.positions[..] {
                 partition.read_size.store(used, Ordering::Relaxed);
             }
             return Ok(batches);
         }
-        size = size.saturating_mul(4);
+        size = size.max(batches.slice.len).saturating_mul(4);
     }
 }
 

@@ -49,6 +49,7 @@ impl Shares {
             write_timeout: Duration::from_millis(long("share.coordinator.write.timeout.ms")),
             states: StateClient::new(Arc::clone(&cluster)),
             metrics: ShareMetrics::default(),
+            next_warning_ms: 0.into(),
             cluster,
             partitions,
             archiver,
@@ -141,7 +142,13 @@ impl Shares {
             Some(partition) if partition.is_current() => return Ok(Arc::clone(partition)),
             Some(stale) => stale.close(Closed::Unloaded),
             None if loaded.len() >= MAX_LOADED_PARTITIONS => {
-                return Err(ErrorCode::SHARE_SESSION_LIMIT_REACHED);
+                if self.services.may_warn() {
+                    tracing::warn!(
+                        ?key,
+                        "cannot serve more than {MAX_LOADED_PARTITIONS} share partitions; add brokers"
+                    );
+                }
+                return Err(ErrorCode::REPLICA_NOT_AVAILABLE);
             }
             None => {}
         }

@@ -26,7 +26,7 @@ const IN_FLIGHT: Descriptor = (
 type CounterOf = fn(&GroupMetrics) -> &Counter;
 
 #[rustfmt::skip]
-const COUNTERS: [(Descriptor, CounterOf); 11] = [
+const COUNTERS: [(Descriptor, CounterOf); 12] = [
     (("share_acquired_records", "Deliveries of records"), |it| &it.acquired),
     (("share_accepted_records", "Records that consumers accepted"), |it| &it.accepted),
     (("share_released_records", "Records released by a consumer or by the end of its session"), |it| &it.released),
@@ -34,6 +34,7 @@ const COUNTERS: [(Descriptor, CounterOf); 11] = [
     (("share_renewed_records", "Renewals of record locks"), |it| &it.renewed),
     (("share_lock_timeouts", "Record locks that expired"), |it| &it.timed_out),
     (("share_discarded_records", "Records that reached the delivery limit without a dead-letter topic"), |it| &it.discarded),
+    (("share_lost_records", "Offsets that were deleted from the log before they were finished"), |it| &it.lost),
     (("share_dead_letters", "Dead letters written"), |it| &it.dead_letters),
     (("share_dead_letter_errors", "Failed attempts to write dead letters"), |it| &it.dead_letter_errors),
     (("share_state_writes", "Writes of delivery state"), |it| &it.state_writes),
@@ -48,6 +49,7 @@ pub(super) struct GroupMetrics {
     rejected: Counter,
     renewed: Counter,
     timed_out: Counter,
+    lost: Counter,
     discarded: Counter,
     dead_letters: Counter,
     pub(super) dead_letter_errors: Counter,
@@ -66,6 +68,7 @@ impl GroupMetrics {
             (&self.rejected, events.rejected),
             (&self.renewed, events.renewed),
             (&self.timed_out, events.timed_out),
+            (&self.lost, events.lost),
             (&self.dead_letters, events.dead_lettered),
             (&self.discarded, exhausted.map(|it| it.offsets.end - it.offsets.start).sum()),
         ] {

@@ -19,8 +19,8 @@
 //!
 //! # Invariants
 //! - An acknowledgement is confirmed only after the coordinator has committed it.
-//! - A session receives a partition's records only after the coordinator has accepted a write that
-//!   began after the session added it. A window from before an offset reset therefore delivers nothing.
+//! - When a session adds a partition, or fetches resume after a pause, nothing is delivered until the
+//!   coordinator has accepted another write. That fences a window from before an offset reset.
 //! - A failed record of a group with a dead-letter topic is archived only after its dead letter is
 //!   committed.
 //! - No lock of a window is held during I/O.
@@ -39,7 +39,6 @@ mod share_partition;
 mod state_client;
 mod task;
 
-pub(crate) use coordinator::ShareCoordinator;
 pub(crate) use fetch::{Delivery, Fetch};
 pub(crate) use manager::Shares;
 pub(crate) use settings::is_enabled;

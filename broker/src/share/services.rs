@@ -1,6 +1,7 @@
 //! [`Services`]: the parts of the broker that share groups use.
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use tokio_util::sync::CancellationToken;
@@ -12,6 +13,8 @@ use crate::archiving::Archiver;
 use crate::cluster::Cluster;
 use crate::partition::Partitions;
 
+const WARNING_INTERVAL_MS: u64 = 10_000;
+
 #[derive(Debug)]
 pub(super) struct Services {
     pub(super) cluster: Arc<Cluster>,
@@ -21,6 +24,7 @@ pub(super) struct Services {
     pub(super) metrics: ShareMetrics,
     /// `share.coordinator.write.timeout.ms`
     pub(super) write_timeout: Duration,
+    pub(super) next_warning_ms: AtomicU64,
     pub(super) tasks: TaskTracker,
     pub(super) stop: CancellationToken,
 }
@@ -32,6 +36,13 @@ impl Services {
         self.tasks.spawn(async move {
             stop.run_until_cancelled(task).await;
         });
+    }
+
+    /// Limits the rate of warnings that every fetch could repeat.
+    pub(super) fn may_warn(&self) -> bool {
+        let now_ms = self.monotonic_ms();
+        let advance = |next_ms| (next_ms <= now_ms).then_some(now_ms + WARNING_INTERVAL_MS);
+        self.next_warning_ms.fetch_update(Ordering::Relaxed, Ordering::Relaxed, advance).is_ok()
     }
 
     pub(super) fn monotonic_ms(&self) -> u64 {

@@ -2,16 +2,16 @@
 
 use protocol::Str;
 use quorum::MetadataImage;
+use quorum::features::SHARE;
 use share::window;
 
 use crate::config::{Configs, DEAD_LETTER_TOPIC, OffsetReset};
 
-const FEATURE: &str = "share.version";
 /// The feature level with dead letters.
 const DEAD_LETTERS_LEVEL: i16 = 2;
 
 pub(crate) fn is_enabled(image: &MetadataImage) -> bool {
-    image.feature_level(FEATURE) > 0
+    image.feature_level(SHARE) > 0
 }
 
 #[derive(Debug)]
@@ -32,7 +32,7 @@ impl GroupSettings {
         let long = |setting| configs.share_group_long(image, group_id, setting);
         let topic = text(DEAD_LETTER_TOPIC);
         let has_dead_letter_topic =
-            !topic.is_empty() && image.feature_level(FEATURE) >= DEAD_LETTERS_LEVEL;
+            !topic.is_empty() && image.feature_level(SHARE) >= DEAD_LETTERS_LEVEL;
         Self {
             metadata_offset: image.offset(),
             window: window::Settings {

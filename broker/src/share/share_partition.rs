@@ -21,6 +21,10 @@ use crate::partition::{FetchWait, Partition};
 
 /// A share partition is unloaded after this time without fetches.
 pub(super) const IDLE_TIMEOUT_MS: u64 = 60_000;
+/// After this time without fetches, the group may have been empty and had its offsets reset.
+const PAUSE_MS: u64 = 1_000;
+/// The interval at which a window without changes checks that it is not fenced. That appends nothing.
+const CHECK_INTERVAL_MS: u64 = 3_000;
 
 #[derive(Debug, Clone, Copy, thiserror::Error)]
 pub(crate) enum AcknowledgeFailure {
@@ -28,6 +32,10 @@ pub(crate) enum AcknowledgeFailure {
     Rejected(#[from] AcknowledgeError),
     #[error("{}", .0.message())]
     Partition(ErrorCode),
+    #[error(
+        "the acknowledgements are applied but not yet durable; check that __share_group_state is available"
+    )]
+    Unconfirmed,
 }
 
 impl AcknowledgeFailure {
@@ -35,6 +43,8 @@ impl AcknowledgeFailure {
         match self {
             Self::Rejected(error) => error.code(),
             Self::Partition(code) => code,
+            // Not retriable, because the member no longer holds the records.
+            Self::Unconfirmed => ErrorCode::UNKNOWN_SERVER_ERROR,
         }
     }
 }
@@ -85,6 +95,7 @@ struct State {
     stored_version: u64,
     /// Fetches wait until this version is stored.
     required_version: u64,
+    stored_at_ms: u64,
     fetched_at_ms: u64,
     /// Weak, so that a completed fetch leaves nothing in memory.
     fetches: Vec<Weak<FetchWait>>,
@@ -111,6 +122,12 @@ impl State {
 
     fn in_flight(&self) -> i64 {
         self.window.as_ref().map(Window::offsets).map_or(0, |offsets| offsets.end - offsets.start)
+    }
+
+    fn require_confirmation(&mut self) {
+        if let Some(window) = &mut self.window {
+            self.required_version = window.force_write();
+        }
     }
 
     fn close(&mut self, reason: Closed) {
@@ -190,25 +207,36 @@ impl SharePartition {
 
     /// Pauses fetches until the coordinator has accepted another write.
     pub(super) fn require_confirmation(&self) {
+        self.change(State::require_confirmation);
+    }
+
+    /// Prepares the window for a new fetch request, and has it revalidated if it may be stale.
+    pub(super) fn begin_fetch(&self) {
+        let settings = self.settings().window;
+        let now_ms = self.services.monotonic_ms();
         self.change(|state| {
-            if let Some(window) = &mut state.window {
-                state.required_version = window.force_write();
+            let Some(window) = &mut state.window else { return };
+            window.settings = settings;
+            if now_ms >= state.fetched_at_ms + PAUSE_MS {
+                state.require_confirmation();
+            } else if now_ms >= state.stored_at_ms + CHECK_INTERVAL_MS {
+                window.force_write();
             }
+            state.fetched_at_ms = now_ms;
         });
     }
 
     pub(super) fn on_stored(&self, version: u64) {
-        self.change(|state| state.stored_version = version);
+        self.change(|state| {
+            state.stored_version = version;
+            state.stored_at_ms = self.services.monotonic_ms();
+        });
         self.written.notify_waiters();
     }
 
     /// Returns a fetch's next step, and wakes `wait` when other records become available.
     pub(super) fn next(&self, max_records: i64, wait: &Arc<FetchWait>) -> Next {
-        let settings = self.settings().window;
         let mut state = self.state.lock();
-        if let Some(window) = &mut state.window {
-            window.settings = settings;
-        }
         state.fetched_at_ms = self.services.monotonic_ms();
         let wait = Arc::downgrade(wait);
         state.fetches.retain(|other| other.strong_count() > 0 && !other.ptr_eq(&wait));
@@ -226,6 +254,7 @@ impl SharePartition {
         });
         let version =
             version.ok_or(AcknowledgeFailure::Partition(ErrorCode::INVALID_RECORD_STATE))??;
+        let version = if acknowledgements.only_renew() { 0 } else { version };
         planted!(AcknowledgementConfirmedEarly, version => 0);
         // The write may have to wait for its predecessor.
         let deadline = Instant::now() + 2 * self.services.write_timeout;
@@ -293,6 +322,15 @@ impl SharePartition {
         if events.archiving > 0 {
             self.dead_letters_added.notify_one();
         }
+        if events.lost > 0 {
+            tracing::warn!(
+                group = ?self.key.group_id,
+                partition = %self.log,
+                offsets = events.lost,
+                "records were deleted before the share group finished them; raise the topic's \
+                 retention, or add consumers"
+            );
+        }
         for records in events.discarded.iter().filter(|it| it.cause == Cause::DeliveryLimit) {
             tracing::warn!(
                 group = ?self.key.group_id,
@@ -318,8 +356,6 @@ impl PendingWrite {
     /// Waits until they are durable. After an error, the records may or may not be delivered again.
     pub(crate) async fn confirmed(self) -> Result<(), AcknowledgeFailure> {
         let stored = timeout_at(self.deadline, self.partition.stored(self.version)).await;
-        stored
-            .unwrap_or(Err(ErrorCode::COORDINATOR_NOT_AVAILABLE))
-            .map_err(AcknowledgeFailure::Partition)
+        stored.or(Err(AcknowledgeFailure::Unconfirmed))?.map_err(AcknowledgeFailure::Partition)
     }
 }

@@ -80,6 +80,10 @@ impl StateClient {
         }
         self.for_each(partitions.len(), |index| async move {
             let key = key(group_id, partitions[index]);
+            if self.cluster.image().topic_by_id(&key.topic_id).is_none() {
+                // The coordinator prunes the state of deleted topics.
+                return Ok(());
+            }
             call!(self, key, delete_share_group_state_request::{DeleteShareGroupStateRequest, DeleteStateData},).map(drop)
         })
         .await

@@ -28,8 +28,11 @@ pub(super) async fn run(partition: &Arc<SharePartition>) {
 async fn serve(partition: &Arc<SharePartition>) -> Closed {
     let stored = match retry(partition, || load::load(partition)).await {
         Ok(stored) => stored,
-        // Kafka's response for a share partition that the group has not initialized.
-        Err(ErrorCode::INVALID_REQUEST) => return Closed::Failed(ErrorCode::UNKNOWN_SERVER_ERROR),
+        Err(ErrorCode::INVALID_REQUEST) => {
+            report_missing_state(partition);
+            // Kafka's error, which clients retry.
+            return Closed::Failed(ErrorCode::UNKNOWN_SERVER_ERROR);
+        }
         Err(_) => return Closed::Failed(ErrorCode::NOT_LEADER_OR_FOLLOWER),
     };
     partition.open(&stored);
@@ -39,6 +42,18 @@ async fn serve(partition: &Arc<SharePartition>) -> Closed {
         () = dead_letters::run(partition) => {}
     }
     Closed::Unloaded
+}
+
+fn report_missing_state(partition: &SharePartition) {
+    partition.metrics.state_errors.inc();
+    if partition.services.may_warn() {
+        tracing::warn!(
+            group = ?partition.key.group_id,
+            partition = %partition.log,
+            "the share group has no delivery state for this partition; if that persists, stop its \
+             consumers and reset its offsets"
+        );
+    }
 }
 
 async fn store_changes(partition: &SharePartition, state_epoch: i32) {
@@ -100,7 +115,9 @@ where
             return Err(error);
         }
         partition.require_confirmation();
-        partition.metrics.state_errors.inc();
+        if error != ErrorCode::COORDINATOR_LOAD_IN_PROGRESS {
+            partition.metrics.state_errors.inc();
+        }
         sleep(RETRY_BACKOFF.delay(failures)).await;
         failures += 1;
         if failures % ATTEMPTS_PER_WARNING == 0 {

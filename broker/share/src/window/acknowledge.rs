@@ -69,6 +69,11 @@ impl<'a> Acknowledgements<'a> {
         Ok(Self(batches))
     }
 
+    /// Returns whether all are renewals, which are not stored.
+    pub fn only_renew(self) -> bool {
+        self.runs().all(|(_, acknowledge_type)| acknowledge_type == RENEW)
+    }
+
     /// Returns the ranges of offsets with the same type.
     fn runs(self) -> impl Iterator<Item = (Range<i64>, i8)> {
         self.0.iter().flat_map(|batch| {

@@ -28,6 +28,8 @@ pub struct FetchLimits {
     pub max_records: i64,
     /// The preferred size of an acquired range.
     pub batch_size: i64,
+    /// Whether the fetch already has records of another partition.
+    pub has_other_records: bool,
 }
 
 /// A record batch of the log.
@@ -105,6 +107,7 @@ impl Window {
                 self.available(batch.offsets.start..batch.offsets.end.min(hard_limit))
             {
                 match chosen.first() {
+                    None if limits.has_other_records && self.is_isolated(entry) => return chosen,
                     None => {
                         if let Some(size) = self.reduced_size(entry) {
                             remaining = remaining.min(size);
@@ -146,10 +149,14 @@ impl Window {
         let limit = self.settings.delivery_limit;
         let threshold = (limit - limit / 2).max(2);
         let halvings = u32::try_from(entry.delivery_count - threshold).ok()? + 1;
-        if entry.delivery_count >= limit - 1 {
+        if self.is_isolated(entry) {
             return Some(1);
         }
         Some(entry.first_delivery_size.checked_shr(halvings).unwrap_or(0).max(1))
+    }
+
+    fn is_isolated(&self, entry: &Entry) -> bool {
+        self.settings.is_isolated(entry.delivery_count.saturating_add(1))
     }
 
     /// Returns the offset at which the window is full.

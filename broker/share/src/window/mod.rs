@@ -17,8 +17,6 @@
 mod acknowledge;
 mod acquire;
 #[cfg(test)]
-mod model;
-#[cfg(test)]
 mod tests;
 
 use std::mem;
@@ -47,6 +45,14 @@ pub struct Settings {
     pub max_backoff_ms: u64,
 }
 
+impl Settings {
+    /// Returns whether the delivery with this count is a last attempt, which must be the only record of
+    /// its fetch. As in Kafka, a second attempt never is.
+    pub fn is_isolated(&self, delivery_count: i16) -> bool {
+        delivery_count >= self.delivery_limit.max(3)
+    }
+}
+
 /// The reason that a record is not delivered again.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Cause {
@@ -71,6 +77,8 @@ pub struct Events {
     pub rejected: i64,
     pub renewed: i64,
     pub timed_out: i64,
+    /// Offsets that the log deleted before they were finished.
+    pub lost: i64,
     /// Records that began to wait for their dead letters.
     pub archiving: i64,
     pub dead_lettered: i64,
@@ -235,10 +243,14 @@ impl Window {
         }
     }
 
-    /// Archives the records that the log has deleted. Pending dead letters are still written.
+    /// Archives the records that the log has deleted, unless a member holds them or they wait for dead
+    /// letters.
     pub fn follow_log_start(&mut self, log_start_offset: i64) {
-        let is_open = |state: &State| state.stored() == DeliveryState::Available;
-        self.archive(self.offsets.start..log_start_offset, is_open);
+        let is_waiting = |state: &State| matches!(state, State::Available | State::Delayed { .. });
+        for (offsets, entry) in self.select(self.offsets.start..log_start_offset, is_waiting) {
+            self.events.lost += len(&offsets);
+            self.transition(offsets, &entry, State::Archived);
+        }
     }
 
     /// Returns the records that wait for their dead letters.

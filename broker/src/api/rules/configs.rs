@@ -8,6 +8,7 @@ use security::acl::ResourceType;
 
 use super::{Access, Decision, message, take_denied};
 use crate::api::resource::{ARCHIVE, GROUP, TOPIC};
+use crate::config::DEAD_LETTER_TOPIC;
 
 /// Authorizes topic and group configs against that resource, and all others against the cluster.
 fn require(
@@ -23,6 +24,12 @@ fn require(
         ARCHIVE if operation == AlterConfigs => access.require_on_cluster(Operation::Alter),
         _ => access.require_on_cluster(operation),
     }
+}
+
+/// Requires Write on a dead-letter topic, to which the broker writes with its own permissions.
+fn require_value(access: &Access<'_>, key: &str, value: Option<&str>) -> Result<(), ErrorCode> {
+    let topic = value.map(str::trim).filter(|name| key == DEAD_LETTER_TOPIC && !name.is_empty());
+    topic.map_or(Ok(()), |name| access.require(Operation::Write, ResourceType::Topic, name))
 }
 
 pub(crate) fn describe(
@@ -55,7 +62,11 @@ macro_rules! alter {
             let denied = take_denied(
                 resources,
                 |item| (item.resource_type, item.resource_name.clone()),
-                |item| require(access, AlterConfigs, item.resource_type, &item.resource_name),
+                |item| {
+                    require(access, AlterConfigs, item.resource_type, &item.resource_name)?;
+                    let mut configs = item.configs.iter();
+                    configs.try_for_each(|it| require_value(access, &it.name, it.value.as_deref()))
+                },
             );
             let denied_results =
                 denied.into_iter().map(|((resource_type, resource_name), error)| {

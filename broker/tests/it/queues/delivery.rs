@@ -108,7 +108,7 @@ async fn rejects_invalid_requests_with_kafkas_errors() {
         worker.acknowledge(0, 0, &[ACCEPT]).await,
         Err(ErrorCode::INVALID_SHARE_SESSION_EPOCH)
     );
-    let cases: [(Edit, ErrorCode); 12] = [
+    let cases: [(Edit, ErrorCode); 11] = [
         (|it| it.share_session_epoch = 1, ErrorCode::SHARE_SESSION_NOT_FOUND),
         (|it| it.group_id = None, ErrorCode::INVALID_REQUEST),
         (|it| it.member_id = Some("".into()), ErrorCode::INVALID_REQUEST),
@@ -126,13 +126,6 @@ async fn rejects_invalid_requests_with_kafkas_errors() {
         (|it| it.member_id = Some("b".into()), ErrorCode::SHARE_SESSION_LIMIT_REACHED),
         (|it| it.share_session_epoch = -1, ErrorCode::NONE),
         (|it| it.share_session_epoch = -1, ErrorCode::SHARE_SESSION_NOT_FOUND),
-        (
-            |it| {
-                it.group_id = Some("uninitialized".into());
-                it.max_wait_ms = LONG_MS;
-            },
-            ErrorCode::UNKNOWN_SERVER_ERROR,
-        ),
     ];
     for (edit, expected) in cases {
         let mut request = initial.clone();
@@ -145,6 +138,11 @@ async fn rejects_invalid_requests_with_kafkas_errors() {
         };
         assert_eq!(ErrorCode(code), expected, "{request:?}");
     }
+    worker.request = ShareFetchRequest { group_id: Some("uninitialized".into()), ..initial };
+    let code = eventually("the load fails", async || {
+        ErrorCode(worker.fetch().await.error_code).ok().err()
+    });
+    assert_eq!(code.await, ErrorCode::UNKNOWN_SERVER_ERROR);
 }
 
 #[tokio::test]
@@ -200,4 +198,46 @@ async fn skips_deleted_records_and_gaps_larger_than_the_window() {
     assert_eq!(worker.receive().await, [(3, 1), (7, 1)]);
     let data = partition_of(worker.exchange(&[(3, ACCEPT), (7, ACCEPT)]).await.unwrap());
     assert_eq!((data.acknowledge_error_code, deliveries(&data)), (0, vec![(90_000, 1)]));
+    await_metric(&broker, "lost_records_total", 1).await;
+}
+
+/// The Java client keeps its session when it unsubscribes.
+#[tokio::test]
+async fn an_open_session_follows_a_reset_of_the_start_offset() {
+    let (_broker, queue) = start(&[]).await;
+    queue.produce(&["a"]).await;
+    let mut worker = queue.worker("a").await;
+    worker.receive().await;
+    worker.acknowledge(0, 0, &[ACCEPT]).await.unwrap();
+    queue.initialize(2, 0).await;
+    assert_eq!(worker.receive().await, [(0, 1)]);
+}
+
+#[tokio::test]
+async fn a_last_attempt_shares_its_fetch_with_no_other_partition() {
+    let (broker, queue) = start(&[]).await;
+    queue.configure("share.delivery.count.limit", "3").await;
+    broker.create(&[("other", 1)]).await;
+    let other = Queue::open(queue.addr, "other").await;
+    other.initialize(1, 0).await;
+    let mut worker = queue.worker("a").await;
+    for (queue, topic) in [(&queue, "t"), (&other, "other")] {
+        worker.conn.produce(topic, 0, "a").await.ok().unwrap();
+        let mut failing = queue.worker(topic).await;
+        for _ in 0..2 {
+            failing.receive().await;
+            failing.acknowledge(0, 0, &[RELEASE]).await.unwrap();
+        }
+        worker.request.topics.extend(failing.request.topics);
+    }
+    // Add both partitions to the session before either delivers.
+    worker.request.max_records = 0;
+    worker.fetch().await;
+    worker.request.max_records = 10;
+    worker.request.max_wait_ms = LONG_MS;
+    for _ in 0..2 {
+        let response = worker.exchange(&[]).await.unwrap();
+        assert_eq!(response.responses.len(), 1);
+        assert_eq!(deliveries(&partition_of(response)), [(0, 3)]);
+    }
 }

@@ -1,10 +1,12 @@
+mod model;
+
 use protocol::messages::share_fetch_request::AcknowledgementBatch;
 
 use super::AcquireMode::{BatchOptimized, RecordLimit};
 use super::acknowledge::{ACCEPT, GAP, REJECT, RELEASE, RENEW};
 use super::*;
 
-pub(super) const SETTINGS: Settings = Settings {
+const SETTINGS: Settings = Settings {
     lock_duration_ms: 1_000,
     delivery_limit: 5,
     max_locks: 100,
@@ -37,7 +39,7 @@ impl Queue {
         let batches = Vec::from_iter(
             starts.map(|start| LogBatch { offsets: start..start + 10, is_deliverable: true }),
         );
-        let limits = FetchLimits { mode, max_records, batch_size: 50 };
+        let limits = FetchLimits { mode, max_records, batch_size: 50, has_other_records: false };
         let acquired =
             self.window.acquire(&member.into(), limits, span.start, &batches, self.now_ms);
         acquired.iter().map(|it| (it.first_offset, it.last_offset, it.delivery_count)).collect()
@@ -123,13 +125,13 @@ fn size_does_not_depend_on_the_number_of_records() {
 
 /// KAFKA-19859.
 #[test]
-fn acknowledgement_does_not_move_the_start_before_the_log_start() {
+fn held_records_can_be_acknowledged_after_the_log_start_has_moved() {
     let mut queue = Queue::new(SETTINGS);
     queue.fetch("a", RecordLimit, 30);
-    queue.window.follow_log_start(15);
     queue.acknowledge("a", &[(0, 9, &[RELEASE])]).unwrap();
-    assert_eq!(queue.window.offsets(), 15..30);
-    queue.acknowledge("a", &[(10, 19, &[ACCEPT])]).unwrap();
+    queue.window.follow_log_start(15);
+    assert_eq!((queue.window.offsets(), queue.window.take_events().lost), (10..30, 10));
+    queue.acknowledge("a", &[(5, 19, &[ACCEPT])]).unwrap();
     assert_eq!(queue.window.offsets(), 20..30);
 }
 

@@ -2,10 +2,7 @@
 
 use fastrand::Rng;
 use protocol::Uuid;
-use protocol::messages::share_fetch_request::AcknowledgementBatch;
 
-use super::acknowledge::{ACCEPT, GAP, REJECT, RELEASE, RENEW};
-use super::tests::SETTINGS;
 use super::*;
 use crate::ShareKey;
 use crate::shard::{Decision, Record, Shard};
@@ -105,8 +102,12 @@ impl World {
     fn fetch(&mut self, member: &'static str) {
         let mode =
             if self.rng.bool() { AcquireMode::RecordLimit } else { AcquireMode::BatchOptimized };
-        let limits =
-            FetchLimits { mode, max_records: self.rng.i64(1..20), batch_size: self.rng.i64(0..9) };
+        let limits = FetchLimits {
+            mode,
+            max_records: self.rng.i64(1..20),
+            batch_size: self.rng.i64(0..9),
+            has_other_records: self.rng.bool(),
+        };
         let Some(span) = self.window.next_fetch(limits.max_records) else { return };
         // Another request may run during the read.
         if self.rng.u8(..4) == 0 {
