@@ -9,7 +9,7 @@
 //! | [`consumer`] | one consumer group: members, target assignment and reconciliation |
 //! | [`assignors`] | partition assignors for consumer and share groups |
 //! | [`streams`] | one streams group: its topology, its tasks and internal topics, and which member runs which task |
-//! | [`share`] | one share group: its members, and the partitions that have delivery state |
+//! | `share` | one share group: its members, and the partitions that have delivery state |
 //! | [`offsets`] | a group's committed offsets, and when they expire |
 //! | [`shard`] | the groups of one `__consumer_offsets` partition, and their loading |
 //! | [`transactional`] | pending transactional offsets |
@@ -34,6 +34,7 @@ mod pending;
 pub mod record;
 mod replay;
 pub mod shard;
+#[doc(hidden)]
 pub mod share;
 pub mod streams;
 mod subscription;

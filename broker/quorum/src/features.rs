@@ -51,6 +51,7 @@ pub fn supported(name: &str) -> Option<&'static Feature> {
 }
 
 /// The feature that enables share groups.
+#[doc(hidden)]
 pub const SHARE: &str = "share.version";
 
 /// The feature that is on while a topic is tiered or being restored. The controller sets it, and only

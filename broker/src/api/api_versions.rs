@@ -62,6 +62,11 @@ pub(crate) fn handle(
         min_version: if feature.may_be_off { 0 } else { feature.min },
         max_version: feature.max,
     });
+    // Like Kafka without a plugin, keep the clients' telemetry code inactive until it is needed.
+    let offered = offered.filter(|key| {
+        !matches!(key, ApiKey::GetTelemetrySubscriptions | ApiKey::PushTelemetry)
+            || !image.client_metrics().is_empty()
+    });
     let response = ApiVersionsResponse {
         supported_features: supported.collect(),
         api_keys: offered.map(range).collect(),

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, HashSet};
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use futures_util::{StreamExt as _, stream};
 use groups::share::ShareError;
 use protocol::messages::describe_share_group_offsets_request::DescribeShareGroupOffsetsRequestTopic as RequestTopic;
 use protocol::messages::describe_share_group_offsets_response::{
@@ -20,7 +21,7 @@ use protocol::{ErrorCode, Str, Uuid};
 use quorum::MetadataImage;
 
 use super::list_offsets::LATEST;
-use crate::cluster::Cluster;
+use crate::cluster::{Cluster, call_node};
 use crate::group::ShareGroups;
 use crate::peers::Channel;
 use crate::session::RequestContext;
@@ -29,7 +30,11 @@ use crate::share::StateSummary;
 /// First version with the lag.
 const LAG_VERSION: i16 = 1;
 const LIST_OFFSETS_VERSION: i16 = 5;
-const LIST_OFFSETS_TIMEOUT: Duration = Duration::from_secs(5);
+/// How long an unavailable share coordinator is retried.
+const SUMMARY_TIMEOUT: Duration = Duration::from_secs(10);
+/// The same without the lag. The lag metrics use that version, and prefer a partial result to a late one.
+const SHORT_SUMMARY_TIMEOUT: Duration = Duration::from_secs(1);
+const MAX_CONCURRENT_GROUPS: usize = 100;
 /// The replica id with which ListOffsets returns the high watermark.
 const CONSUMER_REPLICA_ID: i32 = -1;
 
@@ -43,16 +48,15 @@ pub(crate) async fn handle(
     // A small request must not copy a large group without limit.
     let mut seen = HashSet::new();
     request.groups.retain(|group| seen.insert(group.group_id.clone()));
-    let mut response = DescribeShareGroupOffsetsResponse::default();
-    for group in request.groups {
+    let described = stream::iter(request.groups).map(|group| async move {
         let group_id = group.group_id;
-        let described = describe(groups, cluster, &group_id, group.topics, version).await;
-        response.groups.push(match described {
+        match describe(groups, cluster, &group_id, group.topics, version).await {
             Ok(topics) => ResponseGroup { group_id, topics, ..Default::default() },
             Err(error) => failed_group(group_id, error),
-        });
-    }
-    response
+        }
+    });
+    let groups = described.buffered(MAX_CONCURRENT_GROUPS).collect().await;
+    DescribeShareGroupOffsetsResponse { groups, ..Default::default() }
 }
 
 async fn describe(
@@ -69,7 +73,8 @@ async fn describe(
         None => initialized_topics(groups, &image, group_id)?,
     };
     let keys = existing_partitions(&image, &topics);
-    let summaries = groups.state.read_summary(group_id, &keys).await;
+    let timeout = if version >= LAG_VERSION { SUMMARY_TIMEOUT } else { SHORT_SUMMARY_TIMEOUT };
+    let summaries = groups.state.with_timeout(timeout).read_summary(group_id, &keys).await;
     let mut ends = BTreeMap::new();
     if version >= LAG_VERSION {
         ends = end_offsets(cluster, &image, &keys).await;
@@ -150,14 +155,7 @@ async fn end_offsets(
             topics: topics.collect(),
             ..Default::default()
         };
-        if leader == cluster.node_id {
-            return cluster.call_local(LIST_OFFSETS_VERSION, &request).await.ok();
-        }
-        let peers = &cluster.peers;
-        peers
-            .call(leader, Channel::Lag, LIST_OFFSETS_VERSION, &request, LIST_OFFSETS_TIMEOUT)
-            .await
-            .ok()
+        call_node(cluster, leader, Channel::Control, LIST_OFFSETS_VERSION, &request).await
     });
     let responses = join_all(calls).await;
     let mut ends = BTreeMap::new();

@@ -99,6 +99,10 @@ impl ShareGroups {
     /// Changes a group's delivery state, and returns once the results are committed.
     pub(crate) async fn change_state(&self, group_id: &Str, request: StateRequest) -> TaskResult {
         self.check(group_id)?;
+        if request == StateRequest::ResetOffsets(Default::default()) && !self.contains(group_id)? {
+            // A request without valid partitions must not reserve the group id.
+            return Ok(StateResults::default());
+        }
         let task = self.groups.inner.with_coordinator(group_id, |slot, coordinator| {
             self.spawn_task(slot, coordinator, group_id, request)
         })??;
@@ -151,6 +155,7 @@ impl ShareGroups {
         let slot = Arc::clone(slot);
         inner.spawn(async move {
             tokio::select! {
+                biased;
                 result = groups.run_task(&slot, &group_id, &task, intent) => drop(sender.send(result)),
                 // Deletions have no epoch, so a retry could remove the next coordinator's state.
                 () = resigned(&slot) => {}

@@ -11,7 +11,7 @@ use protocol::messages::{
     ConsumerGroupDescribeRequest, DescribeGroupsRequest, DescribeShareGroupOffsetsRequest,
     ListGroupsRequest, OffsetFetchRequest, ShareGroupDescribeRequest, StreamsGroupDescribeRequest,
 };
-use protocol::{Request, Str};
+use protocol::{ErrorCode, Request, Str};
 
 use crate::cluster::Cluster;
 use crate::partition::ClientKey;
@@ -32,8 +32,6 @@ pub(super) enum QueryError {
     Local(#[from] CloseReason),
     #[error(transparent)]
     Remote(#[from] PeerError),
-    #[error("the share coordinators did not respond in time")]
-    Timeout,
 }
 
 /// The member that a partition is assigned to. In a share group, it is one of several.
@@ -53,7 +51,7 @@ impl Owner {
 pub(super) type Owners = BTreeMap<Str, BTreeMap<(Str, i32), Owner>>;
 
 /// The topics, partitions and offsets of each group. A negative offset is absent.
-pub(super) type Offsets = BTreeMap<Str, Vec<(Str, i32, i64)>>;
+pub(super) type Offsets = BTreeMap<Str, Vec<(Str, i32, Result<i64, ErrorCode>)>>;
 
 pub(super) struct Coordinator<'a> {
     pub(super) cluster: &'a Cluster,
@@ -82,7 +80,7 @@ impl Coordinator<'_> {
                     found.push((
                         topic.name.clone(),
                         partition.partition_index,
-                        partition.committed_offset,
+                        Ok(partition.committed_offset),
                     ));
                 }
             }
@@ -100,26 +98,16 @@ impl Coordinator<'_> {
             group_id: group.group_id.clone(),
             topics: None,
         }));
-        // Even a local call waits for the share coordinators.
-        let call = tokio::time::timeout(TIMEOUT, self.call(SHARE_OFFSETS_VERSION, &request));
-        let response = call.await.map_err(|_| QueryError::Timeout)??;
+        let response = self.call(SHARE_OFFSETS_VERSION, &request).await?;
         let mut offsets = Offsets::new();
-        for group in response.groups {
-            let has_failed = group
-                .topics
-                .iter()
-                .flat_map(|topic| &topic.partitions)
-                .any(|it| it.error_code != 0);
-            if has_failed || group.error_code != 0 {
-                continue;
-            }
+        for group in response.groups.into_iter().filter(|group| group.error_code == 0) {
             let found = offsets.entry(group.group_id).or_default();
             for topic in group.topics {
                 for partition in topic.partitions {
                     found.push((
                         topic.topic_name.clone(),
                         partition.partition_index,
-                        partition.start_offset,
+                        ErrorCode(partition.error_code).ok().map(|()| partition.start_offset),
                     ));
                 }
             }

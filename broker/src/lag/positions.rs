@@ -8,8 +8,8 @@ use std::sync::Arc;
 use futures_util::{StreamExt as _, stream};
 use groups::OFFSETS_TOPIC;
 use parking_lot::Mutex;
-use protocol::Str;
 use protocol::messages::list_groups_response::ListedGroup;
+use protocol::{ErrorCode, Str};
 
 use super::Sources;
 use super::coordinator::{Coordinator, Offsets, Owner, Owners, QueryError, has_members};
@@ -44,9 +44,10 @@ impl Positions {
         &mut self,
         sources: &Sources,
         listed: &ListedGroup,
-        offsets: Vec<(Str, i32, i64)>,
+        offsets: Vec<(Str, i32, Result<i64, ErrorCode>)>,
         mut owners: BTreeMap<(Str, i32), Owner>,
     ) {
+        self.omitted += offsets.iter().filter(|(_, _, offset)| offset.is_err()).count();
         let view = sources.partitions.view();
         // A view into the response would keep all of it in memory.
         let group = Str::copy(&listed.group_id);
@@ -69,10 +70,14 @@ impl Positions {
                 has_members: has_members(listed),
             });
         };
-        for (topic, index, offset) in offsets.into_iter().filter(|(_, _, offset)| *offset >= 0) {
+        for (topic, index, offset) in offsets {
             let key = (topic, index);
             let owner = owners.remove(&key);
-            push(key, Some(offset), owner);
+            match offset {
+                Ok(offset @ 0..) => push(key, Some(offset), owner),
+                Ok(_) if owner.is_some() => push(key, None, owner),
+                _ => {}
+            }
         }
         for (key, owner) in owners {
             push(key, None, Some(owner));

@@ -38,11 +38,17 @@ macro_rules! call {
 #[derive(Debug, Clone)]
 pub(crate) struct StateClient {
     cluster: Arc<Cluster>,
+    timeout: Duration,
 }
 
 impl StateClient {
     pub(crate) fn new(cluster: Arc<Cluster>) -> Self {
-        Self { cluster }
+        Self { cluster, timeout: RETRY_TIMEOUT }
+    }
+
+    /// Returns a client that retries an operation on several partitions for `timeout`.
+    pub(crate) fn with_timeout(&self, timeout: Duration) -> Self {
+        Self { timeout, ..self.clone() }
     }
 
     /// Creates or resets share partitions, given as topic id, index and start offset. Creates the state
@@ -186,7 +192,7 @@ impl StateClient {
     where
         F: Future<Output = Result<T, ErrorCode>>,
     {
-        let deadline = Instant::now() + RETRY_TIMEOUT;
+        let deadline = Instant::now() + self.timeout;
         let attempt = &attempt;
         let retried = |index| async move {
             let mut backoff = RETRY_BACKOFF;

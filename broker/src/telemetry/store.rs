@@ -10,6 +10,8 @@ use crate::metrics::text::{Descriptor, counter, describe, label};
 
 /// Maximum number of series per broker. Every stored client has at least one.
 const MAX_SERIES: usize = 20_000;
+/// Maximum number of series per principal, so that one user cannot exclude all others.
+const MAX_PRINCIPAL_SERIES: usize = MAX_SERIES / 2;
 /// A client's series expire after this many push intervals.
 const LIFETIME_INTERVALS: u64 = 3;
 /// Lets a scrape see the last push of a client that has closed.
@@ -65,7 +67,10 @@ impl Store {
     ) {
         self.expire(now_ms);
         self.series_count -= self.clients.remove(&key).map_or(0, |last| last.values.len());
-        let kept = series.values.len().min(MAX_SERIES - self.series_count);
+        let own = self.clients.iter().filter(|(other, _)| other.principal == key.principal);
+        let own_count: usize = own.map(|(_, push)| push.values.len()).sum();
+        let capacity = (MAX_SERIES - self.series_count).min(MAX_PRINCIPAL_SERIES - own_count);
+        let kept = series.values.len().min(capacity);
         self.series_count += kept;
         self.dropped += series.dropped + series.values.len() - kept;
         if kept > 0 {
@@ -122,8 +127,9 @@ mod tests {
             (store.series_count, store.dropped)
         };
         assert_eq!(push("a", 5, 0), (5, 0));
-        assert_eq!(push("a", MAX_SERIES, 0), (MAX_SERIES, 0));
-        assert_eq!(push("b", 2, 1), (MAX_SERIES, 2));
-        assert_eq!(push("b", 2, MIN_LIFETIME_MS), (2, 2));
+        assert_eq!(push("a", MAX_PRINCIPAL_SERIES + 1, 0), (MAX_PRINCIPAL_SERIES, 1));
+        assert_eq!(push("c", MAX_PRINCIPAL_SERIES, 0), (MAX_SERIES, 1));
+        assert_eq!(push("b", 2, 1), (MAX_SERIES, 3));
+        assert_eq!(push("b", 2, MIN_LIFETIME_MS), (2, 3));
     }
 }

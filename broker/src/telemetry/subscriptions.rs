@@ -90,6 +90,14 @@ impl Subscriptions {
         };
         let mut union =
             Subscription { prefixes: BTreeSet::new(), interval_ms: DEFAULT_INTERVAL_MS };
+        // This version aborts its process if it implements none of the requested metrics. Bindings append
+        // its number to their own.
+        if ctx.identity.software.get().is_some_and(|it| {
+            (it.name == "librdkafka" && it.version == "2.5.0")
+                || it.version.ends_with("rdkafka-2.5.0")
+        }) {
+            return union;
+        }
         for rule in self.rules.iter().filter(|rule| rule.selectors.iter().all(matches)) {
             union.prefixes.extend(rule.subscription.prefixes.iter().cloned());
             union.interval_ms = union.interval_ms.min(rule.subscription.interval_ms);

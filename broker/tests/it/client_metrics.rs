@@ -4,7 +4,7 @@ use bytes::Bytes;
 use protocol::messages::{
     ApiVersionsRequest, GetTelemetrySubscriptionsRequest, PushTelemetryRequest,
 };
-use protocol::{ErrorCode, Uuid};
+use protocol::{ApiKey, ErrorCode, Uuid};
 
 use crate::admin::alter;
 use crate::cluster_protocol::http;
@@ -26,6 +26,7 @@ fn gauge(name: &str, value: f64) -> Vec<u8> {
 async fn exports_the_subscribed_metrics_of_matching_clients() {
     let broker = TestBroker::start(&[("telemetry.max.bytes", "200")]).await;
     let mut conn = broker.connect().await;
+    let before = conn.call(&ApiVersionsRequest::default(), 0).await;
     for (selector, expected) in
         [("client_id=(", ErrorCode::INVALID_CONFIG), ("client_software_name=sh.p", ErrorCode::NONE)]
     {
@@ -38,7 +39,11 @@ async fn exports_the_subscribed_metrics_of_matching_clients() {
         client_software_name: "shop".into(),
         client_software_version: "1".into(),
     };
-    conn.call(&software, 3).await;
+    let after = conn.call(&software, 3).await;
+    let push_key = i16::from(ApiKey::PushTelemetry);
+    let is_advertised =
+        [before, after].map(|it| it.api_keys.iter().any(|api| api.api_key == push_key));
+    assert_eq!(is_advertised, [false, true]);
     let matched = conn.call(&GetTelemetrySubscriptionsRequest::default(), 0).await;
     assert_eq!(matched.requested_metrics, ["org.apache.kafka."]);
 

@@ -126,6 +126,7 @@ async fn offsets_change_only_while_the_group_is_empty() {
         assert_eq!(conn.produce("t", 0, value).await, ErrorCode::NONE);
     }
     assert_eq!(offsets(conn, Some("t")).await, Ok(vec![(-1, -1)]));
+    assert_eq!(reset(conn, "missing", 1).await, Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION));
     assert_eq!(delete_offsets(conn, "t").await, Err(ErrorCode::GROUP_ID_NOT_FOUND));
     assert_eq!(reset(conn, "t", 1).await, Ok(()));
     assert_eq!(reset(conn, "missing", 1).await, Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION));

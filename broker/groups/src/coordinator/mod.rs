@@ -100,6 +100,7 @@ impl<W> Coordinator<W> {
     }
 
     /// Creates a coordinator with the configs of consumer, streams and share groups.
+    #[doc(hidden)]
     pub fn with_all_configs(
         shard: Shard<W>,
         settings: GroupSettings,

@@ -27,6 +27,7 @@ const OTHER_PROTOCOL: ShareError = ShareError::new(
     "The group is not a share group. Delete it, or use another group id.",
 );
 
+#[doc(hidden)]
 impl<W> Coordinator<W> {
     /// Updates the share group configs, effective from the next heartbeat.
     pub fn set_share_configs(&mut self, configs: Arc<ShareConfigs>) {

@@ -85,6 +85,7 @@ impl Cell {
     }
 
     /// Returns the committed share group state.
+    #[doc(hidden)]
     pub fn share_group(&self) -> Option<&ShareGroup> {
         self.share.as_ref()?.committed.as_ref().filter(|_| !self.has_offset_group())
     }

@@ -24,7 +24,7 @@ pub(super) const FIRST: u8 = 1;
 /// Readable by releases that support the optional features.
 pub(super) const WITH_FEATURES: u8 = 2;
 /// Readable by releases with an archive and share groups. The journal uses version 3.
-pub(super) const WITH_ARCHIVE: u8 = 4;
+pub(super) const WITH_ARCHIVE_OR_SHARES: u8 = 4;
 
 const FOR_KAFKA_TOOLS: [&str; 2] =
     ["# Only Apache Kafka's tools read the next line.", "version: 1"];
@@ -92,7 +92,7 @@ fn required_by_record(record: &MetadataRecord) -> u8 {
 fn required(feature: &str, level: i16) -> u8 {
     match feature {
         _ if level <= 0 => FIRST,
-        features::ARCHIVE | features::SHARE => WITH_ARCHIVE,
+        features::ARCHIVE | features::SHARE => WITH_ARCHIVE_OR_SHARES,
         _ if features::supported(feature).is_some_and(|known| known.may_be_off) => WITH_FEATURES,
         _ => FIRST,
     }

@@ -22,7 +22,8 @@ impl Migration {
         for id in source.share_groups {
             selection
                 .omissions
-                .insert(format!("share group {id}: its delivery state is not copied"));
+                .insert(format!("share group {id}: its state is not copied, so its members would skip their backlog; \
+                 run kafka-share-groups.sh --reset-offsets on the target before they start"));
         }
         let (mut desired, mut blockers) = (BTreeMap::new(), Vec::new());
         for (id, mut group) in source.by_id {
