@@ -221,6 +221,20 @@ groups:
         annotations:
           summary: 'Cluster {{ $labels.namespace }}/{{ $labels.vltava_cluster }} does not export the lag of {{ $value }} pairs of group and partition.'
           runbook_url: docs/guides/operate/alerts.md#vltavaconsumerlagunknown
+      - alert: VltavaShareGroupSkippedRecords
+        expr: sum by (namespace, vltava_cluster, group) (increase(vltava_broker_share_discarded_records_total[15m]) + increase(vltava_broker_share_lost_records_total[15m])) > 0
+        for: 0m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Share group {{ $labels.group }} of Cluster {{ $labels.namespace }}/{{ $labels.vltava_cluster }} has skipped records without dead letters.'
+          runbook_url: docs/guides/operate/alerts.md#vltavasharegroupskippedrecords
+      - alert: VltavaShareGroupDeadLettersFailing
+        expr: sum by (namespace, vltava_cluster, group) (increase(vltava_broker_share_dead_letter_errors_total[2m])) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Share group {{ $labels.group }} of Cluster {{ $labels.namespace }}/{{ $labels.vltava_cluster }} cannot write its dead letters.'
+          runbook_url: docs/guides/operate/alerts.md#vltavasharegroupdeadlettersfailing
   - name: vltava-canary
     rules:
       - alert: VltavaCanaryFailing

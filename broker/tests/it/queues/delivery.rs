@@ -195,6 +195,7 @@ async fn skips_deleted_records_and_gaps_larger_than_the_window() {
         .unwrap();
     queue.client().admin().delete_records(&[(TopicPartition::new("gaps", 0), 1)]).await.unwrap();
     let mut worker = queue.worker("a").await;
+    worker.request.max_wait_ms = LONG_MS;
     assert_eq!(worker.receive().await, [(3, 1), (7, 1)]);
     let data = partition_of(worker.exchange(&[(3, ACCEPT), (7, ACCEPT)]).await.unwrap());
     assert_eq!((data.acknowledge_error_code, deliveries(&data)), (0, vec![(90_000, 1)]));
