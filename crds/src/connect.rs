@@ -4,6 +4,7 @@
 //! release 0.1 types.
 
 pub(crate) mod kind;
+pub mod plugin;
 pub mod resource;
 
 use schemars::JsonSchema;

@@ -20,6 +20,14 @@ pub(crate) fn immutable(path: &str, remedy: &str) -> Rule {
     Rule::new(format!("self.{path} == oldSelf.{path}")).message(&*message)
 }
 
+/// Makes `spec.runtime` immutable. An omitted field is equal to `vltava`.
+pub(crate) fn immutable_runtime(kind: &str) -> Rule {
+    let runtime = |root| format!("(has({root}.spec.runtime) ? {root}.spec.runtime : 'vltava')");
+    let message = format!("runtime cannot be changed: delete the {kind} and create it again");
+    let rule = Rule::new(format!("{} == {}", runtime("self"), runtime("oldSelf")));
+    rule.message(&*message).field_path(".spec.runtime")
+}
+
 /// Limits a name that becomes a part of other names.
 pub(crate) fn max_name_length(kind: &str, max: usize) -> Rule {
     let message = format!("the name of a {kind} has at most {max} characters");

@@ -72,6 +72,8 @@ macro_rules! connect {
         )]
         #[kube(validation = crate::rules::workload_name("Connect"))]
         #[kube(validation = crate::rules::fixed_ref("selector", "clusterRef", "clusterRef cannot be changed once the workers exist: connectors and their offsets live in the cluster; create another Connect instead"))]
+        #[kube(validation = crate::rules::immutable_runtime("Connect"))]
+        #[kube(validation = kube::core::Rule::new("!has(self.spec.plugins) || size(self.spec.plugins) == 0 || has(self.spec.runtime) && self.spec.runtime == 'kafka'").message("plugins need Java workers: create a Connect with runtime: kafka").field_path(".spec.plugins"))]
         #[kube(validation = crate::rules::fixed_storage_class("storage"))]
         #[kube(validation = kube::core::Rule::new("size(self.metadata.name) <= 40").message("the name of a Connect has at most 40 characters: the names of its pods and volumes are derived from it"))]
         $($spec)*

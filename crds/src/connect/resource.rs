@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
+use super::plugin::Plugin;
 use super::{ConnectStatus, OPERATOR_KEYS};
 use crate::common::{LocalRef, Resources, Storage, one};
 use crate::config;
@@ -20,6 +21,15 @@ super::kind::connect! {
     pub struct ConnectSpec {
         /// Cluster that the workers use.
         pub cluster_ref: LocalRef,
+        /// Implementation of the workers. `vltava`, the default, runs the built-in connectors.
+        /// `kafka` runs Apache Kafka's Java workers with `plugins`. Immutable.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub runtime: Option<ConnectRuntime>,
+        /// Java connectors, converters and transformations for `runtime: kafka`. A change is tested
+        /// in a separate pod, and restarts the workers only if every plugin loads.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[schemars(length(max = 256))]
+        pub plugins: Vec<Plugin>,
         /// Number of workers. Scaling between one and several restarts the first worker.
         /// Zero stops all connectors. `vltava up` always runs one.
         #[serde(default = "one")]
@@ -41,12 +51,13 @@ super::kind::connect! {
         pub config: BTreeMap<String, String>,
         /// Container image of the workers. Default: the operator's default image at the time the
         /// workers were created, so upgrading the operator does not restart them. Removing this
-        /// field switches to the operator's current default.
+        /// field switches to the operator's current default. With `runtime: kafka`, an image with
+        /// Java and with Kafka in `/opt/kafka`; default: `apache/kafka`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schemars(length(min = 1, max = 512))]
         pub image: Option<String>,
         /// CPU and memory of each worker. Default: requests of 100m and 128Mi, and a 1Gi memory
-        /// limit.
+        /// limit. With `runtime: kafka`, the memory request is 1Gi and the limit 2Gi.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub resources: Option<Resources>,
         /// Permissions on a secured cluster in addition to those derived from Connectors. Use this
@@ -73,6 +84,8 @@ impl ConnectSpec {
     pub fn new(cluster_ref: LocalRef) -> Self {
         Self {
             cluster_ref,
+            runtime: None,
+            plugins: Vec::new(),
             replicas: one(),
             storage: Storage::default(),
             config: BTreeMap::new(),
@@ -84,6 +97,21 @@ impl ConnectSpec {
             config_maps: Vec::new(),
         }
     }
+
+    /// Returns whether the workers are Apache Kafka's.
+    #[must_use]
+    pub fn runs_kafka(&self) -> bool {
+        self.runtime == Some(ConnectRuntime::Kafka)
+    }
+}
+
+/// Implementation of Connect workers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub enum ConnectRuntime {
+    Vltava,
+    Kafka,
 }
 
 /// A mounted Secret.

@@ -78,6 +78,7 @@ macro_rules! streams_app {
         #[kube(validation = crate::rules::workload_name("StreamsApp"))]
         #[kube(validation = crate::rules::fixed_ref("selector", "clusterRef", "clusterRef cannot be changed once the workers exist: offsets and state live in the cluster; create another StreamsApp instead"))]
         #[kube(validation = crate::rules::fixed_text("selector", "applicationId", "applicationId cannot be changed once the workers exist: offsets and state belong to it; create another StreamsApp instead"))]
+        #[kube(validation = crate::rules::immutable_runtime("StreamsApp"))]
         #[kube(validation = crate::rules::fixed_storage_class("storage"))]
         #[kube(validation = kube::core::Rule::new("size(self.metadata.name) <= 40").message("the name of a StreamsApp has at most 40 characters: the names of its pods and volumes \
          are derived from it"))]

@@ -2,6 +2,7 @@
 
 use app_spec::{AppSpec, AppTest, Pipeline, Processing, SchemaRegistry, Source, Table};
 use kube::KubeSchema;
+use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
 use super::StreamsAppStatus;
@@ -27,10 +28,16 @@ super::kind::streams_app! {
     #[x_kube(validation = Rule::new("has(self.image) && (!has(self.pipelines) || size(self.pipelines) == 0) || has(self.sources) && size(self.sources) > 0 || has(self.tables) && size(self.tables) > 0").message("an application needs input: give it sources or tables"))]
     #[x_kube(validation = Rule::new("has(self.pipelines) && size(self.pipelines) > 0 || has(self.image) && !has(self.sources) && !has(self.tables) && !has(self.processing) && !has(self.tests)").message("an application has pipelines, or else an image with a built-in topology and no sources, \
      tables, processing or tests"))]
+    #[x_kube(validation = Rule::new("!has(self.runtime) || self.runtime != 'external' || has(self.image) && !has(self.pipelines) && !has(self.schemaRegistry)").message("runtime: external runs your own program: set image, and remove pipelines and schemaRegistry"))]
     #[non_exhaustive]
     pub struct StreamsAppSpec {
         /// Cluster that the application reads and writes.
         pub cluster_ref: LocalRef,
+        /// Implementation of the workers. `vltava`, the default, runs `pipelines` or a topology
+        /// written with Vltava's library. `external` runs `image` with its own command, such as a
+        /// Java Kafka Streams application; list its topics in `access`. Immutable.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub runtime: Option<AppRuntime>,
         /// Kafka Streams' `application.id`: the group of the workers and the prefix of internal
         /// topics. Default: the object's name.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -90,7 +97,21 @@ super::kind::streams_app! {
     }
 }
 
+/// Implementation of an application's workers.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(rename_all = "camelCase")]
+#[non_exhaustive]
+pub enum AppRuntime {
+    Vltava,
+    External,
+}
+
 impl StreamsAppSpec {
+    /// Returns whether the image runs its own command instead of Vltava's worker.
+    pub fn is_external(&self) -> bool {
+        self.runtime == Some(AppRuntime::External)
+    }
+
     /// Returns whether the topology is built into the image rather than declared.
     pub fn has_own_topology(&self) -> bool {
         self.image.is_some() && self.pipelines.is_empty()

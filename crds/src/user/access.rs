@@ -24,4 +24,8 @@ pub struct Access {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schemars(length(max = 256), inner(length(min = 1, max = 249)))]
     pub groups: Vec<String>,
+    /// Transactional ids that the workers may use.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 256), inner(length(min = 1, max = 249)))]
+    pub transactional_ids: Vec<String>,
 }
