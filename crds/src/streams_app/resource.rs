@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::StreamsAppStatus;
 use crate::autoscaling::Autoscaling;
 use crate::common::{LocalRef, Resources, Storage, one};
-use crate::pod::PodSettings;
+use crate::pod::{PodPart, PodSettings};
 use crate::user::access::Access;
 
 /// Annotation: each new value stops the workers, deletes the application's state and offsets, and
@@ -29,6 +29,7 @@ super::kind::streams_app! {
     #[x_kube(validation = Rule::new("has(self.pipelines) && size(self.pipelines) > 0 || has(self.image) && !has(self.sources) && !has(self.tables) && !has(self.processing) && !has(self.tests)").message("an application has pipelines, or else an image with a built-in topology and no sources, \
      tables, processing or tests"))]
     #[x_kube(validation = Rule::new("!has(self.runtime) || self.runtime != 'external' || has(self.image) && !has(self.pipelines) && !has(self.schemaRegistry)").message("runtime: external runs your own program: set image, and remove pipelines and schemaRegistry"))]
+    #[x_kube(validation = Rule::new("!has(self.container) || has(self.runtime) && self.runtime == 'external'").message("container applies only to runtime: external"))]
     #[non_exhaustive]
     pub struct StreamsAppSpec {
         /// Cluster that the application reads and writes.
@@ -87,6 +88,9 @@ super::kind::streams_app! {
         #[serde(default, skip_serializing_if = "Option::is_none")]
         #[schemars(length(min = 1, max = 512))]
         pub image: Option<String>,
+        /// Command, ports and probes of the container, for `runtime: external`.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub container: Option<AppContainer>,
         /// CPU and memory of each worker. Default: requests of 100m and 128Mi, and a 1Gi memory
         /// limit.
         #[serde(default, skip_serializing_if = "Option::is_none")]
@@ -104,6 +108,34 @@ super::kind::streams_app! {
 pub enum AppRuntime {
     Vltava,
     External,
+}
+
+/// Settings of an external application's container.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(deny_unknown_fields, rename_all = "camelCase")]
+#[non_exhaustive]
+pub struct AppContainer {
+    /// Replaces the image's entry point.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 128))]
+    pub command: Vec<String>,
+    /// Replaces the image's arguments. `$(NAME)` expands to an environment variable.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 128))]
+    pub args: Vec<String>,
+    /// Ports, as in a pod spec.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schemars(length(max = 16))]
+    pub ports: Vec<PodPart>,
+    /// Startup probe, as in a pod spec. Default: none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub startup_probe: Option<PodPart>,
+    /// Liveness probe, as in a pod spec. Default: none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub liveness_probe: Option<PodPart>,
+    /// Readiness probe, as in a pod spec. Default: none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub readiness_probe: Option<PodPart>,
 }
 
 impl StreamsAppSpec {

@@ -14,6 +14,9 @@ const OFFSETS_TIMEOUT: Duration = Duration::from_secs(45);
 /// Timeout for restarts. A worker waits 10 s for a leader before returning 409, plus up to 5 s to
 /// connect.
 const RESTART_TIMEOUT: Duration = Duration::from_secs(20);
+/// Timeout for sending a configuration. Java connectors validate it by connecting to their system,
+/// commonly for up to 30 s.
+const CONFIG_TIMEOUT: Duration = Duration::from_secs(40);
 
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum RestError {
@@ -165,7 +168,8 @@ impl ConnectRest {
         state: &str,
     ) -> Result<(), RestError> {
         let body = NewConnector { name, config, initial_state: state };
-        self.send_command(self.request(Method::POST, url, "/connectors").json(&body)).await
+        let request = self.request(Method::POST, url, "/connectors");
+        self.send_command(request.json(&body).timeout(CONFIG_TIMEOUT)).await
     }
 
     pub(crate) async fn reconfigure(
@@ -174,10 +178,8 @@ impl ConnectRest {
         name: &str,
         config: &BTreeMap<String, String>,
     ) -> Result<(), RestError> {
-        self.send_command(
-            self.request(Method::PUT, url, &format!("/connectors/{name}/config")).json(config),
-        )
-        .await
+        let request = self.request(Method::PUT, url, &format!("/connectors/{name}/config"));
+        self.send_command(request.json(config).timeout(CONFIG_TIMEOUT)).await
     }
 
     /// Changes a connector's state: `pause`, `resume` or `stop`.

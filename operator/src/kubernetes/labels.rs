@@ -21,6 +21,8 @@ pub(crate) const CONFIG_HASH: &str = "vltava.dev/config-hash";
 /// Hash of the user's settings on broker StatefulSets. Spec changes restart the pod, but operator
 /// upgrades do not.
 pub(crate) const SPEC_HASH: &str = "vltava.dev/spec-hash";
+/// Hash of the certificates on the pod templates of programs that cannot reload them.
+pub(crate) const CERTIFICATE_HASH: &str = "vltava.dev/certificate-hash";
 /// A node's zone label, which the operator copies to broker pods.
 pub(crate) const ZONE: &str = "topology.kubernetes.io/zone";
 /// Kafka's node id, on a broker's objects.

@@ -25,6 +25,11 @@ pub(crate) fn volume(connect: &str, ordinal: i32) -> String {
     format!("{VOLUME}-{}", pod(connect, ordinal))
 }
 
+/// The pod that tries the plugins of Java workers.
+pub(crate) fn plugin_trial(connect: &str) -> String {
+    format!("{connect}-connect-plugins")
+}
+
 /// Headless Service that names the pods.
 pub(crate) fn headless(connect: &str) -> String {
     format!("{connect}-connect-workers")

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use crate::clients::connect_rest::ConnectRest;
 
-/// Value of `file` that makes the worker reject a configuration.
+/// Value of `file` or `connector.class` that makes the worker reject a configuration.
 pub(crate) const REJECTED: &str = "refused";
 
 #[derive(Clone, Debug, Default)]
@@ -121,6 +121,10 @@ async fn handle(
                 (name.clone(), json!({"info": {"name": name, "config": config, "tasks": []}}))
             };
             json(all.iter().map(info).collect::<serde_json::Map<_, _>>().into())
+        }
+        ("POST", ["connectors"]) if sent()["config"]["connector.class"] == REJECTED => {
+            let error = json!({"message": "Failed to find any class that implements Connector"});
+            (StatusCode::INTERNAL_SERVER_ERROR, axum::Json(error)).into_response()
         }
         ("POST", ["connectors"]) => {
             let sent = sent();

@@ -12,6 +12,7 @@ pub(crate) const WORKER_FILE: &str = "worker.properties";
 /// modes, and prevents them from reading content that the kubelet has not refreshed yet.
 pub(crate) const OPTIONAL_WORKER_FILE: &str = "worker-optional.properties";
 pub(crate) const CONFIG_FLAG: &str = "--command-config";
+pub(crate) const BOOTSTRAP_VARIABLE: &str = "VLTAVA_BOOTSTRAP";
 /// Readable by the pod's group.
 const SECRET_MODE: i32 = 0o440;
 
@@ -37,5 +38,5 @@ pub(crate) fn mount_credentials(
     // For the commands that `kubectl exec` runs. The mode of the REST API is irrelevant to them.
     let file = if file == OPTIONAL_WORKER_FILE { WORKER_FILE } else { file };
     pod.env.push(variable("VLTAVA_COMMAND_CONFIG", &format!("{SECRET_DIR}/{file}")));
-    pod.env.push(variable("VLTAVA_BOOTSTRAP", bootstrap));
+    pod.env.push(variable(BOOTSTRAP_VARIABLE, bootstrap));
 }

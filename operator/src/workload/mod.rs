@@ -19,8 +19,8 @@ mod template;
 pub(crate) use config_versions::ConfigVersions;
 pub(crate) use image::{IMAGE_SOURCE, Image, live_claims};
 pub(crate) use pods::{
-    PodState, has_started, is_being_evicted, is_node_unreachable, is_stuck, is_unschedulable,
-    main_container, pod_state, pods_health, ready_for, running_since,
+    PodState, first_failure, has_started, is_being_evicted, is_node_unreachable, is_stuck,
+    is_unschedulable, main_container, pod_state, pods_health, ready_for, running_since,
 };
 pub(crate) use quantity::{
     Quantities, format_bytes, milli_units, normalized, same_quantities, same_resources, whole_units,
@@ -32,8 +32,9 @@ pub(crate) use set::{
 };
 pub(crate) use settings::PodExtras;
 pub(crate) use template::{
-    PodPlan, Probes, config_hash_of, config_volume, field, keeps_legacy_template, labels_volume,
-    mount, resources, template_config_hash, variable,
+    PodPlan, Probes, adapt_to_third_party, config_hash_of, config_volume, empty_volume, field,
+    keeps_legacy_template, labels_volume, mount, resources, template_annotation,
+    template_config_hash, variable,
 };
 
 /// User and group of every container, and owner of every volume.

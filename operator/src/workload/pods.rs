@@ -174,6 +174,20 @@ fn describe_crash_loop(container: &ContainerStatus) -> String {
     format!("has crashed {times} times or more: {}", termination_cause(container))
 }
 
+/// Returns why a pod that never restarts its containers has failed.
+pub(crate) fn first_failure(pod: &Pod) -> Option<String> {
+    let status = pod.status.as_ref()?;
+    let has_failed = |container: &&ContainerStatus| {
+        let ended = container.state.as_ref().and_then(|state| state.terminated.as_ref());
+        ended.is_some_and(|ended| ended.exit_code != 0)
+    };
+    containers(pod).find(has_failed).map(termination_cause).or_else(|| {
+        // The kubelet has rejected or evicted the pod.
+        (status.phase.as_deref() == Some("Failed"))
+            .then(|| status.message.clone().unwrap_or_default())
+    })
+}
+
 /// Returns the cause of the container's last termination.
 fn termination_cause(container: &ContainerStatus) -> String {
     let ended = |state: &Option<ContainerState>| state.as_ref().and_then(|s| s.terminated.clone());

@@ -6,6 +6,7 @@ use std::mem::take;
 use std::path::Path;
 
 use crds::pod::{DisruptionBudget, PodSettings, ServiceAccountSettings};
+use crds::streams_app::resource::AppContainer;
 use k8s_openapi::DeepMerge as _;
 use k8s_openapi::api::core::v1::{
     Container, PodSpec, PodTemplateSpec, ProjectedVolumeSource, ServiceAccount,
@@ -45,6 +46,8 @@ enum InvalidSetting {
     SharedAccount,
     #[error(".{0}.successThreshold must be 1, as Kubernetes requires: remove it")]
     SuccessThreshold(&'static str),
+    #[error(" has the timing of a probe that this runtime lacks: define it in spec.container")]
+    ProbeTiming,
 }
 
 /// Checked settings. The default adds nothing.
@@ -75,6 +78,18 @@ impl PodExtras {
             Ok(_) => Err(reject(path, &InvalidSetting::SharedAccount)),
             Err(error) => Err(reject(path, &error)),
         }
+    }
+
+    /// Adds `spec.container` of an external application.
+    pub(crate) fn with_container(mut self, settings: AppContainer) -> Result<Self, Health> {
+        let mut main = self.spec.containers.pop().unwrap_or_default();
+        let probes = [&main.startup_probe, &main.liveness_probe, &main.readiness_probe];
+        if probes.into_iter().any(Option::is_some) {
+            return Err(reject("spec.pod", &InvalidSetting::ProbeTiming));
+        }
+        main.merge_from(parse("", settings).map_err(|error| reject("spec.container", &error))?);
+        self.spec.containers.push(main);
+        Ok(self)
     }
 
     fn read(mut settings: PodSettings) -> Result<Self, InvalidSetting> {

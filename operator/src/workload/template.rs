@@ -165,6 +165,26 @@ impl PodPlan<'_> {
     }
 }
 
+/// Removes Vltava's arguments, ports and probes from a pod that runs another program. Also enlarges
+/// `/tmp`, where a JVM unpacks native libraries at every start.
+pub(crate) fn adapt_to_third_party(pod: &mut PodSpec) {
+    for container in &mut pod.containers {
+        container.args = None;
+        container.ports = None;
+        container.startup_probe = None;
+        container.liveness_probe = None;
+        container.readiness_probe = None;
+    }
+    for volume in pod.volumes.iter_mut().flatten().filter(|volume| volume.name == "tmp") {
+        volume.empty_dir.get_or_insert_default().size_limit = Some(quantity("2Gi"));
+    }
+}
+
+/// Returns an annotation of a StatefulSet's next pod.
+pub(crate) fn template_annotation<'a>(set: &'a StatefulSet, key: &str) -> Option<&'a String> {
+    set.spec.as_ref()?.template.metadata.as_ref()?.annotations.as_ref()?.get(key)
+}
+
 /// The hash of the configuration that a pod, or the pods of a template, run with.
 pub(crate) fn config_hash_of(metadata: &ObjectMeta) -> Option<&str> {
     Some(metadata.annotations.as_ref()?.get(CONFIG_HASH)?)
@@ -237,6 +257,14 @@ fn container_security() -> SecurityContext {
             drop: Some(vec!["ALL".to_owned()]),
             ..Default::default()
         }),
+        ..Default::default()
+    }
+}
+
+pub(crate) fn empty_volume(name: &str) -> Volume {
+    Volume {
+        name: name.to_owned(),
+        empty_dir: Some(EmptyDirVolumeSource::default()),
         ..Default::default()
     }
 }

@@ -9,7 +9,7 @@ mod login;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use client::{Admin, ApiError, ClientError, ConfigOp, RaftVoter};
+use client::{Admin, ApiError, ClientError, ConfigOp, GroupDescription, RaftVoter};
 use protocol::ErrorCode;
 
 pub(crate) use self::clients::KafkaClients;
@@ -157,6 +157,21 @@ impl KafkaClients {
             topic.error.as_ref().is_some_and(|e| e.code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
         });
         Ok(missing.map(|topic| topic.name).collect())
+    }
+
+    /// Describes a group, or returns `None` if it does not exist.
+    pub(crate) async fn group(
+        &self,
+        address: &str,
+        name: &str,
+    ) -> Result<Option<GroupDescription>, KafkaError> {
+        with_timeout(async {
+            match self.admin(address).describe_group(name).await {
+                Err(ClientError::Api(e)) if e.code == ErrorCode::GROUP_ID_NOT_FOUND => Ok(None),
+                result => result.map(Some),
+            }
+        })
+        .await
     }
 
     pub(crate) async fn grow_topic(

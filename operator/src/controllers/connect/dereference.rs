@@ -8,7 +8,7 @@ use kube::{Resource as _, ResourceExt as _};
 use super::{mounts, size};
 use crate::clients::connect_rest::ConnectRest;
 use crate::controllers::rollout;
-use crate::controllers::user::worker::{Kind, Login, WorkerAuth};
+use crate::controllers::user::worker::{Certificates, Kind, Login, WorkerAuth};
 use crate::kubernetes::{KubeError, api};
 use crate::names::connect as names;
 use crate::reconciler::Context;
@@ -24,6 +24,7 @@ pub(crate) struct Live {
     /// The version reported by a single worker that is about to be scaled up.
     pub(crate) version: Option<String>,
     pub(crate) login: WorkerAuth,
+    pub(crate) certificates: Certificates,
     pub(crate) mounted: Vec<mounts::Source>,
     /// A client with the operator's certificate, if workers may require it.
     pub(crate) https: Option<reqwest::Client>,
@@ -57,10 +58,25 @@ pub(crate) async fn dereference(object: &Connect, ctx: &Context) -> Result<Live,
     }
     let https = login.https(ctx).await?;
     let mounted = mounts::sources(object, ctx).await?;
+    let certificates = if object.spec.runs_kafka() {
+        Certificates::read(ctx, &login, set.as_ref()).await?
+    } else {
+        Certificates::default()
+    };
     let reference = &object.spec.cluster_ref.name;
     let is_upgrade_due = rollout::is_upgrade_due(ctx, reference, set.as_ref(), &pods).await?;
-    let mut live =
-        Live { cluster, set, pods, claims, version: None, login, mounted, https, is_upgrade_due };
+    let mut live = Live {
+        cluster,
+        set,
+        pods,
+        claims,
+        version: None,
+        login,
+        certificates,
+        mounted,
+        https,
+        is_upgrade_due,
+    };
     if size::grows_from_one(object.spec.replicas, live.set.as_ref(), &live.pods) {
         let worker = live.rest(ctx).worker(&names::url(&name, &namespace)).await;
         live.version = worker.ok().map(|worker| worker.version);

@@ -2,10 +2,12 @@
 
 mod build;
 mod dereference;
+mod java;
 mod mounts;
 mod network_policy;
 mod orphans;
 mod permissions;
+mod plugin_trial;
 mod size;
 mod status;
 mod validate;
@@ -57,6 +59,16 @@ async fn reconcile(object: &Connect, ctx: &Context) -> Result<Outcome<ConnectSta
     Ok(Outcome::Reconciled { health, status, requeue })
 }
 
+/// Applies a stricter security mode and renewed certificates to workers that keep their template.
+async fn maintain_login(
+    ctx: &Context,
+    live: &Live,
+    set: Option<&StatefulSet>,
+) -> Result<(), KubeError> {
+    live.login.require_authentication(ctx, set).await?;
+    live.certificates.renew(ctx, set).await
+}
+
 async fn while_paused(object: &Connect, ctx: &Context) -> Result<(), KubeError> {
     let live = dereference::dereference(object, ctx).await?;
     restrict_api(object, &live, ctx).await?;
@@ -65,7 +77,7 @@ async fn while_paused(object: &Connect, ctx: &Context) -> Result<(), KubeError> 
 
 /// Keeps the REST API of existing workers as restricted as their cluster and their Secrets require.
 async fn restrict_api(object: &Connect, live: &Live, ctx: &Context) -> Result<(), KubeError> {
-    live.login.require_authentication(ctx, live.set.as_ref()).await?;
+    maintain_login(ctx, live, live.set.as_ref()).await?;
     network_policy::reconcile_existing(ctx, object, live).await
 }
 
@@ -82,15 +94,22 @@ async fn execute(
             return Ok((health, object.status.clone().unwrap_or_default(), BLOCKED_INTERVAL));
         }
     };
+    let blocker = Box::pin(plugin_trial::run(ctx, object, (&desired, &children), live)).await?;
+    if let Some(health) = blocker.clone().filter(|_| live.set.is_none()) {
+        return Ok((health, object.status.clone().unwrap_or_default(), POLL_INTERVAL));
+    }
     network_policy::apply(ctx, object, (&desired, &children.set), live).await?;
     let cluster = &object.spec.cluster_ref.name;
-    let workers =
-        Workers::of(object, cluster, (live.set.as_ref(), &live.pods[..]), desired.replicas);
+    let workers = Workers {
+        is_third_party: desired.java.is_some(),
+        blocker,
+        ..Workers::of(object, cluster, (live.set.as_ref(), &live.pods[..]), desired.replicas)
+    };
     let rollout = workers.prepare_with_config(ctx, &mut children).await?;
     let existing = Existing { set: live.set.as_ref(), claims: &live.claims };
     let (applied, rejected) = children.apply(ctx, Connect::MANAGER, existing).await?;
     if rollout.is_held() {
-        live.login.require_authentication(ctx, Some(&applied)).await?;
+        maintain_login(ctx, live, Some(&applied)).await?;
     }
     delete_obsolete_configs(ctx, &desired, live, &applied).await?;
     stuck_pods::delete(ctx, &desired.namespace, &[&applied], &live.pods).await?;

@@ -11,10 +11,11 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::{Resource as _, ResourceExt as _};
 
 use super::dereference::Live;
+use super::java::{self, Java};
 use super::mounts::{self, Mount};
 use super::size;
 use crate::cluster_info::recovery::RECOVERY_ID_KEY;
-use crate::controllers::user::worker::Login;
+use crate::controllers::user::worker::{Certificates, Login};
 use crate::kubernetes::Health;
 use crate::names::connect as names;
 use crate::names::connect::internal_topics;
@@ -39,6 +40,7 @@ pub(crate) struct Desired {
     pub(crate) bootstrap: String,
     /// `None` if the cluster has no authentication.
     pub(crate) login: Option<Login>,
+    pub(crate) certificates: Certificates,
     pub(crate) remote: Option<Arc<Remote>>,
     pub(crate) group_id: String,
     pub(crate) replicas: i32,
@@ -54,6 +56,8 @@ pub(crate) struct Desired {
     pub(crate) resources: Option<Resources>,
     pub(crate) pod: PodExtras,
     pub(crate) image: Image,
+    /// `None` for Vltava's workers.
+    pub(crate) java: Option<Java>,
     /// The existing pod template.
     pub(crate) template: Option<PodTemplateSpec>,
     /// The existing volume claim templates, which are immutable.
@@ -98,6 +102,9 @@ pub(crate) fn validate(
         }
     }
     mounts::add_provider(&mut config, &mounts);
+    if spec.runs_kafka() {
+        java::configure(&mut config)?;
+    }
     let login = live.login.login(live.set.as_ref());
     if let Some(key) = spec.config.keys().find(|key| login.is_some() && overrides_login(key)) {
         let text = format!(
@@ -106,8 +113,10 @@ pub(crate) fn validate(
         return Err(Health::invalid_spec(text));
     }
     let image_source = live.login.image_source(live.set.as_ref()).filter(|_| !live.is_upgrade_due);
-    let image = Image::choose(spec.image.as_deref(), image_source, default_image);
-    let scale_up_blocker = size::check_scale_up(spec.replicas, &image.name, live);
+    let worker_image = if spec.runs_kafka() { java::DEFAULT_IMAGE } else { default_image };
+    let image = Image::choose(spec.image.as_deref(), image_source, worker_image);
+    let scale_up_blocker =
+        size::check_scale_up(spec.replicas, &image.name, live).filter(|_| !spec.runs_kafka());
     let replicas = if scale_up_blocker.is_some() { 1 } else { spec.replicas };
     // During an update, the last worker keeps its image check. Dropping it would count as an edit,
     // and pass an unproven template on.
@@ -115,11 +124,16 @@ pub(crate) fn validate(
         && live.set.as_ref().is_some_and(|set| is_partly_updated(set) || is_on_delete(set));
     let config_hash = hash::of([properties::trimmed(&config).as_str()]);
     let config_versions = ConfigVersions::of(live.set.as_slice(), &live.pods);
+    let mut java = spec.runs_kafka().then(|| Java::new(spec, &image.name, default_image));
+    if let (Some(java), Some(set)) = (&mut java, image_source) {
+        java.keep_image(set, &config_hash);
+    }
     Ok(Desired {
         namespace: object.namespace().unwrap_or_default(),
         owner: object.controller_owner_ref(&()),
         bootstrap: login.as_ref().map_or(cluster.bootstrap(), |login| &login.bootstrap).to_owned(),
         login,
+        certificates: live.certificates.clone(),
         remote: cluster.remote().cloned(),
         group_id: format!("{prefix}{}", names::group_id(&name)),
         replicas,
@@ -132,6 +146,7 @@ pub(crate) fn validate(
         resources: spec.resources.clone(),
         pod: PodExtras::of(spec.pod.as_ref())?,
         image,
+        java,
         template: live.set.as_ref().and_then(|set| Some(set.spec.as_ref()?.template.clone())),
         claims: live_claims(live.set.as_ref()),
         name,

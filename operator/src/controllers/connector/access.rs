@@ -9,8 +9,8 @@ use super::plan::LiveConnector;
 use crate::controllers::user::worker::{self, Kind, WorkerAuth};
 use crate::kubernetes::Health;
 
-/// Suffix of Kafka's authorization error names.
-const AUTHORIZATION_ERROR_SUFFIX: &str = "_AUTHORIZATION_FAILED";
+/// Suffixes of the names of Kafka's authorization errors and of their Java exceptions.
+const AUTHORIZATION_ERRORS: [&str; 2] = ["_AUTHORIZATION_FAILED", "AuthorizationException"];
 
 /// Returns a health status if the configuration cannot be sent yet.
 pub(super) fn check_acls(object: &Connector, auth: &WorkerAuth) -> Option<Health> {
@@ -29,6 +29,6 @@ pub(super) fn check_acls(object: &Connector, auth: &WorkerAuth) -> Option<Health
 pub(super) fn has_authorization_error(live: &LiveConnector) -> bool {
     live.info.as_ref().is_some_and(|info| {
         let traces = info.tasks.iter().map(|task| &task.trace).chain([&info.connector.trace]);
-        traces.flatten().any(|trace| trace.contains(AUTHORIZATION_ERROR_SUFFIX))
+        traces.flatten().any(|trace| AUTHORIZATION_ERRORS.iter().any(|name| trace.contains(name)))
     })
 }

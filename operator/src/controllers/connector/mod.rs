@@ -15,6 +15,7 @@ mod send;
 mod status;
 mod status_details;
 mod topic_names;
+mod unknown_class;
 mod validate;
 mod workers;
 
@@ -110,7 +111,8 @@ async fn observe_and_apply(
     if let Some(health) = access::check_acls(object, &auth).filter(|_| sends_config) {
         return Ok(keep_config(&rest_client, desired, &live, health).await);
     }
-    let result = match execute(&rest_client, desired, &live).await {
+    let result = execute(&rest_client, desired, &live).await;
+    let result = match result.map_err(|failure| unknown_class::explain(failure, object, connect)) {
         Err(mut failure) if change.is_some() && live.config.is_some() => {
             if let RestError::Rejected(text) = &mut failure {
                 text.push_str("; the connector keeps its previous configuration");

@@ -119,7 +119,19 @@ fn first_line(trace: &str, config: &BTreeMap<String, String>) -> String {
     for secret in secrets.filter(|secret| secret.chars().count() >= MIN_SECRET_CHARS) {
         line = line.replace(secret, HIDDEN);
     }
-    line.chars().take(MAX_TRACE_CHARS).collect()
+    let line: String = line.chars().take(MAX_TRACE_CHARS).collect();
+    match root_exception(trace) {
+        Some(class) => format!("{line} (caused by {class})"),
+        None => line,
+    }
+}
+
+/// Returns the class of a Java trace's last cause, since Kafka's outer exceptions are generic. Its
+/// message is omitted, because it can quote a record or the value of a Secret.
+fn root_exception(trace: &str) -> Option<&str> {
+    let cause = trace.lines().rev().find_map(|line| line.strip_prefix("Caused by: "))?;
+    let class = cause.split([':', ' ']).next()?.rsplit_once('.')?.1;
+    (class.ends_with("Exception") || class.ends_with("Error")).then_some(class)
 }
 
 #[cfg(test)]
@@ -212,6 +224,16 @@ mod tests {
         assert_eq!(
             first_line(trace, &config),
             "jdbc:x://db/shop?user=me&password=[hidden] and [hidden] did not pass for lines"
+        );
+    }
+
+    #[test]
+    fn names_the_root_cause_of_a_java_trace_without_its_message() {
+        let trace =
+            "a.Outer: Exiting\nCaused by: b.IOException\nCaused by: c.DataException: 42\n\tat d";
+        assert_eq!(
+            first_line(trace, &BTreeMap::new()),
+            "a.Outer: Exiting (caused by DataException)"
         );
     }
 

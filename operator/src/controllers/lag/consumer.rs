@@ -28,7 +28,7 @@ pub(super) struct Consumer {
     pub(super) uid: String,
     version: Option<String>,
     group: String,
-    /// The topics in the spec. Empty if it has a pattern or no topology.
+    /// The topics in the spec, as names or as prefixes followed by `*`. Empty if unknown.
     topics: Vec<String>,
     /// Number of workers or tasks in the spec.
     replicas: i32,
@@ -49,8 +49,11 @@ impl Consumer {
     pub(super) fn of_app(app: &StreamsApp) -> Self {
         let autoscaling = app.spec.autoscaling.filter(|_| app.spec.replicas > 0);
         let sources = app.spec.sources.iter().map(|source| (*source.topic).to_owned());
-        let topics =
-            sources.chain(app.spec.tables.iter().map(|table| (*table.topic).to_owned())).collect();
+        let tables = app.spec.tables.iter().map(|table| (*table.topic).to_owned());
+        let topics = match &app.spec.access {
+            Some(access) if app.spec.is_external() => access.reads.clone(),
+            _ => sources.chain(tables).collect(),
+        };
         Self {
             topics,
             ..Self::new(app, app.application_id().to_owned(), app.spec.replicas, autoscaling)
@@ -153,7 +156,10 @@ impl Consumer {
 
     fn reads(&self, topic: &str) -> bool {
         let is_internal = topic.starts_with(&self.group) && topic.ends_with("-repartition");
-        is_internal || self.topics.is_empty() || self.topics.iter().any(|input| input == topic)
+        let matches = |input: &String| {
+            input.strip_suffix('*').map_or(input == topic, |prefix| topic.starts_with(prefix))
+        };
+        is_internal || self.topics.is_empty() || self.topics.iter().any(matches)
     }
 
     /// Patches a subresource. Returns `false` if another operator is responsible for the object.

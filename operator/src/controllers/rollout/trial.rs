@@ -2,7 +2,7 @@
 //! stopped. A rolling update of several pods needs no trial, because it stops at the first.
 
 use crds::Reason;
-use k8s_openapi::api::core::v1::{Container, Pod, PodSpec, ResourceRequirements};
+use k8s_openapi::api::core::v1::{Container, Pod, PodSpec, PodTemplateSpec, ResourceRequirements};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
 use kube::ResourceExt as _;
 use kube::api::ObjectMeta;
@@ -16,6 +16,9 @@ use crate::reconciler::Context;
 use crate::workload::{
     self, PodState, Quantities, hash, is_unschedulable, milli_units, pod_state, same_resources,
 };
+
+/// A command that no image has.
+const MISSING_COMMAND: &str = "/vltava-preflight";
 
 pub(crate) struct Trial {
     owner: Owner,
@@ -31,18 +34,52 @@ impl Trial {
         (namespace, name): (String, String),
         replacement: Option<&Replacement<'_>>,
     ) -> Self {
-        let pod = replacement.and_then(trial_spec).map(|(spec, hash)| {
-            // The workload's labels would make the pod an endpoint of its Services.
-            let metadata = ObjectMeta {
+        // The workload's labels would make the pod an endpoint of its Services.
+        let template = |spec| PodTemplateSpec { metadata: None, spec: Some(spec) };
+        let pod = replacement.and_then(trial_spec).map(|(spec, hash)| (template(spec), hash));
+        Self::of_template(owner, (namespace, name), pod)
+    }
+
+    /// Creates a trial from a template and a hash of what it tries.
+    pub(crate) fn of_template(
+        owner: Owner,
+        (namespace, name): (String, String),
+        template: Option<(PodTemplateSpec, String)>,
+    ) -> Self {
+        let pod = template.map(|(template, hash)| {
+            let mut metadata = ObjectMeta {
                 name: Some(name.clone()),
                 namespace: Some(namespace.clone()),
-                annotations: Some([(SPEC_HASH.to_owned(), hash)].into()),
                 owner_references: owner.reference.clone().map(|owner| vec![owner]),
-                ..Default::default()
+                ..template.metadata.unwrap_or_default()
             };
-            Box::new(Pod { metadata, spec: Some(spec), status: None })
+            metadata.annotations.get_or_insert_default().insert(SPEC_HASH.to_owned(), hash);
+            Box::new(Pod { metadata, spec: template.spec, status: None })
         });
         Self { owner, namespace, name, pod }
+    }
+
+    /// Only schedules the pod and pulls its image. A third-party program may ignore `--help` and
+    /// process records, so the container gets a command that cannot start.
+    pub(super) fn without_program(mut self) -> Self {
+        let spec = self.pod.as_mut().and_then(|pod| pod.spec.as_mut());
+        for container in spec.into_iter().flat_map(|spec| &mut spec.containers) {
+            container.command = Some(vec![MISSING_COMMAND.to_owned()]);
+        }
+        self
+    }
+
+    /// Returns the trial's pod, creating it if necessary, or `None` if there is nothing to try.
+    pub(crate) async fn start(
+        &self,
+        ctx: &Context,
+        manager: &str,
+    ) -> Result<Option<Pod>, KubeError> {
+        let Self { owner, namespace, name, pod: Some(trial) } = self else { return Ok(None) };
+        match api::get_owned::<Pod>(&ctx.client, owner, namespace, name).await? {
+            Some(pod) => Ok(Some(pod)),
+            None => api::create::<Pod>(&ctx.client, manager, trial).await.map(Some),
+        }
     }
 
     /// Starts the trial if one is needed, and returns a health status until it has succeeded.
@@ -51,18 +88,16 @@ impl Trial {
         ctx: &Context,
         manager: &str,
     ) -> Result<Option<Health>, KubeError> {
-        let Self { owner, namespace, name, pod: Some(trial) } = self else { return Ok(None) };
-        let pod = match api::get_owned::<Pod>(&ctx.client, owner, namespace, name).await? {
-            Some(pod) => pod,
-            None => match api::create::<Pod>(&ctx.client, manager, trial).await {
-                // A quota or policy that admits the workload need not admit an additional pod.
-                Err(failure) if failure.is_rejection() => {
-                    tracing::warn!(pod = name.as_str(), %failure, "restarting without a trial");
-                    return Ok(None);
-                }
-                created => created?,
-            },
+        let name = &self.name;
+        let pod = match self.start(ctx, manager).await {
+            // A quota or policy that admits the workload need not admit an additional pod.
+            Err(failure) if failure.is_rejection() => {
+                tracing::warn!(pod = name.as_str(), %failure, "restarting without a trial");
+                None
+            }
+            started => started?,
         };
+        let Some(pod) = pod.filter(|pod| !lacks_only_its_command(pod)) else { return Ok(None) };
         let text = |state: &str| format!("the restart waits until pod {name} has run: {state}");
         let exit_code = exit_code(&pod).filter(|_| !api::is_deleted(&pod));
         Ok(match (exit_code, pod_state(&pod)) {
@@ -157,6 +192,18 @@ fn fingerprint(pod: &PodSpec) -> String {
         json!([pod.node_selector, nodes, pod.tolerations, pod.runtime_class_name, scheduler]);
     let fields = json!([image, pod.image_pull_secrets, placement]);
     hash::of([fields.to_string().as_str()])
+}
+
+/// Returns whether the container runtime has looked for [`MISSING_COMMAND`] in the image. Depending
+/// on the runtime, the container is then terminated or waiting.
+fn lacks_only_its_command(pod: &Pod) -> bool {
+    let containers = pod.status.iter().flat_map(|status| &status.container_statuses).flatten();
+    let mut messages = containers.filter_map(|container| {
+        let state = container.state.as_ref()?;
+        let ended = state.terminated.as_ref().and_then(|ended| ended.message.as_ref());
+        ended.or_else(|| state.waiting.as_ref()?.message.as_ref())
+    });
+    !api::is_deleted(pod) && messages.any(|message| message.contains(MISSING_COMMAND))
 }
 
 fn exit_code(pod: &Pod) -> Option<i32> {

@@ -11,6 +11,7 @@ use serde_json::json;
 
 use super::{Replacement, Trial, skips_preflight};
 use crate::controllers::user::worker::Login;
+use crate::kubernetes::labels::CERTIFICATE_HASH;
 use crate::kubernetes::ownership::Owner;
 use crate::kubernetes::{Health, KubeError, api};
 use crate::reconciler::children::{Children, scale};
@@ -41,6 +42,10 @@ pub(crate) struct Workers<'a> {
     pub(crate) is_irreversible: bool,
     /// Whether the change may not wait for a maintenance window.
     pub(crate) is_urgent: bool,
+    /// Whether the main container runs a program other than Vltava.
+    pub(crate) is_third_party: bool,
+    /// The result of a check by the caller that the new template has not passed.
+    pub(crate) blocker: Option<Health>,
 }
 
 /// Whether the new template is applied.
@@ -69,6 +74,8 @@ impl<'a> Workers<'a> {
             replicas,
             is_irreversible: false,
             is_urgent: false,
+            is_third_party: false,
+            blocker: None,
         }
     }
 
@@ -143,6 +150,9 @@ impl<'a> Workers<'a> {
         next: &StatefulSet,
         is_edited: bool,
     ) -> Result<Rollout, KubeError> {
+        if let Some(health) = &self.blocker {
+            return Ok(Rollout::Blocked(health.clone()));
+        }
         // Stopped workers of this kind may have been reset, and must not start as they were.
         let can_keep_template =
             live.status.is_some() && !(self.is_irreversible && replicas_of(live) == 0);
@@ -162,6 +172,7 @@ impl<'a> Workers<'a> {
             (next.namespace().unwrap_or_default(), format!("{}-preflight", next.name_any())),
             replacement.as_ref().filter(|_| stops_all),
         );
+        let trial = if self.is_third_party { trial.without_program() } else { trial };
         trial.clean_up(ctx).await?;
         if let Some(replacement) = &replacement
             && let Some(health) = replacement.dry_run(ctx).await?
@@ -242,7 +253,11 @@ fn obstacle(set: &StatefulSet, pods: &[Pod]) -> Option<String> {
 }
 
 fn template_hash(ctx: &Context, set: &StatefulSet) -> String {
-    let template = ctx.platform.adapt(set.clone()).spec.map(|spec| spec.template);
+    let mut template = ctx.platform.adapt(set.clone()).spec.unwrap_or_default().template;
+    if let Some(annotations) = template.metadata.as_mut().and_then(|it| it.annotations.as_mut()) {
+        // A renewal is not an edit.
+        annotations.remove(CERTIFICATE_HASH);
+    }
     hash::of([normalized(&json!(template).to_string()).as_str()])
 }
 

@@ -7,7 +7,7 @@ use kube::{Resource as _, ResourceExt as _};
 
 use crate::clients::kafka::KafkaError;
 use crate::controllers::rollout;
-use crate::controllers::user::worker::{Kind, WorkerAuth};
+use crate::controllers::user::worker::{Certificates, Kind, WorkerAuth};
 use crate::kubernetes::{KubeError, api};
 use crate::names::streams_app as names;
 use crate::reconciler::Context;
@@ -24,6 +24,7 @@ pub(crate) struct Live {
     pub(crate) claims: Vec<PersistentVolumeClaim>,
     pub(crate) topics: Topics,
     pub(crate) login: WorkerAuth,
+    pub(crate) certificates: Certificates,
     /// Whether workers of different images must not run together.
     pub(crate) needs_one_image: bool,
     /// Whether the workers move to the operator's image now.
@@ -62,9 +63,25 @@ pub(crate) async fn dereference(object: &StreamsApp, ctx: &Context) -> Result<Li
         serde_json::to_value(&object.spec)
             .is_ok_and(|spec| !library.supports_rolling_upgrade(&spec))
     });
+    let certificates = if object.spec.is_external() {
+        Certificates::read(ctx, &login, set.as_ref()).await?
+    } else {
+        Certificates::default()
+    };
     let reference = &object.spec.cluster_ref.name;
     let is_upgrade_due = rollout::is_upgrade_due(ctx, reference, set.as_ref(), &pods).await?;
-    Ok(Live { cluster, set, config, pods, claims, topics, login, needs_one_image, is_upgrade_due })
+    Ok(Live {
+        cluster,
+        set,
+        config,
+        pods,
+        claims,
+        topics,
+        login,
+        certificates,
+        needs_one_image,
+        is_upgrade_due,
+    })
 }
 
 async fn topics(object: &StreamsApp, ctx: &Context, address: &str) -> Topics {

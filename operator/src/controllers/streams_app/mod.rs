@@ -4,6 +4,7 @@ mod build;
 mod dereference;
 mod edit;
 mod events;
+mod membership;
 mod partitions;
 mod permissions;
 mod probe;
@@ -16,6 +17,7 @@ use std::time::{Duration, Instant};
 
 use crds::StreamsAppStatus;
 use crds::streams_app::resource::StreamsApp;
+use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Pod;
 
 use self::dereference::Live;
@@ -39,9 +41,19 @@ const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// Poll interval while blocked. Cluster and topic changes trigger a reconcile anyway.
 const BLOCKED_INTERVAL: Duration = Duration::from_secs(5);
 
+/// Applies a stricter security mode and renewed certificates to workers that keep their template.
+async fn maintain_login(
+    ctx: &Context,
+    live: &Live,
+    set: Option<&StatefulSet>,
+) -> Result<(), KubeError> {
+    live.login.require_authentication(ctx, set).await?;
+    live.certificates.renew(ctx, set).await
+}
+
 async fn while_paused(object: &StreamsApp, ctx: &Context) -> Result<(), KubeError> {
     let live = dereference::dereference(object, ctx).await?;
-    live.login.require_authentication(ctx, live.set.as_ref()).await
+    maintain_login(ctx, &live, live.set.as_ref()).await
 }
 
 async fn reconcile(
@@ -53,7 +65,7 @@ async fn reconcile(
     }
     let live = dereference::dereference(object, ctx).await?;
     let blocked = async |health| {
-        live.login.require_authentication(ctx, live.set.as_ref()).await?;
+        maintain_login(ctx, &live, live.set.as_ref()).await?;
         // Stopping needs no valid spec.
         if let Some(set) = live.set.as_ref().filter(|_| object.spec.replicas == 0) {
             rollout::stop(&ctx.client, set).await?;
@@ -78,6 +90,7 @@ async fn reconcile(
     let workers = Workers {
         // State may have been migrated or reset.
         is_irreversible: true,
+        is_third_party: desired.is_external,
         ..Workers::of(object, cluster, (live.set.as_ref(), &live.pods[..]), desired.replicas)
     };
     let rollout = workers.prepare_with_config(ctx, &mut children).await?;
@@ -88,15 +101,19 @@ async fn reconcile(
     let existing = Existing { set: live.set.as_ref(), claims: &live.claims };
     let (applied, rejected) = children.apply(ctx, StreamsApp::MANAGER, existing).await?;
     if rollout.is_held() {
-        live.login.require_authentication(ctx, Some(&applied)).await?;
+        maintain_login(ctx, &live, Some(&applied)).await?;
     }
     for event in events {
         event.publish(object, ctx).await;
     }
     let workers = probe::probe(ctx, &desired, &live.pods).await;
-    let suspects: &[Pod] = if probe::may_be_stuck(&workers) { &live.pods } else { &[] };
+    let may_be_stuck = desired.is_external || probe::may_be_stuck(&workers);
+    let suspects: &[Pod] = if may_be_stuck { &live.pods } else { &[] };
     stuck_pods::delete(ctx, &desired.namespace, &[&applied], suspects).await?;
-    let (health, mut status) = status::status(&desired, &live, &applied, &workers);
+    let (mut health, mut status) = status::status(&desired, &live, &applied, &workers);
+    if desired.is_external && desired.replicas > 0 && matches!(health, Health::Ready(..)) {
+        health = Box::pin(membership::check(ctx, &desired, &live.pods)).await;
+    }
     if let (Some(uid), Some(before)) = (&object.metadata.uid, &object.status) {
         ctx.lag_throttle.limit(uid, before, &mut status, Instant::now());
     }

@@ -25,8 +25,10 @@ pub(super) fn rejection(object: &StreamsApp, live: &Live) -> Option<Health> {
 }
 
 pub(super) fn of(object: &StreamsApp) -> Permissions {
-    let (spec, id, mut permissions) =
-        (&object.spec, object.application_id(), Permissions::of_workers());
+    let (spec, id) = (&object.spec, object.application_id());
+    // An external application has no API whose callers' ACLs it must read.
+    let mut permissions =
+        if spec.is_external() { Permissions::default() } else { Permissions::of_workers() };
     let tables = spec.tables.iter().map(|table| &*table.topic);
     for topic in spec.sources.iter().map(|source| &*source.topic).chain(tables) {
         permissions.allow(Topic, topic, &[Read, DescribeConfigs]);

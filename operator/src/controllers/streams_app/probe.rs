@@ -45,8 +45,11 @@ pub(crate) enum ProbeError {
 pub(crate) type ProbeResult = Result<WorkerReport, ProbeError>;
 
 /// Returns each worker's report or error, by ordinal. Skips pods that are not running, whose names
-/// may not resolve.
+/// may not resolve. An external application has no reports.
 pub(crate) async fn probe(ctx: &Context, desired: &Desired, pods: &[Pod]) -> Vec<ProbeResult> {
+    if desired.is_external {
+        return Vec::new();
+    }
     let requests = (0..desired.replicas).map(|ordinal| async move {
         if !is_running(pods, &names::pod(&desired.name, ordinal)) {
             return Err(ProbeError::NotRunning);

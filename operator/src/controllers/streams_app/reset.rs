@@ -52,6 +52,8 @@ pub(super) fn request(object: &StreamsApp, set: Option<&StatefulSet>) -> (Reques
         Request::Skipped("it was there when the operator was upgraded; give it a new value")
     } else if earlier.contains(&id) {
         Request::Skipped("it has had this value before; give it a new one")
+    } else if object.spec.is_external() {
+        Request::Skipped("the application is external; use kafka-streams-application-reset")
     } else if object.spec.has_own_topology() {
         Request::Skipped("only the image knows the internal topics; run its command `reset`")
     } else {

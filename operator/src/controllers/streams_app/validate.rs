@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use super::dereference::{Live, Topics};
 use super::{recreate, reset};
 use crate::config::{AppCheck, AppProblem};
-use crate::controllers::user::worker::Login;
+use crate::controllers::user::worker::{Certificates, Login};
 use crate::kubernetes::Health;
 use crate::reconciler::references::{cluster_exists, cluster_serving, missing_reference};
 use crate::reconciler::remote::Remote;
@@ -24,8 +24,18 @@ use crate::workload::{Image, PodExtras, hash, live_claims};
 /// Maximum size of `app.yaml`. A ConfigMap is limited to 1 MiB.
 const MAX_APP_BYTES: usize = 900 * 1024;
 /// Fields that the workers do not read: a change of them restarts nothing.
-const OPERATOR_FIELDS: &[&str] =
-    &["replicas", "autoscaling", "resources", "storage", "image", "tests", "access", "pod"];
+const OPERATOR_FIELDS: &[&str] = &[
+    "replicas",
+    "autoscaling",
+    "resources",
+    "storage",
+    "image",
+    "tests",
+    "access",
+    "pod",
+    "runtime",
+    "container",
+];
 
 /// Desired state of the application. Later steps do not read the spec.
 #[derive(Clone, Debug)]
@@ -39,6 +49,7 @@ pub(crate) struct Desired {
     /// Bootstrap address of the workers.
     pub(crate) bootstrap: String,
     pub(crate) login: Option<Login>,
+    pub(crate) certificates: Certificates,
     pub(crate) remote: Option<Arc<Remote>>,
     pub(crate) replicas: i32,
     /// `app.yaml`: the object as the worker reads it. JSON is YAML.
@@ -50,6 +61,8 @@ pub(crate) struct Desired {
     /// Reset history, including this reset.
     pub(crate) resets: String,
     pub(crate) has_own_topology: bool,
+    /// Whether the image runs its own command, and has none of the workers' APIs.
+    pub(crate) is_external: bool,
     /// Whether a table or step has `query: true`, or the image may have a queryable store.
     pub(crate) is_queryable: bool,
     /// Name of the Secret with the user and the password for the schema registry.
@@ -110,6 +123,10 @@ pub(crate) fn validate(
         || (live.needs_one_image
             && recreate::may_mix_images(live, &image.name, spec.replicas, now));
     let login = live.login.login(live.set.as_ref());
+    let mut pod = PodExtras::of(spec.pod.as_ref())?;
+    if spec.is_external() {
+        pod = pod.with_container(spec.container.clone().unwrap_or_default())?;
+    }
     Ok(Desired {
         name: object.name_any(),
         namespace: object.namespace().unwrap_or_default(),
@@ -118,6 +135,7 @@ pub(crate) fn validate(
         address: cluster.address.clone(),
         bootstrap: login.as_ref().map_or(cluster.bootstrap(), |login| &login.bootstrap).to_owned(),
         login,
+        certificates: live.certificates.clone(),
         remote: cluster.remote().cloned(),
         replicas: spec.replicas,
         stop_all,
@@ -126,12 +144,14 @@ pub(crate) fn validate(
         reset,
         resets,
         has_own_topology,
-        is_queryable: has_own_topology || spec.app().queryable_stores().next().is_some(),
+        is_external: spec.is_external(),
+        is_queryable: (has_own_topology && !spec.is_external())
+            || spec.app().queryable_stores().next().is_some(),
         registry_secret: spec.schema_registry.as_ref().and_then(|r| r.credentials_secret.clone()),
         lookup_secrets: spec.app().lookup_secrets(),
         storage: spec.storage.clone(),
         resources: spec.resources.clone(),
-        pod: PodExtras::of(spec.pod.as_ref())?,
+        pod,
         image,
         template: live.set.as_ref().and_then(|set| Some(set.spec.as_ref()?.template.clone())),
         claims: live_claims(live.set.as_ref()),

@@ -14,19 +14,54 @@ pub(super) struct Workers {
     pub(super) api: FakeApi,
     pub(super) ctx: Context,
     name: &'static str,
-    set: String,
+    pub(super) set: String,
 }
 
 impl Workers {
-    pub(super) async fn start<K: Reconcile>(name: &'static str, mut spec: Value) -> Self {
+    pub(super) async fn start<K: Reconcile>(name: &'static str, spec: Value) -> Self {
+        let workers = Self::create::<K>(name, "disabled", spec).await;
+        workers.observe("a", "a");
+        workers
+    }
+
+    /// Creates the resource on a cluster with the security `mode`, and simulates its User.
+    pub(super) async fn create<K: Reconcile>(
+        name: &'static str,
+        mode: &str,
+        mut spec: Value,
+    ) -> Self {
         let (api, ctx) = FakeApi::start().await;
-        users::put_cluster(&api, "disabled");
+        users::put_cluster(&api, mode);
         spec["clusterRef"] = json!({"name": "main"});
         api.put(&path::<K>("x"), object(K::KIND, "x", spec));
         let workers = Self { api, ctx, name, set: SET.replace("demo-0", name) };
         workers.pass::<K>().await;
-        workers.observe("a", "a");
+        if mode != "disabled" {
+            worker_users::make_ready(&workers.api, name);
+            workers.issue_certificate();
+            workers.pass::<K>().await;
+        }
         workers
+    }
+
+    fn issue_certificate(&self) {
+        let certificate = k8s_openapi::ByteString(fastrand::u64(..).to_string().into_bytes());
+        let secret = json!({"metadata": {"name": self.name}, "data": {"tls.crt": certificate, "ca.crt": "YQ=="}});
+        self.api.put(&format!("{}/{}", users::SECRETS, self.name), secret);
+    }
+
+    /// Checks that a new certificate restarts all pods once, without changing them otherwise.
+    pub(super) async fn assert_renewal_restarts_pods<K: Reconcile>(&self) {
+        let before = self.spec()["template"].take();
+        self.issue_certificate();
+        self.pass::<K>().await;
+        let after = self.spec()["template"].take();
+        assert_ne!(after["metadata"], before["metadata"]);
+        assert_eq!(after["spec"], before["spec"]);
+        assert_eq!(self.partition(), 0);
+        self.api.remove(&format!("{}/{}", users::SECRETS, self.name));
+        self.pass::<K>().await;
+        assert_eq!(self.spec()["template"], after);
     }
 
     pub(super) async fn pass<K: Reconcile>(&self) -> Value {
@@ -46,7 +81,7 @@ impl Workers {
         self.spec()["updateStrategy"]["rollingUpdate"]["partition"].take()
     }
 
-    fn observe(&self, current: &str, update: &str) {
+    pub(super) fn observe(&self, current: &str, update: &str) {
         edit(&self.api, &self.set, |set| {
             set["metadata"]["generation"] = json!(1);
             set["status"] = json!({"observedGeneration": 1, "replicas": set["spec"]["replicas"],
@@ -59,7 +94,7 @@ impl Workers {
     }
 
     /// Creates a pod from the present template.
-    fn put_pod(&self, ordinal: i32, revision: &str, status: Value) {
+    pub(super) fn put_pod(&self, ordinal: i32, revision: &str, status: Value) {
         let (mut pod, name) = (self.spec()["template"].take(), format!("{}-{ordinal}", self.name));
         pod["metadata"]["name"] = json!(name);
         pod["metadata"]["labels"]["controller-revision-hash"] = json!(revision);
@@ -68,7 +103,7 @@ impl Workers {
     }
 }
 
-fn ready() -> Value {
+pub(super) fn ready() -> Value {
     json!({"conditions": [{"type": "Ready", "status": "True"}]})
 }
 

@@ -216,7 +216,8 @@ fn is_reserved(acl: &Acl) -> bool {
         ResourceType::Group => {
             acl.pattern_type == PatternType::Literal && acl.resource_name != WILDCARD
         }
-        other => other == ResourceType::TransactionalId,
+        ResourceType::TransactionalId => acl.resource_name != WILDCARD,
+        _ => false,
     }
 }
 

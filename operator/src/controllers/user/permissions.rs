@@ -53,6 +53,9 @@ impl Permissions {
         for group in &access.groups {
             self.allow(Group, group, &[Read, Delete]);
         }
+        for id in &access.transactional_ids {
+            self.allow(TransactionalId, id, &[Write]);
+        }
     }
 
     pub(crate) fn add(&mut self, other: &Self) {

@@ -32,6 +32,8 @@ pub(super) struct Candidate {
 enum Source {
     Connector(Box<Listed>),
     App(App),
+    /// An app without an admin API, with the topics that it may write.
+    ExternalApp(Vec<String>),
     Group,
 }
 
@@ -72,7 +74,7 @@ pub(super) async fn list(cx: &Context) -> (Vec<Candidate>, Vec<Error>) {
         groups.remove(&owned.name);
     }
     groups.retain(|_, group| group.is_consumer());
-    all.extend(groups.into_values().map(Candidate::group));
+    all.extend(groups.into_values().map(|group| Candidate::group(cx, group)));
     errors.retain(|error| !error.is_forbidden());
     (all, errors)
 }
@@ -112,11 +114,23 @@ impl Candidate {
         Self { stage, source: Source::App(app), group: None }
     }
 
-    fn group(listed: Group) -> Self {
+    fn group(cx: &Context, listed: Group) -> Self {
         let name = listed.name.clone();
         let (url, group) = (groups::url(&name), Some(name.clone()));
         let stage = Stage { url, name, group, ..Stage::default() };
-        Self { stage, source: Source::Group, group: Some(listed) }
+        let app = cx.resources().find("StreamsApp", &listed.name);
+        let Some(app) = app.filter(|app| app.spec()["runtime"] == "external") else {
+            return Self { stage, source: Source::Group, group: Some(listed) };
+        };
+        let writes = app.spec()["access"]["writes"].as_array().into_iter().flatten();
+        let writes = writes.filter_map(|topic| topic.as_str().map(str::to_owned)).collect();
+        let stage = Stage {
+            name: app.name().to_owned(),
+            role: Role::App,
+            stalled: app.problem().map(str::to_owned),
+            ..stage
+        };
+        Self { stage, source: Source::ExternalApp(writes), group: Some(listed) }
     }
 
     /// Completes the stage. One that the user may not see becomes an empty group, which is not drawn.
@@ -126,6 +140,11 @@ impl Candidate {
         let described = match source {
             Source::Connector(listed) => describe_connector(&cx, &listed, &mut stage).await,
             Source::App(app) => describe_app(&cx, &app, &mut stage).await,
+            Source::ExternalApp(writes) => {
+                stage.inputs.retain(|topic, _| !topic.ends_with("-repartition"));
+                stage.outputs = visible_topics(&cx, writes).await;
+                group.map_or(Ok(()), |it| describe_group(snapshot, &it, &mut stage))
+            }
             Source::Group => group.map_or(Ok(()), |it| describe_group(snapshot, &it, &mut stage)),
         };
         match (described, measured) {
@@ -240,6 +259,14 @@ async fn describe_app(cx: &Context, app: &App, stage: &mut Stage) -> Result<()> 
         stage.message.clone_from(&worst.message);
     }
     Ok(())
+}
+
+/// Returns the topics that exist and that the user may describe. A pattern is omitted, because it
+/// can match topics that the app never writes.
+async fn visible_topics(cx: &Context, mut names: Vec<String>) -> Vec<String> {
+    names.retain(|name| !name.ends_with('*'));
+    let topics = cx.client().admin().describe_topics(&names).await.unwrap_or_default();
+    topics.into_iter().filter(|topic| topic.error.is_none()).map(|topic| topic.name).collect()
 }
 
 fn describe_group(snapshot: &Snapshot, group: &Group, stage: &mut Stage) -> Result<()> {

@@ -104,6 +104,11 @@ fn manifest(kind: &str, name: &str, object: &Value) -> Value {
         }
         fields.retain(|key, _| SPEC_FIELDS.contains(&key.as_str()));
     }
+    if object["spec"]["runtime"] == "external" {
+        // The console cannot ask such an app for its topology.
+        spec["runtime"] = json!("external");
+        spec["access"] = json!({"writes": object["spec"]["access"]["writes"]});
+    }
     let mut manifest = json!({"apiVersion": crds::API_VERSION, "kind": kind, "metadata": {"name": name}, "spec": spec});
     let mut conditions = object["status"]["conditions"].as_array().into_iter().flatten();
     if let Some(stalled) = conditions.find(|it| it["type"] == "Stalled" && it["status"] == "True") {
@@ -124,7 +129,7 @@ fn documents(mut manifest: Value, namespace: &str, is_https: bool) -> String {
         Some("SchemaRegistry") => {
             json!({URL: secure(names::schema_registry::url(name, namespace))})
         }
-        Some("StreamsApp") => {
+        Some("StreamsApp") if manifest["spec"]["runtime"] != "external" => {
             let admin = |ordinal| names::streams_app::admin_url(name, ordinal, namespace);
             let replicas = manifest["spec"]["replicas"].as_i64().unwrap_or(1);
             // The console treats addresses with the same name as the workers of one app.

@@ -1,5 +1,6 @@
 //! Step three: builds all child objects, without I/O.
 
+pub(super) mod java_pod;
 mod service;
 mod set;
 

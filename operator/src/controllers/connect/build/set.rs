@@ -8,7 +8,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 
 use super::super::size;
 use super::super::validate::Desired;
-use super::FILE;
+use super::{FILE, java_pod};
 use crate::names::connect as names;
 use crate::names::connect::VOLUME;
 use crate::workload::{
@@ -38,6 +38,7 @@ fn template(desired: &Desired, properties: &str) -> PodTemplateSpec {
         );
     let live = match desired.login {
         Some(_) => OPEN_LIVE_PATH,
+        None if desired.java.is_some() => OPEN_LIVE_PATH,
         None if is_current => LIVE_PATH,
         None => READY_PATH,
     };
@@ -69,6 +70,9 @@ fn template(desired: &Desired, properties: &str) -> PodTemplateSpec {
     }
     if let Some(remote) = &desired.remote {
         remote.add_to(&mut pod);
+    }
+    if let Some(java) = &desired.java {
+        return java_pod::template(desired, java, pod);
     }
     let mut template = desired.pod.apply_to(pod.template());
     if let Some(pod) = template.spec.as_mut().filter(|_| desired.has_multiple_workers) {

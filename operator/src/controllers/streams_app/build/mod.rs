@@ -1,5 +1,6 @@
 //! Step three: builds all child objects, without I/O.
 
+mod external;
 mod set;
 
 use std::collections::BTreeMap;

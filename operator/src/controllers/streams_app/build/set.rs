@@ -9,7 +9,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 
 use super::super::reset::RESETS;
 use super::super::validate::Desired;
-use super::VOLUME;
+use super::{VOLUME, external};
 use crate::names::streams_app as names;
 use crate::names::streams_app::{APP_FILE, QUERY_PORT};
 use crate::workload::{
@@ -57,6 +57,8 @@ pub(super) fn stateful_set(desired: &Desired) -> StatefulSet {
     if let Some(remote) = &desired.remote {
         remote.add_to(&mut pod);
     }
+    let template =
+        if desired.is_external { external::template(desired, pod) } else { pod.template() };
     let claim = || {
         let meta = ObjectMeta {
             name: Some(VOLUME.to_owned()),
@@ -74,7 +76,7 @@ pub(super) fn stateful_set(desired: &Desired) -> StatefulSet {
         selector: labels.selector(),
         replicas: if desired.stop_all { 0 } else { desired.replicas },
         service: common,
-        template: desired.pod.apply_to(pod.template()),
+        template: desired.pod.apply_to(template),
         claims: desired.claims.clone().unwrap_or_else(claim),
         // Changelog topics back the state, so volumes can be deleted with the application.
         delete_claims: true,

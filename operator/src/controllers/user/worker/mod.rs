@@ -7,6 +7,7 @@
 mod account;
 mod kind;
 mod pods;
+mod renewal;
 
 use crds::cluster::resource::Cluster;
 use crds::cluster::security::SecurityMode;
@@ -25,6 +26,7 @@ pub(crate) use self::account::{Step, apply, has_permissions, permissions_of};
 pub(crate) use self::kind::Kind;
 pub(super) use self::pods::is_in_use;
 pub(crate) use self::pods::{Login, VOLUME, public_url, unsupported_image};
+pub(crate) use self::renewal::Certificates;
 
 #[derive(Debug, Default)]
 pub(crate) struct WorkerAuth {

@@ -12,7 +12,8 @@ use crate::kubernetes::{Health, KubeError, api};
 use crate::reconciler::Context;
 use crate::workload::PodPlan;
 use crate::workload::credentials::{
-    CONFIG_FLAG, OPTIONAL_WORKER_FILE, SECRET_DIR, WORKER_FILE, mount_credentials,
+    BOOTSTRAP_VARIABLE, CONFIG_FLAG, OPTIONAL_WORKER_FILE, SECRET_DIR, WORKER_FILE,
+    mount_credentials,
 };
 
 /// Name of the volume with the User's Secret.
@@ -46,7 +47,9 @@ impl Login {
         let pod = template.spec.as_ref()?;
         let is_optional =
             flag(pod, CONFIG_FLAG).is_some_and(|file| file.ends_with(OPTIONAL_WORKER_FILE));
-        Some(Self::new(user, flag(pod, BOOTSTRAP_FLAG)?, is_optional))
+        // An external application has no flags.
+        let bootstrap = variable(pod, BOOTSTRAP_VARIABLE).or_else(|| flag(pod, BOOTSTRAP_FLAG))?;
+        Some(Self::new(user, bootstrap, is_optional))
     }
 
     pub(crate) fn is_used_by(pod: &Pod) -> bool {
@@ -71,8 +74,13 @@ pub(super) fn file_flag(is_optional: bool) -> String {
 }
 
 fn flag<'a>(pod: &'a PodSpec, name: &str) -> Option<&'a str> {
-    let mut args = pod.containers.first()?.args.iter().flatten();
+    let mut args = pod.containers.iter().flat_map(|container| &container.args).flatten();
     args.find_map(|arg| arg.strip_prefix(name)?.strip_prefix('='))
+}
+
+fn variable<'a>(pod: &'a PodSpec, name: &str) -> Option<&'a str> {
+    let mut variables = pod.containers.first()?.env.iter().flatten();
+    variables.find(|variable| variable.name == name)?.value.as_deref()
 }
 
 /// Reports a worker that exited because its image does not support authentication.

@@ -1,0 +1,68 @@
+//! Settings of Apache Kafka's workers (`runtime: kafka`). No I/O.
+
+use std::collections::BTreeMap;
+
+use crds::connect::plugin::Plugin;
+use crds::connect::resource::ConnectSpec;
+use k8s_openapi::api::apps::v1::StatefulSet;
+use serde_json::json;
+
+use crate::kubernetes::Health;
+use crate::workload::{hash, template_annotation, template_config_hash};
+
+pub(super) const DEFAULT_IMAGE: &str = "apache/kafka:4.3.1";
+/// Pod annotation with [`Java::plugins_hash`].
+pub(super) const PLUGINS_HASH: &str = "vltava.dev/plugins-hash";
+/// Name of the container that serves the REST API.
+pub(super) const PROXY: &str = "proxy";
+
+/// These keys would open a port without authentication, or load plugins that were not tried.
+const RESERVED_KEYS: [&str; 2] = ["admin.listeners", "plugin.path"];
+/// With Kafka's default, a worker's tasks stop for five minutes whenever its pod is replaced.
+const REBALANCE_DELAY_KEY: &str = "scheduled.rebalance.max.delay.ms";
+
+#[derive(Clone, Debug)]
+pub(crate) struct Java {
+    pub(super) plugins: Vec<Plugin>,
+    /// Identifies the plugins and the image that loads them.
+    pub(super) plugins_hash: String,
+    /// Image of the init container and the proxy.
+    pub(super) vltava_image: String,
+}
+
+impl Java {
+    pub(super) fn new(spec: &ConnectSpec, kafka_image: &str, vltava_image: &str) -> Self {
+        Self {
+            plugins: spec.plugins.clone(),
+            plugins_hash: hash::of([kafka_image, &json!(spec.plugins).to_string()]),
+            vltava_image: vltava_image.to_owned(),
+        }
+    }
+
+    /// Keeps the Vltava image of `set` unless its workers restart anyway, so that upgrading the
+    /// operator does not restart them.
+    pub(super) fn keep_image(&mut self, set: &StatefulSet, config_hash: &str) {
+        let pod = set.spec.as_ref().and_then(|spec| spec.template.spec.as_ref());
+        let proxy = pod.and_then(|pod| pod.containers.iter().find(|it| it.name == PROXY));
+        if self.has_plugins_of(set)
+            && template_config_hash(set) == Some(config_hash)
+            && let Some(image) = proxy.and_then(|proxy| proxy.image.as_ref())
+        {
+            self.vltava_image.clone_from(image);
+        }
+    }
+
+    pub(super) fn has_plugins_of(&self, set: &StatefulSet) -> bool {
+        template_annotation(set, PLUGINS_HASH) == Some(&self.plugins_hash)
+    }
+}
+
+/// Checks the worker configuration and adds this runtime's defaults.
+pub(super) fn configure(config: &mut BTreeMap<String, String>) -> Result<(), Health> {
+    if let Some(key) = RESERVED_KEYS.into_iter().find(|key| config.contains_key(*key)) {
+        let text = format!("spec.config may not set {key} with runtime: kafka; remove it");
+        return Err(Health::invalid_spec(text));
+    }
+    config.entry(REBALANCE_DELAY_KEY.to_owned()).or_insert_with(|| "0".to_owned());
+    Ok(())
+}
