@@ -40,9 +40,10 @@ pub(crate) enum Set {
 }
 
 /// Modules containing the load tests and the tests exclusive to the long set.
-const SCENARIOS: [&str; 11] = [
+const SCENARIOS: [&str; 12] = [
     "archive::",
     "event_time::",
+    "java::",
     "lake::",
     "node_drain::",
     "rest_proxy::",
@@ -61,6 +62,8 @@ pub(crate) fn tools() -> Vec<Tool> {
     tools.push(Tool::debian("lua5.1", "lua5.1", "the health rules for Argo CD"));
     tools.push(Tool::debian("kcat", "kcat", "clients outside Kubernetes"));
     tools.push(Tool::debian("curl", "curl", "the object store"));
+    tools.push(Tool::debian("javac", "default-jdk-headless", "the images of Java workers"));
+    tools.push(Tool::debian("mvn", "maven", "fetching Kafka and its plugins"));
     tools.push(packages::MICROMAMBA);
     tools
 }

@@ -257,3 +257,23 @@ fn restore_is_immutable_and_backups_keep_their_cluster() {
         assert_eq!(errors(spec("demo", "b")), usize::from(kind == "Restore"), "{kind}");
     }
 }
+
+#[test]
+fn runtime_is_immutable_and_defaults_to_vltava() {
+    for (kind, other) in [("Connect", "kafka"), ("StreamsApp", "external")] {
+        let with = |spec: Value| object(kind, &spec, &json!({}));
+        let old = with(json!({}));
+        assert_eq!(broken(&with(json!({"runtime": "vltava"})), Some(&old)), [""; 0]);
+        let changed = with(json!({"runtime": other}));
+        assert!(broken(&changed, Some(&old))[0].starts_with("runtime cannot be changed"));
+        assert_eq!(broken(&old, Some(&changed)).len(), 1);
+    }
+}
+
+#[test]
+fn plugins_need_the_kafka_runtime() {
+    let mut connect = object("Connect", &json!({"plugins": [{"name": "a"}]}), &json!({}));
+    assert!(broken(&connect, None)[0].starts_with("plugins need Java workers"));
+    connect["spec"]["runtime"] = json!("kafka");
+    assert_eq!(broken(&connect, None), [""; 0]);
+}

@@ -34,6 +34,7 @@ const OWNERS: &[(&str, Stage)] = &[
     ("e2e/tests/connect/", Stage::Connect),
     ("e2e/tests/crashes/", Stage::Faults),
     ("e2e/tests/kubernetes/archive", Stage::Rollouts),
+    ("e2e/tests/kubernetes/java", Stage::Rollouts),
     ("e2e/tests/kubernetes/scenarios", Stage::Rollouts),
     ("e2e/tests/kubernetes/security", Stage::Rollouts),
     ("e2e/tests/kubernetes/", Stage::Kubernetes),

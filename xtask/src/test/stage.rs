@@ -52,7 +52,7 @@ pub(super) enum Stage {
 /// The test that [`Stage::Smoke`] runs.
 const SMOKE_TEST: &str = "pipeline::";
 /// The tests that [`Stage::Rollouts`] runs.
-const ROLLOUT_TESTS: [&str; 3] = ["archive::", "scenarios::", "security::"];
+const ROLLOUT_TESTS: [&str; 4] = ["archive::", "java::", "scenarios::", "security::"];
 /// The test of the `laptop` suite that needs Python. [`Stage::Clients`] runs it.
 const PYTHON_TEST: &str = "dashboard";
 

@@ -159,6 +159,16 @@ async fn console_resources_are_bounded_and_omit_secrets_and_other_clusters() {
 }
 
 #[tokio::test]
+async fn console_gets_the_outputs_of_an_external_app_instead_of_an_address() {
+    let demo = Demo::new(json!({"console": {}})).await;
+    let spec = json!({"clusterRef": {"name": "demo"}, "runtime": "external", "access": {"writes": ["totals"]}});
+    demo.api.put(&path::<StreamsApp>("app"), object("StreamsApp", "app", spec));
+    demo.run(3).await;
+    let text = demo.console_resources();
+    assert!(text.contains("totals") && !text.contains("app-streams"), "{text}");
+}
+
+#[tokio::test]
 async fn foreign_config_map_is_neither_adopted_nor_deleted() {
     let demo = Demo::new(json!({"console": {}})).await;
     let other = json!({"metadata": {"name": "demo-console", "namespace": "shop"}});
