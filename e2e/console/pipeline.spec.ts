@@ -32,6 +32,15 @@ test("draws the pipeline with live rates and lag", async ({ page, servers }) => 
   await audit(page, "pipeline");
 });
 
+test("draws an external app from its group and its access list", async ({ page, pipeline, servers }) => {
+  const spec = { runtime: "external", applicationId: "billing", access: { writes: ["revenue", "missing"] } };
+  servers.write("resources/app.yaml", manifest("StreamsApp", "invoicer", spec));
+  await page.goto(await servers.console(pipeline.kafka, "--resources=resources"));
+  await page.getByRole("searchbox").fill("invoicer");
+  for (const name of ["invoicer", "revenue"]) await expect(node(page, name)).toBeVisible();
+  for (const name of ["billing", "missing"]) await expect(node(page, name)).toHaveCount(0);
+});
+
 test("a filter keeps one path, in a shareable URL", async ({ page, pipeline }) => {
   await page.goto(pipeline.url);
   await page.getByRole("searchbox").fill("write-revenue");

@@ -10,7 +10,7 @@ use clap::ValueEnum;
 use crate::binary::Build;
 use crate::cluster::{self, Cluster};
 use crate::packages::Tool;
-use crate::{harness, packages, process, workspace};
+use crate::{harness, packages, peers, process, workspace};
 
 /// Environment variable naming the file to which each scenario appends its result.
 const TABLE_VARIABLE: &str = "VLTAVA_SCENARIOS";
@@ -107,6 +107,9 @@ impl Session {
             cluster.up()?;
             self.environment = cluster.environment(&cluster.load(self.build, &binary)?)?;
             self.environment.push(("VLTAVA", binary.into()));
+        }
+        if listed.lines().any(|test| test.starts_with("java::")) {
+            self.environment.push(("KAFKA_CLASSPATH", peers::kafka::install()?.classpath().into()));
         }
         let table = Table::create()?;
         let result = process::run(

@@ -8,6 +8,7 @@ mod console;
 mod event_time;
 mod guides;
 mod invalid_objects;
+mod java;
 mod kubectl_output;
 mod kustomize;
 #[cfg(feature = "kubernetes-long")]

@@ -2,7 +2,7 @@
 //! (`cargo xtask kubernetes --set long`) runs all of them at full length.
 
 mod api_server_outage;
-mod autoscaling;
+pub(crate) mod autoscaling;
 #[cfg(feature = "kubernetes-long")]
 mod bad_spec;
 #[cfg(feature = "kubernetes-long")]

@@ -69,7 +69,7 @@ fn app_scales_up_and_down_with_its_lag() -> Result<()> {
 }
 
 /// Produces 30 kB, with long keys that cover both partitions.
-fn produce(namespace: &Namespace, counts: &mut Counts) -> Result<()> {
+pub(crate) fn produce(namespace: &Namespace, counts: &mut Counts) -> Result<()> {
     let mut lines = String::new();
     for word in (0..10).map(|number| format!("word{number}")) {
         lines.extend([&word, &"x".repeat(3000), ":", &word, "\n"]);
@@ -78,7 +78,7 @@ fn produce(namespace: &Namespace, counts: &mut Counts) -> Result<()> {
     namespace.exec("broker", &["produce", "lines", "--key-separator", ":"], &lines).map(drop)
 }
 
-fn has_workers(namespace: &Namespace, count: i32) -> Result<()> {
+pub(crate) fn has_workers(namespace: &Namespace, count: i32) -> Result<()> {
     let app = namespace.object(APP)?;
     let status = &app["status"];
     ensure!(app["spec"]["replicas"] == count && status["replicas"] == count, "{status}");

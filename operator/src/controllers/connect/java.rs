@@ -16,8 +16,8 @@ pub(super) const PLUGINS_HASH: &str = "vltava.dev/plugins-hash";
 /// Name of the container that serves the REST API.
 pub(super) const PROXY: &str = "proxy";
 
-/// These keys would open a port without authentication, or load plugins that were not tried.
-const RESERVED_KEYS: [&str; 2] = ["admin.listeners", "plugin.path"];
+/// These keys would allow requests without authentication, or load plugins that were not tried.
+const RESERVED_KEYS: [&str; 3] = ["admin.listeners", "connect.protocol", "plugin.path"];
 /// With Kafka's default, a worker's tasks stop for five minutes whenever its pod is replaced.
 const REBALANCE_DELAY_KEY: &str = "scheduled.rebalance.max.delay.ms";
 

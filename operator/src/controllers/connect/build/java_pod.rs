@@ -9,7 +9,9 @@
 //! Each is derived from the container of a Vltava worker, and thus has the variables, mounts and
 //! security context of `spec.pod`.
 
-use k8s_openapi::api::core::v1::{Container, ImageVolumeSource, PodSpec, PodTemplateSpec, Volume};
+use k8s_openapi::api::core::v1::{
+    Container, ImageVolumeSource, PodSpec, PodTemplateSpec, Volume, VolumeMount,
+};
 use serde_json::json;
 
 use super::super::java::{Java, PLUGINS_HASH, PROXY};
@@ -24,6 +26,8 @@ pub(crate) const CHECK: &str = "check";
 const SUBCOMMAND: &str = "connect-java";
 const WORK_VOLUME: &str = "vltava-work";
 const WORK_DIR: &str = "/run/vltava";
+/// Directory of the downloads, on the data volume.
+const CACHE_DIR: &str = "plugins";
 /// Has a directory for each plugin image, named after its index in `spec.plugins`.
 const IMAGES_DIR: &str = "/opt/vltava/images";
 /// The flags of a Vltava worker that both `prepare` and `proxy` take.
@@ -51,8 +55,7 @@ pub(super) fn template(desired: &Desired, java: &Java, mut plan: PodPlan<'_>) ->
         worker.command = Some(script("worker"));
         // Kafka's only health check fails during a broker outage, so there is no liveness probe.
         worker.readiness_probe.clone_from(&base.readiness_probe);
-        // A connector can read files. `prepare` copies the key to a store with a password.
-        worker.volume_mounts.get_or_insert_default().retain(|it| it.mount_path != SECRET_DIR);
+        restrict_mounts(worker.volume_mounts.get_or_insert_default());
     }
     let prepare = vltava_container(java, &base, "prepare", prepare_flags);
     pod.init_containers.get_or_insert_default().push(prepare);
@@ -80,7 +83,10 @@ pub(crate) fn trial(desired: &Desired, java: &Java, worker: PodSpec) -> PodTempl
         workload::resources(None, ["10m", "128Mi"], "").requests;
     scan.env.get_or_insert_default().retain(|it| !it.name.starts_with("VLTAVA_"));
     let mounts = scan.volume_mounts.get_or_insert_default();
-    mounts.retain(|it| it.mount_path != CONFIG_DIR);
+    mounts.retain(|it| {
+        it.mount_path != CONFIG_DIR && ![VOLUME, WORK_VOLUME].contains(&it.name.as_str())
+    });
+    mounts.extend([mount(VOLUME, DATA_DIR, false), mount(WORK_VOLUME, WORK_DIR, false)]);
 
     let mut volumes = vec![empty_volume(VOLUME)];
     for volume in worker.volumes.iter().flatten() {
@@ -104,6 +110,15 @@ pub(crate) fn trial(desired: &Desired, java: &Java, worker: PodSpec) -> PodTempl
     // The labels of `spec.pod` may be those that a NetworkPolicy allows to download.
     let metadata = desired.pod.apply_to(PodTemplateSpec::default()).metadata;
     PodTemplateSpec { metadata, spec: Some(spec) }
+}
+
+/// Keeps a connector that accesses files from reading the private key and from adding code.
+fn restrict_mounts(mounts: &mut Vec<VolumeMount>) {
+    // `prepare` copies the key to a store with a password.
+    mounts.retain(|it| ![SECRET_DIR, WORK_DIR].contains(&it.mount_path.as_str()));
+    mounts.push(mount(WORK_VOLUME, WORK_DIR, true));
+    let cache = mount(VOLUME, &format!("{DATA_DIR}/{CACHE_DIR}"), true);
+    mounts.push(VolumeMount { sub_path: Some(CACHE_DIR.to_owned()), ..cache });
 }
 
 fn add_volumes(java: &Java, plan: &mut PodPlan<'_>) {
@@ -155,7 +170,7 @@ fn work_flags() -> Vec<String> {
 
 fn fetch_flags(java: &Java) -> Vec<String> {
     let mut flags = work_flags();
-    flags.push(format!("--cache-dir={DATA_DIR}/plugins"));
+    flags.push(format!("--cache-dir={DATA_DIR}/{CACHE_DIR}"));
     // The kubelet would expand `$(NAME)` in a URL.
     flags
         .extend(java.plugins.iter().map(|it| format!("--plugin={}", json!(it)).replace('$', "$$")));
