@@ -83,6 +83,7 @@ pub(crate) enum Command {
     Connect(connect::ConnectArgs),
     ConnectStandalone(connect_standalone::StandaloneArgs),
     ConnectDistributed(connect_distributed::DistributedArgs),
+    ConnectJava(Box<crate::commands::connect_java::ConnectJavaArgs>),
     Registry(registry::RegistryArgs),
     Rest(rest::RestArgs),
     Canary(canary::CanaryArgs),
@@ -108,6 +109,7 @@ impl Command {
             | Self::Connect(_)
             | Self::ConnectStandalone(_)
             | Self::ConnectDistributed(_)
+            | Self::ConnectJava(_)
             | Self::Console(_)
             | Self::Registry(_)
             | Self::Rest(_)

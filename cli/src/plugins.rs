@@ -25,6 +25,8 @@ macro_rules! not_built {
 pub(crate) const NO_REGISTRY: &str = not_built!("schema registry", "registry");
 #[cfg(not(feature = "rest"))]
 pub(crate) const NO_REST: &str = not_built!("REST proxy", "rest");
+#[cfg(not(feature = "java"))]
+pub(crate) const NO_JAVA: &str = not_built!("support for Java connectors", "java");
 #[cfg(not(feature = "kubernetes"))]
 pub(crate) const NO_KUBERNETES: &str = not_built!("Kubernetes support", "kubernetes");
 #[cfg(not(feature = "mirror"))]

@@ -17,6 +17,7 @@
 //! * [`kafka`]: the config, offset and status topic, in Kafka Connect's own formats.
 //! * [`loggers`]: the levels of the process's loggers.
 //! * [`rest`]: the REST API of Kafka Connect 4.x.
+//! * `foreign`: the rules that `connect-java` applies to Apache Kafka's workers.
 //! * `metrics`: worker metrics.
 //! * `membership`: group membership and assignment.
 //! * [`standalone`]: the standalone worker and its offset file.
@@ -50,6 +51,8 @@ pub mod connectors;
 pub mod converters;
 mod definitions;
 mod detached;
+#[doc(hidden)]
+pub mod foreign;
 pub mod herder;
 pub mod kafka;
 mod lifecycle;

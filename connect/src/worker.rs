@@ -37,7 +37,7 @@ fn join_messages(problems: &[ConfigProblem]) -> String {
     messages.join("; ")
 }
 
-fn security_error(error: http_login::SettingsError) -> StartError {
+pub(crate) fn security_error(error: http_login::SettingsError) -> StartError {
     StartError::Properties(vec![ConfigProblem::invalid(error.key(), error.reason())])
 }
 

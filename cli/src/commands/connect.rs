@@ -24,6 +24,14 @@ Examples:
 #[command(after_help = EXAMPLES)]
 pub(crate) struct ConnectArgs {
     #[command(flatten)]
+    worker: WorkerArgs,
+    #[command(flatten)]
+    files: FilesArgs,
+}
+
+#[derive(Debug, Args)]
+pub(super) struct WorkerArgs {
+    #[command(flatten)]
     cluster: ClusterArgs,
     /// Address of the REST API
     #[arg(long, value_name = "IP:PORT", default_value = "127.0.0.1:8083")]
@@ -34,14 +42,29 @@ pub(crate) struct ConnectArgs {
     /// Group of workers that share connectors; overrides group.id in the file
     #[arg(long, value_name = "GROUP")]
     group_id: Option<String>,
-    #[command(flatten)]
-    files: FilesArgs,
     /// File with Kafka Connect's worker settings (key=value lines)
     #[arg(long, value_name = "FILE")]
     config: Option<PathBuf>,
     /// Kafka Connect worker setting; overrides the file
     #[arg(long = "set", value_name = "KEY=VALUE", value_parser = properties::parse_pair)]
     settings: Vec<(String, String)>,
+}
+
+impl WorkerArgs {
+    pub(super) fn into_config(self, files_dir: PathBuf) -> anyhow::Result<WorkerConfig> {
+        let mut settings =
+            self.config.as_deref().map(properties::read).transpose()?.unwrap_or_default();
+        settings.extend(self.settings);
+        settings.extend(self.group_id.map(|group| ("group.id".to_owned(), group)));
+        let client = self.cluster.config.properties()?;
+        Ok(WorkerConfig {
+            rest_listen: self.rest_listen,
+            advertised_url: self.advertise_url,
+            properties: transport::laid_over(defaults(client.clone()), settings),
+            plugins: plugins::all(),
+            ..WorkerConfig::local(self.cluster.brokers.bootstrap(&client), files_dir)
+        })
+    }
 }
 
 #[derive(Debug, Args)]
@@ -70,21 +93,8 @@ fn is_root(dir: &Path) -> bool {
 
 pub(crate) async fn run(args: ConnectArgs) -> anyhow::Result<ExitCode> {
     let stop = shutdown::on_signal()?;
-    let mut settings =
-        args.config.as_deref().map(properties::read).transpose()?.unwrap_or_default();
-    settings.extend(args.settings);
-    let client = args.cluster.config.properties()?;
-    let mut config = WorkerConfig {
-        rest_listen: args.rest_listen,
-        advertised_url: args.advertise_url,
-        properties: transport::laid_over(defaults(client.clone()), settings),
-        plugins: plugins::all(),
-        ..WorkerConfig::local(args.cluster.brokers.bootstrap(&client), args.files.dir())
-    };
+    let mut config = args.worker.into_config(args.files.dir())?;
     connect_topics::apply(&mut config)?;
-    if let Some(group) = args.group_id {
-        config.group_id = group;
-    }
     serve(Worker::start(config).await?, &stop).await
 }
 

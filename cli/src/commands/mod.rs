@@ -8,6 +8,7 @@ pub(crate) mod cluster;
 pub(crate) mod completions;
 pub(crate) mod connect;
 pub(crate) mod connect_distributed;
+pub(crate) mod connect_java;
 pub(crate) mod connect_standalone;
 pub(crate) mod console;
 pub(crate) mod consume;
@@ -58,6 +59,7 @@ pub(crate) async fn run(command: Command, terminal: &Terminal) -> anyhow::Result
         Command::Connect(args) => connect::run(args).await,
         Command::ConnectStandalone(args) => connect_standalone::run(args).await,
         Command::ConnectDistributed(args) => connect_distributed::run(args).await,
+        Command::ConnectJava(args) => connect_java::run(*args).await,
         Command::Registry(args) => registry::run(args).await,
         Command::Rest(args) => rest::run(args).await,
         Command::Canary(args) => canary::run(args).await,

@@ -5,7 +5,6 @@ use std::time::Duration;
 
 use client::{ConfigOp, NewTopic};
 use connect::HerderError;
-use connect::herder::PutMode;
 use protocol::ErrorCode;
 
 use super::action::Action;
@@ -128,16 +127,14 @@ async fn execute(platform: &mut Platform, action: &Action) -> Result<(), ApplyEr
             Ok(())
         }
         Action::PutConnector { name, config, state } => {
-            let (herder, target) = (platform.connect.herder(), target(*state));
-            let mode = PutMode::CreateOrUpdate;
-            herder.put_config(name, config.clone(), mode, Some(target)).await?;
+            platform.connect.put(name, config, target(*state)).await?;
             platform.submitted.insert(name.clone(), config.clone());
-            Ok(herder.set_target(name, target).await?)
+            Ok(platform.connect.set_target(name, target(*state)).await?)
         }
         Action::SetConnectorState { name, state } => {
-            Ok(platform.connect.herder().set_target(name, target(*state)).await?)
+            Ok(platform.connect.set_target(name, target(*state)).await?)
         }
-        Action::DeleteConnector { name } => Ok(platform.connect.herder().delete(name).await?),
+        Action::DeleteConnector { name } => Ok(platform.connect.delete(name).await?),
         Action::StartApp { app } => platform.start_app(app).await.map_err(ApplyError::permanent),
         Action::StopApp { name } => {
             platform.stop_app(name).await;

@@ -19,6 +19,10 @@ use super::references::{References, check_unique, duplicate_error};
 /// Default name of the cluster and the Connect group.
 pub(crate) const DEFAULT_NAME: &str = "local";
 
+/// The worker setting that selects Kafka's worker, with `spec.plugins` as JSON. Like any other
+/// setting, a change then restarts the worker, and is rolled back if that fails.
+pub(crate) const JAVA_PLUGINS_KEY: &str = "vltava.dev/java-plugins";
+
 /// Desired objects by kind and name.
 #[derive(Debug, Default)]
 pub(crate) struct Desired {
@@ -35,6 +39,8 @@ pub(crate) struct Desired {
     pub(crate) topics: BTreeMap<String, Declared<TopicSpec>>,
     pub(crate) connectors: BTreeMap<String, Declared<ConnectorSpec>>,
     pub(crate) apps: BTreeMap<String, DesiredApp>,
+    /// Apps with `runtime: external`, which the user starts.
+    pub(crate) external_apps: BTreeMap<String, Declared<StreamsAppSpec>>,
     pub(crate) archive: DesiredArchive,
     /// Invalid objects. Their previous versions keep running.
     pub(crate) rejected: BTreeMap<ObjectKey, ValidationError>,
@@ -75,7 +81,9 @@ impl Desired {
         keys.extend(self.users.iter().map(key_of(Kind::User)));
         keys.extend(self.topics.keys().map(key_of(Kind::Topic)));
         keys.extend(self.connectors.keys().map(key_of(Kind::Connector)));
-        keys.extend(self.apps.keys().map(key_of(Kind::StreamsApp)));
+        keys.extend(
+            self.apps.keys().chain(self.external_apps.keys()).map(key_of(Kind::StreamsApp)),
+        );
         keys.extend(self.archive.keys());
         keys
     }
@@ -103,7 +111,11 @@ impl Desired {
         references.connect =
             desired.connect.as_ref().map(|c| (c.name.clone(), c.origin.at(&["metadata", "name"])));
 
-        if let Some(connect) = desired.connect.take() {
+        if let Some(mut connect) = desired.connect.take() {
+            if connect.spec.runs_kafka() {
+                let plugins = serde_json::json!(connect.spec.plugins).to_string();
+                connect.spec.config.insert(JAVA_PLUGINS_KEY.to_owned(), plugins);
+            }
             let location = connect.origin.at(&["spec", "clusterRef", "name"]);
             match references.cluster(&connect.spec.cluster_ref.name, location) {
                 Ok(()) => desired.connect = Some(connect),
@@ -220,7 +232,9 @@ impl Desired {
             let duplicate = self
                 .apps
                 .get(&app.name)
-                .map(|first| first.declared.origin.at(&["metadata", "name"]));
+                .map(|first| &first.declared)
+                .or(self.external_apps.get(&app.name))
+                .map(|first| first.origin.at(&["metadata", "name"]));
             let checked = match duplicate {
                 Some(first) => Err(duplicate_error(
                     Kind::StreamsApp,
@@ -230,6 +244,10 @@ impl Desired {
                 )),
                 None => references.cluster(&app.spec.cluster_ref.name, reference),
             };
+            if checked.is_ok() && app.spec.is_external() {
+                self.external_apps.insert(app.name.clone(), app);
+                continue;
+            }
             match checked.and_then(|()| streams_app::compile(app)) {
                 Ok(app) => {
                     self.apps.insert(app.declared.name.clone(), app);
@@ -244,7 +262,9 @@ impl Desired {
         let is_duplicate = match key.kind {
             Kind::Topic => self.topics.contains_key(&key.name),
             Kind::Connector => self.connectors.contains_key(&key.name),
-            Kind::StreamsApp => self.apps.contains_key(&key.name),
+            Kind::StreamsApp => {
+                self.apps.contains_key(&key.name) || self.external_apps.contains_key(&key.name)
+            }
             _ => false,
         };
         if is_duplicate {

@@ -47,6 +47,8 @@ pub(crate) enum EngineError {
     Inventory(#[from] StateFileError),
     #[error("the broker has stopped: {0}")]
     Broker(String),
+    #[error("{0}")]
+    Connect(String),
 }
 
 pub(crate) struct Engine {
@@ -102,7 +104,7 @@ impl Engine {
         loop {
             tokio::select! {
                 () = stop.cancelled() => return Ok(ExitReason::Stopped),
-                reason = broker_failure(self.platform.as_ref()) => return Err(EngineError::Broker(reason)),
+                error = platform_failure(self.platform.as_ref()) => return Err(error),
                 _ = ticker.tick() => {}
             }
             let pass = tokio::select! {
@@ -258,8 +260,10 @@ impl Engine {
             planned.insert(key);
         }
         // The next pass configures them first.
-        if let Some(platform) = self.platform.as_ref().filter(|_| !is_starting) {
-            platform.connect.run_connectors();
+        if let Some(platform) = self.platform.as_ref().filter(|_| !is_starting)
+            && let Some(worker) = platform.connect.native()
+        {
+            worker.run_connectors();
         }
         Ok(is_pending | self.failures.add_to_statuses(&planned, &self.desired, &mut plan.statuses))
     }
@@ -316,10 +320,11 @@ impl Engine {
     }
 }
 
-/// Waits for a broker to fail and returns the reason.
-async fn broker_failure(platform: Option<&Platform>) -> String {
-    match platform {
-        Some(platform) => platform.brokers.wait_for_failure().await,
-        None => std::future::pending().await,
+/// Waits for a broker or the Connect worker to fail.
+async fn platform_failure(platform: Option<&Platform>) -> EngineError {
+    let Some(platform) = platform else { return std::future::pending().await };
+    tokio::select! {
+        reason = platform.brokers.wait_for_failure() => EngineError::Broker(reason),
+        reason = platform.connect.wait_for_failure() => EngineError::Connect(reason),
     }
 }

@@ -33,6 +33,8 @@ mod engine;
 mod failures;
 pub(crate) mod files;
 mod inventory;
+#[cfg(feature = "java")]
+mod java_worker;
 mod join_misses;
 mod last_registry;
 mod load;
@@ -141,6 +143,10 @@ pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result
         }
     }
     let mut desired = Desired::read(&files);
+    if let Some(app) = desired.external_apps.values().next().filter(|_| config.once) {
+        let reason = "vltava up cannot wait for an external app to finish; run without --once";
+        anyhow::bail!("{}", app.reject(&["runtime"], reason));
+    }
     desired.configure_archive();
     let registry = SocketAddr::new(config.bind, config.registry_port);
     let last_registry = inventory.settings.registry.as_ref();

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use client::{Admin, ClientError, OffsetSpec, TopicPartition};
+use connect::HerderError;
 use connect::config::secret::HIDDEN;
-use connect::{HerderError, Idle};
 use crds::cluster::archive::{RECOVERY_URL, URL};
 use k8s_openapi::jiff::Timestamp;
 use streams::WorkerState;
@@ -127,27 +127,10 @@ async fn count_records(platform: &Platform, topics: &mut BTreeMap<String, Actual
     }
 }
 
-/// Lists all connectors, including those without a status yet.
 async fn connectors(platform: &Platform) -> Result<BTreeMap<String, ActualConnector>, HerderError> {
-    let herder = platform.connect.herder();
-    let mut connectors = BTreeMap::new();
-    for name in herder.connectors()? {
-        // The connector was deleted after it was listed.
-        let Ok(info) = herder.info(&name) else { continue };
-        let Ok(target) = herder.target(&name) else { continue };
-        let mut connector =
-            ActualConnector { config: info.config, target, ..ActualConnector::default() };
-        restore_secrets(&mut connector.config, platform.submitted.get(&name));
-        if let Ok(status) = herder.status(&name) {
-            connector.state = status.connector.state.to_owned();
-            connector.tasks = status.tasks.iter().map(|task| task.state.to_owned()).collect();
-            connector.failure = status.failure().map(first_line);
-            connector.note = status.tasks.iter().find_map(|task| task.message.clone());
-        }
-        if let Ok(Idle::Busy(reason)) = herder.idle(&name).await {
-            connector.pending_work = Some(reason);
-        }
-        connectors.insert(name, connector);
+    let mut connectors = platform.connect.connectors().await?;
+    for (name, connector) in &mut connectors {
+        restore_secrets(&mut connector.config, platform.submitted.get(name));
     }
     Ok(connectors)
 }
@@ -162,10 +145,6 @@ fn restore_secrets(
             value.clone_from(submitted_value);
         }
     }
-}
-
-fn first_line(trace: &str) -> String {
-    trace.lines().next().unwrap_or("it failed without an error message").to_owned()
 }
 
 fn app(running: &RunningApp) -> ActualApp {

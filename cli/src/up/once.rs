@@ -108,8 +108,8 @@ async fn is_done(platform: &Platform, desired: &Desired, key: &ObjectKey) -> boo
                 .connectors
                 .get(&key.name)
                 .is_some_and(|object| object.spec.state != crds::ConnectorState::Running);
-            is_suspended
-                || matches!(platform.connect.herder().idle(&key.name).await, Ok(Idle::Idle))
+            let Some(worker) = platform.connect.native() else { return is_suspended };
+            is_suspended || matches!(worker.herder().idle(&key.name).await, Ok(Idle::Idle))
         }
         _ => match platform.apps.get(&key.name) {
             Some(app) => {

@@ -129,6 +129,10 @@ pub(crate) fn plan(
             };
         plan.add(ObjectKey::new(Kind::StreamsApp, name.clone()), step);
     }
+    for (name, app) in &desired.external_apps {
+        let step = streams_app::plan_external(app, actual, &running.client_address);
+        plan.add(ObjectKey::new(Kind::StreamsApp, name.clone()), step);
+    }
     plan
 }
 

@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 use super::addresses::BrokerAddresses;
 use super::archive::wait::{self, WaitError};
 use super::brokers::Brokers;
-use super::connect_worker::start_connect;
+use super::connect_worker::{ConnectWorker, start_connect};
 use super::plan::Running;
 use super::reconcile::schema_registry::RegistryState;
 use super::reconcile::streams_app::DesiredApp;
@@ -86,7 +86,7 @@ pub(crate) struct Platform {
     pub(crate) running: Running,
     pub(crate) brokers: Brokers,
     pub(crate) started: Timestamp,
-    pub(crate) connect: connect::WorkerHandle,
+    pub(crate) connect: ConnectWorker,
     pub(crate) registry: Option<RegistryHandle>,
     pub(crate) client: Client,
     pub(super) record_counts: tokio::sync::Mutex<RecordCounts>,

@@ -32,7 +32,8 @@ pub(super) enum Relocation {
 
 /// Copies the offsets of the sources whose files were moved.
 pub(crate) async fn copy_offsets(platform: &Platform, desired: &Desired, inventory: &Inventory) {
-    let herder = platform.connect.herder();
+    let Some(worker) = platform.connect.native() else { return };
+    let herder = worker.herder();
     for (name, connector) in &desired.connectors {
         let key = ObjectKey::new(Kind::Connector, name.clone());
         let applied = inventory.objects().find(|(applied, _)| **applied == key);

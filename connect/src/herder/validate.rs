@@ -3,6 +3,7 @@
 use crate::api::config::{Config, ConfigDef, ConfigProblem};
 use crate::definitions::connector::{CONNECTOR_CLASS, NAME, source_def};
 use crate::definitions::info::ConfigInfos;
+use crate::plugins::alternatives::alternative;
 use crate::plugins::{AnyConnector, PluginKind, Plugins};
 use crate::settings::WorkerSettings;
 use crate::tasks::converters::Converters;
@@ -117,8 +118,9 @@ fn unknown_class(plugins: &Plugins, config: &Config) -> Option<ConfigProblem> {
     Some(ConfigProblem {
         key: CONNECTOR_CLASS.to_owned(),
         message: format!(
-            "Failed to find any class that implements Connector and which name matches {class}, available connectors \
-             are: {}",
+            "Failed to find any class that implements Connector and which name matches {class}. \
+             {} The available connectors are: {}",
+            alternative(class.trim()),
             available.join(", ")
         ),
     })

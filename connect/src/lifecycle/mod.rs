@@ -2,7 +2,7 @@
 
 pub(crate) mod builder;
 mod distributed;
-mod recovery;
+pub(crate) mod recovery;
 
 use std::time::Duration;
 

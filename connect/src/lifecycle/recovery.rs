@@ -22,7 +22,7 @@ const RECORD_KEY: &str = "recovery-id";
 
 /// Observes the config topic while a worker starts. Clones share their state.
 #[derive(Clone, Debug)]
-pub(super) struct Recovery {
+pub(crate) struct Recovery {
     configured_id: Option<String>,
     /// `None` once the worker has started.
     observed: Arc<Mutex<Option<Observed>>>,
@@ -40,14 +40,14 @@ struct IdRecord {
 }
 
 impl Recovery {
-    pub(super) fn new(configured_id: Option<&str>, cluster_id: &str) -> Self {
+    pub(crate) fn new(configured_id: Option<&str>, cluster_id: &str) -> Self {
         // Two recoveries to the same restore point differ only in their cluster ids.
         let configured_id = configured_id.map(|id| format!("{id}/{cluster_id}"));
         let observed = Arc::new(Mutex::new(Some(Observed::default())));
         Self { configured_id, observed }
     }
 
-    pub(super) fn observe(&self, record: &LogRecord) {
+    pub(crate) fn observe(&self, record: &LogRecord) {
         let mut observed = self.observed.lock();
         let Some(observed) = observed.as_mut() else { return };
         let key =
@@ -69,7 +69,7 @@ impl Recovery {
 
     /// Stops the connectors unless a worker has done so, and returns the id of the last recovery.
     /// `log` must have been read to its end.
-    pub(super) async fn finish(&self, log: &TopicLog) -> Result<Option<String>, StoreError> {
+    pub(crate) async fn finish(&self, log: &TopicLog) -> Result<Option<String>, StoreError> {
         let Observed { id, connectors } = self.observed.lock().take().unwrap_or_default();
         let Some(new_id) = self.configured_id.clone().filter(|new| Some(new) != id.as_ref()) else {
             return Ok(id);

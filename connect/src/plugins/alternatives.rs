@@ -1,9 +1,10 @@
 //! Alternatives to well-known Java plugins that are not implemented.
 
-const IBM_MQ: &str = "IBM MQ's protocol is not supported. Run this connector on a Kafka Connect \
-                      worker that uses the same brokers.";
-const OTHER: &str = "Java plugins cannot be loaded. Use a class from GET \
-                     /connector-plugins?connectorsOnly=false, a StreamsApp, or a Kafka Connect worker.";
+const IBM_MQ: &str = "IBM MQ's protocol is not supported. Run this connector on a Connect with \
+                      runtime: kafka, and list its JAR files in spec.plugins.";
+const OTHER: &str = "Java plugins need a Connect with `spec: {runtime: kafka, plugins: [{name: \
+                     NAME, url: ARCHIVE_URL, sha256: CHECKSUM}]}`. GET \
+                     /connector-plugins?connectorsOnly=false lists the built-in classes.";
 
 /// The start of a class name, and what to use instead.
 const ALTERNATIVES: &[(&str, &str)] = &[

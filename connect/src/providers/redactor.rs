@@ -33,7 +33,7 @@ impl std::fmt::Debug for Redactor {
 
 impl Redactor {
     /// Takes pairs of reference and value.
-    pub(super) fn new(provided: Vec<(String, String)>) -> Redactor {
+    pub(crate) fn new(provided: Vec<(String, String)>) -> Redactor {
         /// Messages may quote individual list items.
         const MAX_ITEMS: usize = 100;
         let mut secrets = Vec::new();

@@ -77,6 +77,30 @@ impl Providers {
         Ok((providers, resolved))
     }
 
+    /// Creates those of a Java worker's providers that also work in this process.
+    pub(crate) fn available(plugins: &Plugins, properties: &Config) -> Providers {
+        let names = properties.get(PROVIDERS).map(String::as_str).unwrap_or_default();
+        let by_name = names.split(',').map(str::trim).filter_map(|name| {
+            let class = properties.get(&format!("{PROVIDERS}.{name}.class"));
+            Some((name.to_owned(), create_provider(plugins, properties, name, class).ok()?))
+        });
+        Providers { by_name: by_name.collect(), ..Providers::default() }
+    }
+
+    /// Like [`Providers::resolve`], but keeps a value unchanged if a provider has no value for it.
+    pub(crate) fn resolve_available(&self, config: &Config) -> Result<Resolved, ConfigProblem> {
+        let mut resolved = config.clone();
+        let mut provided = Vec::new();
+        for (key, text) in &mut resolved {
+            match self.resolve_text(text, &mut provided) {
+                Ok(value) => *text = value,
+                Err(ProviderError::NoValue { .. } | ProviderError::Lookup { .. }) => {}
+                Err(reason) => return Err(ConfigProblem::invalid(key, reason)),
+            }
+        }
+        Ok(Resolved { config: resolved, redactor: Redactor::new(provided) })
+    }
+
     /// Reports references to unknown providers. Already `stored` values are exempt, since they may
     /// be literal text.
     pub(crate) fn missing(&self, config: &Config, stored: Option<&Config>) -> Vec<ConfigProblem> {

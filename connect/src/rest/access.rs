@@ -15,7 +15,12 @@ use super::RestError;
 /// Marks a request whose sender may read statuses, but not their error details, which can quote
 /// records and configurations.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Redacted;
+pub struct Redacted;
+
+impl Redacted {
+    /// The text that replaces the details.
+    pub const NOTICE: &str = "details require DescribeConfigs on the workers' group";
+}
 
 /// Access control for a worker's ports.
 #[derive(Debug)]

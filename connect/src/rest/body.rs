@@ -7,7 +7,8 @@ use super::RestError;
 use crate::api::config::{Config, ConfigProblem};
 use crate::herder::HerderError;
 
-pub(super) fn object(body: &Bytes) -> Result<Map<String, Json>, RestError> {
+/// Parses a JSON object.
+pub fn object(body: &Bytes) -> Result<Map<String, Json>, RestError> {
     match serde_json::from_slice(body) {
         Ok(Json::Object(object)) => Ok(object),
         Ok(_) => Err(RestError::bad_request("the body must be a JSON object")),
@@ -16,7 +17,7 @@ pub(super) fn object(body: &Bytes) -> Result<Map<String, Json>, RestError> {
 }
 
 /// Parses a configuration. Converts numbers and booleans to strings and rejects null.
-pub(super) fn config(object: Map<String, Json>) -> Result<Config, RestError> {
+pub fn config(object: Map<String, Json>) -> Result<Config, RestError> {
     let (config, problems) = config_and_nulls(object)?;
     if problems.is_empty() { Ok(config) } else { Err(HerderError::InvalidConfig(problems).into()) }
 }
@@ -43,7 +44,7 @@ pub(super) fn config_and_nulls(
 }
 
 /// Parses a configuration patch, in which null removes a key.
-pub(super) fn patch(object: Map<String, Json>) -> Result<Vec<(String, Option<String>)>, RestError> {
+pub fn patch(object: Map<String, Json>) -> Result<Vec<(String, Option<String>)>, RestError> {
     object.into_iter().map(|(key, value)| Ok((key.clone(), text(&key, value)?))).collect()
 }
 

@@ -162,7 +162,7 @@ fn visible_status(herder: &Herder, name: &str, is_redacted: bool) -> Result<Conn
 
 fn redact<'a>(details: impl IntoIterator<Item = &'a mut Option<String>>) {
     for text in details.into_iter().flatten() {
-        "details require DescribeConfigs on the workers' group".clone_into(text);
+        Redacted::NOTICE.clone_into(text);
     }
 }
 

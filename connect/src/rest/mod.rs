@@ -4,9 +4,9 @@
 //! `{"error_code":…,"message":…}` with a matching status. Secrets are redacted. [`Guard`] blocks
 //! cross-site requests, and `access` unauthorized ones.
 
-mod access;
+pub(crate) mod access;
 mod audit;
-mod body;
+pub(crate) mod body;
 mod connectors;
 mod error;
 mod guard;
@@ -84,12 +84,12 @@ fn admin() -> Router<Herder> {
 }
 
 /// Applies the common response format.
-fn finish(api: Router<Herder>, herder: Herder) -> Router {
+pub(crate) fn finish<S: Clone + Send + Sync + 'static>(api: Router<S>, state: S) -> Router {
     api.fallback(error::not_found)
         .method_not_allowed_fallback(error::method_not_allowed)
         .layer(DefaultBodyLimit::max(MAX_BODY_BYTES))
         .layer(map_response(error::as_json))
-        .with_state(herder)
+        .with_state(state)
 }
 
 #[cfg(test)]

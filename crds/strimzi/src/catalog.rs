@@ -32,4 +32,9 @@ pub trait Catalog {
     /// Returns whether workers have this connector, converter, transformation, predicate or config
     /// provider.
     fn has_class(&self, class: &str) -> bool;
+
+    /// Returns whether workers run the original Java connectors instead of built-in ones.
+    fn runs_java(&self) -> bool {
+        false
+    }
 }

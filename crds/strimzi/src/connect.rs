@@ -12,7 +12,7 @@ use crate::object::{Id, MAX_WORKLOAD_NAME_LENGTH, Object};
 use crate::output::{Output, reference};
 use crate::providers::Providers;
 use crate::selectors::Selectors;
-use crate::{access, bootstrap, inherit, pod};
+use crate::{access, bootstrap, inherit, java, pod};
 
 const DEFAULT_REPLICAS: i64 = 3;
 /// Strimzi's default group ID, and the prefix of its default topics.
@@ -59,13 +59,6 @@ const SECURITY_PREFIXES: [&str; 3] = ["sasl.", "security.", "ssl."];
 /// Configs with the values that workers always use.
 const FIXED: [(&str, &str); 3] =
     [("producer.acks", "all"), ("producer.acks", "-1"), ("producer.enable.idempotence", "true")];
-/// Parts of the names of the artifacts whose connectors are built in.
-const BUILT_IN_ARTIFACTS: [&str; 4] = [
-    "debezium-connector-jdbc",
-    "debezium-connector-mariadb",
-    "debezium-connector-mysql",
-    "debezium-connector-postgres",
-];
 const USE_CONNECTORS: &str = "strimzi.io/use-connector-resources";
 const EXTERNAL_CONFIGURATION_DIR: &str = "/opt/kafka/external-configuration";
 
@@ -75,6 +68,8 @@ pub(crate) struct Connect {
     pub(crate) id: Id,
     /// Whether Strimzi ran its KafkaConnectors.
     pub(crate) ran_connectors: bool,
+    /// Whether it has `runtime: kafka`.
+    pub(crate) runs_java: bool,
     /// Whether its cluster is not a Kafka of its namespace.
     is_remote: bool,
     /// The permissions that Strimzi's workers had.
@@ -83,22 +78,31 @@ pub(crate) struct Connect {
 }
 
 /// The other objects of a conversion.
+#[derive(Clone, Copy)]
 pub(crate) struct Context<'a> {
     pub(crate) clusters: &'a [Cluster],
     pub(crate) selectors: &'a Selectors,
     pub(crate) catalog: &'a dyn Catalog,
 }
 
-/// Translates a KafkaConnect. `has_connectors` tells whether the input has its KafkaConnectors.
+/// Translates a KafkaConnect. `connectors` has the specs of its KafkaConnectors in the input.
 pub(crate) fn translate(
     object: &mut Object<'_>,
-    has_connectors: bool,
+    connectors: &[&Fields<'_>],
     context: &Context<'_>,
 ) -> (Output, Connect) {
     let ran_connectors = object.annotations.string(USE_CONNECTORS).as_deref() == Some("true");
-    plugins(&mut object.spec, ran_connectors && has_connectors);
+    let connectors = if ran_connectors { connectors } else { &[] };
+    let mut context = *context;
+    let mut runtime = Output::default();
+    if java::is_needed(&object.spec, connectors, context.catalog) {
+        runtime = java::translate(&mut object.spec);
+        context.catalog = &java::JavaWorkers;
+    } else {
+        java::omit(&mut object.spec, !connectors.is_empty());
+    }
     let mut connection = object.spec.split(&CONNECTION_FIELDS);
-    let (mut spec, connect) = workers(object, &mut connection, DEFAULT_GROUP, context);
+    let (mut spec, connect) = workers(object, &mut connection, DEFAULT_GROUP, &context);
     connection.string("bootstrapServers");
     for key in ["tls", "authentication"] {
         if connect.is_remote {
@@ -119,7 +123,7 @@ pub(crate) fn translate(
             "{api}; connectors created over REST are not checked, so declare them as Connectors"
         ));
     }
-    (spec, Connect { ran_connectors, ..connect })
+    (spec.merged(runtime), Connect { ran_connectors, ..connect })
 }
 
 /// Translates a group of workers. Of their `connection`, the caller takes the address, `tls` and
@@ -183,7 +187,8 @@ pub(crate) fn workers<'r>(
         .with("resources", pod::resources(spec))
         .with("pod", pod);
     let (id, is_remote) = (object.id.clone(), kafka.is_none());
-    (output, Connect { id, ran_connectors: true, is_remote, access, providers })
+    let runs_java = context.catalog.runs_java();
+    (output, Connect { id, ran_connectors: true, runs_java, is_remote, access, providers })
 }
 
 /// Returns the name of the workers' RemoteCluster, and adds it if it needs no Secret.
@@ -201,32 +206,6 @@ fn remote_cluster(object: &mut Object<'_>, connection: &Fields<'_>) -> String {
         ));
     }
     name
-}
-
-/// Reports the sources of Java plugins. `are_checked` tells whether the conversion sees every class
-/// that is in use, and so reports the missing ones.
-fn plugins(spec: &mut Fields<'_>, are_checked: bool) {
-    for key in ["build", "image", "plugins"] {
-        let list = if key == "build" { &spec.peek(key)["plugins"] } else { spec.peek(key) };
-        if are_checked || has_only_built_in_artifacts(list) {
-            spec.supersede(key, "workers use built-in connectors instead of Java plugins");
-        } else {
-            spec.reject(
-                key,
-                "workers cannot load Java plugins; convert the KafkaConnectors too, to check that \
-                 their classes are built in",
-            );
-        }
-    }
-}
-
-fn has_only_built_in_artifacts(plugins: &Value) -> bool {
-    let Some(plugins) = plugins.as_array() else { return false };
-    let mut artifacts = plugins.iter().filter_map(|it| it["artifacts"].as_array()).flatten();
-    artifacts.all(|artifact| {
-        let text = artifact.to_string();
-        BUILT_IN_ARTIFACTS.iter().any(|name| text.contains(name))
-    })
 }
 
 /// Configures the internal topics explicitly, because Vltava's names would lose the source offsets.

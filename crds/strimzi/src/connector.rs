@@ -9,6 +9,7 @@ use crate::catalog::Catalog;
 use crate::config::{self, has_prefix};
 use crate::connect::Connect;
 use crate::fields::Fields;
+use crate::java::{self, JavaWorkers};
 use crate::object::Object;
 use crate::output::{Output, reference};
 use crate::providers::Providers;
@@ -46,7 +47,6 @@ const INTERNALS: [(&str, &[&str], &str); 3] = [
         "the built-in connector has its own S3 client",
     ),
 ];
-const JDBC_URLS: [&str; 3] = ["jdbc:mariadb:", "jdbc:mysql:", "jdbc:postgresql:"];
 
 pub(crate) fn translate(
     object: &mut Object<'_>,
@@ -61,14 +61,16 @@ pub(crate) fn translate(
              strimzi.io/use-connector-resources on its KafkaConnect",
         );
     }
+    let runs_java = connect.as_ref().is_some_and(|connect| connect.runs_java);
+    let catalog: &dyn Catalog = if runs_java { &JavaWorkers } else { catalog };
     let access = connect.as_ref().map(|connect| connect.access.clone());
     let spec = &mut object.spec;
     spec.require(&["class"]);
     let class = spec.string("class").unwrap_or_default();
     if !class.is_empty() && !catalog.has_class(&class) {
         spec.at("class").untranslated(
-            "copied, but workers lack this class and cannot load Java plugins; use a built-in \
-             connector, or keep this one on Kafka Connect",
+            "copied, but this class is not built in; give the Connect runtime: kafka, and list the \
+             plugin in its spec.plugins",
         );
     } else if class.contains("FileStream") {
         spec.at("class").note("the files of Strimzi's pods are not copied to the workers");
@@ -99,6 +101,11 @@ pub(crate) fn settings(
         }
         restart.reject("maxRestarts", "restarts continue indefinitely, with a backoff");
     }
+    if catalog.runs_java() {
+        config.extend(
+            spec.string("version").map(|it| ("connector.plugin.version".to_owned(), it.into())),
+        );
+    }
     spec.omit("version", "each built-in connector has one version");
     let is_paused = spec.boolean("pause") == Some(true);
     let state = spec.string("state").or(is_paused.then(|| "paused".to_owned()));
@@ -113,7 +120,7 @@ pub(crate) fn settings(
     }
     original
         .omit_if(|key| OPERATOR_KEYS.contains(&key), "name, class and tasksMax set this config");
-    for (classes, keys, reason) in INTERNALS {
+    for (classes, keys, reason) in INTERNALS.into_iter().filter(|_| !catalog.runs_java()) {
         original.omit_if(|key| class.starts_with(classes) && has_prefix(key, keys), reason);
     }
     let location = original.location.clone();
@@ -137,11 +144,8 @@ pub(crate) fn report_missing_classes(
     catalog: &dyn Catalog,
 ) {
     for (key, value) in config {
-        let is_class = matches!(
-            key.split('.').collect::<Vec<_>>()[..],
-            ["key" | "value" | "header", "converter"] | ["transforms" | "predicates", _, "type"]
-        );
-        if is_class && value.as_str().is_some_and(|class| !catalog.has_class(class)) {
+        if java::is_class_key(key) && value.as_str().is_some_and(|class| !catalog.has_class(class))
+        {
             location
                 .key(key)
                 .untranslated("copied, but workers lack this class; use a built-in one");
@@ -160,7 +164,7 @@ fn report_unsupported_values(
     let text = |(key, value): (&String, &Value)| Some((key.clone(), config::text(value)?));
     let mut options: BTreeMap<_, _> = config.iter().filter_map(text).collect();
     let url = options.get("connection.url").map_or("", |url| url.trim());
-    if url.starts_with("jdbc:") && !has_prefix(url, &JDBC_URLS) {
+    if !catalog.runs_java() && java::lacks_driver(url) {
         let message = "copied, but workers have drivers only for PostgreSQL, MySQL and MariaDB";
         location.key("connection.url").untranslated(message);
     }

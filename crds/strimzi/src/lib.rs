@@ -27,6 +27,7 @@ mod connect;
 mod connector;
 mod fields;
 mod inherit;
+mod java;
 mod kafka;
 mod listener;
 mod mirror_maker;
@@ -119,8 +120,9 @@ fn translate(mut objects: Vec<Value>, catalog: &dyn Catalog, report: &Report) ->
     let (mut workers, mut connects) = (Vec::new(), Vec::new());
     for mut object in take_kind(Kind::Connect).into_iter().chain(take_kind(Kind::MirrorMaker2)) {
         let (spec, connect) = if object.kind == Kind::Connect {
-            let has_connectors = connectors.iter().any(|it| it.belongs_to(&object.id));
-            connect::translate(&mut object, has_connectors, &context)
+            let own = connectors.iter().filter(|it| it.belongs_to(&object.id));
+            let specs: Vec<_> = own.map(|it| &it.spec).collect();
+            connect::translate(&mut object, &specs, &context)
         } else {
             mirror_maker::translate(&mut object, &context)
         };

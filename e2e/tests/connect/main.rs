@@ -8,4 +8,5 @@ mod quickstart;
 mod reference;
 mod standalone_files;
 mod standalone_table;
+mod up_java;
 mod up_registry;

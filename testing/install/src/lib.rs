@@ -1,5 +1,7 @@
 //! Installs and caches third-party test dependencies from Maven Central, conda-forge and npm.
 
+pub mod java_connect;
+
 use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 use std::process::Command;

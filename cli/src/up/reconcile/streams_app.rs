@@ -93,6 +93,21 @@ fn location(app: &Declared<StreamsAppSpec>, path: &str) -> Location {
     app.origin.locate(&segments)
 }
 
+/// Tells the user how to start an app with `runtime: external`, because `up` runs no images.
+pub(crate) fn plan_external(
+    app: &Declared<StreamsAppSpec>,
+    actual: &Actual,
+    bootstrap: &str,
+) -> Step {
+    if actual.apps.contains_key(&app.name) {
+        return Step::with_action(Action::StopApp { name: app.name.clone() });
+    }
+    let id = app.spec.application_id.as_ref().unwrap_or(&app.name);
+    Step::idle(Status::ready(format!(
+        "not run here: start its program with KAFKA_BOOTSTRAP_SERVERS={bootstrap} KAFKA_APPLICATION_ID={id}"
+    )))
+}
+
 /// Validates and compiles the spec, including its expressions.
 pub(crate) fn compile(declared: Declared<StreamsAppSpec>) -> Result<DesiredApp, ValidationError> {
     if declared.spec.has_own_topology() {

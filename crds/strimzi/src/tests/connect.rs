@@ -163,3 +163,57 @@ fn removes_java_provider_and_reports_its_references() {
         ]
     );
 }
+
+fn with_plugins(artifacts: Value, edit: fn(&mut Vec<Value>)) -> Conversion {
+    edited(|objects| {
+        objects[CONNECT]["spec"]["build"] = json!({
+            "output": {"type": "docker", "image": "example/connect"},
+            "plugins": [{"name": "my_db", "artifacts": artifacts}],
+        });
+        objects[CONNECT]["spec"]["plugins"] = json!([{"name": "mask", "artifacts": [{"type": "image", "reference": "example/mask:1"}]}]);
+        edit(objects);
+    })
+}
+
+#[test]
+fn selects_kafka_runtime_unless_all_classes_are_known_to_be_built_in() {
+    let runtime = |edit| with_plugins(json!([]), edit).spec("Connect")["runtime"].clone();
+    assert!(runtime(|_| {}).is_null());
+    assert_eq!(runtime(|objects| objects.truncate(CONNECTOR)), "kafka");
+    assert_eq!(
+        runtime(|all| all[CONNECT]["spec"]["config"]["key.converter"] = json!("a.B")),
+        "kafka"
+    );
+    assert_eq!(
+        runtime(|all| all[CONNECTOR]["spec"]["config"]["connection.url"] = json!("jdbc:db2://db")),
+        "kafka"
+    );
+}
+
+#[test]
+fn translates_plugins_with_checksums_and_keeps_java_options() {
+    let checksum = "a".repeat(128);
+    let artifacts = json!([
+        {"type": "tgz", "url": "https://example.test/a.tgz", "sha512sum": checksum},
+        {"type": "jar", "url": "https://example.test/b.jar"},
+        {"type": "maven", "group": "a", "artifact": "b", "version": "1"},
+    ]);
+    let conversion = with_plugins(artifacts, |objects| {
+        objects[CONNECTOR]["spec"]["class"] = json!("io.debezium.connector.oracle.OracleConnector");
+        objects[CONNECTOR]["spec"]["config"] =
+            json!({"schema.history.internal.kafka.topic": "ddl"});
+    });
+    let expected = json!([
+        {"name": "my-db", "url": "https://example.test/a.tgz", "sha512": checksum},
+        {"name": "mask", "image": "example/mask:1"},
+    ]);
+    assert_eq!(conversion.spec("Connect")["plugins"], expected);
+    assert_eq!(
+        conversion.spec("Connector")["config"]["schema.history.internal.kafka.topic"],
+        "ddl"
+    );
+    assert_eq!(
+        conversion.untranslated(),
+        ["spec.build.plugins[0].artifacts[1]", "spec.build.plugins[0].artifacts[2]"]
+    );
+}

@@ -1,0 +1,92 @@
+//! Installs Java plugins.
+//!
+//! Each download is unpacked into a cache entry that is named after its checksum. An entry appears
+//! atomically, so a restart needs no network. Kafka's `plugin.path` has a directory for each plugin
+//! name, with links to the cache entries and mounted images of that name.
+
+mod download;
+mod scan;
+mod source;
+#[cfg(test)]
+mod tests;
+mod unpack;
+
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+pub use scan::check;
+pub use source::Plugin;
+use source::{Artifact, Source};
+
+use crate::error::{Error, PluginError};
+use crate::work_dir::WorkDir;
+
+/// The JVM's container has each image in a subdirectory, named after its index in the list.
+const IMAGES_DIR: &str = "/opt/vltava/images";
+/// Prefix of a cache entry that is being unpacked.
+const PARTIAL_PREFIX: &str = "partial-";
+
+/// Makes `plugins` the worker's only plugins. The worker must not be running, or share `cache`.
+///
+/// # Errors
+/// If a plugin cannot be downloaded, verified or unpacked. The earlier plugins then remain.
+pub async fn install(plugins: &[Plugin], cache: &Path, work: &WorkDir) -> Result<(), Error> {
+    fs::create_dir_all(cache).map_err(Error::at(cache))?;
+    let cache = cache.canonicalize().map_err(Error::at(cache))?;
+    prune(&cache, &[PARTIAL_PREFIX], &[]).map_err(Error::at(&cache))?;
+    let mut targets = Vec::new();
+    for (index, plugin) in plugins.iter().enumerate() {
+        let target = match plugin.source() {
+            Ok(Source::Image) => Ok(Path::new(IMAGES_DIR).join(index.to_string())),
+            Ok(Source::File(artifact)) => fetch(&artifact, &cache).await,
+            Err(error) => Err(error),
+        };
+        targets.push(target.map_err(|error| error.of(&plugin.name))?);
+    }
+    let plugin_path = work.plugins();
+    link(&plugin_path, plugins, &targets).map_err(Error::at(&plugin_path))?;
+    prune(&cache, &["sha256-", "sha512-"], &targets).map_err(Error::at(&cache))
+}
+
+/// Returns an artifact's cache entry, and creates it if needed.
+async fn fetch(artifact: &Artifact, cache: &Path) -> Result<PathBuf, PluginError> {
+    let entry = cache.join(format!("{}-{}", artifact.algorithm_name, artifact.checksum));
+    if entry.is_dir() {
+        return Ok(entry);
+    }
+    let file = download::download(artifact, cache).await?;
+    let partial = tempfile::Builder::new().prefix(PARTIAL_PREFIX).tempdir_in(cache)?;
+    let unpacking = tokio::task::spawn_blocking(move || {
+        unpack::unpack(file, partial.path(), unpack::LIMITS)?;
+        fs::rename(partial.keep(), &entry)?;
+        Ok(entry)
+    });
+    unpacking.await.map_err(io::Error::other)?
+}
+
+fn link(plugin_path: &Path, plugins: &[Plugin], targets: &[PathBuf]) -> io::Result<()> {
+    if plugin_path.exists() {
+        fs::remove_dir_all(plugin_path)?;
+    }
+    fs::create_dir(plugin_path)?;
+    for (index, (plugin, target)) in plugins.iter().zip(targets).enumerate() {
+        let dir = plugin_path.join(&plugin.name);
+        fs::create_dir_all(&dir)?;
+        std::os::unix::fs::symlink(target, dir.join(index.to_string()))?;
+    }
+    Ok(())
+}
+
+/// Removes the cache entries with one of `prefixes`, except those in `used`.
+fn prune(cache: &Path, prefixes: &[&str], used: &[PathBuf]) -> io::Result<()> {
+    for entry in fs::read_dir(cache)?.collect::<io::Result<Vec<_>>>()? {
+        let name = entry.file_name().to_string_lossy().into_owned();
+        if prefixes.iter().any(|prefix| name.starts_with(prefix)) && !used.contains(&entry.path()) {
+            // An interrupted removal must not leave an entry that looks complete.
+            let partial = tempfile::Builder::new().prefix(PARTIAL_PREFIX).tempdir_in(cache)?;
+            fs::rename(entry.path(), partial.path())?;
+            partial.close()?;
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,120 @@
+//! Handlers that pass a request on unchanged, and redact the response.
+
+use std::sync::Arc;
+
+use axum::Extension;
+use axum::extract::{Path, State};
+use connect::config::secret;
+use connect::foreign::Redacted;
+use connect::rest::RestError;
+use serde::Deserialize;
+use serde_json::{Value, json};
+
+use super::mask::{items, to_config, traces};
+use super::upstream::Upstream;
+use crate::rest_client::{Request, Response};
+
+type Result<T = Response> = std::result::Result<T, RestError>;
+
+#[derive(Deserialize)]
+pub(super) struct ConnectorPath {
+    name: String,
+}
+
+/// Handles an endpoint whose responses have no secrets.
+pub(super) async fn relay(State(upstream): State<Arc<Upstream>>, request: Request) -> Result {
+    upstream.client.send(request).await
+}
+
+/// Handles an endpoint whose errors may come from the connector's code.
+pub(super) async fn connector_action(
+    State(upstream): State<Arc<Upstream>>,
+    Path(ConnectorPath { name }): Path<ConnectorPath>,
+    request: Request,
+) -> Result {
+    send(&upstream, &name, request).await
+}
+
+pub(super) async fn list(
+    State(upstream): State<Arc<Upstream>>,
+    redacted: Option<Extension<Redacted>>,
+    request: Request,
+) -> Result {
+    let mut response = upstream.client.send(request).await?;
+    for (name, details) in response.body.as_object_mut().into_iter().flatten() {
+        redact_config(&upstream, details.pointer_mut("/info/config")).await?;
+        if let Some(status) = details.get_mut("status") {
+            redact_status(&upstream, name, status, redacted.is_some()).await?;
+        }
+    }
+    Ok(response)
+}
+
+pub(super) async fn info(State(upstream): State<Arc<Upstream>>, request: Request) -> Result {
+    let mut response = upstream.client.send(request).await?;
+    redact_config(&upstream, response.body.get_mut("config")).await?;
+    Ok(response)
+}
+
+pub(super) async fn config(State(upstream): State<Arc<Upstream>>, request: Request) -> Result {
+    let mut response = upstream.client.send(request).await?;
+    redact_config(&upstream, response.status.is_success().then_some(&mut response.body)).await?;
+    Ok(response)
+}
+
+pub(super) async fn status(
+    State(upstream): State<Arc<Upstream>>,
+    Path(ConnectorPath { name }): Path<ConnectorPath>,
+    redacted: Option<Extension<Redacted>>,
+    request: Request,
+) -> Result {
+    let mut response = send(&upstream, &name, request).await?;
+    redact_status(&upstream, &name, &mut response.body, redacted.is_some()).await?;
+    Ok(response)
+}
+
+pub(super) async fn tasks(
+    State(upstream): State<Arc<Upstream>>,
+    Path(ConnectorPath { name }): Path<ConnectorPath>,
+    request: Request,
+) -> Result {
+    let mask = upstream.mask_of(&name).await?;
+    let mut response = upstream.client.send(request).await?;
+    for config in items(Some(&mut response.body)).filter_map(|task| task.get_mut("config")) {
+        mask.task_config(config);
+    }
+    Ok(response)
+}
+
+async fn send(upstream: &Upstream, name: &str, request: Request) -> Result {
+    let mut response = upstream.client.send(request).await?;
+    if !response.status.is_success() {
+        upstream.mask_of(name).await?.text(response.body.get_mut("message"));
+    }
+    Ok(response)
+}
+
+pub(super) async fn redact_config(upstream: &Upstream, value: Option<&mut Value>) -> Result<()> {
+    if let Some(value) = value {
+        let config = to_config(value);
+        let def = upstream.password_keys(&config).await?;
+        *value = json!(secret::redact(Some(&def), &config));
+    }
+    Ok(())
+}
+
+async fn redact_status(
+    upstream: &Upstream,
+    name: &str,
+    status: &mut Value,
+    hides_traces: bool,
+) -> Result<()> {
+    let traces = traces(status);
+    if hides_traces {
+        traces.into_iter().for_each(|trace| *trace = Redacted::NOTICE.into());
+    } else if !traces.is_empty() {
+        let mask = upstream.mask_of(name).await?;
+        traces.into_iter().for_each(|trace| mask.text(Some(trace)));
+    }
+    Ok(())
+}
