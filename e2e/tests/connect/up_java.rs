@@ -156,11 +156,10 @@ fn kafka_streams_example_counts_words() -> Result<()> {
         "consume",
         "word-counts",
         "--from-beginning",
-        "-f",
-        "%k=%s\\n",
+        "--keys",
         "-b",
         &bootstrap,
     ])?;
     let counts = Server::start(consume, &dir.path().join("counts.log"))?;
-    wait_for_log(&counts, "to=3").with_context(|| app.log())
+    wait_for_log(&counts, "to\t3").with_context(|| app.log())
 }

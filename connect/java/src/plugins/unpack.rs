@@ -39,7 +39,7 @@ pub(super) fn unpack(
 
 fn unpack_zip(file: impl Read + Seek, output: &mut Output<'_>) -> Result<(), PluginError> {
     let mut archive = ZipArchive::new(file).map_err(io::Error::from)?;
-    let has = |suffix| archive.file_names().flatten().any(|name| name.ends_with(suffix));
+    let has = |suffix| archive.file_names().any(|name| name.ends_with(suffix));
     if has(".class") || !has(".jar") {
         let mut jar = archive.into_inner();
         jar.rewind()?;
@@ -47,7 +47,7 @@ fn unpack_zip(file: impl Read + Seek, output: &mut Output<'_>) -> Result<(), Plu
     }
     for index in 0..archive.len() {
         let mut entry = archive.by_index(index).map_err(io::Error::from)?;
-        let name = entry.name().map_err(io::Error::from)?.into_owned();
+        let name = entry.name().to_owned();
         if entry.is_symlink() {
             return Err(PluginError::UnsafeEntry(name.into()));
         }
