@@ -14,6 +14,8 @@ trap 'rm -rf "$work"' EXIT
 root=$work/root
 
 base_files "$root"
+# apache/kafka has this user, and no entry for the pods' default user.
+echo 'appuser:x:1000:1000::/:/sbin/nologin' >"$root/etc/passwd"
 mkdir -p "$root"/{app,opt/java,opt/kafka,usr/bin}
 java_home=$(dirname "$(dirname "$(readlink -f "$(command -v javac)")")")
 # Debian's JDK links to optional packages, which may be missing.

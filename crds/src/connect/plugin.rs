@@ -14,7 +14,7 @@ const MAVEN_PATTERN: &str = r"^\w[\w.-]*(:\w[\w.+-]*){2,4}$";
 #[x_kube(validation = Rule::new("(has(self.url) ? 1 : 0) + (has(self.maven) ? 1 : 0) + (has(self.image) ? 1 : 0) == 1").message("a plugin needs exactly one of url, maven and image; for several files, repeat the entry with the same name"))]
 #[x_kube(validation = Rule::new("has(self.image) || has(self.sha256) != has(self.sha512)").message("url and maven need one checksum of the file: set sha256 or sha512"))]
 #[x_kube(validation = Rule::new("!has(self.image) || !has(self.sha256) && !has(self.sha512)").message("an image takes no checksum: pin it with a digest, as in NAME@sha256:DIGEST"))]
-#[x_kube(validation = Rule::new("has(self.maven) || !has(self.repository)").message("repository applies only to maven"))]
+#[x_kube(validation = Rule::new("has(self.maven) == has(self.repository)").message("maven and repository must be set together"))]
 #[non_exhaustive]
 pub struct Plugin {
     /// Name of the plugin. Entries with the same name share a directory and a class loader, such as
@@ -30,7 +30,7 @@ pub struct Plugin {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 256), regex(pattern = MAVEN_PATTERN))]
     pub maven: Option<String>,
-    /// Address of the Maven repository. Default: Maven Central.
+    /// Address of the Maven repository. Required with `maven`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(length(max = 512), regex(pattern = URL_PATTERN))]
     pub repository: Option<String>,

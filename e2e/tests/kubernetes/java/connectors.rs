@@ -81,6 +81,7 @@ fn deploy(namespace: &Namespace, systems: &Systems) -> Result<()> {
     spec["config"] = json!({"offset.flush.interval.ms": 5000});
     spec["secrets"] = json!([{"name": "mongodb", "secretRef": {"name": "mongodb"}}]);
     spec["pod"] = json!({
+        "securityContext": {"runAsUser": 1000},
         "volumes": [{"name": "warehouse", "persistentVolumeClaim": {"claimName": "warehouse"}}],
         "volumeMounts": [{"name": "warehouse", "mountPath": systems.warehouse()}],
         // Only the pods of one node can share the volume.

@@ -18,8 +18,8 @@ pub(super) const PROXY: &str = "proxy";
 
 /// These keys would allow requests without authentication, or load plugins that were not tried.
 const RESERVED_KEYS: [&str; 3] = ["admin.listeners", "connect.protocol", "plugin.path"];
-/// With Kafka's default, a worker's tasks stop for five minutes whenever its pod is replaced.
-const REBALANCE_DELAY_KEY: &str = "scheduled.rebalance.max.delay.ms";
+/// Without `allowed.paths`, these let a connector read the workers' credentials.
+const FILE_PROVIDERS: [&str; 2] = [".DirectoryConfigProvider", ".FileConfigProvider"];
 
 #[derive(Clone, Debug)]
 pub(crate) struct Java {
@@ -57,12 +57,21 @@ impl Java {
     }
 }
 
-/// Checks the worker configuration and adds this runtime's defaults.
-pub(super) fn configure(config: &mut BTreeMap<String, String>) -> Result<(), Health> {
+/// Rejects a worker configuration with which the next pod would not start.
+pub(super) fn check_config(config: &BTreeMap<String, String>) -> Result<(), Health> {
     if let Some(key) = RESERVED_KEYS.into_iter().find(|key| config.contains_key(*key)) {
         let text = format!("spec.config may not set {key} with runtime: kafka; remove it");
         return Err(Health::invalid_spec(text));
     }
-    config.entry(REBALANCE_DELAY_KEY.to_owned()).or_insert_with(|| "0".to_owned());
+    for (key, class) in config {
+        let Some(provider) = key.strip_suffix(".class") else { continue };
+        let paths = format!("{provider}.param.allowed.paths");
+        let reads_files = FILE_PROVIDERS.iter().any(|name| class.trim().ends_with(name));
+        if reads_files && config.get(&paths).is_none_or(|paths| paths.trim().is_empty()) {
+            let text =
+                format!("spec.config needs {paths}: list the directories that connectors may read");
+            return Err(Health::invalid_spec(text));
+        }
+    }
     Ok(())
 }

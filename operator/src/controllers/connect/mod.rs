@@ -59,16 +59,6 @@ async fn reconcile(object: &Connect, ctx: &Context) -> Result<Outcome<ConnectSta
     Ok(Outcome::Reconciled { health, status, requeue })
 }
 
-/// Applies a stricter security mode and renewed certificates to workers that keep their template.
-async fn maintain_login(
-    ctx: &Context,
-    live: &Live,
-    set: Option<&StatefulSet>,
-) -> Result<(), KubeError> {
-    live.login.require_authentication(ctx, set).await?;
-    live.certificates.renew(ctx, set).await
-}
-
 async fn while_paused(object: &Connect, ctx: &Context) -> Result<(), KubeError> {
     let live = dereference::dereference(object, ctx).await?;
     restrict_api(object, &live, ctx).await?;
@@ -77,7 +67,7 @@ async fn while_paused(object: &Connect, ctx: &Context) -> Result<(), KubeError> 
 
 /// Keeps the REST API of existing workers as restricted as their cluster and their Secrets require.
 async fn restrict_api(object: &Connect, live: &Live, ctx: &Context) -> Result<(), KubeError> {
-    maintain_login(ctx, live, live.set.as_ref()).await?;
+    live.login.maintain(ctx, &live.certificates, live.set.as_ref(), &live.pods).await?;
     network_policy::reconcile_existing(ctx, object, live).await
 }
 
@@ -108,9 +98,7 @@ async fn execute(
     let rollout = workers.prepare_with_config(ctx, &mut children).await?;
     let existing = Existing { set: live.set.as_ref(), claims: &live.claims };
     let (applied, rejected) = children.apply(ctx, Connect::MANAGER, existing).await?;
-    if rollout.is_held() {
-        maintain_login(ctx, live, Some(&applied)).await?;
-    }
+    live.login.maintain(ctx, &live.certificates, Some(&applied), &live.pods).await?;
     delete_obsolete_configs(ctx, &desired, live, &applied).await?;
     stuck_pods::delete(ctx, &desired.namespace, &[&applied], &live.pods).await?;
     let (health, status) = status::status(ctx, &desired, live, &applied).await;

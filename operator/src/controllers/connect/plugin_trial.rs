@@ -15,7 +15,7 @@ use super::build::java_pod::{self, CHECK};
 use super::dereference::Live;
 use super::java::Java;
 use super::validate::Desired;
-use crate::controllers::rollout::{Trial, skips_preflight};
+use crate::controllers::rollout::{Trial, failed, skips_preflight};
 use crate::kubernetes::ownership::Owner;
 use crate::kubernetes::{Health, KubeError, api};
 use crate::names::connect as names;
@@ -92,12 +92,12 @@ fn health(pod: &Pod, now: Timestamp) -> Health {
             );
         }
     };
-    Health::stalled(Reason::PodFailing, format!("the plugins are not applied: pod {name}: {cause}"))
+    failed(Reason::PodFailing, &format!("the plugins are not applied: pod {name}: {cause}"))
 }
 
 fn rejected(java: &Java, failure: &KubeError) -> Health {
     let has_image = java.plugins.iter().any(|plugin| plugin.image.is_some());
     let hint =
         if has_image { " (a plugin's image needs the feature gate ImageVolume)" } else { "" };
-    Health::stalled(Reason::ApiError, format!("the plugins cannot be tried{hint}: {failure}"))
+    failed(Reason::ApiError, &format!("the plugins cannot be tried{hint}: {failure}"))
 }

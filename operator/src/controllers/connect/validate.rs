@@ -103,7 +103,7 @@ pub(crate) fn validate(
     }
     mounts::add_provider(&mut config, &mounts);
     if spec.runs_kafka() {
-        java::configure(&mut config)?;
+        java::check_config(&config)?;
     }
     let login = live.login.login(live.set.as_ref());
     if let Some(key) = spec.config.keys().find(|key| login.is_some() && overrides_login(key)) {

@@ -51,7 +51,10 @@ impl Consumer {
         let sources = app.spec.sources.iter().map(|source| (*source.topic).to_owned());
         let tables = app.spec.tables.iter().map(|table| (*table.topic).to_owned());
         let topics = match &app.spec.access {
-            Some(access) if app.spec.is_external() => access.reads.clone(),
+            Some(access) if app.spec.is_external() && !access.reads.is_empty() => {
+                let internal = format!("{}-*", app.application_id());
+                access.reads.iter().cloned().chain([internal]).collect()
+            }
             _ => sources.chain(tables).collect(),
         };
         Self {

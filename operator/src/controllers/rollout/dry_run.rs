@@ -76,7 +76,8 @@ impl<'a> Replacement<'a> {
     }
 }
 
-pub(super) fn failed(reason: Reason, cause: &str) -> Health {
+/// Returns the health status of a failed check, with the way to skip it.
+pub(crate) fn failed(reason: Reason, cause: &str) -> Health {
     let text = format!("{cause}; to restart anyway, set the annotation {SKIP_PREFLIGHT}=true");
     Health::stalled(reason, text)
 }

@@ -13,7 +13,7 @@ mod workers;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
 
-pub(crate) use self::dry_run::{Replacement, skips_preflight};
+pub(crate) use self::dry_run::{Replacement, failed, skips_preflight};
 pub(crate) use self::trial::Trial;
 pub(crate) use self::workers::{Workers, is_upgrade_due, stop};
 use crate::kubernetes::ownership::Owner;

@@ -17,7 +17,6 @@ use std::time::{Duration, Instant};
 
 use crds::StreamsAppStatus;
 use crds::streams_app::resource::StreamsApp;
-use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::Pod;
 
 use self::dereference::Live;
@@ -41,19 +40,9 @@ const POLL_INTERVAL: Duration = Duration::from_secs(2);
 /// Poll interval while blocked. Cluster and topic changes trigger a reconcile anyway.
 const BLOCKED_INTERVAL: Duration = Duration::from_secs(5);
 
-/// Applies a stricter security mode and renewed certificates to workers that keep their template.
-async fn maintain_login(
-    ctx: &Context,
-    live: &Live,
-    set: Option<&StatefulSet>,
-) -> Result<(), KubeError> {
-    live.login.require_authentication(ctx, set).await?;
-    live.certificates.renew(ctx, set).await
-}
-
 async fn while_paused(object: &StreamsApp, ctx: &Context) -> Result<(), KubeError> {
     let live = dereference::dereference(object, ctx).await?;
-    maintain_login(ctx, &live, live.set.as_ref()).await
+    live.login.maintain(ctx, &live.certificates, live.set.as_ref(), &live.pods).await
 }
 
 async fn reconcile(
@@ -65,7 +54,7 @@ async fn reconcile(
     }
     let live = dereference::dereference(object, ctx).await?;
     let blocked = async |health| {
-        maintain_login(ctx, &live, live.set.as_ref()).await?;
+        live.login.maintain(ctx, &live.certificates, live.set.as_ref(), &live.pods).await?;
         // Stopping needs no valid spec.
         if let Some(set) = live.set.as_ref().filter(|_| object.spec.replicas == 0) {
             rollout::stop(&ctx.client, set).await?;
@@ -100,9 +89,7 @@ async fn reconcile(
     }
     let existing = Existing { set: live.set.as_ref(), claims: &live.claims };
     let (applied, rejected) = children.apply(ctx, StreamsApp::MANAGER, existing).await?;
-    if rollout.is_held() {
-        maintain_login(ctx, &live, Some(&applied)).await?;
-    }
+    live.login.maintain(ctx, &live.certificates, Some(&applied), &live.pods).await?;
     for event in events {
         event.publish(object, ctx).await;
     }

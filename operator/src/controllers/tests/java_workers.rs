@@ -3,8 +3,9 @@
 use crds::connector::resource::Connector;
 use crds::user::resource::User;
 
+use super::broker_rollouts::unschedulable;
 use super::connectors::api_with_worker;
-use super::worker_rollouts::Workers;
+use super::worker_rollouts::{Workers, ready};
 use super::*;
 
 const TRIAL: &str = "/api/v1/namespaces/shop/pods/x-connect-plugins";
@@ -69,7 +70,7 @@ async fn failing_plugins_are_reported_and_reach_no_worker() {
             assert!(!trial.contains("secretName") && !trial.contains("vltava.dev/connect"));
             end_trial(api, container, 1, cause);
             let connect = workers.pass::<Connect>().await;
-            assert!(stalled(&connect).is_some() && ready_message(&connect).ends_with(cause));
+            assert!(stalled(&connect).is_some() && ready_message(&connect).contains(cause));
             assert_eq!(workers.spec(), before);
         }
 
@@ -112,11 +113,11 @@ async fn renewal_restarts_workers_even_if_their_spec_is_held_or_invalid() {
 #[tokio::test]
 async fn proxy_requires_authentication_while_plugins_are_held() {
     let workers = start("optional", json!({})).await;
-    let args = || workers.spec()["template"]["spec"]["containers"][1]["args"].to_string();
-    assert!(args().contains("/worker-optional.properties"));
+    let pod = || workers.spec()["template"]["spec"].to_string();
+    assert!(pod().contains("/worker-optional.properties"));
     users::put_cluster(&workers.api, "required");
     workers.edit::<Connect>("plugins", plugins("a.jar")).await;
-    assert!(args().contains("/worker.properties"));
+    assert!(!pod().contains("/worker-optional.properties"));
 }
 
 #[tokio::test]
@@ -158,4 +159,37 @@ async fn connector_cannot_choose_the_code_of_its_workers() {
         let connector = reconciled::<Connector>(&api, &ctx, "in").await;
         assert_eq!(stalled(&connector).as_deref(), Some("InvalidSpec"), "{field}");
     }
+}
+
+#[tokio::test]
+async fn renewal_restarts_each_worker_behind_a_stuck_edit_once() {
+    let workers = start("required", json!({"replicas": 3})).await;
+    (0..3).for_each(|ordinal| workers.put_pod(ordinal, "a", ready()));
+    workers.edit::<Connect>("config", json!({"offset.flush.interval.ms": "7"})).await;
+    workers.observe("a", "b");
+    workers.put_pod(2, "b", unschedulable());
+    workers.issue_certificate();
+    let deletions = async || {
+        for _ in 0..3 {
+            workers.pass::<Connect>().await;
+        }
+        Vec::from_iter(workers.api.writes().into_iter().filter(|it| it.starts_with("DELETE")))
+    };
+    workers.api.writes();
+    for path in ["0", "1"].map(|ordinal| TRIAL.replace("plugins", ordinal)) {
+        let mut pod = workers.api.get(&path).unwrap();
+        assert_eq!(deletions().await, [format!("DELETE {path}")]);
+        pod["metadata"]["creationTimestamp"] = json!("2999-01-01T00:00:00Z");
+        workers.api.put(&path, pod);
+    }
+    assert_eq!(deletions().await, [""; 0]);
+}
+
+#[tokio::test]
+async fn rejects_a_file_provider_that_may_read_everything() {
+    let workers = start("disabled", json!({})).await;
+    let class = "org.apache.kafka.common.config.provider.FileConfigProvider";
+    let config = json!({"config.providers": "file", "config.providers.file.class": class});
+    let connect = workers.edit::<Connect>("config", config).await;
+    assert!(ready_message(&connect).contains("file.param.allowed.paths"), "{connect}");
 }

@@ -44,7 +44,7 @@ impl Workers {
         workers
     }
 
-    fn issue_certificate(&self) {
+    pub(super) fn issue_certificate(&self) {
         let certificate = k8s_openapi::ByteString(fastrand::u64(..).to_string().into_bytes());
         let secret = json!({"metadata": {"name": self.name}, "data": {"tls.crt": certificate, "ca.crt": "YQ=="}});
         self.api.put(&format!("{}/{}", users::SECRETS, self.name), secret);
@@ -98,6 +98,7 @@ impl Workers {
         let (mut pod, name) = (self.spec()["template"].take(), format!("{}-{ordinal}", self.name));
         pod["metadata"]["name"] = json!(name);
         pod["metadata"]["labels"]["controller-revision-hash"] = json!(revision);
+        pod["metadata"]["namespace"] = json!("shop");
         pod["status"] = status;
         self.api.put(&format!("{PODS}/{name}"), pod);
     }

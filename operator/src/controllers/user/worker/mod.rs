@@ -13,6 +13,7 @@ use crds::cluster::resource::Cluster;
 use crds::cluster::security::SecurityMode;
 use crds::user::resource::User;
 use k8s_openapi::api::apps::v1::StatefulSet;
+use k8s_openapi::api::core::v1::Pod;
 use kube::ResourceExt as _;
 use serde_json::json;
 
@@ -81,6 +82,19 @@ impl WorkerAuth {
         }
     }
 
+    /// Applies a stricter security mode and renewed certificates to workers that an update of their
+    /// template has not reached.
+    pub(crate) async fn maintain(
+        &self,
+        ctx: &Context,
+        certificates: &Certificates,
+        set: Option<&StatefulSet>,
+        pods: &[Pod],
+    ) -> Result<(), KubeError> {
+        self.require_authentication(ctx, set).await?;
+        certificates.renew(ctx, set, pods).await
+    }
+
     /// Restarts workers that accept unauthenticated REST requests once the cluster requires
     /// authentication. The rest of the template is unchanged.
     pub(crate) async fn require_authentication(
@@ -92,15 +106,17 @@ impl WorkerAuth {
         let is_behind = |set: &&StatefulSet| Login::of(set).is_some_and(|login| login.is_optional);
         let Some(set) = set.filter(is_behind).filter(|_| is_required) else { return Ok(()) };
         let pod = set.spec.as_ref().and_then(|spec| spec.template.spec.as_ref());
-        let mut containers = pod.map(|pod| pod.containers.clone()).unwrap_or_default();
-        let args = containers.iter_mut().flat_map(|container| container.args.iter_mut().flatten());
+        let mut pod = pod.cloned().unwrap_or_default();
+        let containers = pod.containers.iter_mut().chain(pod.init_containers.iter_mut().flatten());
+        let args = containers.flat_map(|container| container.args.iter_mut().flatten());
         for arg in args.filter(|arg| **arg == file_flag(true)) {
             *arg = file_flag(false);
         }
         // A patch replaces the whole list, so it must be the one that was read.
+        let lists = json!({"containers": pod.containers, "initContainers": pod.init_containers});
         let mut patch = json!({
             "metadata": {"resourceVersion": set.resource_version()},
-            "spec": {"template": {"spec": {"containers": containers}}},
+            "spec": {"template": {"spec": lists}},
         });
         if partition_of(set) > 0 {
             // Nothing lowers the partition while the spec is blocked.
