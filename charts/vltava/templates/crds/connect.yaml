@@ -88,6 +88,14 @@ spec:
                       type: string
                     maxItems: 256
                     type: array
+                  transactionalIds:
+                    description: Transactional ids that the workers may use.
+                    items:
+                      maxLength: 249
+                      minLength: 1
+                      type: string
+                    maxItems: 256
+                    type: array
                   writes:
                     description: Topics that the workers may write and create.
                     items:
@@ -186,10 +194,70 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               image:
-                description: "Container image of the workers. Default: the operator's default image at the time the workers were created, so upgrading the operator does not restart them. Removing this field switches to the operator's current default."
+                description: "Container image of the workers. Default: the operator's default image at the time the workers were created, so upgrading the operator does not restart them. Removing this field switches to the operator's current default. With `runtime: kafka`, an image with Java and with Kafka in `/opt/kafka`; default: `apache/kafka`."
                 maxLength: 512
                 minLength: 1
                 type: string
+              plugins:
+                description: "Java connectors, converters and transformations for `runtime: kafka`. A change is tested in a separate pod, and restarts the workers only if every plugin loads."
+                items:
+                  description: A file or image that contains a Java plugin, or a part of one.
+                  properties:
+                    image:
+                      description: >-
+                        OCI image that contains only the plugin's files. Requires Kubernetes' image
+                        volumes.
+                      maxLength: 512
+                      minLength: 1
+                      type: string
+                    maven:
+                      description: "Maven coordinate of one file: `GROUP:ARTIFACT:VERSION[:TYPE[:CLASSIFIER]]`. The default type is `jar`. Dependencies are not resolved."
+                      maxLength: 256
+                      pattern: ^\w[\w.-]*(:\w[\w.+-]*){2,4}$
+                      type: string
+                    name:
+                      description: >-
+                        Name of the plugin. Entries with the same name share a directory and a class
+                        loader, such as a connector and its JDBC driver.
+                      maxLength: 63
+                      pattern: ^[a-z0-9]([a-z0-9-]*[a-z0-9])?$
+                      type: string
+                    repository:
+                      description: Address of the Maven repository. Required with `maven`.
+                      maxLength: 512
+                      pattern: ^https?://[^\s/@]+(/\S*)?$
+                      type: string
+                    sha256:
+                      description: SHA-256 checksum of the file, in hexadecimal.
+                      pattern: ^[0-9a-fA-F]{64}$
+                      type: string
+                    sha512:
+                      description: SHA-512 checksum of the file, in hexadecimal.
+                      pattern: ^[0-9a-fA-F]{128}$
+                      type: string
+                    url:
+                      description: >-
+                        HTTP or HTTPS address of a JAR file, or of a `.zip`, `.tar.gz` or `.tgz`
+                        archive.
+                      maxLength: 1024
+                      pattern: ^https?://[^\s/@]+(/\S*)?$
+                      type: string
+                  required:
+                  - name
+                  type: object
+                  x-kubernetes-validations:
+                  - message: >-
+                      a plugin needs exactly one of url, maven and image; for several files, repeat
+                      the entry with the same name
+                    rule: "(has(self.url) ? 1 : 0) + (has(self.maven) ? 1 : 0) + (has(self.image) ? 1 : 0) == 1"
+                  - message: "url and maven need one checksum of the file: set sha256 or sha512"
+                    rule: has(self.image) || has(self.sha256) != has(self.sha512)
+                  - message: "an image takes no checksum: pin it with a digest, as in NAME@sha256:DIGEST"
+                    rule: "!has(self.image) || !has(self.sha256) && !has(self.sha512)"
+                  - message: maven and repository must be set together
+                    rule: has(self.maven) == has(self.repository)
+                maxItems: 256
+                type: array
               pod:
                 description: Labels, placement and other settings of the pods.
                 properties:
@@ -480,7 +548,7 @@ spec:
                 minimum: 0
                 type: integer
               resources:
-                description: "CPU and memory of each worker. Default: requests of 100m and 128Mi, and a 1Gi memory limit."
+                description: "CPU and memory of each worker. Default: requests of 100m and 128Mi, and a 1Gi memory limit. With `runtime: kafka`, the memory request is 1Gi and the limit 2Gi."
                 properties:
                   limits:
                     additionalProperties:
@@ -495,6 +563,14 @@ spec:
                     maxProperties: 16
                     type: object
                 type: object
+              runtime:
+                description: >-
+                  Implementation of the workers. `vltava`, the default, runs the built-in
+                  connectors. `kafka` runs Apache Kafka's Java workers with `plugins`. Immutable.
+                enum:
+                - vltava
+                - kafka
+                type: string
               secrets:
                 description: Secrets to mount under `/mnt/secrets`. Changing the list restarts the workers.
                 items:
@@ -636,6 +712,12 @@ spec:
         - fieldPath: .spec.clusterRef
           message: "clusterRef cannot be changed once the workers exist: connectors and their offsets live in the cluster; create another Connect instead"
           rule: "!has(oldSelf.status) || !has(oldSelf.status.selector) || (self.spec.clusterRef.name == oldSelf.spec.clusterRef.name)"
+        - fieldPath: .spec.runtime
+          message: "runtime cannot be changed: delete the Connect and create it again"
+          rule: "(has(self.spec.runtime) ? self.spec.runtime : 'vltava') == (has(oldSelf.spec.runtime) ? oldSelf.spec.runtime : 'vltava')"
+        - fieldPath: .spec.plugins
+          message: "plugins need Java workers: create a Connect with runtime: kafka"
+          rule: "!has(self.spec.plugins) || size(self.spec.plugins) == 0 || has(self.spec.runtime) && self.spec.runtime == 'kafka'"
         - fieldPath: .spec.storage.storageClassName
           message: "storageClassName cannot be changed once there is a volume: it stays in its storage class"
           rule: "!has(oldSelf.status) || !has(oldSelf.status.volumes) || (!has(self.spec.storage.storageClassName) || !has(oldSelf.spec.storage.storageClassName) || self.spec.storage.storageClassName == oldSelf.spec.storage.storageClassName)"

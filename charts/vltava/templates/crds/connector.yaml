@@ -97,6 +97,14 @@ spec:
                       type: string
                     maxItems: 256
                     type: array
+                  transactionalIds:
+                    description: Transactional ids that the workers may use.
+                    items:
+                      maxLength: 249
+                      minLength: 1
+                      type: string
+                    maxItems: 256
+                    type: array
                   writes:
                     description: Topics that the workers may write and create.
                     items:

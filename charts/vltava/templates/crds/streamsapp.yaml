@@ -89,6 +89,14 @@ spec:
                       type: string
                     maxItems: 256
                     type: array
+                  transactionalIds:
+                    description: Transactional ids that the workers may use.
+                    items:
+                      maxLength: 249
+                      minLength: 1
+                      type: string
+                    maxItems: 256
+                    type: array
                   writes:
                     description: Topics that the workers may write and create.
                     items:
@@ -157,6 +165,41 @@ spec:
                     type: string
                 required:
                 - name
+                type: object
+              container:
+                description: "Command, ports and probes of the container, for `runtime: external`."
+                properties:
+                  args:
+                    description: Replaces the image's arguments. `$(NAME)` expands to an environment variable.
+                    items:
+                      type: string
+                    maxItems: 128
+                    type: array
+                  command:
+                    description: Replaces the image's entry point.
+                    items:
+                      type: string
+                    maxItems: 128
+                    type: array
+                  livenessProbe:
+                    description: "Liveness probe, as in a pod spec. Default: none."
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  ports:
+                    description: Ports, as in a pod spec.
+                    items:
+                      type: object
+                      x-kubernetes-preserve-unknown-fields: true
+                    maxItems: 16
+                    type: array
+                  readinessProbe:
+                    description: "Readiness probe, as in a pod spec. Default: none."
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  startupProbe:
+                    description: "Startup probe, as in a pod spec. Default: none."
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
                 type: object
               image:
                 description: "Container image of the workers. Default: the operator's default image at the time the workers were created or last restarted for a processing change, so upgrading the operator does not restart them. Removing this field switches to the operator's current default."
@@ -1733,6 +1776,16 @@ spec:
                     maxProperties: 16
                     type: object
                 type: object
+              runtime:
+                description: >-
+                  Implementation of the workers. `vltava`, the default, runs `pipelines` or a
+                  topology written with Vltava's library. `external` runs `image` with its own
+                  command, such as a Java Kafka Streams application; list its topics in `access`.
+                  Immutable.
+                enum:
+                - vltava
+                - external
+                type: string
               schemaRegistry:
                 description: Schema registry for `avro`, `protobuf` and `jsonSchema` keys and values.
                 properties:
@@ -2153,6 +2206,10 @@ spec:
               rule: >-
                 has(self.pipelines) && size(self.pipelines) > 0 || has(self.image) &&
                 !has(self.sources) && !has(self.tables) && !has(self.processing) && !has(self.tests)
+            - message: "runtime: external runs your own program: set image, and remove pipelines and schemaRegistry"
+              rule: "!has(self.runtime) || self.runtime != 'external' || has(self.image) && !has(self.pipelines) && !has(self.schemaRegistry)"
+            - message: "container applies only to runtime: external"
+              rule: "!has(self.container) || has(self.runtime) && self.runtime == 'external'"
           status:
             default:
               conditions:
@@ -2291,6 +2348,9 @@ spec:
         - fieldPath: .spec.applicationId
           message: "applicationId cannot be changed once the workers exist: offsets and state belong to it; create another StreamsApp instead"
           rule: "!has(oldSelf.status) || !has(oldSelf.status.selector) || (has(self.spec.applicationId) ? has(oldSelf.spec.applicationId) && self.spec.applicationId == oldSelf.spec.applicationId : !has(oldSelf.spec.applicationId))"
+        - fieldPath: .spec.runtime
+          message: "runtime cannot be changed: delete the StreamsApp and create it again"
+          rule: "(has(self.spec.runtime) ? self.spec.runtime : 'vltava') == (has(oldSelf.spec.runtime) ? oldSelf.spec.runtime : 'vltava')"
         - fieldPath: .spec.storage.storageClassName
           message: "storageClassName cannot be changed once there is a volume: it stays in its storage class"
           rule: "!has(oldSelf.status) || !has(oldSelf.status.volumes) || (!has(self.spec.storage.storageClassName) || !has(oldSelf.spec.storage.storageClassName) || self.spec.storage.storageClassName == oldSelf.spec.storage.storageClassName)"
