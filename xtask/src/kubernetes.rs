@@ -10,7 +10,7 @@ use clap::ValueEnum;
 use crate::binary::Build;
 use crate::cluster::{self, Cluster};
 use crate::packages::Tool;
-use crate::{harness, packages, process, workspace};
+use crate::{harness, packages, peers, process, workspace};
 
 /// Environment variable naming the file to which each scenario appends its result.
 const TABLE_VARIABLE: &str = "VLTAVA_SCENARIOS";
@@ -40,9 +40,10 @@ pub(crate) enum Set {
 }
 
 /// Modules containing the load tests and the tests exclusive to the long set.
-const SCENARIOS: [&str; 11] = [
+const SCENARIOS: [&str; 12] = [
     "archive::",
     "event_time::",
+    "java::",
     "lake::",
     "node_drain::",
     "rest_proxy::",
@@ -61,6 +62,8 @@ pub(crate) fn tools() -> Vec<Tool> {
     tools.push(Tool::debian("lua5.1", "lua5.1", "the health rules for Argo CD"));
     tools.push(Tool::debian("kcat", "kcat", "clients outside Kubernetes"));
     tools.push(Tool::debian("curl", "curl", "the object store"));
+    tools.push(Tool::debian("javac", "default-jdk-headless", "the images of Java workers"));
+    tools.push(Tool::debian("mvn", "maven", "fetching Kafka and its plugins"));
     tools.push(packages::MICROMAMBA);
     tools
 }
@@ -104,6 +107,9 @@ impl Session {
             cluster.up()?;
             self.environment = cluster.environment(&cluster.load(self.build, &binary)?)?;
             self.environment.push(("VLTAVA", binary.into()));
+        }
+        if listed.lines().any(|test| test.starts_with("java::")) {
+            self.environment.push(("KAFKA_CLASSPATH", peers::kafka::install()?.classpath().into()));
         }
         let table = Table::create()?;
         let result = process::run(
