@@ -27,11 +27,16 @@ use crate::tasks::overrides;
 use crate::worker::{StartError, security_error};
 use crate::{lifecycle, metrics};
 
+/// Limits the work for one message.
+const MAX_QUOTED_PASSWORDS: usize = 100;
+
 /// The validated configuration of a worker in another process.
 pub struct ForeignWorker {
     config: WorkerConfig,
     settings: WorkerSettings,
     providers: Providers,
+    /// The values of the references in the worker's properties.
+    secrets: Redactor,
     ports: Ports,
     client: Client,
 }
@@ -61,7 +66,7 @@ impl ForeignWorker {
             overrides::security::worker_security(&settings.properties).map_err(invalid)?;
         let ports = Ports::new(&config, &settings).map_err(security_error)?;
         let client = Client::with_security(client_config, security);
-        Ok(Self { config, settings, providers, ports, client })
+        Ok(Self { config, settings, providers, secrets: resolved.redactor, ports, client })
     }
 
     pub fn config(&self) -> &WorkerConfig {
@@ -71,6 +76,11 @@ impl ForeignWorker {
     /// Returns the worker's properties with the values of the built-in config providers.
     pub fn resolved_properties(&self) -> &Config {
         &self.settings.properties
+    }
+
+    /// Returns the topics that connectors may not write, besides the internal ones.
+    pub fn read_only_topics(&self) -> &[String] {
+        &self.settings.tasks.reserved.read_only_topics
     }
 
     /// Returns whether the REST API rejects plaintext requests.
@@ -104,7 +114,7 @@ impl ForeignWorker {
             passwords_in(value).into_iter().chain(whole)
         });
         let secrets = secrets.map(|secret| (HIDDEN.to_owned(), secret.to_owned())).collect();
-        Ok((config, Secrets(redactor.merge(&Redactor::new(secrets)))))
+        Ok((config, Secrets(redactor.merge(&self.secrets).merge(&Redactor::new(secrets)))))
     }
 
     /// Stops all connectors if `recovery.id` is new. Connects only if that key is set.
@@ -137,7 +147,12 @@ pub struct Secrets(Redactor);
 impl Secrets {
     /// Returns `message` without the secrets.
     pub fn redact(&self, message: &str) -> String {
-        self.0.redact_message(message)
+        // A stored trace may quote a URL that the configuration no longer has.
+        let message = self.0.redact_message(message);
+        let passwords =
+            message.split_whitespace().flat_map(passwords_in).take(MAX_QUOTED_PASSWORDS);
+        let passwords = passwords.map(|password| (HIDDEN.to_owned(), password.to_owned()));
+        Redactor::new(passwords.collect()).redact_message(&message)
     }
 }
 

@@ -112,12 +112,9 @@ impl Desired {
             desired.connect.as_ref().map(|c| (c.name.clone(), c.origin.at(&["metadata", "name"])));
 
         if let Some(mut connect) = desired.connect.take() {
-            if connect.spec.runs_kafka() {
-                let plugins = serde_json::json!(connect.spec.plugins).to_string();
-                connect.spec.config.insert(JAVA_PLUGINS_KEY.to_owned(), plugins);
-            }
             let location = connect.origin.at(&["spec", "clusterRef", "name"]);
-            match references.cluster(&connect.spec.cluster_ref.name, location) {
+            let checked = references.cluster(&connect.spec.cluster_ref.name, location);
+            match checked.and_then(|()| add_runtime_setting(&mut connect)) {
                 Ok(()) => desired.connect = Some(connect),
                 Err(error) => {
                     desired.reject(ObjectKey::new(Kind::Connect, connect.name), error);
@@ -273,6 +270,18 @@ impl Desired {
             self.reject(key, error);
         }
     }
+}
+
+fn add_runtime_setting(connect: &mut Declared<ConnectSpec>) -> Result<(), ValidationError> {
+    if connect.spec.config.contains_key(JAVA_PLUGINS_KEY) {
+        let message = "this key is reserved; set spec.runtime and spec.plugins instead";
+        return Err(connect.reject(&["config", JAVA_PLUGINS_KEY], message));
+    }
+    if connect.spec.runs_kafka() {
+        let plugins = serde_json::json!(connect.spec.plugins).to_string();
+        connect.spec.config.insert(JAVA_PLUGINS_KEY.to_owned(), plugins);
+    }
+    Ok(())
 }
 
 pub(crate) fn kafka_name_of(topic: &Declared<TopicSpec>) -> &str {

@@ -130,8 +130,11 @@ pub(crate) fn plan(
         plan.add(ObjectKey::new(Kind::StreamsApp, name.clone()), step);
     }
     for (name, app) in &desired.external_apps {
-        let step = streams_app::plan_external(app, actual, &running.client_address);
-        plan.add(ObjectKey::new(Kind::StreamsApp, name.clone()), step);
+        plan.notes.push(streams_app::external_note(app, &running.client_address));
+        if actual.apps.contains_key(name) {
+            let step = Step::with_action(Action::StopApp { name: name.clone() });
+            plan.add(ObjectKey::new(Kind::StreamsApp, name.clone()), step);
+        }
     }
     plan
 }

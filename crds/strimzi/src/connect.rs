@@ -103,6 +103,9 @@ pub(crate) fn translate(
     }
     let mut connection = object.spec.split(&CONNECTION_FIELDS);
     let (mut spec, connect) = workers(object, &mut connection, DEFAULT_GROUP, &context);
+    if connect.runs_java {
+        java::keep_override_policy(&mut spec, connectors);
+    }
     connection.string("bootstrapServers");
     for key in ["tls", "authentication"] {
         if connect.is_remote {

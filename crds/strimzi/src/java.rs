@@ -34,7 +34,7 @@ impl Catalog for JavaWorkers {
     }
 
     fn has_class(&self, class: &str) -> bool {
-        !class.starts_with("io.strimzi.")
+        !class.starts_with("io.strimzi.") && !class.contains("FileStream")
     }
 
     fn runs_java(&self) -> bool {
@@ -98,11 +98,8 @@ pub(crate) fn omit(spec: &mut Fields<'_>, are_checked: bool) {
 
 /// Returns the Connect's `runtime` and `plugins`.
 pub(crate) fn translate(spec: &mut Fields<'_>) -> Output {
-    spec.location.warning(
-        "the plugins need Kafka's workers (runtime: kafka), on which file and directory config \
-         providers need param.allowed.paths, and connectors by default override only the tuning \
-         of their clients",
-    );
+    spec.location.note("the plugins need Kafka's workers, so the Connect has runtime: kafka");
+    report_unrestricted_providers(spec);
     spec.reject("image", "workers use Apache Kafka's image; list its plugins in spec.plugins");
     spec.reject("jvmOptions", "set KAFKA_HEAP_OPTS and KAFKA_OPTS in spec.pod.env");
     spec.supersede("version", "set spec.image to choose the version of Kafka");
@@ -117,6 +114,31 @@ pub(crate) fn translate(spec: &mut Fields<'_>) -> Output {
         }
     }
     output
+}
+
+/// Keeps Strimzi's default policy for client overrides if a connector has any.
+pub(crate) fn keep_override_policy(spec: &mut Output, connectors: &[&Fields<'_>]) {
+    let mut options =
+        connectors.iter().filter_map(|spec| spec.peek("config").as_object()).flatten();
+    if connectors.is_empty() || options.any(|(key, _)| key.contains(".override.")) {
+        let policy = Output::default().with("connector.client.config.override.policy", "All");
+        spec.add_missing("config", policy.into_entries());
+    }
+}
+
+fn report_unrestricted_providers(spec: &Fields<'_>) {
+    let config = spec.peek("config");
+    for (key, class) in config.as_object().into_iter().flatten() {
+        let Some(provider) = key.strip_suffix(".class") else { continue };
+        let paths = format!("{provider}.param.allowed.paths");
+        let name = class.as_str().and_then(|class| class.trim().rsplit('.').next());
+        if matches!(name, Some("DirectoryConfigProvider" | "FileConfigProvider"))
+            && config[&paths].is_null()
+        {
+            let message = format!("copied, but Java workers with credentials also need {paths}");
+            spec.at("config").key(key).untranslated(message);
+        }
+    }
 }
 
 fn artifact(name: &str, mut fields: Fields<'_>) -> Option<Output> {
@@ -141,8 +163,8 @@ fn artifact(name: &str, mut fields: Fields<'_>) -> Option<Output> {
             let parts = ["group", "artifact", "version"]
                 .map(|key| fields.peek(key).as_str().unwrap_or_default());
             format!(
-                "workers do not resolve Maven dependencies; add {{name: {name}, maven: {}, sha256: \
-                 CHECKSUM}} to spec.plugins, and an entry for each dependency",
+                "workers do not resolve Maven dependencies; add {{name: {name}, maven: {}, repository: \
+                 URL, sha256: CHECKSUM}} to spec.plugins, and an entry for each dependency",
                 parts.join(":")
             )
         }

@@ -93,7 +93,7 @@ fn copies_mongodb_collection_and_keeps_cached_plugin_after_invalid_edit() -> Res
     let (repository, address) = maven_repository(maven.path())?;
     let manifest = guide_manifest()?
         .replace("127.0.0.1:27017", &database.address.to_string())
-        .replace("maven:", &format!("repository: http://{address}\n      maven:"));
+        .replace("https://maven.example.com/maven2", &format!("http://{address}"));
     let file = dir.join("mongodb.yaml");
     fs::write(&file, &manifest)?;
     let up = Server::start(up(dir, 0)?, &dir.join("up.log"))?;

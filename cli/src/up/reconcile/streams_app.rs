@@ -94,18 +94,13 @@ fn location(app: &Declared<StreamsAppSpec>, path: &str) -> Location {
 }
 
 /// Tells the user how to start an app with `runtime: external`, because `up` runs no images.
-pub(crate) fn plan_external(
-    app: &Declared<StreamsAppSpec>,
-    actual: &Actual,
-    bootstrap: &str,
-) -> Step {
-    if actual.apps.contains_key(&app.name) {
-        return Step::with_action(Action::StopApp { name: app.name.clone() });
-    }
-    let id = app.spec.application_id.as_ref().unwrap_or(&app.name);
-    Step::idle(Status::ready(format!(
-        "not run here: start its program with KAFKA_BOOTSTRAP_SERVERS={bootstrap} KAFKA_APPLICATION_ID={id}"
-    )))
+pub(crate) fn external_note(app: &Declared<StreamsAppSpec>, bootstrap: &str) -> String {
+    let name = &app.name;
+    let id = app.spec.application_id.as_ref().unwrap_or(name);
+    format!(
+        "StreamsApp/{name} is external, so vltava up does not run it; start its program with \
+         KAFKA_BOOTSTRAP_SERVERS={bootstrap} KAFKA_APPLICATION_ID={id}"
+    )
 }
 
 /// Validates and compiles the spec, including its expressions.

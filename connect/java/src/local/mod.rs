@@ -55,7 +55,7 @@ impl LocalWorker {
         config.rest_listen = rest_addr;
         let worker = ForeignWorker::new(config)?;
         let work = WorkDir::create(dir)?;
-        plugins::install(plugins, &dir.join("cache"), &work).await?;
+        let staged = plugins::stage(plugins, &dir.join("cache"), &work).await?;
         let (_, java) = bind((Ipv4Addr::LOCALHOST, 0).into()).await?;
         launch::configure(&worker, java.port(), &work).await?;
         let process = Process::spawn(kafka_home, &work)?;
@@ -67,6 +67,11 @@ impl LocalWorker {
                 return Err(process.error(format!("is not ready after {READY_TIMEOUT:?}")));
             }
         }
+        let log = process.read_log().await;
+        for Plugin { name, .. } in plugins {
+            plugins::check_log(&log, &work.plugins().join(name)).map_err(|error| error.of(name))?;
+        }
+        staged.prune_cache()?;
         let connectors = Connectors::new(RestClient::new(rest_addr)?);
         let stop_proxy = CancellationToken::new();
         let proxy = proxy::serve(worker, listener, java.port(), stop_proxy.clone())?;

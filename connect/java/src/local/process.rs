@@ -53,12 +53,15 @@ impl Process {
         Error::Process { reason, log: self.log.clone() }
     }
 
+    pub(super) async fn read_log(&self) -> String {
+        String::from_utf8_lossy(&tokio::fs::read(&self.log).await.unwrap_or_default()).into_owned()
+    }
+
     /// Waits until the JVM exits, and returns the cause.
     pub(super) async fn exited(&self) -> Error {
         let status = self.child.lock().await.wait().await;
         let status = status.map_or_else(|error| error.to_string(), |status| status.to_string());
-        let log = tokio::fs::read(&self.log).await.unwrap_or_default();
-        let log = String::from_utf8_lossy(&log);
+        let log = self.read_log().await;
         let cause = log.rfind("] ERROR ").and_then(|at| java_cause(&log[at..]));
         // The start script and the JVM itself print their errors without a time.
         let last_line = log.lines().next_back().filter(|line| !line.starts_with(['[', '\t']));

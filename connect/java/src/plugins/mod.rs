@@ -15,6 +15,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 pub use scan::check;
+pub(crate) use scan::check_log;
 pub use source::Plugin;
 use source::{Artifact, Source};
 
@@ -31,6 +32,27 @@ const PARTIAL_PREFIX: &str = "partial-";
 /// # Errors
 /// If a plugin cannot be downloaded, verified or unpacked. The earlier plugins then remain.
 pub async fn install(plugins: &[Plugin], cache: &Path, work: &WorkDir) -> Result<(), Error> {
+    stage(plugins, cache, work).await?.prune_cache()
+}
+
+/// Installed plugins whose predecessors are still in the cache.
+pub(crate) struct Staged {
+    cache: PathBuf,
+    targets: Vec<PathBuf>,
+}
+
+impl Staged {
+    pub(crate) fn prune_cache(self) -> Result<(), Error> {
+        prune(&self.cache, &["sha256-", "sha512-"], &self.targets).map_err(Error::at(&self.cache))
+    }
+}
+
+/// Like [`install`], but a rollback needs no network.
+pub(crate) async fn stage(
+    plugins: &[Plugin],
+    cache: &Path,
+    work: &WorkDir,
+) -> Result<Staged, Error> {
     fs::create_dir_all(cache).map_err(Error::at(cache))?;
     let cache = cache.canonicalize().map_err(Error::at(cache))?;
     prune(&cache, &[PARTIAL_PREFIX], &[]).map_err(Error::at(&cache))?;
@@ -45,7 +67,7 @@ pub async fn install(plugins: &[Plugin], cache: &Path, work: &WorkDir) -> Result
     }
     let plugin_path = work.plugins();
     link(&plugin_path, plugins, &targets).map_err(Error::at(&plugin_path))?;
-    prune(&cache, &["sha256-", "sha512-"], &targets).map_err(Error::at(&cache))
+    Ok(Staged { cache, targets })
 }
 
 /// Returns an artifact's cache entry, and creates it if needed.

@@ -11,6 +11,8 @@ use crate::work_dir::WorkDir;
 
 /// The start of the summary after the table.
 const SUMMARY: &str = "Total plugins:";
+/// Parts of Kafka's errors for a connector's helper and base classes.
+const NOT_A_PLUGIN: [&str; 2] = ["must have a no-args constructor", "constructor must be public"];
 
 struct Row<'a> {
     class: &'a str,
@@ -55,7 +57,26 @@ pub fn check(work: &WorkDir) -> Result<Vec<String>, Error> {
     Ok(classes)
 }
 
+/// Fails if Kafka's log reports that a connector in `dir` does not load. The table omits such a
+/// connector unless it has a service manifest.
+pub(crate) fn check_log(log: &str, dir: &Path) -> Result<(), PluginError> {
+    for kind in ["SinkConnector", "SourceConnector"] {
+        let marker = format!("Failed to discover {kind} in {}: ", dir.display());
+        for (at, _) in log.match_indices(&marker) {
+            let entry = &log[at + marker.len()..];
+            let summary = entry.lines().next().unwrap_or_default();
+            if !NOT_A_PLUGIN.iter().any(|text| summary.contains(text)) {
+                return Err(PluginError::NotLoadable(
+                    java_cause(entry).unwrap_or(summary).to_owned(),
+                ));
+            }
+        }
+    }
+    Ok(())
+}
+
 fn loaded_classes(output: &str, dir: &Path) -> Result<Vec<String>, PluginError> {
+    check_log(output, dir)?;
     let rows = output.lines().filter_map(Row::parse).filter(|row| row.location == dir);
     let (loaded, failed): (Vec<_>, Vec<_>) = rows.partition(|row| row.is_loadable);
     let failed = failed.iter().find(|row| row.is_connector || loaded.is_empty());

@@ -6,8 +6,6 @@ use serde::Deserialize;
 
 use crate::error::PluginError::{self, Invalid};
 
-const MAVEN_CENTRAL: &str = "https://maven.example.com/maven2";
-
 /// An entry of a Connect's `spec.plugins`.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -52,7 +50,11 @@ impl Plugin {
         let url = match (&self.url, &self.maven, &self.image) {
             (Some(url), None, None) => parse_url(url)?,
             (None, Some(coordinate), None) => {
-                maven_url(self.repository.as_deref().unwrap_or(MAVEN_CENTRAL), coordinate)?
+                let repository = self.repository.as_deref();
+                maven_url(
+                    repository.ok_or(Invalid("maven needs the address of a repository"))?,
+                    coordinate,
+                )?
             }
             (None, None, Some(_)) => return Ok(Source::Image),
             _ => return Err(Invalid("set exactly one of url, maven and image")),

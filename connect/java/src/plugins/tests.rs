@@ -41,9 +41,9 @@ fn plugin(entry: Value) -> Plugin {
 
 #[test]
 fn unpacks_archives_and_copies_jars() {
-    let jar = zip(&["A.class", "lib/nested.jar"]);
+    let jar = zip(&["META-INF/MANIFEST.MF", "A.class", "lib/nested.jar"]);
     for (file, path, expected) in [
-        (zip(&["README", "lib/a.jar"]), "lib/a.jar", CONTENT),
+        (zip(&["Stray.class", "lib/a.jar"]), "lib/a.jar", CONTENT),
         (tgz("./lib/a.jar", EntryType::Regular), "lib/a.jar", CONTENT),
         (jar.clone(), "plugin.jar", &jar),
     ] {
@@ -129,6 +129,7 @@ fn scan_passes_only_if_it_finished_and_every_connector_loads() {
         row("sink", true),
         row("source", false),
         "Total plugins: \t1\n".to_owned(),
+        format!("[1] ERROR Failed to discover SinkConnector in {}: B\n", location.display()),
         row("transformation", false),
         format!("[1] ERROR Failed to discover č in {}: \n", location.display()),
         "java.lang.Error: č\nCaused by: \n\t\t\t\t\t\t\t\n".to_owned(),
@@ -138,7 +139,10 @@ fn scan_passes_only_if_it_finished_and_every_connector_loads() {
         let chosen: Vec<_> = (0..random.usize(..8)).map(|_| random.usize(..lines.len())).collect();
         let output: String = chosen.iter().map(|index| lines[*index].as_str()).collect();
         work.write("scan.txt", &output).unwrap();
-        let expected = chosen.contains(&0) && !chosen.contains(&1) && chosen.contains(&2);
+        let expected = chosen.contains(&0)
+            && !chosen.contains(&1)
+            && chosen.contains(&2)
+            && !chosen.contains(&3);
         assert_eq!(check(&work).is_ok(), expected, "{output}");
     }
 }

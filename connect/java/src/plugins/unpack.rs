@@ -40,7 +40,8 @@ pub(super) fn unpack(
 fn unpack_zip(file: impl Read + Seek, output: &mut Output<'_>) -> Result<(), PluginError> {
     let mut archive = ZipArchive::new(file).map_err(io::Error::from)?;
     let has = |suffix| archive.file_names().any(|name| name.ends_with(suffix));
-    if has(".class") || !has(".jar") {
+    // A JAR file may contain others, and an archive may have a stray class file.
+    if !has(".jar") || has(".class") && has("META-INF/MANIFEST.MF") {
         let mut jar = archive.into_inner();
         jar.rewind()?;
         return output.add(Path::new("plugin.jar"), &mut jar);
@@ -90,12 +91,15 @@ impl Output<'_> {
         }
         let path = self.dir.join(name);
         fs::create_dir_all(path.parent().unwrap_or(self.dir))?;
-        let mut file = File::create(path)?;
+        let mut file = File::create(&path)?;
         self.bytes += io::copy(&mut content.take(self.limits.bytes - self.bytes + 1), &mut file)?;
         if self.bytes > self.limits.bytes {
             return Err(PluginError::TooLarge { limit: self.limits.bytes, unit: "unpacked bytes" });
         }
         // A cache entry is not verified again, so it must be complete after a power failure.
-        Ok(file.sync_all()?)
+        for written in path.ancestors().take_while(|path| path.starts_with(self.dir)) {
+            File::open(written)?.sync_all()?;
+        }
+        Ok(())
     }
 }

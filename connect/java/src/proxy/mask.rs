@@ -1,14 +1,12 @@
 //! Removes a connector's secrets from the JVM's responses.
 
-use std::sync::Arc;
-
 use connect::config::{Config, ConfigDef, secret};
 use connect::foreign::Secrets;
 use serde_json::{Value, json};
 
 /// A connector's configuration and its secrets.
 pub(super) struct Mask {
-    pub(super) def: Arc<ConfigDef>,
+    pub(super) def: ConfigDef,
     pub(super) config: Config,
     /// The configuration with the values of the built-in config providers.
     pub(super) resolved: Config,

@@ -14,6 +14,7 @@
 
 mod mask;
 mod metrics;
+mod passwords;
 mod policy;
 mod reads;
 mod routes;

@@ -9,6 +9,7 @@ use connect::foreign::Redacted;
 use connect::rest::RestError;
 use serde::Deserialize;
 use serde_json::{Value, json};
+use tokio::sync::OnceCell;
 
 use super::mask::{items, to_config, traces};
 use super::upstream::Upstream;
@@ -41,10 +42,11 @@ pub(super) async fn list(
     request: Request,
 ) -> Result {
     let mut response = upstream.client.send(request).await?;
+    let infos = OnceCell::new();
     for (name, details) in response.body.as_object_mut().into_iter().flatten() {
         redact_config(&upstream, details.pointer_mut("/info/config")).await?;
         if let Some(status) = details.get_mut("status") {
-            redact_status(&upstream, name, status, redacted.is_some()).await?;
+            redact_status(&upstream, &infos, name, status, redacted.is_some()).await?;
         }
     }
     Ok(response)
@@ -69,7 +71,8 @@ pub(super) async fn status(
     request: Request,
 ) -> Result {
     let mut response = send(&upstream, &name, request).await?;
-    redact_status(&upstream, &name, &mut response.body, redacted.is_some()).await?;
+    redact_status(&upstream, &OnceCell::new(), &name, &mut response.body, redacted.is_some())
+        .await?;
     Ok(response)
 }
 
@@ -103,8 +106,10 @@ pub(super) async fn redact_config(upstream: &Upstream, value: Option<&mut Value>
     Ok(())
 }
 
+/// `infos` caches the configurations, which only a failed connector needs.
 async fn redact_status(
     upstream: &Upstream,
+    infos: &OnceCell<Value>,
     name: &str,
     status: &mut Value,
     hides_traces: bool,
@@ -113,7 +118,8 @@ async fn redact_status(
     if hides_traces {
         traces.into_iter().for_each(|trace| *trace = Redacted::NOTICE.into());
     } else if !traces.is_empty() {
-        let mask = upstream.mask_of(name).await?;
+        let infos = infos.get_or_try_init(|| upstream.infos()).await?;
+        let mask = upstream.mask(to_config(&infos[name]["info"]["config"])).await?;
         traces.into_iter().for_each(|trace| mask.text(Some(trace)));
     }
     Ok(())

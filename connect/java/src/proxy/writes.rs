@@ -110,12 +110,18 @@ fn read_config(body: &Bytes) -> Result<Config> {
 /// so that a change of class reveals none.
 async fn restore(upstream: &Upstream, config: Config, stored: &Config) -> Result<Config> {
     let def = upstream.password_keys(&config).await?;
-    Ok(secret::restore(Some(&def), config, stored))
+    let config = secret::restore(Some(&def), config, stored);
+    match config.iter().find(|(key, value)| *value == secret::HIDDEN && stored.contains_key(*key)) {
+        Some((key, _)) => Err(RestError::bad_request(format!(
+            "{key} is not a password of this class; send its value"
+        ))),
+        None => Ok(config),
+    }
 }
 
 async fn check(upstream: &Upstream, name: &str, config: Config) -> Result<Mask> {
     let mask = upstream.mask(config).await?;
-    let problems = policy::problems(upstream.worker.config(), name, &mask.resolved);
+    let problems = policy::problems(&upstream.worker, name, &mask.resolved);
     if problems.is_empty() { Ok(mask) } else { Err(HerderError::InvalidConfig(problems).into()) }
 }
 

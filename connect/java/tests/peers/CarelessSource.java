@@ -24,7 +24,8 @@ public class CarelessSource extends SourceConnector {
 
     public void start(Map<String, String> config) {
         String phrase = config.get("phrase");
-        settings.put("greeting", config.get("account") + " says " + phrase + " of length " + phrase.length());
+        settings.put("greeting", config.get("account") + " says " + phrase + " of length " + phrase.length()
+                + " to db://user:earlier-s3cret@host");
     }
 
     /** The connector does not load without this class. */

@@ -117,9 +117,10 @@ async fn secured_workers_forward_requests_enforce_acls_and_hide_secrets() {
     let cluster = ProtectedBroker::start(&[]).await;
     let security = ClientSecurity::from_properties(&cluster.client_configs("admin")).unwrap();
     let client = Client::with_security(ClientConfig::new(&cluster.broker.bootstrap()), security);
-    let acls = [("viewer", Operation::Read), ("editor", Operation::AlterConfigs)].map(
-        |(user, operation)| Acl::allow(&Principal::user(user), operation, ResourceType::Group, "*"),
-    );
+    let acls =
+        [("viewer", Operation::Read), ("editor", Operation::All)].map(|(user, operation)| {
+            Acl::allow(&Principal::user(user), operation, ResourceType::Group, "*")
+        });
     client.admin().create_acls(&acls).await.unwrap();
     let editor = cluster.client_configs("editor");
     let secrets = TempDir::new().unwrap();

@@ -217,3 +217,20 @@ fn translates_plugins_with_checksums_and_keeps_java_options() {
         ["spec.build.plugins[0].artifacts[1]", "spec.build.plugins[0].artifacts[2]"]
     );
 }
+
+#[test]
+fn java_workers_keep_client_overrides_and_report_file_access() {
+    let conversion = with_plugins(json!([]), |objects| {
+        objects[CONNECT]["spec"]["config"] = json!({"config.providers": "file", "config.providers.file.class": "FileConfigProvider"});
+        objects[CONNECTOR]["spec"]["class"] = json!("FileStreamSink");
+        objects[CONNECTOR]["spec"]["config"] = json!({"consumer.override.group.id": "a"});
+    });
+    assert_eq!(
+        conversion.spec("Connect")["config"]["connector.client.config.override.policy"],
+        "All"
+    );
+    assert_eq!(
+        conversion.untranslated(),
+        ["spec.class", r#"spec.config["config.providers.file.class"]"#]
+    );
+}
