@@ -1,0 +1,78 @@
+// A `Date` without a clock, whose local time is UTC, and which keeps nanoseconds.
+
+const NativeDate = Date;
+const NANOS_PER_MILLI = 1_000_000n;
+const EXTRA_NANOS = Symbol("nanoseconds");
+const ISO_8601 =
+  /^(\d{4}(?:-\d\d){0,2})(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?)(Z|[+-]\d\d:?\d\d)?)?$/;
+const RFC_2822 = /^(?:[A-Z][a-z]{2}, )?\d\d? [A-Z][a-z]{2} \d{4} \d\d:\d\d:\d\d (?:GMT|[+-]\d{4})$/;
+
+function dateFromNanos(epochNanos) {
+  const nanos = BigInt(epochNanos);
+  const extra = ((nanos % NANOS_PER_MILLI) + NANOS_PER_MILLI) % NANOS_PER_MILLI;
+  return withExtraNanos(new NativeDate(Number((nanos - extra) / NANOS_PER_MILLI)), extra);
+}
+
+function withExtraNanos(date, value) {
+  return value ? Object.defineProperty(date, EXTRA_NANOS, { value, writable: true }) : date;
+}
+
+function dateToNanos(date) {
+  const millis = date.getTime();
+  return Number.isNaN(millis) ? NaN : BigInt(millis) * NANOS_PER_MILLI + (date[EXTRA_NANOS] ?? 0n);
+}
+
+// The native parser reads text without an offset in the worker's time zone.
+function parseDate(value) {
+  const text = String(value);
+  const [, day, time = "00:00", offset = "Z"] = ISO_8601.exec(text) ?? [];
+  if (day) return NativeDate.parse(`${day}T${time}${offset}`);
+  return RFC_2822.test(text) ? NativeDate.parse(text) : NaN;
+}
+
+function replaceDate() {
+  const now = unavailable("the current time", "pass the record's timestamp as an argument");
+  const prototype = NativeDate.prototype;
+
+  function toMillis(args) {
+    const value = args[0];
+    if (args.length > 1) return NativeDate.UTC(...args);
+    const isText = typeof value === "string" || Object(value) === value;
+    return isText && !(value instanceof NativeDate) ? parseDate(value) : Number(value);
+  }
+  function Date(...args) {
+    if (!new.target || args.length === 0) now();
+    const date = Reflect.construct(NativeDate, [toMillis(args)], new.target);
+    return withExtraNanos(date, args[0]?.[EXTRA_NANOS]);
+  }
+  globalThis.Date = Object.assign(Date, {
+    prototype,
+    now,
+    parse: parseDate,
+    UTC: NativeDate.UTC,
+    fromEpochNanoseconds: dateFromNanos,
+  });
+  prototype.constructor = Date;
+  Object.defineProperty(prototype, "epochNanoseconds", {
+    get() {
+      return dateToNanos(this);
+    },
+  });
+
+  // Setting the milliseconds, as in `setHours(0, 0, 0, 0)`, also clears the nanoseconds.
+  const arity = { Time: 1, UTCMilliseconds: 1, UTCSeconds: 2, UTCMinutes: 3, UTCHours: 4 };
+  for (const [part, count] of Object.entries(arity)) {
+    const original = prototype[`set${part}`];
+    prototype[`set${part}`] = function (...args) {
+      if (args.length >= count) this[EXTRA_NANOS] &&= 0n;
+      return original.apply(this, args);
+    };
+  }
+  for (const name of Object.getOwnPropertyNames(prototype)) {
+    if (name.includes("UTC")) prototype[name.replace("UTC", "")] = prototype[name];
+    if (/^to(Locale|Date|Time)|^.etYear$/.test(name)) {
+      prototype[name] = unavailable(`${name}()`, "use toISOString() or a UTC method");
+    }
+  }
+  prototype.getTimezoneOffset = () => 0;
+}
