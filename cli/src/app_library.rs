@@ -11,11 +11,11 @@ use streams::{Reset, ResetError, Topology};
 
 pub(crate) struct Library;
 
-/// Compiles an application as its worker would.
+/// Compiles an application as its worker would, except that the operator never touches users' code.
 fn compile(spec: &Value) -> Result<(AppSpec, Topology), Vec<AppProblem>> {
     let spec = AppSpec::deserialize(spec)
         .map_err(|error| vec![AppProblem { path: String::new(), message: error.to_string() }])?;
-    let topology = crate::plugins::compile_app(&spec).map_err(problems)?;
+    let topology = crate::plugins::inspect_app(&spec).map_err(problems)?;
     Ok((spec, topology))
 }
 

@@ -4,7 +4,7 @@
 use connect::plugins::Plugins;
 use streams::Topology;
 use streams::app::spec::AppSpec;
-use streams::app::{Diagnostic, compile_app_with, with_sql_driver};
+use streams::app::{Diagnostic, Environment, compile_app_in, with_sql_driver};
 use streams::lookup::{Backend, SqlDriver, SqlUse};
 
 /// Builds the error message for a component whose feature is disabled.
@@ -35,10 +35,9 @@ pub(crate) const NO_TOOLS: &str = not_built!("Kafka tools", "tools");
 
 /// The formats of StreamsApps that use a schema registry.
 #[cfg(feature = "registry")]
-pub(crate) const APP_FORMATS: streams_formats::AppFormats = streams_formats::AppFormats;
+const APP_FORMATS: streams_formats::AppFormats = streams_formats::AppFormats;
 #[cfg(not(feature = "registry"))]
-pub(crate) const APP_FORMATS: streams::app::NoSchemaFormats =
-    streams::app::NoSchemaFormats(NO_REGISTRY);
+const APP_FORMATS: streams::app::NoSchemaFormats = streams::app::NoSchemaFormats(NO_REGISTRY);
 
 /// The drivers for the SQL lookups of StreamsApps.
 #[derive(Debug)]
@@ -56,13 +55,29 @@ impl SqlDriver for AppSqlDriver {
     }
 }
 
+/// Returns the formats and the function engine in this build.
+pub(crate) fn app_environment() -> Environment<'static> {
+    let environment = Environment::new(&APP_FORMATS);
+    #[cfg(feature = "javascript")]
+    let environment = environment.with_engine(&javascript::JavaScript);
+    #[cfg(not(feature = "javascript"))]
+    let environment = environment.without_engine(not_built!("JavaScript engine", "javascript"));
+    environment
+}
+
 /// Compiles a StreamsApp with the formats and drivers in this build.
 pub(crate) fn compile_app(spec: &AppSpec) -> Result<Topology, Vec<Diagnostic>> {
-    with_sql_driver(compile_app_with(spec, &APP_FORMATS)?, AppSqlDriver)
+    with_sql_driver(compile_app_in(spec, app_environment())?, AppSqlDriver)
+}
+
+/// Like [`compile_app`], but neither parses nor runs the bodies of functions.
+#[cfg(feature = "kubernetes")]
+pub(crate) fn inspect_app(spec: &AppSpec) -> Result<Topology, Vec<Diagnostic>> {
+    with_sql_driver(compile_app_in(spec, app_environment().with_signatures_only())?, AppSqlDriver)
 }
 
 /// The classes that each feature adds.
-const OPTIONAL: [(&str, &[&str]); 8] = [
+const OPTIONAL: [(&str, &[&str]); 9] = [
     (
         "cdc",
         &[
@@ -89,6 +104,13 @@ const OPTIONAL: [(&str, &[&str]); 8] = [
             "io.confluent.connect.hdfs3.Hdfs3SinkConnector",
             "io.confluent.connect.hdfs2.Hdfs2SourceConnector",
             "io.confluent.connect.hdfs3.Hdfs3SourceConnector",
+        ],
+    ),
+    (
+        "javascript",
+        &[
+            "dev.vltava.connect.transforms.JavaScript$Key",
+            "dev.vltava.connect.transforms.JavaScript$Value",
         ],
     ),
     (
@@ -170,6 +192,8 @@ fn built() -> Vec<connect::api::Plugin> {
         connect_elasticsearch::plugins,
         #[cfg(feature = "hdfs")]
         connect_hdfs::plugins,
+        #[cfg(feature = "javascript")]
+        connect_javascript::plugins,
         #[cfg(feature = "jdbc")]
         connect_jdbc::plugins,
         #[cfg(feature = "jms")]
@@ -194,6 +218,7 @@ mod tests {
             cfg!(feature = "cdc"),
             cfg!(feature = "elasticsearch"),
             cfg!(feature = "hdfs"),
+            cfg!(feature = "javascript"),
             cfg!(feature = "jdbc"),
             cfg!(feature = "jms"),
             cfg!(feature = "mirror"),

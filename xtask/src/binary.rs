@@ -13,8 +13,7 @@ const LTO: &str = "CARGO_PROFILE_RELEASE_LTO";
 /// Enables every feature of the binary.
 pub(crate) const FULL: &str = "--features=vltava/full";
 /// Enables the features of the binary other than the optional connectors.
-const BASIC: &str =
-    "--features=vltava/kerberos,vltava/kubernetes,vltava/registry,vltava/rest,vltava/tools";
+const BASIC: &str = "--features=vltava/javascript,vltava/kerberos,vltava/kubernetes,vltava/registry,vltava/rest,vltava/tools";
 
 /// Returns the Cargo arguments that select everything except the optional connectors.
 pub(crate) fn basic_selection() -> Result<Vec<String>> {

@@ -89,7 +89,7 @@ pub(crate) async fn run(args: AppArgs, terminal: &Terminal) -> anyhow::Result<Ex
             is_ok &= test(app, &mut out)?;
             continue;
         }
-        let problems = ::streams::app::check_app(&app.spec, &crate::plugins::APP_FORMATS);
+        let problems = ::streams::app::check_app_in(&app.spec, crate::plugins::app_environment());
         for problem in &problems {
             terminal.error(&format!("{}: {}", app.location(&problem.path), problem.message));
             is_ok = false;
@@ -130,7 +130,7 @@ async fn reset(file: &Path, dry_run: bool, cluster: &ClusterArgs) -> anyhow::Res
 
 /// Runs an app's tests and prints the results.
 fn test(app: &DesiredApp, out: &mut impl Write) -> anyhow::Result<bool> {
-    let report = ::streams::app::test_app_with(&app.spec, &crate::plugins::APP_FORMATS);
+    let report = ::streams::app::test_app_in(&app.spec, crate::plugins::app_environment());
     writeln!(out, "{}", app.declared.name)?;
     for test in &report.tests {
         let name = escape::line(&test.name);

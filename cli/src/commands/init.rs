@@ -80,6 +80,9 @@ const EXAMPLES: &[Example] = embed! {
     "page-views": [
         "app.yaml", "cluster.yaml", "events.jsonl", "sink.yaml", "source.yaml", "topics.yaml"
     ],
+    "payments": [
+        "app.yaml", "cluster.yaml", "payments.txt", "sink.yaml", "source.yaml", "topics.yaml"
+    ],
     "user-sessions": [
         "app.yaml", "cluster.yaml", "events.jsonl", "sink.yaml", "source.yaml", "topics.yaml"
     ],

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 use std::process::ExitCode;
+use std::sync::Arc;
 
 use ::streams::program::WorkerFlags;
 use clap::Args;
@@ -36,7 +37,8 @@ pub(crate) async fn run(args: StreamsArgs) -> anyhow::Result<ExitCode> {
     let app = apps::read_one(&args.app)?;
     let properties = args.worker.command_config().properties()?;
     let (bootstrap, id) = (args.cluster.bootstrap(&properties), app.application_id());
-    let (topology, interval_ms) = (app.topology.clone(), app.commit_interval_ms());
+    let topology = Arc::new(apps::worker_topology(&app.declared)?);
+    let interval_ms = app.commit_interval_ms();
     args.worker.run(bootstrap, id, topology, interval_ms, stop.cancelled()).await?;
     Ok(ExitCode::SUCCESS)
 }

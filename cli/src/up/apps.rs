@@ -6,8 +6,8 @@ use super::desired::Desired;
 use super::files::Files;
 use super::load::load;
 use super::object::Kind;
-pub(crate) use super::reconcile::streams_app::DesiredApp;
 use super::reconcile::streams_app::NO_PIPELINES;
+pub(crate) use super::reconcile::streams_app::{DesiredApp, worker_topology};
 
 #[derive(Debug)]
 pub(crate) struct Apps {

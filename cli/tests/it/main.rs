@@ -13,6 +13,8 @@ mod convert;
 mod edits;
 mod event_time;
 mod examples;
+#[cfg(feature = "javascript")]
+mod functions;
 mod kafka_tools;
 #[cfg(feature = "kubernetes")]
 mod kubectl;

@@ -165,7 +165,7 @@ impl Example {
             }
         }
         // Discard output left by running the example in place.
-        for result in ["counts.txt", "regions.txt"] {
+        for result in ["counts.txt", "regions.txt", "results.txt"] {
             let _ = std::fs::remove_file(dir.path().join(result));
         }
         Self { dir }

@@ -72,7 +72,9 @@ fn problems(
     let plugin_problems = connector.connector().validate(config);
     let are_keys_valid = problems.is_empty() && plugin_problems.is_empty();
     problems.extend(Converters::make(plugins, settings, config).err().unwrap_or_default());
-    problems.extend(Chain::make(plugins, config).err().unwrap_or_default());
+    let chain = transforms::check_scripts(plugins, settings, config)
+        .and_then(|()| Chain::make(plugins, config));
+    problems.extend(chain.err().unwrap_or_default());
     let worker = &settings.properties;
     problems.extend(overrides::access_problems(worker, config));
     problems.extend(overrides::producer(worker, config).err().unwrap_or_default());

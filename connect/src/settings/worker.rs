@@ -16,6 +16,7 @@ const GRACEFUL_TIMEOUT_MS: &str = "task.shutdown.graceful.timeout.ms";
 const TOPIC_CREATION: &str = "topic.creation.enable";
 const TOPIC_TRACKING: &str = "topic.tracking.enable";
 const TOPIC_RESET: &str = "topic.tracking.allow.reset";
+const JAVASCRIPT_ALLOWED: &str = "javascript.allowed";
 const RECOVERY_ID: &str = "recovery.id";
 
 const FILES_OUTSIDE: &str = "files.outside.allowed";
@@ -77,6 +78,10 @@ pub fn worker_def() -> ConfigDef {
         .define(ConfigKey::with_default(PROVIDERS, ConfigType::List, "").doc(
             Importance::Low,
             "Names of config providers. Each has a class in config.providers.NAME.class.",
+        ))
+        .define(ConfigKey::with_default(JAVASCRIPT_ALLOWED, ConfigType::Boolean, "false").doc(
+            Importance::Medium,
+            "Whether connectors may use the JavaScript transformation, which runs their authors' code in the worker.",
         ))
         .define(ConfigKey::optional(RECOVERY_ID, ConfigType::String).doc(
             Importance::Low,
@@ -198,6 +203,10 @@ impl WorkerSettings {
 
     pub(crate) fn providers(&self) -> &Providers {
         &self.providers
+    }
+
+    pub(crate) fn allows_javascript(&self) -> bool {
+        self.parsed.is_true(JAVASCRIPT_ALLOWED)
     }
 
     pub(crate) fn recovery_id(&self) -> Option<&str> {

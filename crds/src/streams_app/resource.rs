@@ -1,6 +1,6 @@
 //! The current resource types: an [`AppSpec`] and its worker settings.
 
-use app_spec::{AppSpec, AppTest, Pipeline, Processing, SchemaRegistry, Source, Table};
+use app_spec::{AppSpec, AppTest, Function, Pipeline, Processing, SchemaRegistry, Source, Table};
 use kube::KubeSchema;
 use serde::{Deserialize, Serialize};
 
@@ -58,6 +58,10 @@ super::kind::streams_app! {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         #[schemars(length(max = 64), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
         pub tables: Vec<Table>,
+        /// JavaScript functions that expressions can call.
+        #[serde(default, skip_serializing_if = "Vec::is_empty")]
+        #[schemars(length(max = 64), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
+        pub functions: Vec<Function>,
         /// Processing pipelines. If omitted, the workers run the topology built into `image`.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         #[schemars(length(max = 64), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
@@ -103,6 +107,7 @@ impl StreamsAppSpec {
         app.schema_registry.clone_from(&self.schema_registry);
         app.sources.clone_from(&self.sources);
         app.tables.clone_from(&self.tables);
+        app.functions.clone_from(&self.functions);
         app.pipelines.clone_from(&self.pipelines);
         app.tests.clone_from(&self.tests);
         app

@@ -2,9 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::{AppTest, Pipeline, Processing, SchemaRegistry, Source, Table};
+use crate::{AppTest, Function, Pipeline, Processing, SchemaRegistry, Source, Table};
 
-/// Maximum number of sources, tables, pipelines or tests per app, and of steps per pipeline.
+/// Maximum number of sources, tables, functions, pipelines or tests per app, of steps per pipeline,
+/// and of parameters per function.
 pub const MAX_PARTS: usize = 64;
 
 /// The inputs, processing and outputs of an app. Deployment fields, such as replicas and image, are
@@ -19,6 +20,8 @@ pub struct AppSpec {
     pub schema_registry: Option<SchemaRegistry>,
     pub sources: Vec<Source>,
     pub tables: Vec<Table>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub functions: Vec<Function>,
     pub pipelines: Vec<Pipeline>,
     pub tests: Vec<AppTest>,
 }

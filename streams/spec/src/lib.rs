@@ -2,7 +2,8 @@
 //! derived from these types.
 //!
 //! **Contents.** [`AppSpec`] is the root. It has [`Source`]s and [`Table`]s as inputs,
-//! [`Pipeline`]s of [`Step`]s with one [`Operation`] each (see [`operations`]), and [`AppTest`]s.
+//! [`Pipeline`]s of [`Step`]s with one [`Operation`] each (see [`operations`]), [`Function`]s and
+//! [`AppTest`]s.
 //!
 //! **Must not depend on** Kubernetes clients, expression evaluation or the runtime.
 //!
@@ -15,6 +16,7 @@
 mod app;
 mod describe;
 mod format;
+mod function;
 mod input;
 pub mod operations;
 mod pipeline;
@@ -26,6 +28,7 @@ mod text;
 pub use app::{AppSpec, MAX_PARTS};
 pub use describe::{Described, Description, Field};
 pub use format::{CsvOptions, SchemaRegistry, ValueType};
+pub use function::{Function, Parameter};
 pub use input::{InitialLoad, Source, Table};
 pub use operations::Operation;
 pub use pipeline::{Pipeline, Route, Sink, WindowedKeys};

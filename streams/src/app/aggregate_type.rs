@@ -6,28 +6,27 @@
 
 use super::compile::{Compiled, build};
 use super::{Fate, state_changes};
-use crate::compiler::formats::Schemas;
-use crate::compiler::{Compiler, Diagnostic};
+use crate::compiler::{Compiler, Diagnostic, Environment};
 use app_spec::AppSpec;
 
 /// Compiles `spec`. If its aggregates must keep the types of `init`, also returns the reasons.
 pub(super) fn build_compatible(
     spec: &AppSpec,
-    schemas: Schemas<'_>,
+    environment: Environment<'_>,
 ) -> Result<(Compiled, Vec<Diagnostic>), Vec<Diagnostic>> {
-    let widened = build(Compiler::new(spec, schemas))
-        .and_then(|app| check_formats(spec, schemas, &app).map(|()| app));
+    let widened = build(Compiler::new(spec, environment))
+        .and_then(|app| check_formats(spec, environment, &app).map(|()| app));
     match widened {
         Ok(app) => Ok((app, Vec::new())),
-        Err(reasons) => match build_by_init(spec, schemas) {
+        Err(reasons) => match build_by_init(spec, environment) {
             Some(app) => Ok((app, reasons)),
             None => Err(reasons),
         },
     }
 }
 
-fn build_by_init(spec: &AppSpec, schemas: Schemas<'_>) -> Option<Compiled> {
-    let mut compiler = Compiler::new(spec, schemas);
+fn build_by_init(spec: &AppSpec, environment: Environment<'_>) -> Option<Compiled> {
+    let mut compiler = Compiler::new(spec, environment);
     compiler.types_aggregates_by_init = true;
     build(compiler).ok()
 }
@@ -35,13 +34,13 @@ fn build_by_init(spec: &AppSpec, schemas: Schemas<'_>) -> Option<Compiled> {
 /// Fails if typing the aggregates of `app` by `init` is also valid and gives other formats.
 fn check_formats(
     spec: &AppSpec,
-    schemas: Schemas<'_>,
+    environment: Environment<'_>,
     app: &Compiled,
 ) -> Result<(), Vec<Diagnostic>> {
     let Some((_, path)) = app.widened_aggregates.first() else { return Ok(()) };
     let mut spec = spec.clone();
     spec.tests.clear();
-    let Some(by_init) = build_by_init(&spec, schemas) else { return Ok(()) };
+    let Some(by_init) = build_by_init(&spec, environment) else { return Ok(()) };
     let topics = by_init.topics.written.iter().filter_map(|(topic, (key, value))| {
         let (new_key, new_value) = app.topics.written.get(topic)?;
         let (field, narrow) = if key == new_key { ("value", value) } else { ("key", key) };

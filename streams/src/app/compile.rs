@@ -4,8 +4,8 @@ use super::logic::LogicTracker;
 use super::{
     aggregate_type, inputs, lookups, pipeline, processing, queries, repartitioning, tests_check,
 };
-use crate::compiler::formats::{NO_SCHEMA_FORMATS, SchemaFormats, Schemas};
-use crate::compiler::{Compiler, Diagnostic, Topics};
+use crate::compiler::formats::{NO_SCHEMA_FORMATS, SchemaFormats};
+use crate::compiler::{Compiler, Diagnostic, Environment, Topics};
 use crate::topology::Topology;
 use app_spec::{AppSpec, MAX_PARTS};
 
@@ -20,13 +20,26 @@ pub fn compile_app_with(
     spec: &AppSpec,
     formats: &dyn SchemaFormats,
 ) -> Result<Topology, Vec<Diagnostic>> {
-    compile_with_topics(spec, Schemas { formats, for_tests: false }).map(|app| app.topology)
+    compile_app_in(spec, Environment::new(formats))
+}
+
+/// Like [`compile_app`], with the formats and the function engine of `environment`.
+pub fn compile_app_in(
+    spec: &AppSpec,
+    environment: Environment<'_>,
+) -> Result<Topology, Vec<Diagnostic>> {
+    compile_with_topics(spec, environment).map(|app| app.topology)
 }
 
 /// Returns the errors of [`compile_app_with`]. For an app that compiles, returns the ambiguous
 /// types and formats that can make its records fail, and the joins that can lose results.
 pub fn check_app(spec: &AppSpec, formats: &dyn SchemaFormats) -> Vec<Diagnostic> {
-    match aggregate_type::build_compatible(spec, Schemas { formats, for_tests: false }) {
+    check_app_in(spec, Environment::new(formats))
+}
+
+/// Like [`check_app`], with the formats and the function engine of `environment`.
+pub fn check_app_in(spec: &AppSpec, environment: Environment<'_>) -> Vec<Diagnostic> {
+    match aggregate_type::build_compatible(spec, environment) {
         Ok((app, ambiguous)) => [app.warnings, ambiguous].concat(),
         Err(diagnostics) => diagnostics,
     }
@@ -41,15 +54,18 @@ pub(super) struct Compiled {
 
 pub(super) fn compile_with_topics(
     spec: &AppSpec,
-    schemas: Schemas<'_>,
+    environment: Environment<'_>,
 ) -> Result<Compiled, Vec<Diagnostic>> {
-    aggregate_type::build_compatible(spec, schemas).map(|(app, _)| app)
+    aggregate_type::build_compatible(spec, environment).map(|(app, _)| app)
 }
 
 pub(super) fn build(mut compiler: Compiler<'_>) -> Result<Compiled, Vec<Diagnostic>> {
     let spec = compiler.spec;
     compiler.check_registry();
     check_sizes(&mut compiler);
+    if !compiler.compile_functions() {
+        return Err(compiler.diagnostics);
+    }
     inputs::compile(&mut compiler);
     let mut logic = LogicTracker::new(spec, &compiler.graph);
     pipeline::compile_all(&mut compiler, &mut logic);
@@ -82,6 +98,7 @@ fn check_sizes(compiler: &mut Compiler<'_>) {
     let lists = [
         ("sources", spec.sources.len()),
         ("tables", spec.tables.len()),
+        ("functions", spec.functions.len()),
         ("pipelines", spec.pipelines.len()),
         ("tests", spec.tests.len()),
     ];

@@ -4,7 +4,7 @@
 //! * [`compile_app`]: compiles a spec to the same [`crate::Topology`] that the DSL builds, or
 //!   returns every [`Diagnostic`]. It checks names, operation order and expression types.
 //! * [`test_app`]: the tests embedded in the spec, without a broker.
-//! * [`SchemaFormats`]: schema registry support for both.
+//! * [`Environment`]: schema registry formats and a function engine for both.
 //!
 //! Each operation is checked and compiled by its file in `operators`. [`AppSpec`] and its parts,
 //! [`compile`] and [`run_tests`] are the 0.1 API.
@@ -34,8 +34,8 @@ mod tests_run;
 mod tombstones;
 mod value_use;
 
-pub use crate::compiler::Diagnostic;
 pub use crate::compiler::formats::{NoSchemaFormats, SchemaFormats, SchemaUse};
+pub use crate::compiler::{Diagnostic, Environment};
 pub use crate::manifest::StateKind;
 pub use app_spec as spec;
 #[allow(deprecated)]
@@ -44,16 +44,18 @@ pub use compat::{
     Processing, Reduce, SelectKey, Sink, Source, Step, TestInput, TestOutput, ToStream, ToTable,
     compile, run_tests,
 };
-pub use compile::{check_app, compile_app, compile_app_with};
+pub use compile::{check_app, check_app_in, compile_app, compile_app_in, compile_app_with};
 pub use edit::{Fate, StateChange, state_changes};
 pub use edit_check::check_edit;
 pub use graph::graph_svg;
 pub use lookups::with_sql_driver;
 pub use reference::reference_page;
-pub use tests_run::{TestOutcome, TestReport, test_app, test_app_with};
+pub use tests_run::{TestOutcome, TestReport, test_app, test_app_in, test_app_with};
 
 #[cfg(test)]
 mod edit_tests;
+#[cfg(test)]
+mod function_tests;
 #[cfg(test)]
 mod tests;
 #[cfg(test)]

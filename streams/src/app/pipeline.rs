@@ -43,7 +43,7 @@ fn compile_steps(
         let input_value = flow.value.clone();
         let ending;
         (flow, ending) = step::compile(compiler, flow, declared, pipeline.steps.get(i + 1), &path)?;
-        lineage = logic.add_step(&compiler.graph, declared, lineage, &input_value, &flow);
+        lineage = logic.add_step(compiler, declared, lineage, &input_value, &flow);
         queries::check(compiler, declared, &flow, &path);
         let is_last = i + 1 == pipeline.steps.len();
         if ending == Ending::Always && (!is_last || pipeline.to.is_some()) {

@@ -2,8 +2,8 @@
 
 use super::compile::{Compiled, compile_with_topics};
 use super::literal::{matches, round_trip, typed};
-use crate::compiler::Diagnostic;
-use crate::compiler::formats::{NO_SCHEMA_FORMATS, SchemaFormats, Schemas};
+use crate::compiler::formats::{NO_SCHEMA_FORMATS, SchemaFormats};
+use crate::compiler::{Diagnostic, Environment};
 use crate::driver::{DriverError, TestDriver};
 use crate::{ErrorHandlers, Failure, Format, ProcessError, Value};
 use app_spec::{AppSpec, AppTest, TestInput};
@@ -67,8 +67,13 @@ pub fn test_app(spec: &AppSpec) -> TestReport {
 
 /// Like [`test_app`], with schema registry formats. Does not contact the registry.
 pub fn test_app_with(spec: &AppSpec, formats: &dyn SchemaFormats) -> TestReport {
+    test_app_in(spec, Environment::new(formats))
+}
+
+/// Like [`test_app`], with the formats and the function engine of `environment`.
+pub fn test_app_in(spec: &AppSpec, environment: Environment<'_>) -> TestReport {
     // A failed row is absent from the results, so the output shows whether its successor repairs it.
-    run_all(spec, formats, &|input, later| {
+    run_all(spec, environment, &|input, later| {
         spec.tables.iter().any(|table| *table.name == *input.from)
             && later.iter().any(|next| next.from == input.from && next.key == input.key)
     })
@@ -76,17 +81,17 @@ pub fn test_app_with(spec: &AppSpec, formats: &dyn SchemaFormats) -> TestReport 
 
 /// Like [`test_app`], but any record may fail. The 0.1 types have no `expectError`.
 pub(crate) fn test_output(spec: &AppSpec) -> TestReport {
-    run_all(spec, &NO_SCHEMA_FORMATS, &|_, _| true)
+    run_all(spec, Environment::default(), &|_, _| true)
 }
 
 /// Decides from an input and its successors whether it may fail without `expectError`.
 type MayFail<'a> = &'a dyn Fn(&TestInput, &[TestInput]) -> bool;
 
-fn run_all(spec: &AppSpec, formats: &dyn SchemaFormats, may_fail: MayFail<'_>) -> TestReport {
-    let schemas = Schemas { formats, for_tests: true };
+fn run_all(spec: &AppSpec, environment: Environment<'_>, may_fail: MayFail<'_>) -> TestReport {
+    let environment = Environment { for_tests: true, ..environment };
     let mut report = TestReport::default();
     for (i, test) in spec.tests.iter().enumerate() {
-        let app = match compile_with_topics(spec, schemas) {
+        let app = match compile_with_topics(spec, environment) {
             Ok(app) => app,
             Err(diagnostics) => return TestReport { diagnostics, ..report },
         };
@@ -98,7 +103,7 @@ fn run_all(spec: &AppSpec, formats: &dyn SchemaFormats, may_fail: MayFail<'_>) -
         report.tests.push(outcome);
     }
     if spec.tests.is_empty() {
-        report.diagnostics = compile_with_topics(spec, schemas).err().unwrap_or_default();
+        report.diagnostics = compile_with_topics(spec, environment).err().unwrap_or_default();
     }
     report
 }

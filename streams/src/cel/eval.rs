@@ -5,6 +5,7 @@ use super::op::{self, EvalError, Loop, LoopParts, Op, Result, Run, Size};
 use super::pattern::Pattern;
 use super::scope::{Bindings, Var};
 use super::types::Type;
+use super::user::UserFunction;
 use super::{lists, logical, strict, times};
 use crate::{Map, Value, Window};
 use std::sync::Arc;
@@ -165,6 +166,7 @@ impl Evaluation<'_> {
             Op::Call { run, size, args, pattern } => {
                 self.call((*run, *size), args, pattern.as_deref(), frame)
             }
+            Op::UserCall(function, args) => self.user_call(function, args, frame),
             Op::TimesAsText(inner) => {
                 let value = self.owned(inner, frame)?;
                 Ok(value.replaced(&times::to_external).unwrap_or(value))
@@ -267,6 +269,14 @@ impl Evaluation<'_> {
             map.insert(key, value);
         }
         self.charged(Value::Map(Arc::new(map)))
+    }
+
+    #[inline(never)]
+    fn user_call(&self, function: &UserFunction, args: &[Op], frame: Locals<'_>) -> Result<Value> {
+        let args = args.iter().map(|arg| self.owned(arg, frame)).collect::<Result<Vec<_>>>()?;
+        let value = function.call(&args)?;
+        self.budget.charge(budget::deep_size(&value))?;
+        Ok(value)
     }
 
     /// Built-ins take at most four arguments, so no vector is allocated.

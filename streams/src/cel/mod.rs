@@ -38,6 +38,7 @@ mod times;
 mod timestamp;
 mod type_names;
 mod types;
+mod user;
 mod zone_text;
 
 pub(crate) use budget::{Budget, deep_size};
@@ -49,6 +50,7 @@ pub use problem::Problem;
 pub(crate) use scope::VARIABLES;
 pub use scope::{Bindings, Scope};
 pub(crate) use time_text::epoch_millis;
+pub(crate) use user::UserFunction;
 
 use crate::value::Fields;
 use crate::{Type, Value};
@@ -76,13 +78,14 @@ pub struct Expression {
     has_decimals: bool,
     ambiguous_division: Option<Arc<Problem>>,
     input_fields: Fields,
+    calls: Arc<[Arc<UserFunction>]>,
 }
 
 impl Expression {
     /// Compiles `source` with the variables of `scope`. Errors have a 1-based line and column, and
     /// suggest a fix.
     pub fn compile(source: &str, scope: &Scope) -> Result<Expression, Problem> {
-        let check::Root { mut op, ty, has_decimals, ambiguous_division } =
+        let check::Root { mut op, ty, has_decimals, ambiguous_division, calls } =
             parse::with_large_stack(|| {
                 let parsed = parse::parse(source)?;
                 check::check(&parsed, scope)
@@ -100,6 +103,7 @@ impl Expression {
             has_decimals,
             ambiguous_division,
             input_fields,
+            calls: calls.into(),
         })
     }
 
@@ -120,6 +124,11 @@ impl Expression {
     /// Returns the fields that the expression reads of `value`, or of `left` in a join.
     pub(crate) fn input_fields(&self) -> &Fields {
         &self.input_fields
+    }
+
+    /// Returns the app's functions that the expression calls.
+    pub(crate) fn calls(&self) -> &[Arc<UserFunction>] {
+        &self.calls
     }
 
     pub fn source(&self) -> &str {

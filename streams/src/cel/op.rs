@@ -4,12 +4,14 @@ use super::pattern::Pattern;
 use super::scope::Var;
 use super::times::Time;
 use super::types::Type;
+use super::user::UserFunction;
 use super::{MAX_EVALUATION_BYTES, MAX_TEXT_BYTES, budget, logical, math};
 use crate::Value;
 use crate::value::logical::TimeKind;
 use crate::value::{Logical, MapTemplate, Temporal, integer, number};
 use protocol::{Str, TextKind};
 use std::cmp::Ordering;
+use std::sync::Arc;
 
 /// An error evaluating an expression.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
@@ -29,6 +31,8 @@ enum ErrorKind {
     Input,
     /// An overflow or a division by zero.
     Arithmetic,
+    /// A failed call of one of the app's functions.
+    Function,
     Limit,
 }
 
@@ -45,6 +49,10 @@ impl EvalError {
 
     pub(super) fn arithmetic(message: String) -> EvalError {
         EvalError(Box::new(Details { message, cause: ErrorKind::Arithmetic }))
+    }
+
+    pub(super) fn function(message: String) -> EvalError {
+        EvalError(Box::new(Details { message, cause: ErrorKind::Function }))
     }
 
     pub(super) fn is_limit(&self) -> bool {
@@ -103,6 +111,7 @@ pub(super) enum Op {
         args: Box<[Op]>,
         pattern: Option<Box<Pattern>>,
     },
+    UserCall(Arc<UserFunction>, Box<[Op]>),
     Loop {
         kind: Loop,
         parts: Box<LoopParts>,
@@ -131,9 +140,10 @@ impl Op {
             | Op::OrElse(sides)
             | Op::Bind(sides) => vec![&mut sides.0, &mut sides.1],
             Op::If(parts) => vec![&mut parts.0, &mut parts.1, &mut parts.2],
-            Op::List(all) | Op::Record(_, all) | Op::Call { args: all, .. } => {
-                all.iter_mut().collect()
-            }
+            Op::List(all)
+            | Op::Record(_, all)
+            | Op::UserCall(_, all)
+            | Op::Call { args: all, .. } => all.iter_mut().collect(),
             Op::Map(entries) => entries.iter_mut().flat_map(|(key, value)| [key, value]).collect(),
             Op::Loop { parts, .. } => {
                 let LoopParts { range, condition, yields } = &mut **parts;

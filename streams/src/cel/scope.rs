@@ -1,7 +1,9 @@
 //! The variables an expression may use, and their values for one record.
 
+use super::user::UserFunction;
 use crate::record::Headers;
 use crate::{Type, Value};
+use std::sync::Arc;
 
 /// Every variable that some step has, for the reference page.
 pub(crate) const VARIABLES: &[(&str, &str)] = &[
@@ -48,6 +50,7 @@ pub struct Scope {
     has_value: bool,
     is_windowed: bool,
     extra: Vec<(&'static str, Type)>,
+    functions: Vec<Arc<UserFunction>>,
 }
 
 impl Scope {
@@ -63,6 +66,7 @@ impl Scope {
             has_value: true,
             is_windowed: false,
             extra: Vec::new(),
+            functions: Vec::new(),
         }
     }
 
@@ -78,6 +82,7 @@ impl Scope {
             has_value: true,
             is_windowed: false,
             extra: Vec::new(),
+            functions: Vec::new(),
         }
     }
 
@@ -111,6 +116,14 @@ impl Scope {
     pub fn with_variable(mut self, name: &'static str, ty: Type) -> Scope {
         self.extra.push((name, ty));
         self
+    }
+
+    pub(crate) fn with_functions(self, functions: &[Arc<UserFunction>]) -> Scope {
+        Scope { functions: functions.to_vec(), ..self }
+    }
+
+    pub(super) fn functions(&self) -> &[Arc<UserFunction>] {
+        &self.functions
     }
 
     pub(crate) fn find(&self, name: &str) -> Option<(Var, Type)> {

@@ -50,7 +50,7 @@ impl Time {
         }
     }
 
-    fn from_nanos(kind: TimeKind, nanos: i128) -> Option<Time> {
+    pub(super) fn from_nanos(kind: TimeKind, nanos: i128) -> Option<Time> {
         if kind == TimeKind::Duration {
             return Some(Time::Duration(Duration::from_nanos(nanos.try_into().ok()?)));
         }

@@ -43,6 +43,11 @@ impl Timestamp {
         }))
     }
 
+    /// Nanoseconds since 1970.
+    pub(super) fn nanos(self) -> i128 {
+        self.0.duration_since(EPOCH).as_nanos()
+    }
+
     /// Whole milliseconds since 1970.
     pub(super) fn millis(self) -> i64 {
         self.seconds() * 1000 + i64::from(self.0.millisecond())

@@ -18,7 +18,8 @@ impl StepCompiler<'_, '_> {
             _ => Type::Dyn,
         };
         for (source, scope) in updates.into_iter().filter(|_| wide != init) {
-            match Expression::compile(source, &scope.with_agg(init.clone())) {
+            let scope = scope.with_agg(init.clone()).with_functions(&self.compiler.functions);
+            match Expression::compile(source, &scope) {
                 Ok(update) if init.join(update.type_of()).as_ref() == Some(&init) => {}
                 Ok(update) if update.has_decimals() => return wide.clone(),
                 Ok(update) if init == Type::Int && *update.type_of() == Type::Dyn => {

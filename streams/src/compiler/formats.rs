@@ -1,6 +1,6 @@
 //! The formats that an app declares for its topics.
 
-use super::Compiler;
+use super::{Compiler, Environment};
 use crate::{Format, Serde};
 use app_spec::ValueType;
 
@@ -46,13 +46,6 @@ impl SchemaFormats for NoSchemaFormats {
     }
 }
 
-/// The compiler's source of registry formats.
-#[derive(Clone, Copy)]
-pub(crate) struct Schemas<'a> {
-    pub formats: &'a dyn SchemaFormats,
-    pub for_tests: bool,
-}
-
 /// Output settings for a sink's keys or values.
 #[derive(Clone, Copy)]
 pub(crate) struct Written<'a> {
@@ -63,7 +56,7 @@ pub(crate) struct Written<'a> {
 impl Compiler<'_> {
     pub(crate) fn check_registry(&mut self) {
         let Some(registry) = &self.spec.schema_registry else { return };
-        if let Err(message) = self.schemas.formats.check_url(&registry.url) {
+        if let Err(message) = self.environment.formats.check_url(&registry.url) {
             self.report("schemaRegistry.url", message);
         }
     }
@@ -86,7 +79,8 @@ impl Compiler<'_> {
             }
             return Serde::Json.into();
         }
-        let (spec, Schemas { formats, for_tests }) = (self.spec, self.schemas);
+        let spec = self.spec;
+        let Environment { formats, for_tests, .. } = self.environment;
         let url = spec.schema_registry.as_ref().map(|registry| registry.url.as_str());
         let usage = SchemaUse {
             language: ty,

@@ -6,32 +6,38 @@ mod aggregate_type;
 mod diagnostic;
 mod division;
 mod duration;
+mod environment;
 pub(crate) mod event_time;
 pub(crate) mod expressions;
 mod flow;
 pub(crate) mod formats;
+mod functions;
 mod groups;
 mod step;
 mod time_unit;
 
 pub use diagnostic::Diagnostic;
 pub(crate) use duration::parse as parse_duration;
+pub use environment::Environment;
 pub(crate) use flow::{Flow, Shape};
 pub(crate) use groups::{Aggregation, Groups};
 pub(crate) use step::{Ending, Operator, StepCompiler};
 pub(crate) use time_unit::TimeUnitCheck;
 
 use crate::Format;
-use crate::cel::{Expression, Scope, closest};
+use crate::cel::{Expression, Scope, UserFunction, closest};
 use crate::topology::{GlobalRows, GraphBuilder, NodeId, TopologyError, check_name};
 use crate::types::ResultType;
 use app_spec::AppSpec;
-use formats::Schemas;
 use std::collections::{BTreeMap, HashMap, HashSet};
+use std::sync::Arc;
 
 pub(crate) struct Compiler<'a> {
     pub spec: &'a AppSpec,
-    pub schemas: Schemas<'a>,
+    pub environment: Environment<'a>,
+    pub functions: Vec<Arc<UserFunction>>,
+    /// The functions that each compiled expression calls, by its source.
+    pub calls: HashMap<String, Vec<Arc<UserFunction>>>,
     pub graph: GraphBuilder,
     pub diagnostics: Vec<Diagnostic>,
     /// Inputs available to pipelines and steps. `None` if an error was already reported for one.
@@ -68,10 +74,12 @@ pub(crate) struct Topics {
 }
 
 impl<'a> Compiler<'a> {
-    pub(crate) fn new(spec: &'a AppSpec, schemas: Schemas<'a>) -> Compiler<'a> {
+    pub(crate) fn new(spec: &'a AppSpec, environment: Environment<'a>) -> Compiler<'a> {
         Compiler {
             spec,
-            schemas,
+            environment,
+            functions: Vec::new(),
+            calls: HashMap::new(),
             graph: GraphBuilder::new(),
             diagnostics: Vec::new(),
             flows: BTreeMap::new(),
@@ -156,9 +164,10 @@ impl<'a> Compiler<'a> {
         path: String,
         scope: &Scope,
     ) -> Option<Expression> {
-        let compiled = Expression::compile(source, scope);
+        let compiled = Expression::compile(source, &scope.clone().with_functions(&self.functions));
         if let Ok(expression) = &compiled {
             self.check_division(expression, &path);
+            self.calls.insert(source.to_owned(), expression.calls().to_vec());
         }
         compiled
             .map_err(|problem| self.diagnostics.push(Diagnostic::expression(path, problem)))

@@ -106,6 +106,10 @@ pub(super) fn initial(step: &mut StepCompiler<'_, '_>, source: &str) -> Option<(
     if ty == Type::Null {
         return step.reject("init", "an aggregate begins with a value, for instance 0, '' or {}");
     }
+    // Without an engine the app is only inspected, which needs the type but not the value.
+    if init.calls().iter().any(|function| function.code.is_none()) {
+        return Some((Value::Null, ty));
+    }
     expressions::constant(&init)
         .map_or_else(|error| step.reject("init", error.to_string()), |init| Some((init, ty)))
 }

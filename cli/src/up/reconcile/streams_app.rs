@@ -102,21 +102,24 @@ pub(crate) fn compile(declared: Declared<StreamsAppSpec>) -> Result<DesiredApp, 
     let json = serde_json::to_value(&declared.spec).map_err(unreadable)?;
     let mut hasher = DefaultHasher::new();
     json.to_string().hash(&mut hasher);
-    let spec = declared.spec.app();
+    Ok(DesiredApp {
+        topology: Arc::new(worker_topology(&declared)?.with_record_data_in_logs()),
+        fingerprint: hasher.finish(),
+        spec: Arc::new(declared.spec.app()),
+        declared,
+    })
+}
+
+/// Compiles a topology that logs record data only if the spec enables that, unlike `vltava up`.
+pub(crate) fn worker_topology(
+    declared: &Declared<StreamsAppSpec>,
+) -> Result<Topology, ValidationError> {
     let user_info = std::env::var(USER_INFO_VARIABLE).ok();
-    let with_credentials =
-        registry_credentials::add(&spec, user_info.as_deref()).map_err(|error| {
+    let spec =
+        registry_credentials::add(&declared.spec.app(), user_info.as_deref()).map_err(|error| {
             declared.reject(&["schemaRegistry", "credentialsSecret"], error.to_string())
         })?;
-    match crate::plugins::compile_app(&with_credentials) {
-        Ok(topology) => Ok(DesiredApp {
-            topology: Arc::new(topology.with_record_data_in_logs()),
-            fingerprint: hasher.finish(),
-            spec: Arc::new(spec),
-            declared,
-        }),
-        Err(diagnostics) => Err(validation_error(&declared, &diagnostics)),
-    }
+    crate::plugins::compile_app(&spec).map_err(|errors| validation_error(declared, &errors))
 }
 
 /// Combines diagnostics into one error located at the first. The others follow, one per line.

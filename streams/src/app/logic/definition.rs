@@ -3,7 +3,7 @@
 //! Only exemptions are listed, so a new operation or field is fixed until it is added here. The
 //! hashes are persisted: a release must not change them for a spec that an earlier one accepts.
 
-use crate::compiler::parse_duration;
+use crate::compiler::{Compiler, parse_duration};
 use crate::topology::Hashes;
 use app_spec::Operation;
 use serde_json::{Map, Value, json};
@@ -29,6 +29,17 @@ impl Definition {
             other => Map::from_iter([(operation.name().to_owned(), other)]),
         };
         Definition { operation: operation.name(), fields }
+    }
+
+    /// Makes each function part of the fields that call it, so that editing it edits them.
+    pub(super) fn with_functions(mut self, compiler: &Compiler<'_>) -> Definition {
+        for (name, value) in &mut self.fields {
+            let functions = compiler.called_functions(value);
+            if !functions.is_empty() {
+                *value = json!([normalize(name, value), functions]);
+            }
+        }
+        self
     }
 
     /// Returns the values of the text fields, which include the names of other inputs.

@@ -7,7 +7,7 @@
 
 mod definition;
 
-use crate::compiler::{Flow, Shape};
+use crate::compiler::{Compiler, Flow, Shape};
 use crate::topology::{Derivation, GraphBuilder, Hashes, StoreLogic};
 use crate::{Format, Type};
 use app_spec::{AppSpec, Operation, Step};
@@ -51,16 +51,17 @@ impl LogicTracker {
         self.flows.insert(name.to_owned(), output);
     }
 
-    /// Records the stores that `step` has just added to `graph`. Returns the lineage of its output.
+    /// Records the stores that `step` has just added. Returns the lineage of its output.
     pub(super) fn add_step(
         &mut self,
-        graph: &GraphBuilder,
+        compiler: &Compiler<'_>,
         step: &Step,
         input: Lineage,
         input_value: &Type,
         output: &Flow,
     ) -> Lineage {
-        let definition = Definition::of(&step.operation);
+        let graph = &compiler.graph;
+        let definition = Definition::of(&step.operation).with_functions(compiler);
         let reads_table = input.table.is_some();
         let joined = definition.texts().filter_map(|name| self.flows.get(name)?.table.as_ref());
         let upstream = input.table.into_iter().chain(joined.cloned()).reduce(combine);

@@ -112,7 +112,9 @@ impl Step<'_, '_> {
 
     fn infer(&self, source: &str, more: &[(&str, &ResultType)]) -> ResultType {
         // The checker has already rejected variables that the step lacks.
-        let scope = Scope::record(Type::Dyn, Type::Dyn).with_window(Type::Dyn);
+        let scope = Scope::record(Type::Dyn, Type::Dyn)
+            .with_window(Type::Dyn)
+            .with_functions(&self.compiler.functions);
         infer(source, &scope, &[&[("key", &self.key), ("value", &self.value)], more].concat())
     }
 

@@ -1,4 +1,4 @@
-use crate::app::{SchemaFormats, SchemaUse, compile_app_with};
+use crate::app::{Environment, SchemaFormats, SchemaUse, compile_app_in, compile_app_with};
 use crate::operators::testing::spec;
 use crate::{Format, Serde};
 use serde_json::Value as Json;
@@ -124,4 +124,22 @@ fn built_in_aggregates_follow_the_types_of_their_arguments() {
         ["setTimestamp: {timestamp: value.at}", "sort: {grace: 1s}", "groupByKey: {}", summarize];
     let expected = "{a: long, b: decimal(2), c: double, d: timestamp, e: [long], f: long}";
     assert_eq!(inferred(&steps), expected);
+}
+
+#[test]
+fn uses_the_result_types_of_functions() {
+    let app = spec(
+        "schemaRegistry: {url: unused}
+functions: [{name: all, returns: 'list({price: decimal(2), at: timestamp})', body: unused}]
+sources: [{name: in, topic: in}]
+pipelines:
+- name: p
+  from: in
+  steps: [{name: s, flatMapValues: {value: all()}}]
+  to: {topic: out, value: avro, valueSchema: infer}",
+    );
+    let recorder = Recorder::default();
+    compile_app_in(&app, Environment::new(&recorder).with_signatures_only()).unwrap();
+    let schema = serde_json::from_str(&recorder.0.take()).unwrap();
+    assert_eq!(abbreviate(&schema), "{price: decimal(2), at: timestamp}");
 }

@@ -87,7 +87,10 @@ impl Checker<'_> {
     }
 
     fn unknown_function(&self, expr: &IdedExpr, name: &str) -> Problem {
-        let usages = FUNCTIONS.iter().map(|f| (f.name, f.usage)).chain(MACROS.iter().copied());
+        let declared = self.scope.functions().iter().map(|f| (f.name.as_str(), f.usage.as_str()));
+        let usages = declared
+            .chain(FUNCTIONS.iter().map(|f| (f.name, f.usage)))
+            .chain(MACROS.iter().copied());
         let exact = usages
             .clone()
             .find(|(candidate, _)| candidate.rsplit('.').next() == name.rsplit('.').next());

@@ -5,6 +5,7 @@
 
 use super::Checker;
 use crate::cel::types::Type;
+use crate::cel::user::result_type;
 use crate::cel::{Scope, parse};
 use crate::types::ResultType;
 use cel::common::ast::{CallExpr, EntryExpr, Expr, IdedExpr, LiteralValue, MapExpr};
@@ -35,7 +36,10 @@ impl Inference<'_> {
                 Some(ResultType::List(ResultType::union_of(elements).into()))
             }
             Expr::Map(map) => Some(self.map(map)),
-            Expr::Call(call) => self.macro_(call).or_else(|| self.call(call)),
+            Expr::Call(call) => match self.checker.user_function(call) {
+                Some(function) => Some(result_type(&function.signature.returns)),
+                None => self.macro_(call).or_else(|| self.call(call)),
+            },
             _ => self.check(expr),
         };
         ty.map_or(ResultType::Unknown, ResultType::bounded)

@@ -5,6 +5,7 @@ mod calls;
 mod division;
 mod infer;
 mod optionals;
+mod user_calls;
 
 pub(crate) use infer::infer;
 
@@ -16,11 +17,13 @@ use super::parse::Parsed;
 use super::show::show;
 use super::type_names::type_name;
 use super::types::Type;
+use super::user::UserFunction;
 use super::{MAX_DEPTH, Problem, Scope, times};
 use crate::Value;
 use crate::value::{integer, names};
 use cel::common::ast::{CallExpr, EntryExpr, Expr, IdedExpr, LiteralValue, MapExpr, SourceInfo};
 use optionals::{NO_OPTIONAL_ENTRIES, is_optional};
+use std::sync::Arc;
 
 type Checked = Result<(Op, Type), Problem>;
 
@@ -30,6 +33,7 @@ pub(super) struct Root {
     pub ty: Type,
     pub has_decimals: bool,
     pub ambiguous_division: Option<Problem>,
+    pub calls: Vec<Arc<UserFunction>>,
 }
 
 pub(super) fn check(parsed: &Parsed, scope: &Scope) -> Result<Root, Problem> {
@@ -37,7 +41,13 @@ pub(super) fn check(parsed: &Parsed, scope: &Scope) -> Result<Root, Problem> {
     let (op, ty) = checker.check(&parsed.root)?;
     let op = if checker.has_times { Op::TimesAsText(Box::new(op)) } else { op };
     let ambiguous_division = checker.divisions.into_iter().next().map(|(_, problem)| problem);
-    Ok(Root { op, ty, has_decimals: checker.has_decimals, ambiguous_division })
+    Ok(Root {
+        op,
+        ty,
+        has_decimals: checker.has_decimals,
+        ambiguous_division,
+        calls: checker.calls,
+    })
 }
 
 struct Checker<'a> {
@@ -52,6 +62,7 @@ struct Checker<'a> {
     has_decimals: bool,
     /// Ambiguous divisions, with the ids of their nodes.
     divisions: Vec<(u64, Problem)>,
+    calls: Vec<Arc<UserFunction>>,
 }
 
 impl<'a> Checker<'a> {
@@ -65,6 +76,7 @@ impl<'a> Checker<'a> {
             has_times: false,
             has_decimals: false,
             divisions: Vec::new(),
+            calls: Vec::new(),
         }
     }
 
@@ -96,6 +108,7 @@ impl<'a> Checker<'a> {
             Expr::Select(select) => {
                 let (op, ty) = self.check(&select.operand)?;
                 let result = self.field_type(expr, &select.operand, &ty, &select.field)?;
+                let result = self.result_field_type(expr)?.unwrap_or(result);
                 if is_optional(&select.operand) {
                     let name = Op::Const(Value::text(&select.field));
                     return Ok((Op::OptionalIndex(Box::new((op, name))), result));
@@ -234,6 +247,9 @@ impl<'a> Checker<'a> {
     }
 
     fn call(&mut self, expr: &IdedExpr, call: &CallExpr) -> Checked {
+        if let Some(function) = self.user_function(call) {
+            return self.user_call(expr, &call.args, function);
+        }
         match (call.func_name.as_str(), call.args.as_slice(), &call.target) {
             ("_?_:_", [condition, yes, no], None) => self.conditional(expr, condition, yes, no),
             ("_&&_", [a, b], None) => {
