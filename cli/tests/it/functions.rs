@@ -62,7 +62,7 @@ fn a_worker_does_not_log_the_cause_of_a_failed_record() {
     );
     let up = Up::start(["-f", example.dir(), "--ephemeral"]);
     let mut command = Command::new(env!("CARGO_BIN_EXE_vltava"));
-    command.args(["streams", "--bootstrap", &up.kafka(), "--http-listen", "127.0.0.1:0"]);
+    command.args(["streams", "--bootstrap", &up.kafka()]);
     command.args(["--state-dir", &app.data(), "--app"]).arg(app.path("app.yaml"));
     let worker = Up::spawn(command);
     worker.wait_for("a record cannot be processed");

@@ -127,6 +127,23 @@ fn limits_stop_loops_allocations_and_built_ins() {
 }
 
 #[test]
+fn recovers_when_memory_runs_out_inside_a_built_in() {
+    let function = function(
+        "const ballast = new Uint8Array(2 ** 26 - x), all = [];
+        for (let i = 0; x < 2 ** 26; i++) {
+          const text = JSON.stringify({['k' + i]: [new Decimal(i).div(7, 30), new Date(i)]});
+          all.push(JSON.parse(text), text.split(new RegExp(`(${i}|,)`)).sort(), new Set(text), new Error(text));
+        }
+        return 1",
+    );
+    for spare_bytes in (0..30).map(|i| i * 4_099) {
+        let outcome = function.call(vec![Value::Int(spare_bytes)]);
+        assert!(matches!(outcome, Err(CallError::Limit(Limit::Memory(_)))), "{outcome:?}");
+        assert_eq!(function.call(vec![Value::Int(1 << 26)]), Ok(Value::Int(1)));
+    }
+}
+
+#[test]
 fn limits_do_not_depend_on_earlier_calls() {
     // The search is charged nearly all steps, but ends immediately.
     let steps = "if (x > 9000) [].includes.call({length: 32 * 4_985_000}); while (x--); return 0";
@@ -217,7 +234,10 @@ fn every_shared_object_is_frozen() {
 fn has_no_io_clock_or_randomness() {
     assert_texts(&[(
         "Object.getOwnPropertyNames(globalThis).filter(name => !/.(Error|Array)$/.test(name)).sort().join(' ')",
-        "GLOBALS",
+        "Array ArrayBuffer AsyncDisposableStack BigInt Boolean DataView Date Decimal DisposableStack \
+         Error Function Infinity Iterator JSON Map Math NaN Number Object Reflect RegExp Set String \
+         Symbol WeakMap WeakSet decodeURI decodeURIComponent encodeURI encodeURIComponent escape \
+         globalThis isFinite isNaN parseFloat parseInt undefined unescape",
     )]);
     let calls = [
         "Date.now()",
@@ -242,6 +262,8 @@ fn dates_are_in_utc() {
         ("new Date(0)", "Thu, 01 Jan 1970 00:00:00 GMT"),
         ("new Date(0).getHours()", "0"),
         ("new Date(0).setMinutes(1)", "60000"),
+        ("new Date('1970-01-01t00:00:00.123456789z').epochNanoseconds", "123456789"),
+        ("['1970-01-01 02:00:00+02', '1 Jan 1970 01:00 +0100'].map(Date.parse)", "0,0"),
         ("+new Date(1970, 0, 1)", "0"),
         ("+new Date(['1970-01-01T00:00'])", "0"),
         ("['1970', '1970-01-01 00:00:00.5', '1970-01-01T01:00+0100'].map(Date.parse)", "0,500,0"),
@@ -255,6 +277,7 @@ fn dates_are_in_utc() {
 fn decimals_round_and_compare() {
     let modes = "['halfUp', 'halfEven', 'floor', 'ceil', 'trunc']";
     assert_texts(&[
+        ("[1250, 1250n].map(cents => new Decimal(cents, 2))", "12.50,12.50"),
         ("new Decimal(0.1).plus(0.2)", "0.3"),
         ("['1e3', '-.5e-2', '+7.'].map(text => new Decimal(text))", "1000,-0.005,7"),
         ("new Decimal(2).div('-0.3', 3).abs()", "6.667"),

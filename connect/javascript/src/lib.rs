@@ -70,7 +70,9 @@ impl TransformationPlugin for Side {
         let signature = Signature { params, returns: returns.unwrap_or(Type::Dyn) };
         let function =
             JavaScript.compile(&signature, body).map_err(|error| invalid(BODY, error))?;
-        Ok(Box::new(Script { side: *self, function, schema }))
+        let is_used = |name: &&str| body.contains(name) || body.contains("arguments");
+        let used_params = PARAMS.into_iter().filter(is_used).collect();
+        Ok(Box::new(Script { side: *self, function, schema, used_params }))
     }
 }
 
@@ -90,15 +92,23 @@ struct Script {
     side: Side,
     function: Box<dyn Function>,
     schema: ResultSchema,
+    /// The parameters that the body mentions. The others are not converted.
+    used_params: Vec<&'static str>,
 }
 
 impl Script {
+    fn argument<'a>(&self, name: &str, data: &'a SchemaAndValue) -> Result<Value<'a>, CallError> {
+        if !self.used_params.contains(&name) {
+            return Ok(Value::Null);
+        }
+        arguments::convert(&data.value, data.schema.as_ref())
+            .map_err(|error| error.within(name).into())
+    }
+
     fn transform(&self, record: &mut ConnectRecord) -> Result<(), CallError> {
         let result = self.function.call(vec![
-            arguments::convert(&record.key.value, record.key.schema.as_ref())
-                .map_err(|error| error.within("key"))?,
-            arguments::convert(&record.value.value, record.value.schema.as_ref())
-                .map_err(|error| error.within("value"))?,
+            self.argument("key", &record.key)?,
+            self.argument("value", &record.value)?,
             Value::String(record.topic.as_str().into()),
             record.timestamp_ms.map_or(Value::Null, Value::Int),
         ])?;

@@ -66,6 +66,15 @@ fn computes_a_key_from_the_record() {
 }
 
 #[test]
+fn converts_only_the_parts_that_the_body_mentions() {
+    let mut record = order();
+    record.key.value = Value::Map(vec![(Value::Int8(1), Value::Null)]);
+    assert_eq!(apply(Side::Value, &[(BODY, "return value")], record.clone()).unwrap(), record);
+    let error = apply(Side::Value, &[(BODY, "return key")], record).unwrap_err();
+    assert!(error.to_string().contains("`key` must be a map with string keys"), "{error}");
+}
+
+#[test]
 fn keeps_and_creates_tombstones() {
     let tombstone = apply(Side::Value, &[(BODY, "return null")], order()).unwrap();
     assert_eq!(tombstone.value, SchemaAndValue::NULL);

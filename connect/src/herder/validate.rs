@@ -9,7 +9,7 @@ use crate::tasks::converters::Converters;
 pub use crate::tasks::keys::full_def;
 use crate::tasks::sink_task::group_id;
 use crate::tasks::{exactly_once, overrides, source_offsets, subscription, topic_creation};
-use crate::transforms::{self, Chain};
+use crate::transforms::{self, Chain, Scripts};
 
 /// Returns the definition for a configuration, if its class is known.
 pub fn def_of(plugins: &Plugins, config: &Config) -> Option<ConfigDef> {
@@ -72,9 +72,7 @@ fn problems(
     let plugin_problems = connector.connector().validate(config);
     let are_keys_valid = problems.is_empty() && plugin_problems.is_empty();
     problems.extend(Converters::make(plugins, settings, config).err().unwrap_or_default());
-    let chain = transforms::check_scripts(plugins, settings, config)
-        .and_then(|()| Chain::make(plugins, config));
-    problems.extend(chain.err().unwrap_or_default());
+    problems.extend(Chain::make(plugins, config, Scripts::of(settings)).err().unwrap_or_default());
     let worker = &settings.properties;
     problems.extend(overrides::access_problems(worker, config));
     problems.extend(overrides::producer(worker, config).err().unwrap_or_default());

@@ -1,6 +1,7 @@
 //! Applies transformations to a record. On failure, the error handler gets the original Kafka
 //! record.
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use super::tolerance::{ErrorHandler, Incident};
@@ -32,6 +33,9 @@ impl Chain {
         let may_retry = errors.policy.retry_timeout != Some(Duration::ZERO);
         for link in &self.0 {
             let applied = match may_retry {
+                _ if link.is_script => {
+                    Box::pin(Arc::clone(link).apply_script(record, offset)).await
+                }
                 true => errors.retry(|| link.apply(record.clone(), offset)).await,
                 false => link.apply(record, offset).map_err(ConnectError::from),
             };
@@ -65,6 +69,19 @@ impl Chain {
 }
 
 impl Link {
+    /// A script can compute for long, so it must not occupy a thread that other tasks share. Its
+    /// failures are repeatable, and are not retried.
+    async fn apply_script(
+        self: Arc<Self>,
+        record: ConnectRecord,
+        offset: Option<i64>,
+    ) -> Result<Option<ConnectRecord>, ConnectError> {
+        match tokio::task::spawn_blocking(move || self.apply(record, offset)).await {
+            Ok(applied) => Ok(applied?),
+            Err(error) => Err(ConnectError::fatal(format!("cannot run a script: {error}"))),
+        }
+    }
+
     fn apply(
         &self,
         record: ConnectRecord,

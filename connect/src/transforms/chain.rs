@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::keys::{MAX_ALIASES, NEGATE, PREDICATE, TYPE, aliases, common, def};
+use super::scripts::{NOT_ALLOWED, Scripts, is_script};
 use crate::api::config::{Config, ConfigProblem, with_prefix};
 use crate::api::{DataError, Predicate, Transformation};
 use crate::definitions::connector::{PREDICATES, TRANSFORMS};
@@ -11,12 +12,13 @@ use crate::plugins::Plugins;
 
 /// The transformations of one task, in order.
 #[derive(Debug, Default)]
-pub(crate) struct Chain(pub(crate) Vec<Link>);
+pub(crate) struct Chain(pub(crate) Vec<Arc<Link>>);
 
 #[derive(Debug)]
 pub(crate) struct Link {
     pub alias: String,
     pub class: &'static str,
+    pub is_script: bool,
     pub transformation: Box<dyn Transformation>,
     /// A predicate and the result that enables the transformation.
     pub condition: Option<(Arc<dyn Predicate>, bool)>,
@@ -35,7 +37,11 @@ struct AliasConfig<'a> {
 impl Chain {
     /// # Errors
     /// Reports individually invalid keys or, if there are none, conflicting keys.
-    pub(crate) fn make(plugins: &Plugins, config: &Config) -> Result<Chain, Vec<ConfigProblem>> {
+    pub(crate) fn make(
+        plugins: &Plugins,
+        config: &Config,
+        scripts: Scripts,
+    ) -> Result<Chain, Vec<ConfigProblem>> {
         let (_, mut problems) = def(plugins, config).parse(config);
         problems
             .extend([TRANSFORMS, PREDICATES].iter().filter_map(|list| check_aliases(config, list)));
@@ -49,7 +55,12 @@ impl Chain {
             predicates.insert(alias_config.alias, predicate.ok());
         }
         let links = alias_configs(config, TRANSFORMS).filter_map(|alias_config| {
-            alias_config.link(plugins, &predicates).map_err(|problem| problems.push(problem)).ok()
+            let link = match (alias_config.is_script(plugins), scripts) {
+                (true, Scripts::Omit) => return None,
+                (true, Scripts::Reject) => Err(alias_config.problem(TYPE, NOT_ALLOWED)),
+                (true, Scripts::Run) | (false, _) => alias_config.link(plugins, &predicates),
+            };
+            link.map(Arc::new).map_err(|problem| problems.push(problem)).ok()
         });
         let chain = Chain(links.collect());
         if problems.is_empty() { Ok(chain) } else { Err(problems) }
@@ -88,6 +99,10 @@ fn alias_configs<'a>(config: &'a Config, list: &'a str) -> impl Iterator<Item = 
 impl AliasConfig<'_> {
     fn class(&self) -> &str {
         self.config.get(TYPE).map_or("", |class| class.trim())
+    }
+
+    fn is_script(&self, plugins: &Plugins) -> bool {
+        plugins.transformation(self.class()).is_some_and(|(class, _)| is_script(class))
     }
 
     fn problem(&self, key: &str, reason: impl std::fmt::Display) -> ConfigProblem {
@@ -129,6 +144,12 @@ impl AliasConfig<'_> {
                 predicate.map(|predicate| (predicate, !parsed.is_true(NEGATE)))
             }
         };
-        Ok(Link { alias: self.alias.to_owned(), class, transformation, condition })
+        Ok(Link {
+            alias: self.alias.to_owned(),
+            class,
+            is_script: is_script(class),
+            transformation,
+            condition,
+        })
     }
 }

@@ -12,4 +12,4 @@ mod uses;
 
 pub(crate) use chain::{Chain, Link};
 pub(crate) use keys::def;
-pub(crate) use scripts::check_scripts;
+pub(crate) use scripts::Scripts;

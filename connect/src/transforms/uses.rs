@@ -1,6 +1,6 @@
 //! The topics that a connector writes after its transformations.
 
-use super::Chain;
+use super::{Chain, Scripts};
 use crate::api::Uses;
 use crate::api::config::Config;
 use crate::definitions::connector::CONNECTOR_CLASS;
@@ -14,7 +14,7 @@ impl Plugins {
         let class = config.get(CONNECTOR_CLASS).map_or("", |class| class.trim());
         let Some((_, connector)) = self.connector(class) else { return Uses::default() };
         let uses = connector.connector().uses(config);
-        let chain = Chain::make(self, config).ok();
+        let chain = Chain::make(self, config, Scripts::Omit).ok();
         let literal_topics = uses.topics_written.into_iter().filter(|topic| !has_reference(topic));
         let topics_written =
             literal_topics.filter_map(|topic| chain.as_ref()?.route(topic)).collect();

@@ -41,7 +41,7 @@ fn the_app_of_the_guide_passes_its_test() {
 
 #[test]
 fn converts_values_exactly() {
-    let exact = "[9007199254740993,123456789012345678901234567890,0.1234567890123456789012,null]";
+    let exact = "[9007199254740993,123456789012345678901234567890,0.1234567890123456789012,99999999999999.99,null]";
     for (function, expression, input, output) in [
         (["dyn", "dyn", "return x"], "f(value)", exact, exact),
         (["bigint", "int", "return x + 2n"], "f(value)", "9007199254740991", "9007199254740993"),
@@ -127,6 +127,14 @@ fn failures_affect_one_record_and_results_are_identical_after_a_restart() {
     let mut restarted = start(&app);
     pipe(&mut restarted, &["k=7@0"]);
     assert_eq!(written(&restarted, "out"), ["k=7@0"]);
+}
+
+#[test]
+fn copies_of_arguments_count_towards_the_limit_of_the_expression() {
+    let mut driver =
+        start(&mapping(["string", "int", "return 0"], "lists.range(300).map(i, f(value))"));
+    pipe(&mut driver, &[&format!("k={:?}@0", "a".repeat(1 << 20))]);
+    assert!(driver.take_failures()[0].message.contains("more than 1000000 steps"));
 }
 
 #[test]

@@ -8,6 +8,7 @@ use std::cell::Cell;
 
 /// Entries of one node of a `BTreeMap`, which is allocated whole; it is at least about half full.
 const MAP_NODE_ENTRIES: usize = 11;
+const COPIED_BYTES_PER_STEP: usize = 256;
 
 #[derive(Debug, Default)]
 pub(crate) struct Budget {
@@ -20,7 +21,18 @@ impl Budget {
     /// Counts one loop iteration.
     #[inline]
     pub(super) fn step(&self) -> Result<()> {
-        let steps = self.steps.get() + 1;
+        self.add_steps(1)
+    }
+
+    /// Counts the work of copying `args` into a function's engine.
+    pub(super) fn charge_arguments(&self, args: &[Value]) -> Result<()> {
+        let bytes: usize = args.iter().map(deep_size).sum();
+        self.add_steps(u32::try_from(bytes / COPIED_BYTES_PER_STEP).unwrap_or(u32::MAX))
+    }
+
+    #[inline]
+    fn add_steps(&self, count: u32) -> Result<()> {
+        let steps = self.steps.get().saturating_add(count);
         if steps > MAX_STEPS {
             return Err(EvalError::limit(format!("it takes more than {MAX_STEPS} steps")));
         }

@@ -274,6 +274,7 @@ impl Evaluation<'_> {
     #[inline(never)]
     fn user_call(&self, function: &UserFunction, args: &[Op], frame: Locals<'_>) -> Result<Value> {
         let args = args.iter().map(|arg| self.owned(arg, frame)).collect::<Result<Vec<_>>>()?;
+        self.budget.charge_arguments(&args)?;
         let value = function.call(&args)?;
         self.budget.charge(budget::deep_size(&value))?;
         Ok(value)

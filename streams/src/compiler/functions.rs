@@ -1,6 +1,6 @@
 //! Compiles the functions of an app.
 
-use super::{Compiler, Diagnostic};
+use super::{Compiler, Diagnostic, StepCompiler};
 use crate::cel::UserFunction;
 use app_spec::MAX_PARTS;
 use function_api::{CompileError, Engine, Function, Signature, Type, is_identifier};
@@ -123,5 +123,12 @@ impl Compiler<'_> {
             });
         };
         engine.compile(signature, body).map_err(report).ok()
+    }
+}
+
+impl StepCompiler<'_, '_> {
+    /// See [`Compiler::called_functions`].
+    pub(crate) fn called_functions(&self, field: &Value) -> BTreeMap<String, Value> {
+        self.compiler.called_functions(field)
     }
 }

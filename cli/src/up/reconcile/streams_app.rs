@@ -113,7 +113,7 @@ pub(crate) fn compile(declared: Declared<StreamsAppSpec>) -> Result<DesiredApp, 
 /// Compiles a topology that logs record data only if the spec enables that, unlike `vltava up`.
 pub(crate) fn worker_topology(
     declared: &Declared<StreamsAppSpec>,
-) -> Result<Topology, ValidationError> {
+) -> Result<streams::Topology, ValidationError> {
     let user_info = std::env::var(USER_INFO_VARIABLE).ok();
     let spec =
         registry_credentials::add(&declared.spec.app(), user_info.as_deref()).map_err(|error| {

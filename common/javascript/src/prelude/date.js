@@ -4,8 +4,9 @@ const NativeDate = Date;
 const NANOS_PER_MILLI = 1_000_000n;
 const EXTRA_NANOS = Symbol("nanoseconds");
 const ISO_8601 =
-  /^(\d{4}(?:-\d\d){0,2})(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d+)?)?)(Z|[+-]\d\d:?\d\d)?)?$/;
-const RFC_2822 = /^(?:[A-Z][a-z]{2}, )?\d\d? [A-Z][a-z]{2} \d{4} \d\d:\d\d:\d\d (?:GMT|[+-]\d{4})$/;
+  /^(\d{4}(?:-\d\d){0,2})(?:[T ](\d\d:\d\d)(?::(\d\d)(?:[.,](\d+))?)? ?(?:Z|([+-]\d\d):?(\d\d)?)?)?$/i;
+const RFC_2822 =
+  /^(?:[A-Z][a-z]{2}, )?\d\d? [A-Z][a-z]{2} \d{4} \d\d:\d\d(?::\d\d)? (?:GMT|UTC?|[+-]\d{4})$/;
 
 function dateFromNanos(epochNanos) {
   const nanos = BigInt(epochNanos);
@@ -25,30 +26,34 @@ function dateToNanos(date) {
 // The native parser reads text without an offset in the worker's time zone.
 function parseDate(value) {
   const text = String(value);
-  const [, day, time = "00:00", offset = "Z"] = ISO_8601.exec(text) ?? [];
-  if (day) return NativeDate.parse(`${day}T${time}${offset}`);
-  return RFC_2822.test(text) ? NativeDate.parse(text) : NaN;
+  const [, day, time = "00:00", seconds = "00", fraction = "", hours = "+00", minutes = "00"] =
+    ISO_8601.exec(text) ?? [];
+  if (!day) return new NativeDate(RFC_2822.test(text) ? text : NaN);
+  const nanos = fraction.padEnd(9, "0");
+  const date = new NativeDate(`${day}T${time}:${seconds}.${nanos.slice(0, 3)}${hours}:${minutes}`);
+  return withExtraNanos(date, BigInt(nanos.slice(3, 9)));
 }
 
 function replaceDate() {
   const now = unavailable("the current time", "pass the record's timestamp as an argument");
   const prototype = NativeDate.prototype;
 
-  function toMillis(args) {
+  function toDateOrMillis(args) {
     const value = args[0];
     if (args.length > 1) return NativeDate.UTC(...args);
     const isText = typeof value === "string" || Object(value) === value;
-    return isText && !(value instanceof NativeDate) ? parseDate(value) : Number(value);
+    return isText && !(value instanceof NativeDate) ? parseDate(value) : value;
   }
   function Date(...args) {
     if (!new.target || args.length === 0) now();
-    const date = Reflect.construct(NativeDate, [toMillis(args)], new.target);
-    return withExtraNanos(date, args[0]?.[EXTRA_NANOS]);
+    const time = toDateOrMillis(args);
+    const date = Reflect.construct(NativeDate, [Number(time)], new.target);
+    return withExtraNanos(date, time?.[EXTRA_NANOS]);
   }
   globalThis.Date = Object.assign(Date, {
     prototype,
     now,
-    parse: parseDate,
+    parse: (text) => parseDate(text).getTime(),
     UTC: NativeDate.UTC,
     fromEpochNanoseconds: dateFromNanos,
   });

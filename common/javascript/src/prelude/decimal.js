@@ -42,14 +42,14 @@ class Decimal {
   #units;
   #places;
 
-  // `new Decimal("12.50")` equals `new Decimal(1250n, 2)`.
+  // `new Decimal("12.50")` equals `new Decimal(1250, 2)`.
   constructor(value, places = 0) {
     let units = value;
     if (typeof value !== "bigint") {
       const text = String(value);
       const parts = text.length <= 3 * MAX_DIGITS && DECIMAL_SYNTAX.exec(text);
       if (!parts) throw new TypeError(`"${text}" is not a decimal number`);
-      const scale = parts[3].length - (parts[4] ?? 0);
+      const scale = checkPlaces(places) + parts[3].length - (parts[4] ?? 0);
       units = shift(BigInt(parts[1] + parts[2] + parts[3]), Math.max(0, -scale));
       places = Math.max(0, scale);
     }

@@ -1,5 +1,8 @@
 // Prepares the global object. The files of this directory share one private scope, in which the
 // host defines `charge` and `classPrototypes`.
+//
+// They are plain JavaScript because QuickJS evaluates them as they are, and building Vltava must
+// not need a TypeScript compiler. `tests.rs` covers them.
 
 function main() {
   for (const name of ["Atomics", "Promise", "SharedArrayBuffer", "eval", "queueMicrotask"]) {

@@ -30,7 +30,7 @@ use crate::tasks::supervision::Supervision;
 use crate::tasks::tolerance::{ErrorHandler, ErrorPolicy};
 use crate::tasks::topic_creation::TopicCreation;
 use crate::tasks::{source_offsets, subscription};
-use crate::transforms::{Chain, check_scripts};
+use crate::transforms::{Chain, Scripts};
 
 /// Makes file sinks close idle files, so that the last records of a finite input are committed.
 const IDLE_ROTATION: &str = "rotate.idle.ms";
@@ -56,10 +56,8 @@ impl Setup<'_> {
     }
 
     pub(super) fn chain(&self) -> Result<Chain, ConnectError> {
-        let plugins = &self.shared.plugins;
-        let config = self.connector_config();
-        check_scripts(plugins, &self.shared.settings, config)
-            .and_then(|()| Chain::make(plugins, config))
+        let scripts = Scripts::of(&self.shared.settings);
+        Chain::make(&self.shared.plugins, self.connector_config(), scripts)
             .map_err(ConfigProblem::first)
     }
 

@@ -9,9 +9,6 @@ use protocol::Str;
 use std::borrow::Cow;
 use std::sync::Arc;
 
-/// A number with more significant digits was not written from a double.
-const MAX_DOUBLE_DIGITS: usize = 17;
-
 /// Converts the values of one call.
 #[derive(Default)]
 pub(super) struct Converter {
@@ -125,15 +122,19 @@ fn number(value: &Value) -> Option<External<'static>> {
         NumberText::Integer(digits) => Some(External::BigInt(digits.to_owned())),
         NumberText::Decimal(digits) => Some(External::Decimal(digits.to_owned())),
         NumberText::Double(text) => {
-            let exact =
-                (significant_digits(text) > MAX_DOUBLE_DIGITS).then(|| Decimal::parse(text));
-            let exact = exact.flatten().map(|decimal| External::Decimal(decimal.to_string()));
-            exact.or_else(|| value.to_f64().map(External::Double))
+            let double = value.to_f64()?;
+            Some(
+                digits_if_rounded(text, double).map_or(External::Double(double), External::Decimal),
+            )
         }
     }
 }
 
-fn significant_digits(number: &str) -> usize {
-    let mantissa = number.split(['e', 'E']).next().unwrap_or(number);
-    mantissa.trim_matches(['-', '0', '.']).bytes().filter(u8::is_ascii_digit).count()
+/// Returns the digits of `text` if writing `double` would give a different number.
+fn digits_if_rounded(text: &str, double: f64) -> Option<String> {
+    if text.len() <= f64::DIGITS as usize && double.is_normal() {
+        return None;
+    }
+    let exact = Decimal::parse(text)?;
+    (Decimal::of(&Value::Double(double)).as_ref() != Some(&exact)).then(|| exact.to_string())
 }

@@ -37,7 +37,7 @@ pub(super) fn plan(
     // Reordering the fields must not change the state.
     compiled.sort_by_key(|(field, _)| &field.name);
     let definition: Vec<_> = compiled.iter().map(|(field, _)| field).collect();
-    let functions = step.compiler.called_functions(&serde_json::json!(definition));
+    let functions = step.called_functions(&serde_json::json!(definition));
     let mut definition =
         serde_json::to_vec(&(retracts, definition)).expect("a spec is serializable");
     definition.extend(functions.values().flat_map(|function| function.to_string().into_bytes()));
