@@ -40,6 +40,9 @@ pub(super) async fn start_connect(
     config.properties.entry("consumer.session.timeout.ms".to_owned()).or_insert_with(session);
     // The broker is in-process, so any earlier worker has exited, whatever its host and port.
     config.properties.entry("worker.instance.name".to_owned()).or_insert_with(|| "up".to_owned());
+    // Local pipelines use servers on this machine and in containers.
+    let local_hosts = || "public,private,loopback".to_owned();
+    config.properties.entry(connect::api::HostPolicy::KEY.to_owned()).or_insert_with(local_hosts);
     let started = connect::Worker::start_idle(config).await;
     let worker = started.map_err(|error| PlatformError::Connect(error.into()))?;
     match tokio::time::timeout(READY_TIMEOUT, worker.herder().ready()).await {

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use super::error::ConnectError;
 use crate::config::{Config, ConfigDef};
+use crate::{HostPolicy, TopicWriter};
 
 /// A connector, which validates its configuration and splits work into tasks. It moves no records.
 pub trait Connector: Send + Sync {
@@ -79,6 +80,8 @@ pub struct ConnectorContext {
     files_dir: Arc<Path>,
     tasks: Option<Arc<dyn TaskRequest>>,
     reserved_topics: Arc<[String]>,
+    host_policy: HostPolicy,
+    topic_writer: Option<Arc<dyn TopicWriter>>,
 }
 
 impl ConnectorContext {
@@ -88,6 +91,8 @@ impl ConnectorContext {
             files_dir: files_dir.into(),
             tasks: None,
             reserved_topics: Arc::default(),
+            host_policy: HostPolicy::default(),
+            topic_writer: None,
         }
     }
 
@@ -116,6 +121,30 @@ impl ConnectorContext {
     /// client must not change them either.
     pub fn reserved_topics(&self) -> &[String] {
         &self.reserved_topics
+    }
+
+    /// Sets the hosts that the connector may send HTTP requests to.
+    #[must_use]
+    pub fn with_host_policy(mut self, policy: HostPolicy) -> Self {
+        self.host_policy = policy;
+        self
+    }
+
+    /// Returns the policy that a connector must enforce if its users can send arbitrary requests.
+    pub fn host_policy(&self) -> &HostPolicy {
+        &self.host_policy
+    }
+
+    /// Lets a sink task write to topics.
+    #[must_use]
+    pub fn with_topic_writer(mut self, writer: Arc<dyn TopicWriter>) -> Self {
+        self.topic_writer = Some(writer);
+        self
+    }
+
+    /// Returns the writer of a sink task whose connector declares [`Uses::topics_written`].
+    pub fn topic_writer(&self) -> Option<&Arc<dyn TopicWriter>> {
+        self.topic_writer.as_ref()
     }
 
     /// Resolves a configured path against the worker's files directory.

@@ -12,6 +12,7 @@
 //! * [`schema`], [`value`], [`logical`], [`record`]: Connect's data model.
 //! * [`number_text`], [`base64`]: numbers and bytes as text, as Java writes them.
 //! * [`json`]: values as JSON.
+//! * [`HostPolicy`]: the hosts that HTTP connectors may reach.
 //! * [`Plugin`]: plugin registration.
 //!
 //! # Examples
@@ -42,6 +43,7 @@ pub mod config;
 pub mod connector;
 pub mod converter;
 pub mod error;
+mod host_policy;
 pub mod json;
 pub mod logical;
 pub mod number_text;
@@ -52,6 +54,7 @@ pub mod schema;
 pub mod sink;
 pub mod source;
 mod source_batch;
+mod topic_writer;
 pub mod transaction;
 pub mod transformation;
 pub mod value;
@@ -59,6 +62,7 @@ pub mod value;
 pub use connector::{Connector, ConnectorContext, TaskRequest, Uses};
 pub use converter::{Converter, ConverterPlugin, HeaderConverter, Role};
 pub use error::{ConnectError, DataError};
+pub use host_policy::{HostPolicy, InvalidHostRule};
 pub use plugin::Plugin;
 pub use provider::{ConfigProvider, ConfigProviderPlugin};
 pub use record::{
@@ -71,6 +75,7 @@ pub use sink::{
 };
 pub use source::{Gauge, OffsetReader, SourceConnector, SourceTask, SourceTaskContext};
 pub use source_batch::{SourceBatch, SourceOffsets};
+pub use topic_writer::TopicWriter;
 pub use transaction::{
     ExactlyOnceSupport, TransactionContext, TransactionEnd, TransactionRequests,
 };

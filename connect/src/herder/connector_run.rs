@@ -118,6 +118,7 @@ impl Run {
         let connector = create_connector(&self.shared.plugins, &resolved.config)?;
         let context = ConnectorContext::new(name, &self.shared.files_dir)
             .with_reserved_topics(self.shared.settings.tasks.reserved.unwritable_topics())
+            .with_host_policy(self.shared.settings.tasks.host_policy.clone())
             .with_task_request(Arc::new(ReconfigureState(Arc::clone(&self.split))));
         let resolved_config = Arc::clone(resolved);
         let start = move |connector: &mut AnyConnector| {

@@ -90,12 +90,11 @@ fn problems(
             problems.extend(exactly_once::checks::problems(settings, &**source, &parsed, config));
         }
         problems.extend(topic_creation::check(&parsed, config).err());
-        for topic in source.uses(config).topics_written {
-            let key = config.iter().find(|(_, value)| value.trim() == topic);
-            let key = key.map_or(CONNECTOR_CLASS, |(key, _)| key);
-            problems
-                .extend(reserved.check_write(&topic).err().map(|e| ConfigProblem::invalid(key, e)));
-        }
+    }
+    for topic in connector.connector().uses(config).topics_written {
+        let key = config.iter().find(|(_, value)| value.trim() == topic);
+        let key = key.map_or(CONNECTOR_CLASS, |(key, _)| key);
+        problems.extend(reserved.check_write(&topic).err().map(|e| ConfigProblem::invalid(key, e)));
     }
     problems
         .extend(plugin_problems.into_iter().map(|(key, message)| ConfigProblem { key, message }));

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use super::budget::Budget;
 use super::reserved::{READ_ONLY_TOPICS, Reserved};
+use crate::api::HostPolicy;
 use crate::api::config::{ConfigDef, ConfigKey, ConfigType, Importance, Parsed, Validator};
 use crate::definitions::connector::{equals_ignore_case, one_of_any_case};
 
@@ -43,6 +44,14 @@ pub(crate) fn task_def() -> ConfigDef {
             Importance::Medium,
             "Topics that connectors may not write, in addition to the worker's internal topics.",
         ))
+        .define(allowed_hosts_key())
+}
+
+fn allowed_hosts_key() -> ConfigKey {
+    let check = |text: &str| text.parse::<HostPolicy>().map(drop).map_err(|e| e.to_string());
+    ConfigKey::with_default(HostPolicy::KEY, ConfigType::String, "public")
+        .doc(Importance::Medium, "Hosts and networks that the HTTP source and sink may reach.")
+        .check(Validator::Custom(check))
 }
 
 /// Parsed task settings. Clones share the budget.
@@ -53,6 +62,7 @@ pub(crate) struct TaskSettings {
     /// The worker's group ID, which prefixes transactional IDs.
     pub(crate) group_id: Arc<parking_lot::Mutex<String>>,
     pub(crate) reserved: Reserved,
+    pub(crate) host_policy: HostPolicy,
     pub(crate) stall_timeout: Duration,
     pub(crate) budget: Arc<Budget>,
     /// The id of the cluster's last recovery. It is known once the worker has read its config topic.
@@ -69,6 +79,10 @@ impl TaskSettings {
                 read_only_topics: parsed.list(READ_ONLY_TOPICS).to_vec(),
                 ..Reserved::default()
             },
+            host_policy: parsed
+                .text(HostPolicy::KEY)
+                .and_then(|text| text.parse().ok())
+                .unwrap_or_default(),
             stall_timeout: Duration::from_millis(number(STALL_TIMEOUT_MS)),
             budget: Budget::new(usize::try_from(number(BUFFER_MEMORY)).unwrap_or(usize::MAX)),
             recovery_id: None,

@@ -46,4 +46,5 @@ mod supervision;
 pub(crate) mod task;
 pub mod tolerance;
 pub mod topic_creation;
+mod topic_writer;
 mod transform;

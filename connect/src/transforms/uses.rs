@@ -4,7 +4,7 @@ use super::Chain;
 use crate::api::Uses;
 use crate::api::config::Config;
 use crate::definitions::connector::CONNECTOR_CLASS;
-use crate::plugins::Plugins;
+use crate::plugins::{PluginKind, Plugins};
 use crate::providers::has_reference;
 
 impl Plugins {
@@ -14,8 +14,12 @@ impl Plugins {
         let class = config.get(CONNECTOR_CLASS).map_or("", |class| class.trim());
         let Some((_, connector)) = self.connector(class) else { return Uses::default() };
         let uses = connector.connector().uses(config);
-        let chain = Chain::make(self, config).ok();
         let literal_topics = uses.topics_written.into_iter().filter(|topic| !has_reference(topic));
+        // A sink's transformations apply only to the records that it reads.
+        if connector.kind() == PluginKind::Sink {
+            return Uses { topics_written: literal_topics.collect(), ..uses };
+        }
+        let chain = Chain::make(self, config).ok();
         let topics_written =
             literal_topics.filter_map(|topic| chain.as_ref()?.route(topic)).collect();
         Uses { topics_written, ..uses }

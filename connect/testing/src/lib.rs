@@ -15,7 +15,10 @@ mod definition;
 mod sink;
 mod source;
 
+use std::path::Path;
 use std::time::Duration;
+
+use connect_api::ConnectorContext;
 
 pub use sink::{SinkUnderTest, check_sink};
 pub use source::{Position, SourceUnderTest, check_source};
@@ -32,6 +35,12 @@ const MAX_BUFFERED: usize = 100;
 
 /// Backoff after a retriable error, so that a task that fails immediately cannot starve timers.
 const BACKOFF: Duration = Duration::from_millis(10);
+
+/// Returns a context that lets a connector reach its test's server.
+fn context() -> ConnectorContext {
+    let policy = "public,private,loopback".parse().unwrap_or_default();
+    ConnectorContext::new("conformance", Path::new("/")).with_host_policy(policy)
+}
 
 /// Awaits a call, panicking on timeout.
 async fn with_timeout<T>(what: &str, call: impl Future<Output = T>) -> T {

@@ -4,13 +4,12 @@ mod backpressure;
 #[cfg(test)]
 mod tests;
 
-use std::path::Path;
 use std::sync::Arc;
 
 use connect_api::config::Config;
 use connect_api::{
-    ConnectError, ConnectorContext, ErrantRecordReporter, OpenedPartition, SinkConnector,
-    SinkOffsets, SinkRecord, SinkTask, SinkTaskContext, TopicPartition,
+    ConnectError, ErrantRecordReporter, OpenedPartition, SinkConnector, SinkOffsets, SinkRecord,
+    SinkTask, SinkTaskContext, TopicPartition,
 };
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
@@ -121,7 +120,7 @@ async fn put_up_to(test: &dyn SinkUnderTest, running: &mut Running, end: i64) {
 
 async fn start(test: &dyn SinkUnderTest, committed: i64) -> Running {
     let mut connector = test.connector();
-    let context = ConnectorContext::new("conformance", Path::new("/"));
+    let context = crate::context();
     let started = connector.start(context.clone(), &test.config());
     started.unwrap_or_else(|error| panic!("the connector does not start: {error}"));
     let config = definition::check(&*connector, &test.config(), 1).remove(0);

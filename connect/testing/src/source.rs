@@ -6,15 +6,14 @@ mod external_position;
 mod tests;
 
 use std::collections::BTreeMap;
-use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicI64, Ordering};
 use std::time::Duration;
 
 use connect_api::config::Config;
 use connect_api::{
-    ConnectorContext, OffsetMap, OffsetReader, SchemaAndValue, SourceConnector, SourceRecord,
-    SourceTask, SourceTaskContext, canonical,
+    OffsetMap, OffsetReader, SchemaAndValue, SourceConnector, SourceRecord, SourceTask,
+    SourceTaskContext, canonical,
 };
 use futures_util::future::BoxFuture;
 
@@ -102,7 +101,7 @@ pub async fn check_source(test: &mut dyn SourceUnderTest) {
 
 async fn start(test: &dyn SourceUnderTest, offsets: Committed) -> Box<dyn SourceTask> {
     let mut connector = test.connector();
-    let context = ConnectorContext::new("conformance", Path::new("/"));
+    let context = crate::context();
     let started = connector.start(context.clone(), &test.config());
     started.unwrap_or_else(|error| panic!("the connector does not start: {error}"));
     let config = definition::check(&*connector, &test.config(), 1).remove(0);

@@ -29,6 +29,7 @@ use crate::tasks::source_task::polling::SourceLoop;
 use crate::tasks::supervision::Supervision;
 use crate::tasks::tolerance::{ErrorHandler, ErrorPolicy};
 use crate::tasks::topic_creation::TopicCreation;
+use crate::tasks::topic_writer::SinkTopicWriter;
 use crate::tasks::{source_offsets, subscription};
 use crate::transforms::Chain;
 
@@ -53,6 +54,7 @@ impl Setup<'_> {
     pub(super) fn context(&self) -> ConnectorContext {
         ConnectorContext::new(&self.start.id.connector, &self.shared.files_dir)
             .with_reserved_topics(self.shared.settings.tasks.reserved.unwritable_topics())
+            .with_host_policy(self.shared.settings.tasks.host_policy.clone())
     }
 
     pub(super) fn chain(&self) -> Result<Chain, ConnectError> {
@@ -107,6 +109,13 @@ impl Setup<'_> {
             replication_factor: replicas.unwrap_or(-1),
             configs: Default::default(),
         };
+        let producer = self.small_producer()?;
+        let letters = DeadLetters::new(producer, topic, self.parsed.is_true(DLQ_CONTEXT_HEADERS));
+        Ok(Some(letters.with_topic_creation(&self.client(Role::Admin)?, spec)))
+    }
+
+    /// Creates a producer for dead letters or reports.
+    fn small_producer(&self) -> Result<Producer, ConnectError> {
         let config = self.producer_config()?;
         // This buffer is outside of the budget, so it is as small as it can be. A source waits for
         // the letters of each poll.
@@ -115,9 +124,18 @@ impl Setup<'_> {
             linger_ms: 0,
             ..config
         };
-        let producer = Producer::new(&self.client(Role::Producer)?, config);
-        let letters = DeadLetters::new(producer, topic, self.parsed.is_true(DLQ_CONTEXT_HEADERS));
-        Ok(Some(letters.with_topic_creation(&self.client(Role::Admin)?, spec)))
+        Ok(Producer::new(&self.client(Role::Producer)?, config))
+    }
+
+    fn sink_context(&self, sink: &dyn SinkConnector) -> Result<ConnectorContext, ConnectError> {
+        if sink.uses(self.connector_config()).topics_written.is_empty() {
+            return Ok(self.context());
+        }
+        Ok(self.context().with_topic_writer(Arc::new(SinkTopicWriter {
+            producer: self.small_producer()?,
+            admin: self.client(Role::Admin)?,
+            reserved: self.shared.settings.tasks.reserved.clone(),
+        })))
     }
 
     pub(super) async fn run_sink(self, sink: &dyn SinkConnector) -> Result<(), ConnectError> {
@@ -144,7 +162,7 @@ impl Setup<'_> {
         }
         let run = SinkLoop {
             task: sink.task(),
-            connector: self.context(),
+            connector: self.sink_context(sink)?,
             config,
             topics: self.parsed.list(TOPICS).to_vec(),
             conversion: SinkConversion { converters, errors: Arc::clone(&errors), classes },
