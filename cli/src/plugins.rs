@@ -62,7 +62,7 @@ pub(crate) fn compile_app(spec: &AppSpec) -> Result<Topology, Vec<Diagnostic>> {
 }
 
 /// The classes that each feature adds.
-const OPTIONAL: [(&str, &[&str]); 8] = [
+const OPTIONAL: [(&str, &[&str]); 10] = [
     (
         "cdc",
         &[
@@ -74,6 +74,7 @@ const OPTIONAL: [(&str, &[&str]); 8] = [
             "io.debezium.transforms.TimezoneConverter",
         ],
     ),
+    ("datagen", &["io.confluent.kafka.connect.datagen.DatagenConnector"]),
     (
         "elasticsearch",
         &[
@@ -89,6 +90,13 @@ const OPTIONAL: [(&str, &[&str]); 8] = [
             "io.confluent.connect.hdfs3.Hdfs3SinkConnector",
             "io.confluent.connect.hdfs2.Hdfs2SourceConnector",
             "io.confluent.connect.hdfs3.Hdfs3SourceConnector",
+        ],
+    ),
+    (
+        "http",
+        &[
+            "io.confluent.connect.http.HttpSinkConnector",
+            "io.confluent.connect.http.HttpSourceConnector",
         ],
     ),
     (
@@ -166,10 +174,14 @@ fn built() -> Vec<connect::api::Plugin> {
     let crates: &[fn() -> Vec<connect::api::Plugin>] = &[
         #[cfg(feature = "cdc")]
         connect_cdc::plugins,
+        #[cfg(feature = "datagen")]
+        connect_datagen::plugins,
         #[cfg(feature = "elasticsearch")]
         connect_elasticsearch::plugins,
         #[cfg(feature = "hdfs")]
         connect_hdfs::plugins,
+        #[cfg(feature = "http")]
+        connect_http::plugins,
         #[cfg(feature = "jdbc")]
         connect_jdbc::plugins,
         #[cfg(feature = "jms")]
@@ -192,8 +204,10 @@ mod tests {
     fn each_feature_adds_its_listed_classes() {
         let is_on = [
             cfg!(feature = "cdc"),
+            cfg!(feature = "datagen"),
             cfg!(feature = "elasticsearch"),
             cfg!(feature = "hdfs"),
+            cfg!(feature = "http"),
             cfg!(feature = "jdbc"),
             cfg!(feature = "jms"),
             cfg!(feature = "mirror"),

@@ -53,6 +53,9 @@ impl RequiredAccess {
                 permissions.allow(Topic, &topic, operations);
             }
         }
+        for topic in topic_names::from_reporter(name, config).iter().flatten() {
+            permissions.allow(Topic, topic, &[Write, Create]);
+        }
         let is_known = !topics.is_empty() && topics.iter().all(Option::is_some);
         Self { permissions, required_field: (!is_known).then_some(field) }
     }
@@ -129,6 +132,17 @@ mod tests {
         ] {
             assert_eq!(topics(&[("topics.regex", regex)]), expected, "{regex}");
         }
+    }
+
+    #[test]
+    fn http_connectors_write_entity_and_report_topics() {
+        let pattern = ("topic.name.pattern", "api-${entityName}");
+        assert_eq!(topics(&[pattern, ("entity.names", "a, b")]), "api-a api-b");
+        assert_eq!(topics(&[pattern, ("entity.names", "${env:NAMES}")]), "?");
+        assert_eq!(topics(&[("topic.name.pattern", "a")]), "a");
+        assert_eq!(topics(&[("topics", "a"), ("reporter.error.topic.name", "bad")]), "a bad");
+        let defaults = [("topics", "a"), ("reporter.bootstrap.servers", "kafka:9092")];
+        assert_eq!(topics(&defaults), "a x-error x-success");
     }
 
     #[test]

@@ -74,10 +74,33 @@ fn from_alternative(regex: &str) -> Name {
     prefix_of(&name)
 }
 
+/// Returns the topics of an HTTP source, which has one per entity.
+fn from_entities(config: &Config) -> Vec<Name> {
+    let Some(pattern) = list(config, "topic.name.pattern").next() else { return Vec::new() };
+    let topic = |entity| literal(&pattern.replace("${entityName}", entity));
+    let names: Vec<_> = list(config, "entity.names").map(topic).collect();
+    if names.is_empty() { vec![literal(pattern)] } else { names }
+}
+
+/// Returns the topics to which a sink reports its results and errors.
+pub(super) fn from_reporter(connector: &str, config: &Config) -> Vec<Name> {
+    let has_defaults = list(config, "reporter.bootstrap.servers").next().is_some();
+    let topic = |(key, default): (&str, &'static str)| {
+        let name = config.get(key).map(|name| name.trim()).or(has_defaults.then_some(default))?;
+        (!name.is_empty()).then(|| literal(&name.replace("${connector}", connector)))
+    };
+    let keys = [
+        ("reporter.result.topic.name", "${connector}-success"),
+        ("reporter.error.topic.name", "${connector}-error"),
+    ];
+    keys.into_iter().filter_map(topic).collect()
+}
+
 /// Returns a source's topics before and after each router, since a router may not match.
 pub(super) fn from_source_config(config: &Config) -> Vec<Name> {
     let mut names: Vec<_> =
         list(config, "topic").chain(list(config, "kafka.topic")).map(literal).collect();
+    names.extend(from_entities(config));
     match list(config, "topic.prefix").chain(list(config, "database.server.name")).next() {
         Some(prefix) => names.push(prefix_of(&format!("{prefix}*"))),
         None => {

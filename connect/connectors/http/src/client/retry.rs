@@ -1,0 +1,134 @@
+//! Decides whether and when to repeat a failed request. No I/O.
+
+use std::ops::RangeInclusive;
+use std::time::Duration;
+
+use backoff::Backoff;
+use connect_api::config::{ConfigProblem, Values};
+use jiff::Timestamp;
+use jiff::fmt::rfc2822::DateTimeParser;
+use reqwest::header::RETRY_AFTER;
+
+use super::keys;
+use super::message::Failure;
+
+const MAX_BACKOFF: Duration = Duration::from_secs(60);
+const MAX_RETRY_AFTER: Duration = Duration::from_secs(3_600);
+const DEFAULT_REJECTION_RETRIES: usize = 5;
+
+/// The retry policy, and the failures of the current request.
+pub(crate) struct Retries {
+    max: Option<usize>,
+    statuses: Vec<RangeInclusive<u16>>,
+    backoff: Backoff,
+    /// Counted separately, so that an outage does not use up a record's retries.
+    outages: usize,
+    rejections: usize,
+}
+
+impl Retries {
+    pub(crate) fn read(values: &Values) -> Result<Self, ConfigProblem> {
+        let ranges = values.text(keys::RETRY_STATUSES).unwrap_or_default().split_terminator(',');
+        let statuses = ranges.map(parse_range).collect::<Option<_>>().ok_or_else(|| {
+            ConfigProblem::invalid(keys::RETRY_STATUSES, "give a list such as 404,409-412,500-")
+        })?;
+        let first = values.duration(keys::BACKOFF);
+        let backoff = Backoff::new(first, MAX_BACKOFF.max(first));
+        Ok(Self {
+            max: values.limit(keys::MAX_RETRIES),
+            statuses,
+            backoff,
+            outages: 0,
+            rejections: 0,
+        })
+    }
+
+    /// Records a failure. Returns the delay before the next attempt, or `None` if there is none.
+    pub(crate) fn next_delay(&mut self, failure: &Failure, now: Timestamp) -> Option<Duration> {
+        let should_retry = match failure.rejection() {
+            Some(response) => {
+                self.rejections += 1;
+                self.statuses.iter().any(|range| range.contains(&response.status.as_u16()))
+                    && self.rejections <= self.max.unwrap_or(DEFAULT_REJECTION_RETRIES)
+            }
+            None => {
+                self.outages += 1;
+                !matches!(failure.root(), Failure::Denied(_) | Failure::Redirect { .. })
+                    && self.max.is_none_or(|max| self.outages <= max)
+            }
+        };
+        let requested = retry_after(failure, now).unwrap_or_default().min(MAX_RETRY_AFTER);
+        should_retry.then(|| self.backoff.next_delay().max(requested))
+    }
+
+    /// Prepares for the next request.
+    pub(crate) fn reset(&mut self) {
+        self.backoff.reset();
+        self.outages = 0;
+        self.rejections = 0;
+    }
+}
+
+fn parse_range(text: &str) -> Option<RangeInclusive<u16>> {
+    let (first, last) = text.split_once('-').unwrap_or((text, text));
+    let last = if last.trim().is_empty() { u16::MAX } else { last.trim().parse().ok()? };
+    Some(first.trim().parse().ok()?..=last).filter(|range| !range.is_empty())
+}
+
+fn retry_after(failure: &Failure, now: Timestamp) -> Option<Duration> {
+    let Failure::Status(response) = failure.root() else { return None };
+    let text = response.headers.get(RETRY_AFTER)?.to_str().ok()?;
+    if let Ok(seconds) = text.parse() {
+        return Some(Duration::from_secs(seconds));
+    }
+    DateTimeParser::new().parse_timestamp(text).ok()?.duration_since(now).try_into().ok()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::message::Response;
+    use super::*;
+
+    fn retries(config: &[(&str, &str)]) -> Retries {
+        let config = config.iter().map(|&(key, value)| (key.into(), value.into())).collect();
+        Retries::read(&Values::read(&keys::def([]), &config).unwrap()).unwrap()
+    }
+
+    fn delay_seconds(retries: &mut Retries, status: u16, retry_after: &str) -> Option<u64> {
+        let failure = Failure::Status(Box::new(Response {
+            url: "http://a.test".parse().unwrap(),
+            status: status.try_into().unwrap(),
+            headers: [(RETRY_AFTER, retry_after.parse().unwrap())].into_iter().collect(),
+            body: Default::default(),
+            is_truncated: false,
+        }));
+        retries.next_delay(&failure, Timestamp::UNIX_EPOCH).map(|delay| delay.as_secs())
+    }
+
+    #[test]
+    fn retry_after_extends_the_backoff_up_to_an_hour() {
+        for (header, seconds) in [
+            ("120", 120),
+            ("0", 3),
+            ("soon", 3),
+            ("18446744073709551615", 3_600),
+            ("Thu, 01 Jan 1970 00:01:30 GMT", 90),
+            ("Wed, 31 Dec 1969 00:00:00 GMT", 3),
+        ] {
+            assert_eq!(delay_seconds(&mut retries(&[]), 429, header), Some(seconds), "{header}");
+        }
+    }
+
+    #[test]
+    fn limits_retries_by_kind_of_failure() {
+        let counts = |config: &[(&str, &str)], statuses: [u16; 2]| {
+            let mut retries = retries(config);
+            statuses.map(|status| {
+                (0..99).map_while(|_| delay_seconds(&mut retries, status, "")).count()
+            })
+        };
+        assert_eq!(counts(&[], [503, 500]), [99, 5]);
+        assert_eq!(counts(&[("max.retries", "2")], [503, 400]), [2, 0]);
+        assert_eq!(counts(&[("retry.on.status.codes", "404, 409-412")], [410, 429]), [5, 99]);
+    }
+}

@@ -1,0 +1,31 @@
+//! The HTTP sink and polling source, with the class names and keys of Confluent's connectors.
+//!
+//! ```text
+//! sink:    record ▶ encoder ▶ writer (queue, batches) ▶ client ▶ reporter, dead letters
+//! source:  position ▶ request ▶ client ▶ response ▶ paging ▶ records with positions
+//! client:  auth ▶ origin (host policy, TLS, proxy, redirects) ▶ failure ▶ retry
+//! ```
+//!
+//! Invariants:
+//! * Requests go only to the configured origin and the token URL's, whatever a record, a response
+//!   or a stored offset contains. The worker's host policy applies to every connection.
+//! * An outage never causes a record to be skipped.
+//! * Errors and logs contain no path, query, header or body.
+#![doc(hidden)]
+
+mod client;
+mod sink;
+mod source;
+mod unsupported;
+
+use connect_api::Plugin;
+
+/// Returns the connectors.
+pub fn plugins() -> Vec<Plugin> {
+    vec![
+        Plugin::Sink("io.confluent.connect.http.HttpSinkConnector", || Box::new(sink::HttpSink)),
+        Plugin::Source("io.confluent.connect.http.HttpSourceConnector", || {
+            Box::new(source::HttpSource)
+        }),
+    ]
+}

@@ -1,0 +1,200 @@
+//! Sends a task's records in order, one request at a time.
+//!
+//! The queue holds the records of one poll. Each `put` works on it for a [`TIME_SLICE`], and accepts
+//! more records only when it is empty. Between slices the worker commits the progress, stays in its
+//! consumer group, and can stop the task, however slow the server is.
+
+use std::collections::VecDeque;
+use std::time::{Duration, Instant};
+
+use connect_api::{
+    ConnectError, DataError, SinkOffsets, SinkRecord, SinkTaskContext, TopicPartition,
+};
+use jiff::Timestamp;
+
+use super::encoder::Encoder;
+use super::reporter::Reporter;
+use super::settings::{Behavior, Settings};
+use crate::client::{Client, Failure, Response, Retries};
+
+/// Shorter than the worker's default timeout for stopping a task.
+const TIME_SLICE: Duration = Duration::from_secs(3);
+/// Only reports and dead letters use the response, so the rest is not read.
+const MAX_RESPONSE_BYTES: usize = 64 * 1024;
+
+pub(super) struct Writer {
+    context: SinkTaskContext,
+    client: Client,
+    retries: Retries,
+    pub(super) encoder: Encoder,
+    reporter: Reporter,
+    on_null: Option<Behavior>,
+    on_error: Behavior,
+    queue: VecDeque<SinkRecord>,
+    /// The number of leading records to send individually, because their batch was rejected.
+    suspects: usize,
+    /// The time of the next attempt, and the failure of the previous one.
+    retry: Option<(Instant, Failure)>,
+}
+
+impl Writer {
+    pub(super) async fn start(
+        settings: Settings,
+        context: SinkTaskContext,
+    ) -> Result<Self, ConnectError> {
+        let Settings { client, retries, encoder, reporter, on_null, on_error } = settings;
+        let client = Client::new(client, &context.connector)?;
+        if let Some(writer) = context.connector.topic_writer() {
+            reporter.create_topics(&**writer).await?;
+        }
+        Ok(Self {
+            context,
+            client,
+            retries,
+            encoder,
+            reporter,
+            on_null,
+            on_error,
+            queue: VecDeque::new(),
+            suspects: 0,
+            retry: None,
+        })
+    }
+
+    pub(super) fn has_work(&self) -> bool {
+        !self.queue.is_empty()
+    }
+
+    pub(super) async fn put(&mut self, records: &[SinkRecord]) -> Result<(), ConnectError> {
+        if let Some(record) = records.iter().find(|it| self.reporter.writes(&it.original.topic)) {
+            return Err(ConnectError::fatal(format!(
+                "the sink would send its own reports in a loop; unsubscribe it from {}",
+                record.original.topic
+            )));
+        }
+        let sent = self.send_until(Instant::now() + TIME_SLICE).await;
+        if let Some(writer) = self.context.connector.topic_writer() {
+            self.reporter.flush(&**writer).await?;
+        }
+        sent?;
+        if self.has_work() && !records.is_empty() {
+            return Err(ConnectError::retriable("earlier records are still being sent"));
+        }
+        self.queue.extend(records.iter().cloned());
+        Ok(())
+    }
+
+    /// Lowers each offset to the partition's first unsent record.
+    pub(super) fn committable(&self, offsets: &SinkOffsets) -> SinkOffsets {
+        let mut offsets = offsets.clone();
+        for record in &self.queue {
+            if let Some(offset) = offsets.get_mut(&record.original) {
+                *offset = record.offset.min(*offset);
+            }
+        }
+        offsets
+    }
+
+    pub(super) fn close(&mut self, partitions: &[TopicPartition]) {
+        self.queue.retain(|record| !partitions.contains(&record.original));
+        self.suspects = 0;
+        self.retries.reset();
+    }
+
+    async fn send_until(&mut self, deadline: Instant) -> Result<(), ConnectError> {
+        while self.has_work() {
+            if let Some((retry_at, failure)) = &self.retry {
+                tokio::time::sleep_until(deadline.min(*retry_at).into()).await;
+                if Instant::now() >= deadline {
+                    return Err(ConnectError::retriable(failure.to_string()));
+                }
+            } else if Instant::now() >= deadline {
+                break;
+            }
+            self.retry = None;
+            let count = self.send_batch().await?;
+            self.queue.drain(..count);
+            self.suspects = self.suspects.saturating_sub(count);
+            if self.retry.is_none() {
+                self.retries.reset();
+            }
+        }
+        Ok(())
+    }
+
+    /// Makes one attempt, and returns the number of leading records that are finished.
+    async fn send_batch(&mut self) -> Result<usize, ConnectError> {
+        let Some(first) = self.queue.front() else { return Ok(0) };
+        if let Some(behavior) = self.on_null.filter(|_| first.record.value.value.is_null()) {
+            let error = DataError::new("the record is a tombstone; see behavior.on.null.values");
+            self.skip(first, behavior, error).await?;
+            return Ok(1);
+        }
+        let end = if self.suspects > 0 { 1 } else { self.queue.len() };
+        let following = self.queue.range(1..end).map(|record| &record.record);
+        let (request, count) = match self.encoder.request(&first.record, following) {
+            Ok(encoded) => encoded,
+            Err(error) => return self.reject_first(error.to_string(), None).await.map(|()| 1),
+        };
+        match self.client.send(&request, MAX_RESPONSE_BYTES).await {
+            Ok(response) => {
+                for record in self.queue.range(..count) {
+                    self.reporter.accepted(record, &response);
+                }
+                Ok(count)
+            }
+            Err(failure) => self.handle_failure(failure, count).await,
+        }
+    }
+
+    async fn handle_failure(
+        &mut self,
+        failure: Failure,
+        batch_size: usize,
+    ) -> Result<usize, ConnectError> {
+        if let Some(delay) = self.retries.next_delay(&failure, Timestamp::now()) {
+            self.retry = Some((Instant::now() + backoff::jitter(delay, 1.0..1.2), failure));
+            return Ok(0);
+        }
+        let response =
+            failure.rejection().ok_or_else(|| ConnectError::fatal(failure.to_string()))?;
+        if batch_size > 1 {
+            self.suspects = batch_size;
+            return Ok(0);
+        }
+        self.reject_first(failure.to_string(), Some(response)).await?;
+        Ok(1)
+    }
+
+    async fn reject_first(
+        &mut self,
+        reason: String,
+        response: Option<&Response>,
+    ) -> Result<(), ConnectError> {
+        let Some(record) = self.queue.front() else { return Ok(()) };
+        self.reporter.rejected(record, &reason, response);
+        let mut error = DataError::new(reason);
+        if let Some(response) = response.filter(|response| !response.body.is_empty()) {
+            error = error.with_detail(String::from_utf8_lossy(&response.body));
+        }
+        self.skip(record, self.on_error, error).await
+    }
+
+    async fn skip(
+        &self,
+        record: &SinkRecord,
+        behavior: Behavior,
+        error: DataError,
+    ) -> Result<(), ConnectError> {
+        match behavior {
+            Behavior::Ignore => {}
+            Behavior::Log => {
+                let connector = &*self.context.connector.name;
+                let partition = &record.original;
+                tracing::warn!(connector, %partition, record.offset, %error, "skipping a record");
+            }
+            Behavior::Fail => self.context.errant.report(record, error.into()).await?,
+        }
+        Ok(())
+    }
+}

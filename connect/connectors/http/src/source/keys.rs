@@ -1,0 +1,76 @@
+//! The source's keys.
+
+use connect_api::config::keys::{number, optional, text};
+use connect_api::config::{ConfigDef, ConfigKey, ConfigType, Importance, Validator};
+
+pub(super) const URL: &str = "url";
+pub(super) const TOPIC: &str = "topic.name.pattern";
+pub(super) const ENTITIES: &str = "entity.names";
+pub(super) const METHOD: &str = "http.request.method";
+pub(super) const HEADERS: &str = "http.request.headers";
+pub(super) const SENSITIVE_HEADERS: &str = "http.request.sensitive.headers";
+pub(super) const HEADER_SEPARATOR: &str = "http.request.headers.separator";
+pub(super) const PARAMETERS: &str = "http.request.parameters";
+pub(super) const PARAMETER_SEPARATOR: &str = "http.request.parameters.separator";
+pub(super) const BODY: &str = "http.request.body";
+pub(super) const MODE: &str = "http.offset.mode";
+pub(super) const INITIAL_OFFSET: &str = "http.initial.offset";
+pub(super) const DATA_POINTER: &str = "http.response.data.json.pointer";
+pub(super) const OFFSET_POINTER: &str = "http.offset.json.pointer";
+pub(super) const NEXT_POINTER: &str = "http.next.page.json.pointer";
+pub(super) const FORMAT: &str = "http.response.format";
+pub(super) const MAX_BYTES: &str = "http.response.max.bytes";
+pub(super) const REQUEST_INTERVAL: &str = "request.interval.ms";
+pub(super) const POLL_INTERVAL: &str = "poll.interval.ms";
+
+pub(super) const OFFSET_VARIABLE: &str = "${offset}";
+pub(super) const ENTITY_VARIABLE: &str = "${entityName}";
+
+pub(super) fn def() -> ConfigDef {
+    use ConfigType::{Int, List, Password, String};
+    let required =
+        |key: &str, doc: &str| ConfigKey::required(key, String).doc(Importance::High, doc);
+    let pointer = |key, doc| optional(key, String, doc).check(Validator::Custom(check_pointer));
+    let interval = |key, doc| optional(key, Int, doc).check(Validator::at_least(0));
+    crate::client::keys::def([
+        required(URL, "The URL. Its path and query can use `${offset}` and `${entityName}`."),
+        required(TOPIC, "The topic, which can use `${entityName}`."),
+        optional(ENTITIES, List, "The values of `${entityName}`. Each has a separate offset."),
+        text(METHOD, "get", "`get` or `post`."),
+        optional(HEADERS, Password, "Request headers, each as `Name:value`."),
+        optional(SENSITIVE_HEADERS, Password, "More request headers."),
+        text(HEADER_SEPARATOR, "|", "Separates the headers."),
+        optional(PARAMETERS, String, "Unencoded query parameters, such as `after=${offset}`."),
+        text(PARAMETER_SEPARATOR, "&", "Separates the parameters."),
+        optional(BODY, String, "The JSON or form of a `post`, with the URL's variables."),
+        text(
+            MODE,
+            "simple_incrementing",
+            "`simple_incrementing`, `chaining`, `cursor_pagination` or `link`.",
+        ),
+        optional(INITIAL_OFFSET, String, "The `${offset}` of the first request."),
+        pointer(DATA_POINTER, "The response's array of records, or its only record."),
+        pointer(OFFSET_POINTER, "The offset within a record, for `chaining`."),
+        pointer(NEXT_POINTER, "The response's next cursor, or its next URL for `link`."),
+        text(FORMAT, "json", "`json` for schemaless values, or `string` for their exact text."),
+        number(MAX_BYTES, 16 << 20, (1, 256 << 20), "A larger response fails the task."),
+        interval(REQUEST_INTERVAL, "The delay between the pages of an entity."),
+        interval(
+            POLL_INTERVAL,
+            "The delay after the last page. Defaults to `request.interval.ms`, or else a minute.",
+        ),
+        number(
+            "max.in.flight.requests",
+            1,
+            (1, i32::MAX.into()),
+            "An upper limit. A task sends one request at a time.",
+        ),
+    ])
+}
+
+fn check_pointer(text: &str) -> Result<(), String> {
+    if text.is_empty() || text.starts_with('/') {
+        return Ok(());
+    }
+    Err("A JSON pointer starts with a slash, as in /data/items".to_owned())
+}

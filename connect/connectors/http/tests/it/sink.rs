@@ -1,0 +1,147 @@
+//! The sink's requests, errors and offsets.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use client::{NewTopic, Producer, ProducerConfig, ProducerRecord};
+use serde_json::json;
+
+use crate::server::{Server, respond, with_header};
+use crate::support::{TestEnv, eventually};
+use crate::worker::{example, sink};
+
+#[tokio::test]
+async fn example_isolates_the_rejected_record_of_a_batch() {
+    let env = TestEnv::allowing("loopback").await;
+    let server =
+        Server::start(|it| respond(if it.body().contains('2') { 422 } else { 200 }, "")).await;
+    env.produce("orders", &[Some(r#"{"id": 1}"#), Some("2"), Some("3"), None]).await;
+    env.create("sink", example("orders-out", &server.url(""))).await;
+    env.wait_until_idle("sink").await;
+    let bodies = [r#"[{"id":1},2,3]"#, r#"[{"id":1}]"#, "[2]", "[3]"];
+    assert_eq!(server.received(4).await, bodies.map(|body| format!("POST /v1/orders {body}")));
+    assert_eq!(server.first_header("authorization"), "Basic c2hvcDpzZWNyZXQ=");
+    assert_eq!(server.first_header("content-type"), "application/json");
+    assert_eq!(env.texts("orders-rejected", 1).await, ["2"]);
+}
+
+#[tokio::test]
+async fn reports_responses_with_the_usual_tutorial_keys() {
+    let env = TestEnv::allowing("loopback").await;
+    let server = Server::start(|request| match request.body().as_str() {
+        "bad" => respond(500, "sorry"),
+        "large" => respond(200, "x".repeat(2 << 20)),
+        _ => respond(201, "thanks"),
+    })
+    .await;
+    env.produce("in", &[Some("good"), Some("bad"), Some("large")]).await;
+    let options = json!({
+        "confluent.topic.bootstrap.servers": env.bootstrap(),
+        "confluent.topic.replication.factor": "1",
+        "reporter.bootstrap.servers": env.bootstrap(),
+        "reporter.result.topic.name": "success-responses",
+        "reporter.result.topic.replication.factor": 1,
+        "reporter.error.topic.value.format": "string",
+        "report.errors.as": "http_response",
+        "behavior.on.error": "log",
+        "max.retries": "1",
+        "headers": "Content-Type: text/csv|X-Time: 12:00",
+    });
+    env.create("sink", sink(&server.url("/"), options)).await;
+    let results = env.records("success-responses", 2).await;
+    assert_eq!(results[0].value.as_ref().unwrap(), "\"thanks\"");
+    assert!(results[1].headers.iter().any(|(name, _)| *name == "response_truncated"));
+    assert_eq!(env.texts("sink-error", 1).await, ["sorry"]);
+    assert_eq!(server.received(4).await.len(), 4);
+    assert_eq!(server.first_header("x-time"), "12:00");
+}
+
+#[tokio::test]
+async fn encodes_variables_and_deletes_in_order() {
+    let env = TestEnv::allowing("loopback").await;
+    let server = Server::start(|_| respond(204, "")).await;
+    env.client().admin().create_topics(vec![NewTopic::new("in").with_partitions(1)]).await.unwrap();
+    let producer = Producer::new(&env.client(), ProducerConfig::default());
+    for (key, value) in [("a", Some("1")), ("b", Some("2")), ("..", None), ("a/?#", None)] {
+        let key = Some(key.into());
+        let value = value.map(Into::into);
+        let record = ProducerRecord { topic: "in".into(), key, value, ..Default::default() };
+        producer.send(record).await.unwrap().await.unwrap();
+    }
+    let options = json!({
+        "request.method": "PUT", "behavior.on.null.values": "delete", "behavior.on.error": "log",
+        "batch.max.size": "9", "batch.separator": "\n", "batch.prefix": "<", "batch.suffix": ">",
+    });
+    env.create("keys", sink(&server.url("/${topic}?v=1"), options)).await;
+    assert_eq!(server.received(2).await, ["PUT /in?v=1 <1\n2>", "DELETE /in/a%2F%3F%23?v=1 "]);
+
+    env.produce("json", &[Some(r#"{"a":{"b":"&"},"n":7}"#)]).await;
+    let options = json!({
+        "topics": "json", "value.converter": "Json", "value.converter.schemas.enable": "false",
+        "request.body.format": "json", "batch.json.as.array": "false",
+    });
+    env.create("fields", sink(&server.url("/${n}?q=${a.b}"), options)).await;
+    assert_eq!(server.received(3).await[2], r#"POST /7?q=%26 {"a":{"b":"&"},"n":7}"#);
+}
+
+#[tokio::test]
+async fn outage_commits_only_sent_records_and_skips_none() {
+    let mut env = TestEnv::allowing("loopback").await;
+    let is_up = Arc::new(AtomicBool::new(false));
+    let has_recovered = Arc::clone(&is_up);
+    let server = Server::start(move |request| {
+        let status = if request.body() == "a" || is_up.load(Ordering::Relaxed) { 200 } else { 429 };
+        with_header(respond(status, ""), "retry-after", "3600")
+    })
+    .await;
+    env.produce("in", &[Some("a"), Some("b"), Some("c")]).await;
+    env.create("sink", sink(&server.url("/"), json!({"errors.tolerance": "all"}))).await;
+    for (path, expected) in [("status", "429 Too Many"), ("offsets", r#""kafka_offset":1}"#)] {
+        eventually(path, || async {
+            let body = env.get(&format!("/connectors/sink/{path}")).await.1.to_string();
+            if body.contains(expected) { Ok(()) } else { Err(body) }
+        })
+        .await;
+    }
+    has_recovered.store(true, Ordering::Relaxed);
+    env.restart_allowing(Some("loopback")).await;
+    assert_eq!(server.received(4).await, ["POST / a", "POST / b", "POST / b", "POST / c"]);
+}
+
+#[tokio::test]
+async fn fails_without_quoting_the_url_or_the_response() {
+    let env = TestEnv::allowing("loopback").await;
+    let server = Server::start(|request| {
+        let status = request.uri().path()[1..].parse().unwrap();
+        with_header(respond(status, "s3cret"), "location", "/200")
+    })
+    .await;
+    env.produce("in", &[Some("a")]).await;
+    env.assert_fails(sink(&server.url("/400?k=s3cret"), json!({})), "400 Bad Request").await;
+    let tolerant = json!({"max.retries": "1", "errors.tolerance": "all"});
+    env.assert_fails(sink(&server.url("/503"), tolerant.clone()), "503 Service").await;
+    env.assert_fails(sink(&server.url("/302"), tolerant), "configure the final URL").await;
+    env.create("redirected", sink(&server.url("/307"), json!({}))).await;
+    assert_eq!(server.received(6).await[4..], ["POST /307 a", "POST /200 a"]);
+}
+
+#[tokio::test]
+async fn rejects_options_that_it_would_not_honour() {
+    let env = TestEnv::allowing("").await;
+    let server = Server::start(|_| respond(200, "")).await;
+    for (key, value, expected) in [
+        ("regex.patterns", "^", "batch.prefix"),
+        ("oauth2.jwt.enabled", "true", "not supported"),
+        ("connection.disallow.local.ips", "true", "connector.http.allowed.hosts"),
+        ("connection.password", "s3cret", "requires auth.type=basic"),
+        ("headers", "A:s3cret\r\nB:c", "header 1 is not Name:value"),
+        ("headers", "Host:other", "only the connector may set"),
+        ("http.api.url", "http://${key}/", "the host must be constant"),
+        ("reporter.result.topic.name", "_schemas", "read-only"),
+    ] {
+        let config = sink(&server.url("/"), json!({key: value}));
+        let (status, body) = env.put("/connectors/sink/config", Some(config)).await;
+        let body = body.to_string();
+        assert!(status == 400 && body.contains(expected) && !body.contains("s3cret"), "{body}");
+    }
+}
