@@ -83,16 +83,7 @@ impl ShareSnapshotValue {
             }
             Ok(())
         })?;
-        Ok(Self {
-            snapshot_epoch,
-            state_epoch,
-            leader_epoch,
-            start_offset,
-            delivery_complete_count,
-            create_timestamp,
-            write_timestamp,
-            state_batches,
-        })
+        Ok(Self { snapshot_epoch, state_epoch, leader_epoch, start_offset, delivery_complete_count, create_timestamp, write_timestamp, state_batches })
     }
 
     fn write(&self, e: &mut Encoder, v: i16) -> Result<(), EncodeError> {
@@ -102,19 +93,11 @@ impl ShareSnapshotValue {
         e.i64(self.start_offset);
         e.i64(self.create_timestamp);
         e.i64(self.write_timestamp);
-        e.array_len(self.state_batches.len(), true)?;
-        for x in &self.state_batches {
-            x.write(e, v)?;
-        }
+        e.array_len(self.state_batches.len(), true)?; for x in &self.state_batches { x.write(e, v)?; }
         {
             let has_delivery_complete_count = self.delivery_complete_count != -1;
             e.uvarint(u32::from(has_delivery_complete_count));
-            if has_delivery_complete_count {
-                e.tagged_field(0, |e| {
-                    e.i32(self.delivery_complete_count);
-                    Ok(())
-                })?;
-            }
+            if has_delivery_complete_count { e.tagged_field(0, |e| { e.i32(self.delivery_complete_count); Ok(()) })?; }
         }
         Ok(())
     }

@@ -71,32 +71,18 @@ impl ShareUpdateValue {
             }
             Ok(())
         })?;
-        Ok(Self {
-            snapshot_epoch,
-            leader_epoch,
-            start_offset,
-            delivery_complete_count,
-            state_batches,
-        })
+        Ok(Self { snapshot_epoch, leader_epoch, start_offset, delivery_complete_count, state_batches })
     }
 
     fn write(&self, e: &mut Encoder, v: i16) -> Result<(), EncodeError> {
         e.i32(self.snapshot_epoch);
         e.i32(self.leader_epoch);
         e.i64(self.start_offset);
-        e.array_len(self.state_batches.len(), true)?;
-        for x in &self.state_batches {
-            x.write(e, v)?;
-        }
+        e.array_len(self.state_batches.len(), true)?; for x in &self.state_batches { x.write(e, v)?; }
         {
             let has_delivery_complete_count = self.delivery_complete_count != -1;
             e.uvarint(u32::from(has_delivery_complete_count));
-            if has_delivery_complete_count {
-                e.tagged_field(0, |e| {
-                    e.i32(self.delivery_complete_count);
-                    Ok(())
-                })?;
-            }
+            if has_delivery_complete_count { e.tagged_field(0, |e| { e.i32(self.delivery_complete_count); Ok(()) })?; }
         }
         Ok(())
     }
