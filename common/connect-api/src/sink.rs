@@ -106,6 +106,12 @@ pub trait SinkTask: Send {
         None
     }
 
+    /// Returns whether the task must write the records that it has before it accepts more. The
+    /// worker then stops consuming, and calls `put` at [`SinkTask::wakes_at`] unless it is paused.
+    fn has_backlog(&self) -> bool {
+        false
+    }
+
     /// Returns whether to commit offsets before the interval elapses. Checked after each `put`.
     fn wants_commit(&self) -> bool {
         false

@@ -40,6 +40,7 @@ pub struct UrlTemplate {
     origin: Url,
     /// The path and the query.
     parts: Vec<Part>,
+    limits_length: bool,
 }
 
 impl UrlTemplate {
@@ -70,7 +71,13 @@ impl UrlTemplate {
             rest = after;
         }
         parts.push(Part::Literal(rest.to_owned()));
-        Ok(UrlTemplate { origin, parts })
+        Ok(UrlTemplate { origin, parts, limits_length: true })
+    }
+
+    /// Accepts parameters of any length, for values that the server itself has issued.
+    #[must_use]
+    pub fn without_length_limit(self) -> UrlTemplate {
+        UrlTemplate { limits_length: false, ..self }
     }
 
     pub fn params(&self) -> impl Iterator<Item = &str> {
@@ -100,7 +107,7 @@ impl UrlTemplate {
                     if *is_in_path && matches!(value.as_str(), "" | "." | "..") {
                         return Err(UrlError::NotSegment(name.clone()).into());
                     }
-                    if value.len() > MAX_PARAM_BYTES {
+                    if self.limits_length && value.len() > MAX_PARAM_BYTES {
                         return Err(UrlError::TooLong(name.clone()).into());
                     }
                     target.extend(utf8_percent_encode(&value, ESCAPED));

@@ -1,11 +1,13 @@
 //! Generates the records of a schema. No I/O.
 
 use std::collections::BTreeSet;
+use std::sync::LazyLock;
 
 use connect_api::SchemaAndValue;
 use connect_formats::avro::{Avro, put_bytes, put_long};
 use connect_formats::format::{Decoder, Definition, Format};
 use fastrand::Rng;
+use regex::Regex;
 use schema_parser::avro::{Id, Kind, Mode, Parser, Types};
 use serde_json::Value as Json;
 
@@ -29,8 +31,9 @@ pub(crate) struct Generator {
 
 impl Generator {
     pub(crate) fn new(schema: &str) -> Result<Self, SchemaError> {
+        let schema = without_comments(schema);
         let mut parser = Parser::new(Mode::Strict);
-        parser.parse(&serde_json::from_str(schema)?)?;
+        parser.parse(&serde_json::from_str(&schema)?)?;
         let types = parser.types;
         if !matches!(types[types.root].kind, Kind::Record(_)) {
             return Err(SchemaError::NotRecord);
@@ -67,6 +70,14 @@ impl Generator {
         state.iteration = state.iteration.saturating_add(1);
         Ok(self.decoder.decode(&out.into())?)
     }
+}
+
+/// Removes the comments that Avro's Java parser accepts.
+fn without_comments(schema: &str) -> String {
+    static STRING_OR_COMMENT: LazyLock<Regex> = LazyLock::new(|| {
+        Regex::new(r#"(?s)("(?:[^"\\]|\\.)*"?)|//[^\n]*|/\*.*?(?:\*/|$)"#).expect("a valid pattern")
+    });
+    STRING_OR_COMMENT.replace_all(schema, "$1").into_owned()
 }
 
 /// Adds the name of a field that has the type `id`.

@@ -128,3 +128,10 @@ fn extreme_numbers_give_a_value_or_an_error_for_the_field() {
         assert!(matches!(result, Ok(_) | Err(SchemaError::InField(..))), "{result:?}");
     }
 }
+
+#[test]
+fn skips_comments_outside_strings() {
+    let schema = r#"{"type": "record", /* " */ "name": "r", // "
+        "doc": "\"//", "fields": []}"#;
+    assert!(Generator::new(schema).is_ok());
+}

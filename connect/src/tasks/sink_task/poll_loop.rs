@@ -108,7 +108,11 @@ impl SinkLoop {
                 if !wait(&self.stop, BACKOFF).await {
                     return Ok(());
                 }
-                self.put(state, records, next).await?;
+                if self.is_backlog_paused() {
+                    state.retry_batch = Some((records, next));
+                } else {
+                    self.put(state, records, next).await?;
+                }
             }
         }
         if state.retry_batch.is_none() && self.wakes_at().is_some_and(|wake| wake <= Instant::now())
@@ -129,7 +133,9 @@ impl SinkLoop {
 
     /// Pauses the consumer while the task is paused or backed up. It stays in its group.
     fn update_pause(&mut self, state: &mut SinkState) {
-        let should_pause = *self.paused.borrow_and_update() || state.retry_batch.is_some();
+        let should_pause = *self.paused.borrow_and_update()
+            || state.retry_batch.is_some()
+            || self.task.has_backlog();
         if should_pause != state.is_paused {
             state.is_paused = should_pause;
             if should_pause {
@@ -183,7 +189,11 @@ impl SinkLoop {
 
     /// Returns when the task wants an empty `put`.
     pub(super) fn wakes_at(&self) -> Option<Instant> {
-        self.task.wakes_at().map(Instant::from_std)
+        self.task.wakes_at().filter(|_| !self.is_backlog_paused()).map(Instant::from_std)
+    }
+
+    fn is_backlog_paused(&self) -> bool {
+        self.task.has_backlog() && *self.paused.borrow()
     }
 
     /// Returns the status message of a running task that is not writing.

@@ -131,7 +131,10 @@ impl Tokens {
         let response = sent.map_err(|failure| Failure::Token(Box::new(failure)))?;
         let body: Json = serde_json::from_slice(&response.body).unwrap_or_default();
         let header = body[property].as_str().and_then(bearer).ok_or(Failure::MissingToken)?;
-        let lifetime = body["expires_in"].as_u64().map(Duration::from_secs);
+        // Some providers send the number as a string.
+        let seconds = &body["expires_in"];
+        let lifetime =
+            seconds.as_u64().or_else(|| seconds.as_str()?.parse().ok()).map(Duration::from_secs);
         let renew_at = lifetime.and_then(|lifetime| Instant::now().checked_add(lifetime / 5 * 4));
         self.current = Some(Token { header: header.clone(), renew_at });
         Ok(header)

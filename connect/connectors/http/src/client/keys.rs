@@ -25,6 +25,7 @@ pub(super) const REQUEST_TIMEOUT: &str = "http.request.timeout.ms";
 pub(super) const MAX_RETRIES: &str = "max.retries";
 pub(super) const BACKOFF: &str = "retry.backoff.ms";
 pub(super) const RETRY_STATUSES: &str = "retry.on.status.codes";
+pub(super) const OUTAGE_STATUSES: &str = "retry.outage.status.codes";
 pub(super) const REQUIRE_TLS: &str = "https.ssl.enabled";
 pub(super) const TLS_PREFIX: &str = "https.";
 pub(crate) const FILES: &[&str] = &["https.ssl.keystore.location", "https.ssl.truststore.location"];
@@ -95,6 +96,10 @@ pub(crate) fn def(own: impl IntoIterator<Item = ConfigKey>) -> ConfigDef {
         optional(&format!("{TLS_PREFIX}{key}"), type_, &doc)
     });
     own.into_iter().chain(shared).chain(tls).fold(ConfigDef::new(), ConfigDef::define)
+}
+
+pub(crate) fn outage_statuses(default: &str) -> ConfigKey {
+    text(OUTAGE_STATUSES, default, "Statuses that mean an outage instead of a rejected request.")
 }
 
 pub(crate) fn required<'a>(values: &'a Values, key: &str) -> Result<&'a str, ConfigProblem> {

@@ -20,7 +20,7 @@ pub(crate) struct Response {
     pub(crate) status: StatusCode,
     pub(crate) headers: HeaderMap,
     pub(crate) body: Bytes,
-    /// Whether the body exceeded the limit, and the rest was not read.
+    /// Whether the body is incomplete. In a successful result, it exceeded the limit.
     pub(crate) is_truncated: bool,
 }
 
@@ -43,6 +43,10 @@ pub(crate) enum Failure {
     Network { server: String, reason: String },
     #[error("{} responded with {}", .0.url.authority(), .0.status)]
     Status(Box<Response>),
+    #[error("{} responded with {}, but the body ended early or timed out", .0.url.authority(), .0.status)]
+    Interrupted(Box<Response>),
+    #[error("the response is not JSON: {0}")]
+    NotJson(serde_json::Error),
     #[error(
         "{server} responded with {status}, a redirect that loops or changes the origin or the \
          method; configure the final URL"
@@ -55,14 +59,6 @@ pub(crate) enum Failure {
 }
 
 impl Failure {
-    /// Returns the response if the request's content may have caused it, as opposed to an outage,
-    /// the credentials or the configuration.
-    pub(crate) fn rejection(&self) -> Option<&Response> {
-        let Failure::Status(response) = self else { return None };
-        let is_outage = matches!(response.status.as_u16(), 401 | 403 | 407 | 408 | 429 | 502..=504);
-        (!is_outage).then_some(response)
-    }
-
     pub(super) fn root(&self) -> &Failure {
         match self {
             Failure::Token(cause) => cause,

@@ -170,43 +170,30 @@ impl OriginClient {
         headers: HeaderMap,
         max_bytes: usize,
     ) -> Result<Response, Failure> {
-        let exchanged = self.exchange(request.clone(), headers, max_bytes).await;
-        let response = exchanged.map_err(|error| self.failure(error))?;
-        match response.status {
-            status if status.is_success() => Ok(response),
-            status if status.is_redirection() => {
-                Err(Failure::Redirect { server: self.server.clone(), status })
-            }
-            _ => Err(Failure::Status(Box::new(response))),
-        }
-    }
-
-    async fn exchange(
-        &self,
-        request: Request,
-        headers: HeaderMap,
-        max_bytes: usize,
-    ) -> reqwest::Result<Response> {
-        let mut builder = self.http.request(request.method, request.url).headers(headers);
-        if let Some(body) = request.body {
+        let Request { method, url, body } = request.clone();
+        let mut builder = self.http.request(method, url).headers(headers);
+        if let Some(body) = body {
             builder = builder.body(body);
         }
-        let mut response = builder.send().await?;
+        let mut response = builder.send().await.map_err(|error| self.failure(error))?;
         let mut body = Vec::new();
-        while body.len() <= max_bytes
-            && let Some(chunk) = response.chunk().await?
-        {
-            body.extend_from_slice(&chunk);
-        }
-        let is_truncated = body.len() > max_bytes;
+        let is_interrupted = read_body(&mut response, &mut body, max_bytes).await.is_err();
+        let is_truncated = is_interrupted || body.len() > max_bytes;
         body.truncate(max_bytes);
-        Ok(Response {
+        let status = response.status();
+        let response = Response {
             url: response.url().clone(),
-            status: response.status(),
+            status,
             headers: std::mem::take(response.headers_mut()),
             body: body.into(),
             is_truncated,
-        })
+        };
+        match status.as_u16() {
+            200..300 if is_interrupted => Err(Failure::Interrupted(Box::new(response))),
+            200..300 => Ok(response),
+            300..400 => Err(Failure::Redirect { server: self.server.clone(), status }),
+            _ => Err(Failure::Status(Box::new(response))),
+        }
     }
 
     /// Reports the root cause, and omits the URL because it may contain record data or an API key.
@@ -219,4 +206,18 @@ impl OriginClient {
             None => Failure::Network { server: self.server.clone(), reason: root.to_string() },
         }
     }
+}
+
+/// Reads until the body ends or exceeds `max_bytes`.
+async fn read_body(
+    response: &mut reqwest::Response,
+    body: &mut Vec<u8>,
+    max_bytes: usize,
+) -> reqwest::Result<()> {
+    while body.len() <= max_bytes
+        && let Some(chunk) = response.chunk().await?
+    {
+        body.extend_from_slice(&chunk);
+    }
+    Ok(())
 }

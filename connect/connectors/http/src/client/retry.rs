@@ -10,7 +10,7 @@ use jiff::fmt::rfc2822::DateTimeParser;
 use reqwest::header::RETRY_AFTER;
 
 use super::keys;
-use super::message::Failure;
+use super::message::{Failure, Response};
 
 const MAX_BACKOFF: Duration = Duration::from_secs(60);
 const MAX_RETRY_AFTER: Duration = Duration::from_secs(3_600);
@@ -19,7 +19,8 @@ const DEFAULT_REJECTION_RETRIES: usize = 5;
 /// The retry policy, and the failures of the current request.
 pub(crate) struct Retries {
     max: Option<usize>,
-    statuses: Vec<RangeInclusive<u16>>,
+    retried_statuses: Statuses,
+    outage_statuses: Statuses,
     backoff: Backoff,
     /// Counted separately, so that an outage does not use up a record's retries.
     outages: usize,
@@ -28,27 +29,30 @@ pub(crate) struct Retries {
 
 impl Retries {
     pub(crate) fn read(values: &Values) -> Result<Self, ConfigProblem> {
-        let ranges = values.text(keys::RETRY_STATUSES).unwrap_or_default().split_terminator(',');
-        let statuses = ranges.map(parse_range).collect::<Option<_>>().ok_or_else(|| {
-            ConfigProblem::invalid(keys::RETRY_STATUSES, "give a list such as 404,409-412,500-")
-        })?;
         let first = values.duration(keys::BACKOFF);
         let backoff = Backoff::new(first, MAX_BACKOFF.max(first));
         Ok(Self {
             max: values.limit(keys::MAX_RETRIES),
-            statuses,
+            retried_statuses: Statuses::read(values, keys::RETRY_STATUSES)?,
+            outage_statuses: Statuses::read(values, keys::OUTAGE_STATUSES)?,
             backoff,
             outages: 0,
             rejections: 0,
         })
     }
 
+    /// Returns the response if the request's content may have caused it, as opposed to an outage.
+    pub(crate) fn rejection<'a>(&self, failure: &'a Failure) -> Option<&'a Response> {
+        let Failure::Status(response) = failure else { return None };
+        (!self.outage_statuses.matches(response)).then_some(response)
+    }
+
     /// Records a failure. Returns the delay before the next attempt, or `None` if there is none.
     pub(crate) fn next_delay(&mut self, failure: &Failure, now: Timestamp) -> Option<Duration> {
-        let should_retry = match failure.rejection() {
+        let should_retry = match self.rejection(failure) {
             Some(response) => {
                 self.rejections += 1;
-                self.statuses.iter().any(|range| range.contains(&response.status.as_u16()))
+                self.retried_statuses.matches(response)
                     && self.rejections <= self.max.unwrap_or(DEFAULT_REJECTION_RETRIES)
             }
             None => {
@@ -69,6 +73,20 @@ impl Retries {
     }
 }
 
+struct Statuses(Vec<RangeInclusive<u16>>);
+
+impl Statuses {
+    fn read(values: &Values, key: &str) -> Result<Self, ConfigProblem> {
+        let ranges = values.text(key).unwrap_or_default().split_terminator(',').map(parse_range);
+        let invalid = || ConfigProblem::invalid(key, "give a list such as 404,409-412,500-");
+        ranges.collect::<Option<_>>().map(Self).ok_or_else(invalid)
+    }
+
+    fn matches(&self, response: &Response) -> bool {
+        self.0.iter().any(|range| range.contains(&response.status.as_u16()))
+    }
+}
+
 fn parse_range(text: &str) -> Option<RangeInclusive<u16>> {
     let (first, last) = text.split_once('-').unwrap_or((text, text));
     let last = if last.trim().is_empty() { u16::MAX } else { last.trim().parse().ok()? };
@@ -86,12 +104,13 @@ fn retry_after(failure: &Failure, now: Timestamp) -> Option<Duration> {
 
 #[cfg(test)]
 mod tests {
-    use super::super::message::Response;
+
     use super::*;
 
     fn retries(config: &[(&str, &str)]) -> Retries {
         let config = config.iter().map(|&(key, value)| (key.into(), value.into())).collect();
-        Retries::read(&Values::read(&keys::def([]), &config).unwrap()).unwrap()
+        let def = keys::def([keys::outage_statuses("429,503")]);
+        Retries::read(&Values::read(&def, &config).unwrap()).unwrap()
     }
 
     fn delay_seconds(retries: &mut Retries, status: u16, retry_after: &str) -> Option<u64> {
@@ -128,6 +147,7 @@ mod tests {
             })
         };
         assert_eq!(counts(&[], [503, 500]), [99, 5]);
+        assert_eq!(counts(&[("retry.outage.status.codes", "500")], [429, 500]), [0, 99]);
         assert_eq!(counts(&[("max.retries", "2")], [503, 400]), [2, 0]);
         assert_eq!(counts(&[("retry.on.status.codes", "404, 409-412")], [410, 429]), [5, 99]);
     }

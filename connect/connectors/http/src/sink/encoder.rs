@@ -72,7 +72,11 @@ impl Encoder {
     }
 
     pub(super) fn accepts_json_text(&self) -> bool {
-        self.is_json && self.url.params().all(|name| matches!(name, "topic" | "key"))
+        self.is_json && !self.reads_fields()
+    }
+
+    pub(super) fn reads_fields(&self) -> bool {
+        self.url.params().any(|name| !matches!(name, "topic" | "key"))
     }
 
     /// Returns the request for `first` and as many `following` records as can share it, and the

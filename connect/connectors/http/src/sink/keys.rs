@@ -3,6 +3,8 @@
 use connect_api::config::keys::{flag, number, optional, text};
 use connect_api::config::{ConfigDef, ConfigKey, ConfigType, Importance};
 
+use crate::client::keys::outage_statuses;
+
 pub(super) const URL: &str = "http.api.url";
 pub(super) const METHOD: &str = "request.method";
 pub(super) const HEADERS: &str = "headers";
@@ -53,7 +55,7 @@ pub(super) fn def() -> ConfigDef {
             ON_ERROR,
             "fail",
             "For rejected records: `fail` applies `errors.tolerance`; `log` and `ignore` skip them. \
-             Differs: an outage never skips records.",
+             Differs: network errors and `retry.outage.status.codes` never skip records.",
         ),
         optional(
             REPORTER_SERVERS,
@@ -61,6 +63,7 @@ pub(super) fn def() -> ConfigDef {
             "If set, the report topics default to `${connector}-success` and `${connector}-error`. \
              Differs: they are always in the worker's cluster.",
         ),
+        outage_statuses("401,403,407,408,429,502-504,507,520-530"),
         text(REPORT_ERRORS_AS, "error_string", "Reports an `error_string` or the `http_response`."),
     ];
     let reports = [report_topic(RESULT_TOPIC, "accepted"), report_topic(ERROR_TOPIC, "rejected")];

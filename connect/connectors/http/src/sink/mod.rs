@@ -83,7 +83,15 @@ impl SinkTask for HttpSinkTask {
     }
 
     fn wakes_at(&self) -> Option<Instant> {
-        self.0.as_ref()?.has_work().then(Instant::now)
+        self.has_backlog().then(Instant::now)
+    }
+
+    fn has_backlog(&self) -> bool {
+        self.0.as_ref().is_some_and(Writer::has_work)
+    }
+
+    fn wants_commit(&self) -> bool {
+        self.0.as_ref().is_some_and(Writer::has_failed)
     }
 
     fn pre_commit<'a>(

@@ -41,6 +41,11 @@ impl Settings {
         headers.entry(CONTENT_TYPE).or_insert(HeaderValue::from_static(content_type));
         let on_null =
             [("ignore", Some(Ignore)), ("log", Some(Log)), ("fail", Some(Fail)), ("delete", None)];
+        let on_null = values.choice(keys::ON_NULL, &on_null)?;
+        if on_null.is_none() && encoder.reads_fields() {
+            let reason = "a tombstone has no fields; use only ${topic} and ${key} in the URL";
+            return Err(ConfigProblem::invalid(keys::ON_NULL, reason));
+        }
         let on_error =
             values.choice(keys::ON_ERROR, &[("ignore", Ignore), ("log", Log), ("fail", Fail)])?;
         // A worker that tolerates errors skips the record too, and also writes its dead letter.
@@ -51,7 +56,7 @@ impl Settings {
             retries: Retries::read(&values)?,
             encoder,
             reporter: Reporter::read(&values, config)?,
-            on_null: values.choice(keys::ON_NULL, &on_null)?,
+            on_null,
             on_error: if worker_tolerates { Fail } else { on_error },
         })
     }

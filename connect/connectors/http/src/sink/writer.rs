@@ -11,6 +11,7 @@ use connect_api::{
     ConnectError, DataError, SinkOffsets, SinkRecord, SinkTaskContext, TopicPartition,
 };
 use jiff::Timestamp;
+use reqwest::Method;
 
 use super::encoder::Encoder;
 use super::reporter::Reporter;
@@ -35,6 +36,8 @@ pub(super) struct Writer {
     suspects: usize,
     /// The time of the next attempt, and the failure of the previous one.
     retry: Option<(Instant, Failure)>,
+    /// An error that fails the next `put`, after the worker has committed the records before it.
+    fatal: Option<ConnectError>,
 }
 
 impl Writer {
@@ -58,6 +61,7 @@ impl Writer {
             queue: VecDeque::new(),
             suspects: 0,
             retry: None,
+            fatal: None,
         })
     }
 
@@ -65,7 +69,14 @@ impl Writer {
         !self.queue.is_empty()
     }
 
+    pub(super) fn has_failed(&self) -> bool {
+        self.fatal.is_some()
+    }
+
     pub(super) async fn put(&mut self, records: &[SinkRecord]) -> Result<(), ConnectError> {
+        if let Some(error) = self.fatal.take() {
+            return Err(error);
+        }
         if let Some(record) = records.iter().find(|it| self.reporter.writes(&it.original.topic)) {
             return Err(ConnectError::fatal(format!(
                 "the sink would send its own reports in a loop; unsubscribe it from {}",
@@ -76,7 +87,10 @@ impl Writer {
         if let Some(writer) = self.context.connector.topic_writer() {
             self.reporter.flush(&**writer).await?;
         }
-        sent?;
+        match sent {
+            Err(error) if !error.is_retriable() => self.fatal = Some(error),
+            other => other?,
+        }
         if self.has_work() && !records.is_empty() {
             return Err(ConnectError::retriable("earlier records are still being sent"));
         }
@@ -98,6 +112,9 @@ impl Writer {
     pub(super) fn close(&mut self, partitions: &[TopicPartition]) {
         self.queue.retain(|record| !partitions.contains(&record.original));
         self.suspects = 0;
+        self.fatal = None;
+        // An outage concerns the next partitions too.
+        self.retry.take_if(|(_, failure)| self.retries.rejection(failure).is_some());
         self.retries.reset();
     }
 
@@ -127,7 +144,10 @@ impl Writer {
         let Some(first) = self.queue.front() else { return Ok(0) };
         if let Some(behavior) = self.on_null.filter(|_| first.record.value.value.is_null()) {
             let error = DataError::new("the record is a tombstone; see behavior.on.null.values");
-            self.skip(first, behavior, error).await?;
+            match behavior {
+                Behavior::Fail => self.reject_first(error.to_string(), None).await?,
+                _ => self.skip(first, behavior, error).await?,
+            }
             return Ok(1);
         }
         let end = if self.suspects > 0 { 1 } else { self.queue.len() };
@@ -136,15 +156,22 @@ impl Writer {
             Ok(encoded) => encoded,
             Err(error) => return self.reject_first(error.to_string(), None).await.map(|()| 1),
         };
-        match self.client.send(&request, MAX_RESPONSE_BYTES).await {
-            Ok(response) => {
-                for record in self.queue.range(..count) {
-                    self.reporter.accepted(record, &response);
-                }
-                Ok(count)
+        let response = match self.client.send(&request, MAX_RESPONSE_BYTES).await {
+            Ok(response) => response,
+            Err(Failure::Interrupted(response)) => *response,
+            // A redelivered tombstone finds nothing to delete.
+            Err(Failure::Status(response))
+                if request.method == Method::DELETE
+                    && matches!(response.status.as_u16(), 404 | 410) =>
+            {
+                *response
             }
-            Err(failure) => self.handle_failure(failure, count).await,
+            Err(failure) => return self.handle_failure(failure, count).await,
+        };
+        for record in self.queue.range(..count) {
+            self.reporter.accepted(record, &response);
         }
+        Ok(count)
     }
 
     async fn handle_failure(
@@ -156,8 +183,10 @@ impl Writer {
             self.retry = Some((Instant::now() + backoff::jitter(delay, 1.0..1.2), failure));
             return Ok(0);
         }
-        let response =
-            failure.rejection().ok_or_else(|| ConnectError::fatal(failure.to_string()))?;
+        let response = self
+            .retries
+            .rejection(&failure)
+            .ok_or_else(|| ConnectError::fatal(failure.to_string()))?;
         if batch_size > 1 {
             self.suspects = batch_size;
             return Ok(0);

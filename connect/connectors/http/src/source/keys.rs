@@ -3,6 +3,8 @@
 use connect_api::config::keys::{number, optional, text};
 use connect_api::config::{ConfigDef, ConfigKey, ConfigType, Importance, Validator};
 
+use crate::client::keys::outage_statuses;
+
 pub(super) const URL: &str = "url";
 pub(super) const TOPIC: &str = "topic.name.pattern";
 pub(super) const ENTITIES: &str = "entity.names";
@@ -53,6 +55,7 @@ pub(super) fn def() -> ConfigDef {
         pointer(OFFSET_POINTER, "The offset within a record, for `chaining`."),
         pointer(NEXT_POINTER, "The response's next cursor, or its next URL for `link`."),
         text(FORMAT, "json", "`json` for schemaless values, or `string` for their exact text."),
+        outage_statuses("401,403,407,408,429,500-"),
         number(MAX_BYTES, 16 << 20, (1, 256 << 20), "A larger response fails the task."),
         interval(REQUEST_INTERVAL, "The delay between the pages of an entity."),
         interval(

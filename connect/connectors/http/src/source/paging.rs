@@ -97,10 +97,6 @@ impl Paging {
         let items = items(data.unwrap_or(RawValue::NULL))?;
         let next = self.next_offset(&position.offset, response, document, &items)?;
         let next = next.filter(|next| *next != position.offset);
-        // With a wrong pointer, advancing would skip every page.
-        if data.is_none() && next.is_some() {
-            return Err(PageError::MissingData);
-        }
         let mut checksum = 0;
         let mut records = Vec::new();
         for item in items {

@@ -12,7 +12,11 @@ use protocol::Str;
 use super::paging::{Page, PageError};
 use super::position::{self, Position};
 use super::settings::{Api, Settings, topics_by_entity};
-use crate::client::{Client, Retries};
+use crate::client::{Client, Failure, Retries};
+
+/// Consecutive empty pages that count as the end. A filtered listing has some before its end,
+/// whereas a change feed returns a new cursor with each, indefinitely.
+const MAX_EMPTY_PAGES: usize = 10;
 
 /// The state that the task reports to the worker.
 #[derive(Default)]
@@ -38,8 +42,9 @@ impl Poller {
         let mut entities = Vec::new();
         for (name, topic) in topics_by_entity(config) {
             let partition = Arc::new(position::partition(&name));
-            let position = match context.offsets.offset(&partition) {
-                Some(stored) => Position::parse(&stored)?,
+            let stored = context.offsets.offset(&partition);
+            let position = match &stored {
+                Some(stored) => Position::parse(stored)?,
                 None => Position::start_of(initial_offset.clone()),
             };
             entities.push(Entity {
@@ -50,6 +55,8 @@ impl Poller {
                 due: Instant::now(),
                 is_at_end: false,
                 lacks_data: false,
+                has_had_data: stored.is_some(),
+                empty_pages: 0,
             });
         }
         let client = Client::new(client, &context.connector)?;
@@ -78,20 +85,21 @@ impl Poller {
         tokio::time::sleep_until(due.into()).await;
         let request = self.api.template.request(&entity.name, &entity.position.offset);
         let request = request.map_err(|error| entity.fatal(error))?;
-        match self.client.send(&request, self.api.max_response_bytes).await {
-            Ok(response) => {
+        let response = self.client.send(&request, self.api.max_response_bytes).await;
+        let failure = match response.map(|it| self.api.paging.page(&entity.position, &it)) {
+            Ok(Ok(page)) => {
                 self.retries.reset();
-                let page = self.api.paging.page(&entity.position, &response);
-                let page = page.map_err(|error| entity.fatal(error))?;
-                Ok(entity.advance(page, &self.api))
+                return entity.advance(page, &self.api);
             }
-            Err(failure) => {
-                let delay = self.retries.next_delay(&failure, Timestamp::now());
-                let delay = backoff::jitter(delay.ok_or_else(|| entity.fatal(&failure))?, 1.0..1.2);
-                self.retry = Some((Instant::now() + delay, entity.describe(failure)));
-                Ok(Vec::new())
-            }
-        }
+            // Gateways serve maintenance pages with a successful status.
+            Ok(Err(PageError::NotJson(error))) => Failure::NotJson(error),
+            Ok(Err(error)) => return Err(entity.fatal(error)),
+            Err(failure) => failure,
+        };
+        let delay = self.retries.next_delay(&failure, Timestamp::now());
+        let delay = backoff::jitter(delay.ok_or_else(|| entity.fatal(&failure))?, 1.0..1.2);
+        self.retry = Some((Instant::now() + delay, entity.describe(failure)));
+        Ok(Vec::new())
     }
 }
 
@@ -103,26 +111,35 @@ struct Entity {
     due: Instant,
     is_at_end: bool,
     lacks_data: bool,
+    /// Whether the data pointer has ever matched.
+    has_had_data: bool,
+    empty_pages: usize,
 }
 
 impl Entity {
-    fn advance(&mut self, page: Page, api: &Api) -> Vec<SourceRecord> {
+    fn advance(&mut self, page: Page, api: &Api) -> Result<Vec<SourceRecord>, ConnectError> {
         let has_moved = page.end.offset != self.position.offset;
-        // Change feeds return a new cursor with every empty page, so that is an end too.
-        let is_empty = page.records.is_empty() && self.position.delivered.is_none();
-        self.is_at_end = !has_moved || is_empty || !api.template.is_paged();
+        // With a wrong pointer, advancing would skip every page.
+        if has_moved && page.lacks_data && !self.has_had_data {
+            return Err(self.fatal(PageError::MissingData));
+        }
+        self.has_had_data |= !page.lacks_data;
+        self.empty_pages =
+            if has_moved && page.records.is_empty() { self.empty_pages + 1 } else { 0 };
+        self.is_at_end =
+            !has_moved || self.empty_pages >= MAX_EMPTY_PAGES || !api.template.is_paged();
         self.due =
             Instant::now() + if self.is_at_end { api.poll_interval } else { api.page_interval };
         self.lacks_data = page.lacks_data;
         self.position = page.end;
         if page.records.is_empty() && has_moved {
-            return vec![self.record(ConnectRecord::default(), &self.position)];
+            return Ok(vec![self.record(ConnectRecord::default(), &self.position)]);
         }
         let records = page.records.into_iter().map(|(value, position)| {
             let topic = self.topic.clone();
             self.record(ConnectRecord { topic, value, ..ConnectRecord::default() }, &position)
         });
-        records.collect()
+        Ok(records.collect())
     }
 
     fn record(&self, record: ConnectRecord, position: &Position) -> SourceRecord {

@@ -46,7 +46,12 @@ impl RequestTemplate {
             reject_unused(values, &[keys::BODY], "http.request.method=post")?;
         }
         let body = values.text(keys::BODY).map(str::to_owned);
-        Ok(Self { url, method, body, follows_links: mode == Mode::Link })
+        Ok(Self {
+            url: url.without_length_limit(),
+            method,
+            body,
+            follows_links: mode == Mode::Link,
+        })
     }
 
     pub(super) fn has_variable(&self, name: &str) -> bool {

@@ -5,6 +5,8 @@ use std::sync::atomic::{AtomicBool, Ordering};
 
 use client::{NewTopic, Producer, ProducerConfig, ProducerRecord};
 use serde_json::json;
+use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::net::TcpListener;
 
 use crate::server::{Server, respond, with_header};
 use crate::support::{TestEnv, eventually};
@@ -59,7 +61,8 @@ async fn reports_responses_with_the_usual_tutorial_keys() {
 #[tokio::test]
 async fn encodes_variables_and_deletes_in_order() {
     let env = TestEnv::allowing("loopback").await;
-    let server = Server::start(|_| respond(204, "")).await;
+    let server =
+        Server::start(|it| respond(if it.method() == "DELETE" { 404 } else { 204 }, "")).await;
     env.client().admin().create_topics(vec![NewTopic::new("in").with_partitions(1)]).await.unwrap();
     let producer = Producer::new(&env.client(), ProducerConfig::default());
     for (key, value) in [("a", Some("1")), ("b", Some("2")), ("..", None), ("a/?#", None)] {
@@ -71,9 +74,11 @@ async fn encodes_variables_and_deletes_in_order() {
     let options = json!({
         "request.method": "PUT", "behavior.on.null.values": "delete", "behavior.on.error": "log",
         "batch.max.size": "9", "batch.separator": "\n", "batch.prefix": "<", "batch.suffix": ">",
+        "reporter.result.topic.name": "results",
     });
     env.create("keys", sink(&server.url("/${topic}?v=1"), options)).await;
     assert_eq!(server.received(2).await, ["PUT /in?v=1 <1\n2>", "DELETE /in/a%2F%3F%23?v=1 "]);
+    assert_eq!(env.records("results", 3).await.len(), 3);
 
     env.produce("json", &[Some(r#"{"a":{"b":"&"},"n":7}"#)]).await;
     let options = json!({
@@ -144,4 +149,50 @@ async fn rejects_options_that_it_would_not_honour() {
         let body = body.to_string();
         assert!(status == 400 && body.contains(expected) && !body.contains("s3cret"), "{body}");
     }
+}
+
+#[tokio::test]
+async fn commits_the_records_before_a_rejected_one() {
+    let env = TestEnv::allowing("loopback").await;
+    let server = Server::start(|it| respond(if it.body() == "a" { 200 } else { 404 }, "")).await;
+    env.produce("in", &[Some("a"), Some("b")]).await;
+    env.create("sink", sink(&server.url("/"), json!({}))).await;
+    env.wait_for_state("sink", Some(0), "FAILED").await;
+    let (_, body) = env.get("/connectors/sink/offsets").await;
+    assert_eq!(body["offsets"][0]["offset"]["kafka_offset"], 1);
+}
+
+#[tokio::test]
+async fn success_with_an_interrupted_body_is_not_repeated() {
+    let env = TestEnv::allowing("loopback").await;
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let url = format!("http://{}/", listener.local_addr().unwrap());
+    env.produce("in", &[Some("!")]).await;
+    env.create("sink", sink(&url, json!({"reporter.result.topic.name": "results"}))).await;
+    let (mut socket, _) = listener.accept().await.unwrap();
+    while socket.read_u8().await.unwrap() != b'!' {}
+    socket.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\nab").await.unwrap();
+    drop(socket);
+    assert_eq!(env.texts("results", 1).await, [r#""ab""#]);
+}
+
+#[tokio::test]
+async fn paused_sink_stops_sending_its_backlog() {
+    let env = TestEnv::allowing("loopback").await;
+    // Each record is accepted at its second attempt, so the backlog outlasts the pause request.
+    let mut statuses = [503, 200].into_iter().cycle();
+    let server = Server::start(move |_| respond(statuses.next().unwrap(), "")).await;
+    env.produce("in", &[Some("a"); 300]).await;
+    env.create("sink", sink(&server.url("/"), json!({"retry.backoff.ms": "200"}))).await;
+    server.received(1).await;
+    env.put("/connectors/sink/pause", None).await;
+    let sent = eventually("no more requests", || async {
+        let before = server.requests.lock().len();
+        tokio::time::sleep(std::time::Duration::from_secs(1)).await;
+        if server.requests.lock().len() == before { Ok(before) } else { Err(before.to_string()) }
+    })
+    .await;
+    assert!(sent < 600);
+    env.put("/connectors/sink/resume", None).await;
+    server.received(sent + 1).await;
 }

@@ -118,7 +118,9 @@ async fn continues_after_errors_and_empty_pages() {
     let env = TestEnv::allowing("loopback").await;
     let mut responses = [
         respond(503, ""),
-        respond(200, r#"{"items": [], "next": "a+b/c=&"}"#),
+        respond(200, "<html>"),
+        respond(200, json!({"items": [], "next": "x".repeat(3_000)})),
+        respond(200, r#"{"next": "a+b/c=&"}"#),
         respond(500, ""),
         respond(200, r#"{"items": [1.10]}"#),
     ]
@@ -130,7 +132,7 @@ async fn continues_after_errors_and_empty_pages() {
     });
     env.create("source", source(&server.url("/"), options)).await;
     assert_eq!(env.texts("out", 1).await, ["1.10"]);
-    assert_eq!(server.received(4).await[3], "GET /?q=%231&at=a%2Bb%2Fc%3D%26 ");
+    assert_eq!(server.received(6).await[5], "GET /?q=%231&at=a%2Bb%2Fc%3D%26 ");
 }
 
 #[tokio::test]
@@ -142,5 +144,5 @@ async fn fails_instead_of_skipping_a_page() {
         json!({"http.offset.mode": "link", "http.response.data.json.pointer": "/itms"});
     env.assert_fails(source(&url, misspelled), "has nothing at").await;
     let html = Server::start(|_| respond(200, "<html>s3cret")).await;
-    env.assert_fails(source(&html.url("/"), json!({})), "is not JSON").await;
+    env.assert_fails(source(&html.url("/"), json!({"max.retries": 1})), "is not JSON").await;
 }
