@@ -43,7 +43,7 @@ pub(crate) enum Failure {
     Network { server: String, reason: String },
     #[error("{} responded with {}", .0.url.authority(), .0.status)]
     Status(Box<Response>),
-    #[error("{} responded with {}, but the body ended early or timed out", .0.url.authority(), .0.status)]
+    #[error("{} responded with {}, but its body is incomplete", .0.url.authority(), .0.status)]
     Interrupted(Box<Response>),
     #[error("the response is not JSON: {0}")]
     NotJson(serde_json::Error),

@@ -196,3 +196,11 @@ async fn paused_sink_stops_sending_its_backlog() {
     env.put("/connectors/sink/resume", None).await;
     server.received(sent + 1).await;
 }
+
+#[test]
+fn pipeline_need_not_declare_report_topics() {
+    let mut plugins = connect::plugins::Plugins::builtin();
+    plugins.add(connect_http::plugins());
+    let config = sink("http://a.test", json!({"reporter.result.topic.name": "results"}));
+    assert!(plugins.uses(&serde_json::from_value(config).unwrap()).topics_written.is_empty());
+}
