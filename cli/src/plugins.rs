@@ -79,7 +79,7 @@ pub(crate) fn inspect_app(spec: &AppSpec) -> Result<Topology, Vec<Diagnostic>> {
 }
 
 /// The classes that each feature adds.
-const OPTIONAL: [(&str, &[&str]); 9] = [
+const OPTIONAL: [(&str, &[&str]); 11] = [
     (
         "cdc",
         &[
@@ -91,6 +91,7 @@ const OPTIONAL: [(&str, &[&str]); 9] = [
             "io.debezium.transforms.TimezoneConverter",
         ],
     ),
+    ("datagen", &["io.confluent.kafka.connect.datagen.DatagenConnector"]),
     (
         "elasticsearch",
         &[
@@ -106,6 +107,13 @@ const OPTIONAL: [(&str, &[&str]); 9] = [
             "io.confluent.connect.hdfs3.Hdfs3SinkConnector",
             "io.confluent.connect.hdfs2.Hdfs2SourceConnector",
             "io.confluent.connect.hdfs3.Hdfs3SourceConnector",
+        ],
+    ),
+    (
+        "http",
+        &[
+            "io.confluent.connect.http.HttpSinkConnector",
+            "io.confluent.connect.http.HttpSourceConnector",
         ],
     ),
     (
@@ -190,10 +198,14 @@ fn built() -> Vec<connect::api::Plugin> {
     let crates: &[fn() -> Vec<connect::api::Plugin>] = &[
         #[cfg(feature = "cdc")]
         connect_cdc::plugins,
+        #[cfg(feature = "datagen")]
+        connect_datagen::plugins,
         #[cfg(feature = "elasticsearch")]
         connect_elasticsearch::plugins,
         #[cfg(feature = "hdfs")]
         connect_hdfs::plugins,
+        #[cfg(feature = "http")]
+        connect_http::plugins,
         #[cfg(feature = "javascript")]
         connect_javascript::plugins,
         #[cfg(feature = "jdbc")]
@@ -218,8 +230,10 @@ mod tests {
     fn each_feature_adds_its_listed_classes() {
         let is_on = [
             cfg!(feature = "cdc"),
+            cfg!(feature = "datagen"),
             cfg!(feature = "elasticsearch"),
             cfg!(feature = "hdfs"),
+            cfg!(feature = "http"),
             cfg!(feature = "javascript"),
             cfg!(feature = "jdbc"),
             cfg!(feature = "jms"),
