@@ -13,7 +13,7 @@ const MAX_DEPTH: usize = 128;
 pub(crate) enum Root {
     BigInt,
     Decimal,
-    ParseDecimal,
+    DecimalFromUnits,
     FormatDecimal,
     DateFromNanos,
     DateToNanos,
@@ -80,7 +80,12 @@ impl<'a> Converter<'a> {
             Value::Int(int) => Handle::big_int(vm, *int)?,
             Value::BigInt(digits) => parse(Root::BigInt, digits)?,
             Value::Double(double) => Handle::number(vm, *double),
-            Value::Decimal(digits) => parse(Root::ParseDecimal, digits)?,
+            Value::Decimal(digits) => {
+                let (whole, fraction) = digits.split_once('.').unwrap_or((digits, ""));
+                let units = Handle::string(vm, &[whole, fraction].concat())?;
+                let places = Handle::number(vm, fraction.len() as f64);
+                vm.root(Root::DecimalFromUnits as usize)?.call(&[units, places])?
+            }
             Value::String(text) => Handle::string(vm, text)?,
             Value::Bytes(bytes) => Handle::bytes(vm, bytes)?,
             Value::Timestamp(nanos) => parse(Root::DateFromNanos, &nanos.to_string())?,

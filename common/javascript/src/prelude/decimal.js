@@ -6,6 +6,7 @@ const MIN_UNITS = -MAX_UNITS;
 const DECIMAL_SYNTAX = /^([+-]?)(?=\.?\d)(\d*)\.?(\d*)(?:[eE]([+-]?\d{1,3}))?$/;
 
 const toDecimal = (value) => (value instanceof Decimal ? value : new Decimal(value));
+const decimalFromUnits = (digits, places) => new Decimal(BigInt(digits), places);
 const formatDecimal = (value) => Decimal.prototype.toString.call(value);
 const magnitude = (units) => (units < 0n ? -units : units);
 const shift = (units, places) => (places === 0 ? units : units * 10n ** BigInt(places));
@@ -44,8 +45,8 @@ class Decimal {
 
   // `new Decimal("12.50")` equals `new Decimal(1250, 2)`.
   constructor(value, places = 0) {
-    let units = value;
-    if (typeof value !== "bigint") {
+    let units = Number.isSafeInteger(value) ? BigInt(value) : value;
+    if (typeof units !== "bigint") {
       const text = String(value);
       const parts = text.length <= 3 * MAX_DIGITS && DECIMAL_SYNTAX.exec(text);
       if (!parts) throw new TypeError(`"${text}" is not a decimal number`);

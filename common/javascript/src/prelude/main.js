@@ -17,7 +17,7 @@ function main() {
   meterBuiltIns();
   freezeAll([globalThis, ...classPrototypes]);
   // In the order of `Root` in convert.rs.
-  return [BigInt, Decimal, toDecimal, formatDecimal, dateFromNanos, dateToNanos];
+  return [BigInt, Decimal, decimalFromUnits, formatDecimal, dateFromNanos, dateToNanos];
 }
 
 function unavailable(what, alternative) {
