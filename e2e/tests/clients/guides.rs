@@ -221,10 +221,10 @@ fn exports_the_metrics_of_a_java_producer() -> Result<()> {
     let [up, broker_metrics, subscribe] = commands("docs/reference/metrics.md")?;
     let _broker = start(&shell, &up, 9644)?;
     shell.run(&subscribe)?;
-    // The producer pushes when it closes.
-    shell.run(
-        "tool $tools.ProducerPerformance --bootstrap-server localhost:9092 --topic orders \
-         --num-records 30 --record-size 10 --throughput 10",
+    let _producer = shell.spawn(
+        "java -XX:TieredStopAtLevel=1 -XX:+UseSerialGC -cp \"$KAFKA_CLASSPATH\" \
+         $tools.ProducerPerformance --bootstrap-server localhost:9092 --topic orders \
+         --num-records 3000 --record-size 10 --throughput 10",
     )?;
     expect(&shell, &broker_metrics, "vltava_client_producer_request_latency_avg{").map(drop)
 }

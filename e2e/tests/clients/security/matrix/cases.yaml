@@ -133,7 +133,7 @@
   request: {groupId: $fresh, topics: [{topicName: $topic}]}
 - api: ShareFetch
   rights: [Read Group $fresh, Read Topic $topic]
-  request: {groupId: $fresh, memberId: m, topics: [{topicId: $unknown, partitions: [{}]}]}
+  request: {groupId: $fresh, memberId: m, topics: [{topicId: $id, partitions: [{partitionIndex: 7}]}]}
 - api: ShareAcknowledge
   rights: [Read Group $fresh, Read Topic $topic]
   request: {groupId: $fresh, memberId: m, shareSessionEpoch: 1, topics: [{topicId: $id, partitions: [{}]}]}
