@@ -63,8 +63,10 @@ impl Format {
             let (_, default) = default.with_context(|| format!("unknown feature {name}"))?;
             // Voters can be added and removed regardless of how the first ones were chosen.
             let is_static_quorum = (name, level) == ("kraft.version", 0);
+            // A new cluster also has the dead letters of Kafka 4.4, which a group must opt in to.
+            let is_dead_letter_level = (name, level) == ("share.version", 2);
             ensure!(
-                level == default || is_static_quorum,
+                level == default || is_static_quorum || is_dead_letter_level,
                 "a new cluster starts with {name}={default}, not {level}; omit the option, and \
                  lower the level later with kafka-features downgrade"
             );
