@@ -94,16 +94,20 @@ fn copies_mongodb_collection_and_keeps_cached_plugin_after_invalid_edit() -> Res
     let manifest = guide_manifest()?
         .replace("127.0.0.1:27017", &database.address.to_string())
         .replace("https://maven.example.com/maven2", &format!("http://{address}"));
-    let file = dir.join("mongodb.yaml");
-    fs::write(&file, &manifest)?;
+    // `up` would remove the connectors of a file that it reads while it is empty.
+    let save = |text: &str| {
+        fs::write(dir.join("draft"), text)?;
+        fs::rename(dir.join("draft"), dir.join("mongodb.yaml"))
+    };
+    save(&manifest)?;
     let up = Server::start(up(dir, 0)?, &dir.join("up.log"))?;
     wait_for_log(&up, "Connector/orders-sink Ready")?;
     database.wait_for_copy().with_context(|| up.log())?;
 
-    fs::write(&file, format!("{manifest}  state: paused\n"))?;
+    save(&format!("{manifest}  state: paused\n"))?;
     wait_for_log(&up, "paused, as written")?;
     database.run("client.shop.orders.update_many({}, {'$inc': {'total': 1}})")?;
-    fs::write(&file, manifest.replace("sha256: 26", "sha256: ff"))?;
+    save(&manifest.replace("sha256: 26", "sha256: ff"))?;
     wait_for_log(&up, "plugin \"mongodb\": the sha256 checksum")?;
     database.wait_for_copy().with_context(|| up.log())?;
     ensure!(repository.log().matches("GET ").count() == 2, "{}", repository.log());

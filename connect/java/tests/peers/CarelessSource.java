@@ -24,8 +24,7 @@ public class CarelessSource extends SourceConnector {
 
     public void start(Map<String, String> config) {
         String phrase = config.get("phrase");
-        settings.put("greeting", config.get("account") + " says " + phrase + " of length " + phrase.length()
-                + " to db://user:earlier-s3cret@host");
+        settings.put("greeting", config.get("account") + " says " + phrase + " of length " + phrase.length());
     }
 
     /** The connector does not load without this class. */
@@ -33,7 +32,9 @@ public class CarelessSource extends SourceConnector {
 
     public static class FailingTask extends SourceTask {
         public String version() { return "1"; }
-        public void start(Map<String, String> config) { throw new IllegalStateException(config.get("greeting")); }
+        public void start(Map<String, String> config) {
+            throw new IllegalStateException(config.get("greeting") + " to db://user:earlier-s3cret@host");
+        }
         public List<SourceRecord> poll() { return null; }
         public void stop() {}
     }
