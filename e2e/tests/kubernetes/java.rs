@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, anyhow, ensure};
 use e2e::kubectl::{Namespace, is_ready, repository};
-use e2e::{process, wait};
+use e2e::wait;
 use serde_json::Value;
 
 use crate::operator;
@@ -38,7 +38,9 @@ fn load_image() -> Result<()> {
     let jars =
         std::env::var("KAFKA_CLASSPATH").context("KAFKA_CLASSPATH must name Kafka's jars")?;
     let mut script = Command::new(repository("e2e/cluster/load-java.sh"));
-    process::run(script.args([IMAGE, jars.trim_end_matches("/*")]), "").map(drop)
+    let status = script.args([IMAGE, jars.trim_end_matches("/*")]).status()?;
+    ensure!(status.success(), "load-java.sh failed with {status}");
+    Ok(())
 }
 
 /// Returns the YAML samples of a page of the manual.
