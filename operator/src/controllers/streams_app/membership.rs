@@ -6,17 +6,22 @@ use std::net::IpAddr;
 use client::{GroupDescription, GroupMemberDescription};
 use crds::Reason;
 use k8s_openapi::api::core::v1::Pod;
+use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::ResourceExt as _;
 
 use super::validate::Desired;
 use crate::kubernetes::Health;
 use crate::reconciler::Context;
+use crate::workload::ready_for;
+
+/// Time until the members of a replaced pod have left the group, with the default session timeout.
+const MEMBER_EXPIRY: SignedDuration = SignedDuration::from_secs(60);
 
 /// Returns the health of an application whose pods are all ready.
 pub(super) async fn check(ctx: &Context, desired: &Desired, pods: &[Pod]) -> Health {
     let id = &desired.application_id;
     match ctx.kafka.group(&desired.address, id).await {
-        Ok(Some(group)) if !group.members.is_empty() => health(&group, pods),
+        Ok(Some(group)) if !group.members.is_empty() => health(&group, pods, Timestamp::now()),
         Ok(_) => starting(format!(
             "group {id} has no members: check the pods' logs, and that spec.applicationId is the \
              program's application.id or group.id"
@@ -28,11 +33,12 @@ pub(super) async fn check(ctx: &Context, desired: &Desired, pods: &[Pod]) -> Hea
     }
 }
 
-fn health(group: &GroupDescription, pods: &[Pod]) -> Health {
+fn health(group: &GroupDescription, pods: &[Pod], now: Timestamp) -> Health {
     let GroupDescription { group_id, state, members, .. } = group;
     let has_joined = |pod: &Pod| members.iter().any(|member| runs_in(member, pod));
+    let is_new = |pod: &Pod| ready_for(pod, now) < Some(MEMBER_EXPIRY);
     // Behind NAT or a service mesh, no address matches, and members can only be counted.
-    if pods.iter().any(has_joined)
+    if pods.iter().any(|pod| has_joined(pod) || is_new(pod))
         && let Some(absent) = pods.iter().find(|pod| !has_joined(pod))
     {
         return starting(format!("worker {} has not joined group {group_id}", absent.name_any()));
@@ -70,7 +76,8 @@ mod tests {
     #[test]
     fn requires_a_stable_group_with_a_member_in_every_pod() {
         let pods = ["10.0.0.1", "fd00::2"].map(|ip| {
-            let pod = json!({"metadata": {"name": "x"}, "status": {"podIPs": [{"ip": ip}]}});
+            let ready = json!({"type": "Ready", "status": "True", "lastTransitionTime": "1970-01-01T00:00:00Z"});
+            let pod = json!({"metadata": {"name": "x"}, "status": {"podIPs": [{"ip": ip}], "conditions": [ready]}});
             serde_json::from_value(pod).unwrap()
         });
         let member = |host: &str| GroupMemberDescription {
@@ -80,12 +87,13 @@ mod tests {
             client_host: format!("/{host}"),
             assignment: Vec::new().into(),
         };
-        for (state, hosts, expected) in [
-            ("Stable", "10.0.0.1 fd00:0:0:0:0:0:0:2", Reason::Ready),
-            ("PreparingRebalance", "10.0.0.1 fd00::2", Reason::AppStarting),
-            ("Stable", "10.0.0.1 10.0.0.1", Reason::AppStarting),
-            ("Stable", "127.0.0.6 127.0.0.6", Reason::Ready),
-            ("Stable", "127.0.0.6", Reason::AppStarting),
+        for (state, hosts, age_s, expected) in [
+            ("Stable", "10.0.0.1 fd00:0:0:0:0:0:0:2", 1, Reason::Ready),
+            ("PreparingRebalance", "10.0.0.1 fd00::2", 60, Reason::AppStarting),
+            ("Stable", "10.0.0.1 10.0.0.1", 60, Reason::AppStarting),
+            ("Stable", "127.0.0.6 127.0.0.6", 60, Reason::Ready),
+            ("Stable", "127.0.0.6", 60, Reason::AppStarting),
+            ("Stable", "10.0.0.8 10.0.0.9", 59, Reason::AppStarting),
         ] {
             let group = GroupDescription {
                 group_id: "app".into(),
@@ -94,7 +102,8 @@ mod tests {
                 protocol: "stream".into(),
                 members: hosts.split(' ').map(member).collect(),
             };
-            assert_eq!(health(&group, &pods).reason(), expected, "{state} {hosts}");
+            let now = Timestamp::from_second(age_s).unwrap();
+            assert_eq!(health(&group, &pods, now).reason(), expected, "{state} {hosts}");
         }
     }
 }
