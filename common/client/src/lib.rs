@@ -6,6 +6,7 @@
 //! * [`Producer`]: batches records per partition and writes them idempotently.
 //! * [`TransactionalProducer`]: writes records and consumed offsets in transactions.
 //! * [`Consumer`]: fetches assigned partitions, alone or in a group.
+//! * [`ShareConsumer`]: receives and acknowledges single records, as a worker of a queue.
 //! * [`GroupMember`]: classic group membership with a custom protocol, also used by the consumer.
 //! * [`Admin`]: topics, configs, offsets, groups.
 //! * [`ClientSecurity`]: TLS and authentication from Kafka's config keys, read with [`properties`].
@@ -40,14 +41,16 @@ mod group;
 mod producer;
 pub mod properties;
 pub mod secret;
+mod share;
 mod types;
 
 pub use admin::{
     Admin, AlterOptions, ClusterDescription, ConfigEntry, ConfigOp, ConfigResourceType,
     DescribeConfigsOptions, GroupDescription, GroupListing, GroupMemberDescription, ListedOffset,
     LogDirDescription, NewPartitions, NewTopic, OffsetSpec, OffsetWithEpoch, PartitionInfo,
-    PartitionReassignment, QuorumDescription, QuorumInfo, RaftVoter, ReplicaInfo, TopicConfigs,
-    TopicDescription, TopicListing, TopicQuery, TopicSpec, config_source_name, same_config_value,
+    PartitionReassignment, QuorumDescription, QuorumInfo, RaftVoter, ReplicaInfo, ShareOffset,
+    TopicConfigs, TopicDescription, TopicListing, TopicQuery, TopicSpec, config_source_name,
+    same_config_value,
 };
 pub use cluster::{Client, Node, PartitionMetadata, TopicMetadata};
 pub use config::{ClientConfig, ConfigError};
@@ -68,6 +71,7 @@ pub use producer::{
     RecordMetadata, TransactionCause, TransactionConfig, TransactionError, TransactionalProducer,
     partition_for_key,
 };
+pub use share::{AcknowledgeType, ShareConsumer, ShareRecord};
 pub use transport::{ClientSecurity, Properties, SecurityProtocol, SettingsError};
 
 /// Future type of the traits that callers implement.

@@ -18,10 +18,11 @@ use tempfile::TempDir;
 use watchdog::Watchdog;
 
 /// Settings for speed: client tests involve neither power failures nor many groups.
-const QUICK: [(&str, &str); 4] = [
+const QUICK: [(&str, &str); 5] = [
     ("group.initial.rebalance.delay.ms", "0"),
     ("log.flush.before.ack", "false"),
     ("offsets.topic.num.partitions", "3"),
+    ("share.coordinator.state.topic.num.partitions", "3"),
     ("transaction.state.log.num.partitions", "3"),
 ];
 /// How long to wait for a stopped broker's directory or port to become free.

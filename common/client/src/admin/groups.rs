@@ -8,7 +8,7 @@ use protocol::messages::list_groups_response::ListedGroup;
 use protocol::messages::{DeleteGroupsRequest, DescribeGroupsRequest, ListGroupsRequest};
 use protocol::{ErrorCode, Str};
 
-use super::{Admin, consumer_group, streams_group};
+use super::{Admin, consumer_group, share_group, streams_group};
 use crate::cluster::{Lane, Retry};
 use crate::group::coordinator::Coordinator;
 use crate::{ApiError, ClientError};
@@ -105,8 +105,8 @@ impl Admin {
             .collect())
     }
 
-    /// Describes a group. A missing group is `Dead` or `GROUP_ID_NOT_FOUND`, depending on the
-    /// broker version.
+    /// Describes a group of any type. A missing group is `Dead` or `GROUP_ID_NOT_FOUND`, depending
+    /// on the broker version.
     pub async fn describe_group(&self, group: &str) -> Result<GroupDescription, ClientError> {
         let coordinator = Coordinator::new(&self.client, group);
         let mut retry = Retry::new(&self.client);
@@ -144,7 +144,10 @@ async fn describe_any(coordinator: &Coordinator) -> Result<GroupDescription, Cli
     if let Some(group) = consumer_group::describe(coordinator).await.or_else(none_if_missing)? {
         return Ok(group);
     }
-    streams_group::describe(coordinator).await.or_else(none_if_missing)?.map_or(classic, Ok)
+    if let Some(group) = streams_group::describe(coordinator).await.or_else(none_if_missing)? {
+        return Ok(group);
+    }
+    share_group::describe(coordinator).await.or_else(none_if_missing)?.map_or(classic, Ok)
 }
 
 /// Maps a missing group, or a disabled group protocol, to `None`.

@@ -10,6 +10,8 @@ mod offsets;
 mod options;
 mod quorum;
 mod replicas;
+mod share_group;
+mod share_offsets;
 mod streams_details;
 mod streams_group;
 mod topics;
@@ -28,6 +30,7 @@ pub use offsets::{ListedOffset, OffsetSpec, OffsetWithEpoch};
 pub use options::{AlterOptions, DescribeConfigsOptions};
 pub use quorum::{QuorumDescription, QuorumInfo, RaftVoter};
 pub use replicas::{LogDirDescription, PartitionReassignment, ReplicaInfo};
+pub use share_offsets::ShareOffset;
 pub use topics::{
     NewPartitions, NewTopic, PartitionInfo, TopicDescription, TopicListing, TopicQuery, TopicSpec,
 };

@@ -6,7 +6,7 @@ use protocol::messages::DeleteRecordsRequest;
 use protocol::messages::delete_records_request::{DeleteRecordsPartition, DeleteRecordsTopic};
 use protocol::{Str, Uuid};
 
-use super::Admin;
+use super::{Admin, share_offsets};
 use crate::cluster::{self, Lane};
 use crate::group::commit::{Position, commit};
 use crate::group::coordinator::Coordinator;
@@ -134,13 +134,12 @@ impl Admin {
         self.client.end_of_epoch_with_retries(partition, leader_epoch).await
     }
 
-    /// Returns all committed offsets of a group.
+    /// Returns all committed offsets of a group, or the start offsets of a share group.
     pub async fn committed_offsets(
         &self,
         group: &str,
     ) -> Result<BTreeMap<TopicPartition, i64>, ClientError> {
-        let coordinator = Coordinator::new(&self.client, group);
-        let committed = offsets::fetch(&coordinator, None, false).await?;
+        let committed = self.committed_offsets_with_metadata(group, false).await?;
         Ok(committed.into_iter().map(|(partition, entry)| (partition, entry.offset)).collect())
     }
 
@@ -152,10 +151,15 @@ impl Admin {
         require_stable: bool,
     ) -> Result<BTreeMap<TopicPartition, CommittedOffset>, ClientError> {
         let coordinator = Coordinator::new(&self.client, group);
-        Ok(offsets::fetch(&coordinator, None, require_stable).await?.into_iter().collect())
+        let committed = offsets::fetch(&coordinator, None, require_stable).await?;
+        if committed.is_empty() {
+            return Box::pin(share_offsets::as_committed(&coordinator)).await;
+        }
+        Ok(committed.into_iter().collect())
     }
 
-    /// Commits offsets for a group that has no members.
+    /// Commits offsets for a group that has no members. A share group needs
+    /// [`Admin::alter_share_group_offsets`].
     pub async fn alter_offsets(
         &self,
         group: &str,

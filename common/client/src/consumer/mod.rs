@@ -75,7 +75,7 @@ pub struct ConsumerRecord {
 }
 
 impl ConsumerRecord {
-    fn new(topic: Str, partition: i32, record: Record) -> Self {
+    pub(crate) fn new(topic: Str, partition: i32, record: Record) -> Self {
         Self {
             topic,
             partition,

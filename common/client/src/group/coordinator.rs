@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 use protocol::{ErrorCode, Request};
 
-use crate::cluster::{CoordinatorType, Lane};
+use crate::cluster::{CoordinatorType, Lane, Retry};
 use crate::{Client, ClientError, Connection};
 
 /// A cached coordinator with dedicated connections.
@@ -71,6 +71,25 @@ impl Coordinator {
     /// Sends a request without retrying.
     pub(crate) async fn call<R: Request>(&self, request: &R) -> Result<R::Response, ClientError> {
         self.call_within(request, self.client.config().request_timeout()).await
+    }
+
+    /// Sends a request and decodes its response. Retries if either fails with a retriable error.
+    pub(crate) async fn call_with_retries<R: Request, T>(
+        &self,
+        request: &R,
+        decode: fn(R::Response) -> Result<T, ClientError>,
+    ) -> Result<T, ClientError> {
+        let mut retry = Retry::new(&self.client);
+        loop {
+            let error = match self.call(request).await.and_then(decode) {
+                Ok(decoded) => return Ok(decoded),
+                Err(error) => error,
+            };
+            if let Some(code) = error.code() {
+                self.observe_error(code.0);
+            }
+            retry.backoff(error).await?;
+        }
     }
 
     /// Sends a request once, with a timeout that includes coordinator discovery.

@@ -20,6 +20,7 @@ mod rejected_join;
 mod released;
 mod restart;
 mod secured;
+mod share;
 mod suspended;
 mod topics;
 mod transactions;

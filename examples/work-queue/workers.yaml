@@ -1,0 +1,16 @@
+# Up to eight workers share the single partition of `jobs`.
+apiVersion: vltava.dev/v1alpha1
+kind: StreamsApp
+metadata:
+  name: workers
+spec:
+  clusterRef:
+    name: demo
+  runtime: external
+  image: work-queue:1
+  access:
+    reads: [jobs]
+    writes: [results, dlq.jobs]
+  autoscaling:
+    max: 8
+    targetLagSeconds: 30
