@@ -5,7 +5,7 @@ use std::path::Path;
 
 pub(crate) const CONNECT_SCRIPTS: [&str; 2] = ["connect-standalone", "connect-distributed"];
 const KUBECTL_PLUGIN: &str = "kubectl-vltava";
-const KAFKA_TOOLS: [&str; 29] = [
+const KAFKA_TOOLS: [&str; 32] = [
     "kafka-topics",
     "kafka-console-producer",
     "kafka-console-consumer",
@@ -25,6 +25,9 @@ const KAFKA_TOOLS: [&str; 29] = [
     "kafka-log-dirs",
     "kafka-transactions",
     "kafka-streams-groups",
+    "kafka-share-groups",
+    "kafka-groups",
+    "kafka-console-share-consumer",
     "kafka-delegation-tokens",
     "kafka-dump-log",
     "kafka-storage",

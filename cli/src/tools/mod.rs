@@ -41,6 +41,7 @@ use clap::Subcommand;
 
 use self::records::{
     Layout, SchemaFormat, console_consumer, console_producer, consumer_perf, producer_perf,
+    share_consumer,
 };
 pub(crate) use self::storage::saved_options::apply_format_options;
 pub(crate) use self::usage::parse;
@@ -85,6 +86,12 @@ pub(crate) enum Tool {
     Transactions(Box<transactions::Options>),
     #[command(name = "kafka-streams-groups")]
     StreamsGroups(Box<groups::streams::Options>),
+    #[command(name = "kafka-share-groups")]
+    ShareGroups(Box<groups::share::Options>),
+    #[command(name = "kafka-groups")]
+    AllGroups(Box<groups::all::Options>),
+    #[command(name = "kafka-console-share-consumer")]
+    ShareConsumer(Box<share_consumer::Options>),
     #[command(name = "kafka-delegation-tokens")]
     DelegationTokens(Box<delegation_tokens::Options>),
     #[command(name = "kafka-dump-log")]
@@ -134,6 +141,9 @@ pub(crate) async fn run(tool: Tool) -> anyhow::Result<ExitCode> {
         Tool::LogDirs(options) => log_dirs::run(&options).await,
         Tool::Transactions(options) => transactions::run(&options).await,
         Tool::StreamsGroups(options) => groups::streams::run(&options).await,
+        Tool::ShareGroups(options) => groups::share::run(&options).await,
+        Tool::AllGroups(options) => groups::all::run(&options).await,
+        Tool::ShareConsumer(options) => share_consumer::run(&options).await,
         Tool::DelegationTokens(options) => delegation_tokens::run(&options).await,
         Tool::DumpLog(options) => dump_log::run(&options),
         Tool::Storage(options) => storage::run(&options),

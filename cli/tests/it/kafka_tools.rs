@@ -5,6 +5,8 @@ mod inspection;
 #[cfg(all(feature = "tools", feature = "registry"))]
 mod schemas;
 #[cfg(feature = "tools")]
+mod share_groups;
+#[cfg(feature = "tools")]
 mod storage;
 #[cfg(feature = "tools")]
 mod streams_groups;

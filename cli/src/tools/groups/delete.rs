@@ -14,23 +14,35 @@ use crate::tools::print::Width::{AtLeast, Fixed};
 use crate::tools::print::{self, message, outln};
 
 pub(super) async fn groups(admin: &Admin, groups: &[String]) -> anyhow::Result<()> {
-    let (mut deleted, mut failed) = (Vec::new(), Vec::new());
+    let mut results = Vec::new();
     for group in groups {
-        match admin.delete_group(group).await {
+        results.push((group, admin.delete_group(group).await.map_err(|error| message(&error))));
+    }
+    report("consumer", results)
+}
+
+/// Prints the results of deleting groups of one type.
+pub(super) fn report(
+    kind: &str,
+    results: Vec<(&String, Result<(), String>)>,
+) -> anyhow::Result<()> {
+    let mut deleted = Vec::new();
+    let mut failed = Vec::new();
+    for (group, result) in results {
+        match result {
             Ok(()) => deleted.push(format!("'{group}'")),
-            Err(error) => failed.push(format!(
-                "* Group '{group}' could not be deleted due to: {}",
-                message(&error)
-            )),
+            Err(error) => {
+                failed.push(format!("* Group '{group}' could not be deleted due to: {error}"))
+            }
         }
     }
     let deleted = deleted.join(", ");
     if failed.is_empty() {
-        return outln!("Deletion of requested consumer groups ({deleted}) was successful.");
+        return outln!("Deletion of requested {kind} groups ({deleted}) was successful.");
     }
-    outln!("\nError: Deletion of some consumer groups failed:\n{}", failed.join("\n"))?;
+    outln!("\nError: Deletion of some {kind} groups failed:\n{}", failed.join("\n"))?;
     if !deleted.is_empty() {
-        outln!("\nThese consumer groups were deleted successfully: {deleted}")?;
+        outln!("\nThese {kind} groups were deleted successfully: {deleted}")?;
     }
     Ok(())
 }

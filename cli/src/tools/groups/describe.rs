@@ -25,6 +25,7 @@ pub(super) async fn print(client: &Client, options: &Options, id: &str) -> anyho
         group.protocol_type != "connect",
         "{id} is a group of Connect workers, not of consumers."
     );
+    ensure!(group.protocol_type != "share", "{id} is a share group; use kafka-share-groups.");
     match group.state.as_str() {
         "Dead" => return outln!("\nError: Consumer group '{id}' does not exist."),
         "Empty" => print::notice(&format!("\nConsumer group '{id}' has no active members.")),
@@ -162,7 +163,7 @@ async fn print_members(
 }
 
 /// Formats partitions as `a:0,1;b:0`.
-fn assignment(mut partitions: Vec<TopicPartition>) -> String {
+pub(super) fn assignment(mut partitions: Vec<TopicPartition>) -> String {
     partitions.sort();
     let topics = partitions
         .chunk_by(|a, b| a.topic == b.topic)
@@ -172,15 +173,9 @@ fn assignment(mut partitions: Vec<TopicPartition>) -> String {
 
 async fn print_state(admin: &Admin, group: &GroupDescription, verbose: bool) -> anyhow::Result<()> {
     let details = details(admin, &group.group_id).await?;
-    let id = admin.coordinator_of(&group.group_id).await?;
-    let brokers = admin.describe_cluster().await?.brokers;
-    let coordinator = brokers
-        .iter()
-        .find(|broker| broker.id == id)
-        .with_context(|| format!("coordinator {id} is offline"))?;
     let row = [
         group.group_id.clone(),
-        format!("{}:{}  ({id})", coordinator.host, coordinator.port),
+        coordinator(admin, &group.group_id).await?,
         or_dash(Some(&group.protocol).filter(|name| !name.is_empty())),
         group.state.clone(),
         or_dash(details.as_ref().map(|group| group.group_epoch)),
@@ -198,4 +193,15 @@ async fn print_state(admin: &Admin, group: &GroupDescription, verbose: bool) -> 
     ];
     print::text("\n")?;
     print::table(columns, &[row], " ")
+}
+
+/// Formats the address and id of a group's coordinator.
+pub(super) async fn coordinator(admin: &Admin, group: &str) -> anyhow::Result<String> {
+    let id = admin.coordinator_of(group).await?;
+    let brokers = admin.describe_cluster().await?.brokers;
+    let coordinator = brokers
+        .iter()
+        .find(|broker| broker.id == id)
+        .with_context(|| format!("coordinator {id} is offline"))?;
+    Ok(format!("{}:{}  ({id})", coordinator.host, coordinator.port))
 }

@@ -1,11 +1,11 @@
-//! `kafka-consumer-groups --list`.
+//! The `--list` option of the group tools.
 
 use std::collections::BTreeMap;
 
 use client::Admin;
 use protocol::messages::list_groups_response::ListedGroup;
 
-use crate::tools::print::Width::Fixed;
+use crate::tools::print::Width::{AtLeast, Fixed};
 use crate::tools::print::{self, outln};
 
 pub(super) const STATES: [&str; 7] = [
@@ -63,4 +63,31 @@ pub(super) async fn print(
         ("STATE", Fixed(20).only_if(states.is_some())),
     ];
     print::table(columns, &rows, " ")
+}
+
+/// Returns the state of each group of a type.
+pub(super) async fn states(
+    admin: &Admin,
+    group_type: &str,
+) -> anyhow::Result<BTreeMap<String, String>> {
+    let mut groups = fetch_all(admin).await?;
+    groups.retain(|_, group| group.group_type.eq_ignore_ascii_case(group_type));
+    Ok(groups.into_iter().map(|(id, group)| (id, group.group_state.to_string())).collect())
+}
+
+/// Lists the groups of a type. With a filter, which may be empty, also prints their states.
+pub(super) async fn print_of_type(
+    admin: &Admin,
+    group_type: &str,
+    filter: Option<&[String]>,
+) -> anyhow::Result<()> {
+    let mut groups = states(admin, group_type).await?;
+    let Some(filter) = filter else {
+        return groups.keys().try_for_each(|id| outln!("{}", crate::escape::line(id)));
+    };
+    groups.retain(|_, state| {
+        filter.is_empty() || filter.iter().any(|allowed| allowed.eq_ignore_ascii_case(state))
+    });
+    let rows: Vec<_> = groups.into_iter().map(|(id, state)| [id, state]).collect();
+    print::table([("GROUP", AtLeast(15)), ("STATE", Fixed(0))], &rows, " ")
 }

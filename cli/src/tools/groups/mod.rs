@@ -1,10 +1,12 @@
 //! `kafka-consumer-groups`.
 
+pub(super) mod all;
 mod delete;
 mod describe;
 mod list;
 mod offsets_file;
 mod reset;
+pub(super) mod share;
 pub(super) mod streams;
 
 use std::process::ExitCode;

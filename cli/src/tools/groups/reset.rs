@@ -92,17 +92,23 @@ pub(super) async fn run(admin: &Admin, options: &Options, groups: &[String]) -> 
             plan.insert(group.clone(), offsets.await?);
         }
     }
-    let mut rows = Vec::new();
     for (group, offsets) in &plan {
         if options.execute && !offsets.is_empty() {
             admin.alter_offsets(group, &Vec::from_iter(offsets.clone())).await?;
         }
-        rows.extend(offsets.iter().map(|(id, offset)| {
-            [group.clone(), id.topic.to_string(), id.partition.to_string(), offset.to_string()]
-        }));
     }
     if options.export {
         return outln!("{}", offsets_file::write(&plan, single_group.is_none()));
+    }
+    print_plan(&plan)
+}
+
+pub(super) fn print_plan(plan: &GroupOffsets) -> anyhow::Result<()> {
+    let mut rows = Vec::new();
+    for (group, offsets) in plan {
+        rows.extend(offsets.iter().map(|(id, offset)| {
+            [group.clone(), id.topic.to_string(), id.partition.to_string(), offset.to_string()]
+        }));
     }
     print::text("\n")?;
     let columns = [
@@ -115,7 +121,7 @@ pub(super) async fn run(admin: &Admin, options: &Options, groups: &[String]) -> 
 }
 
 /// Returns the state of a group that has members.
-async fn active_state(admin: &Admin, group: &str) -> anyhow::Result<Option<String>> {
+pub(super) async fn active_state(admin: &Admin, group: &str) -> anyhow::Result<Option<String>> {
     match admin.describe_group(group).await {
         Err(error) if error.code() == Some(ErrorCode::GROUP_ID_NOT_FOUND) => Ok(None),
         result => Ok(Some(result?.state).filter(|state| state != "Empty" && state != "Dead")),

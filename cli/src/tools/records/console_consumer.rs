@@ -2,22 +2,21 @@
 
 use std::collections::{BTreeMap, VecDeque};
 use std::io::{self, IsTerminal, Write};
-use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
 use clap::Args;
-use client::{Admin, ClientError, ConsumerRecord};
+use client::{ClientError, ConsumerRecord};
 use protocol::Str;
 
 use super::formatter::{Formatter, Layout};
 use super::interrupt::until_signal;
+use super::printing::{FormatOptions, timestamp_type, write_line};
 use super::subscription::{Subscription, Topics};
+use crate::output;
 use crate::tools::cluster::BrokerOptions;
 use crate::tools::print::{self, outln};
-use crate::tools::settings::Settings;
-use crate::{escape, output};
 
 const RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -55,23 +54,8 @@ pub(crate) struct Options {
     /// Consumer property; overrides --command-config
     #[arg(long, visible_alias = "consumer-property", value_name = "KEY=VALUE")]
     command_property: Vec<String>,
-    /// Kafka's DefaultMessageFormatter or NoOpMessageFormatter, or one of Confluent's formatters
-    #[arg(long, value_name = "CLASS")]
-    formatter: Option<String>,
-    /// Output format: print.{timestamp,partition,offset,headers,key,value},
-    /// {key,line,headers}.separator, {key,value,headers}.deserializer or null.literal. With a
-    /// registry, also schema.registry.url, print.schema.ids or schema.id.separator
-    #[arg(long, visible_alias = "property", value_name = "KEY=VALUE")]
-    formatter_property: Vec<String>,
-    /// File with formatter properties
-    #[arg(long, value_name = "FILE")]
-    formatter_config: Option<PathBuf>,
-    /// Deserializer of keys, from org.apache.kafka.common.serialization
-    #[arg(long, value_name = "CLASS")]
-    key_deserializer: Option<String>,
-    /// Deserializer of values, from org.apache.kafka.common.serialization
-    #[arg(long, value_name = "CLASS")]
-    value_deserializer: Option<String>,
+    #[command(flatten)]
+    format: FormatOptions,
     /// Skip records that cannot be deserialized
     #[arg(long)]
     skip_message_on_error: bool,
@@ -81,14 +65,6 @@ pub(crate) struct Options {
 }
 
 impl Options {
-    fn formatter(&self, default: Layout) -> anyhow::Result<Formatter> {
-        let mut settings =
-            Settings::load(self.formatter_config.as_deref(), &self.formatter_property)?;
-        settings.set("key.deserializer", self.key_deserializer.as_ref());
-        settings.set("value.deserializer", self.value_deserializer.as_ref());
-        Formatter::new(self.formatter.as_deref().map_or(Ok(default), Layout::of_class)?, settings)
-    }
-
     fn subscription(&self) -> anyhow::Result<Subscription> {
         let mut settings = self.brokers.settings(&self.command_property)?;
         settings.set("isolation.level", self.isolation_level.as_ref());
@@ -130,7 +106,7 @@ impl Options {
 pub(crate) async fn run(options: &Options, default_layout: Layout) -> anyhow::Result<ExitCode> {
     let mut printer = Printer {
         options,
-        formatter: options.formatter(default_layout)?,
+        formatter: options.format.formatter(default_layout)?,
         subscription: options.subscription()?,
         timestamp_types: BTreeMap::new(),
         unprinted: VecDeque::new(),
@@ -187,8 +163,7 @@ impl Printer<'_> {
         for ConsumerRecord { topic, .. } in &self.unprinted {
             if self.formatter.prints_timestamps() && !self.timestamp_types.contains_key(topic) {
                 let found = timestamp_type(&self.subscription.admin, topic).await;
-                self.timestamp_types
-                    .insert(topic.clone(), found.unwrap_or_else(|| "CreateTime".to_owned()));
+                self.timestamp_types.insert(topic.clone(), found);
             }
         }
         Ok(())
@@ -200,11 +175,8 @@ impl Printer<'_> {
         let result = self.unprinted.iter().take(limit).try_for_each(|record| {
             let timestamp_type = self.timestamp_types.get(&record.topic).map_or("", String::as_str);
             let position = || format!("{} at offset {}", record.topic_partition(), record.offset);
-            match self.formatter.line(record, timestamp_type).with_context(position) {
-                Ok(line) if is_terminal => {
-                    write!(out, "{}", escape::record(&String::from_utf8_lossy(&line)))?;
-                }
-                Ok(line) => out.write_all(&line)?,
+            match self.formatter.line(record, timestamp_type, None).with_context(position) {
+                Ok(line) => write_line(&mut out, &line, is_terminal)?,
                 Err(error) if self.options.skip_message_on_error => {
                     print::notice(&format!("ERROR skipping {error:#}"));
                 }
@@ -229,10 +201,4 @@ impl Printer<'_> {
         print::notice(&format!("Processed a total of {} messages", self.count));
         Ok(())
     }
-}
-
-/// Returns the topic's timestamp type, if the user may read it. Consumed records do not carry it.
-async fn timestamp_type(admin: &Admin, topic: &str) -> Option<String> {
-    let (_, configs) = admin.describe_topic_configs(&[topic.to_owned()]).await.ok()?.pop()?;
-    configs.ok()?.into_iter().find(|config| config.name == "message.timestamp.type")?.value
 }

@@ -148,6 +148,7 @@ impl Formatter {
         &self,
         record: &ConsumerRecord,
         timestamp_type: &str,
+        delivery_count: Option<i16>,
     ) -> anyhow::Result<Vec<u8>> {
         let mut line = Vec::new();
         for (at, column) in self.columns.iter().enumerate() {
@@ -155,8 +156,11 @@ impl Formatter {
                 Column::Timestamp => write!(line, "{timestamp_type}:{}", record.timestamp_ms)?,
                 Column::Partition => write!(line, "Partition:{}", record.partition)?,
                 Column::Offset => write!(line, "Offset:{}", record.offset)?,
-                // Kafka's console consumer never has a value for these two.
-                Column::Delivery => line.extend(b"Delivery:NOT_PRESENT"),
+                Column::Delivery => match delivery_count {
+                    Some(count) => write!(line, "Delivery:{count}")?,
+                    None => line.extend(b"Delivery:NOT_PRESENT"),
+                },
+                // Kafka's console consumers never have a value for it.
                 Column::Epoch => line.extend(b"Epoch:NOT_PRESENT"),
                 Column::Headers if record.headers.is_empty() => line.extend(b"NO_HEADERS"),
                 Column::Headers => {

@@ -7,9 +7,11 @@ mod formatter;
 mod interrupt;
 mod latency;
 mod line_reader;
+mod printing;
 mod producer_config;
 pub(super) mod producer_perf;
 mod schemas;
+pub(super) mod share_consumer;
 mod subscription;
 
 pub(super) use self::formatter::Layout;

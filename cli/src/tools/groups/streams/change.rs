@@ -7,10 +7,10 @@ use client::{Admin, TopicPartition};
 use protocol::ErrorCode;
 use protocol::messages::streams_group_describe_response::DescribedGroup;
 
-use super::{Options, states, subtopologies};
+use super::{Options, subtopologies};
 use crate::offsets::Offsets;
 use crate::tools::groups::offsets_file::{self, GroupOffsets};
-use crate::tools::groups::{TopicSelection, delete, reset};
+use crate::tools::groups::{TopicSelection, delete, list, reset};
 use crate::tools::print::Width::Fixed;
 use crate::tools::print::{self, join, message, outln};
 use crate::tools::usage::UsageError;
@@ -171,7 +171,7 @@ pub(super) async fn delete_groups(
     groups: &[String],
     with_topics: bool,
 ) -> anyhow::Result<()> {
-    let states = states(admin).await?;
+    let states = list::states(admin, "streams").await?;
     let mut deleted = Vec::new();
     let mut failed = Vec::new();
     for id in groups {

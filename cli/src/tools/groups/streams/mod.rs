@@ -3,7 +3,6 @@
 mod change;
 mod describe;
 
-use std::collections::BTreeMap;
 use std::process::ExitCode;
 
 use anyhow::ensure;
@@ -13,8 +12,7 @@ use protocol::messages::streams_group_describe_response::{DescribedGroup, Subtop
 
 use super::{NOT_DESCRIBE, NOT_RESET, TopicSelection, list, reset};
 use crate::tools::cluster::{BrokerOptions, admin_client};
-use crate::tools::print::Width::{AtLeast, Fixed};
-use crate::tools::print::{self, outln};
+use crate::tools::print;
 
 const STATES: [&str; 6] = ["Stable", "Empty", "Dead", "NotReady", "Assigning", "Reconciling"];
 
@@ -107,11 +105,11 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<ExitCode> {
 
 async fn execute(admin: &Admin, options: &Options) -> anyhow::Result<()> {
     if options.list {
-        return print_list(admin, options.state.as_deref()).await;
+        return list::print_of_type(admin, "streams", options.state.as_deref()).await;
     }
     let mut groups = options.group.clone();
     if options.all_groups {
-        groups.extend(states(admin).await?.into_keys());
+        groups.extend(list::states(admin, "streams").await?.into_keys());
     }
     groups.sort();
     groups.dedup();
@@ -129,25 +127,6 @@ async fn execute(admin: &Admin, options: &Options) -> anyhow::Result<()> {
         }
     }
     Ok(())
-}
-
-/// Returns the state of each streams group.
-async fn states(admin: &Admin) -> anyhow::Result<BTreeMap<String, String>> {
-    let mut groups = list::fetch_all(admin).await?;
-    groups.retain(|_, group| group.group_type.eq_ignore_ascii_case("streams"));
-    Ok(groups.into_iter().map(|(id, group)| (id, group.group_state.to_string())).collect())
-}
-
-async fn print_list(admin: &Admin, filter: Option<&[String]>) -> anyhow::Result<()> {
-    let mut groups = states(admin).await?;
-    let Some(filter) = filter else {
-        return groups.keys().try_for_each(|id| outln!("{}", crate::escape::line(id)));
-    };
-    groups.retain(|_, state| {
-        filter.is_empty() || filter.iter().any(|allowed| allowed.eq_ignore_ascii_case(state))
-    });
-    let rows: Vec<_> = groups.into_iter().map(|(id, state)| [id, state]).collect();
-    print::table([("GROUP", AtLeast(15)), ("STATE", Fixed(0))], &rows, " ")
 }
 
 fn subtopologies(group: &DescribedGroup) -> &[Subtopology] {
