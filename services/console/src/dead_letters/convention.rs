@@ -10,12 +10,14 @@ const SPRING_GROUP: &str = "kafka_dlt-original-consumer-group";
 const SPRING_STATE_PREFIXES: [&str; 4] =
     ["kafka_dlt-", "kafka_deliveryAttempt", "retry_topic-", "springDeserializerException"];
 
-#[derive(Clone, Copy)]
+#[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Convention {
     /// KIP-298.
     Connect,
     /// KIP-1034.
     Streams,
+    /// KIP-1191.
+    Share,
     /// Spring Kafka's `DeadLetterPublishingRecoverer`.
     Spring,
     /// Spring Kafka's `@RetryableTopic`.
@@ -24,7 +26,7 @@ pub(super) enum Convention {
 
 impl Convention {
     pub(super) fn of(record: &Record) -> Self {
-        let all = [Self::Connect, Self::Streams, Self::Spring, Self::SpringRetry];
+        let all = [Self::Connect, Self::Streams, Self::Share, Self::Spring, Self::SpringRetry];
         // A record that failed repeatedly has several sets of headers, the latest one last.
         let mut names = record.headers.iter().rev().map(|(name, _)| name.as_str());
         let found = names.find_map(|name| all.into_iter().find(|it| it.is_identified_by(name)));
@@ -35,6 +37,7 @@ impl Convention {
         match self {
             Self::Connect => "__connect.errors.",
             Self::Streams => "__streams.errors.",
+            Self::Share => "__dlq.errors.",
             Self::Spring => "kafka_dlt-",
             Self::SpringRetry => "kafka_",
         }

@@ -53,7 +53,7 @@ impl From<RestoreError> for String {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(super) struct Cause {
     pub connector: Option<String>,
-    /// The consumer group of a Spring listener.
+    /// A share group, or the consumer group of a Spring listener.
     pub group: Option<String>,
     /// A Streams step or a Connect stage.
     pub step: Option<String>,
@@ -129,7 +129,7 @@ impl<'a> DeadLetter<'a> {
             step: self.header("step").or_else(|| self.header("stage")),
             topic: self.origin().map(|origin| origin.topic),
             pattern: pattern(&self.message()),
-            obstacle: self.restore().err(),
+            obstacle: self.restore().err().filter(|_| self.reference().is_none()),
         }
     }
 
@@ -140,12 +140,22 @@ impl<'a> DeadLetter<'a> {
     pub(super) fn fingerprint(&self) -> u128 {
         let [topic, partition, offset] =
             ["topic", "partition", "offset"].map(|name| self.header(name).unwrap_or_default());
-        let position = format!("{topic}/{partition}/{offset}/{}", self.timestamp_ms());
+        // A share group's dead letter has the time of its write, which differs between duplicates.
+        let timestamp_ms =
+            if self.convention == Convention::Share { -1 } else { self.timestamp_ms() };
+        let position = format!("{topic}/{partition}/{offset}/{timestamp_ms}");
         digest(&[
             Some(position.as_bytes()),
             self.record.key.as_deref(),
             self.record.value.as_deref(),
         ])
+    }
+
+    /// Returns the position to read the record from, if a share group did not copy it.
+    pub(super) fn reference(&self) -> Option<Origin> {
+        let is_reference = self.convention == Convention::Share
+            && self.restore().err() == Some(RestoreError::NoData);
+        is_reference.then(|| self.origin()).flatten()
     }
 
     /// Returns whether Streams replaced a null key with the position, for a compacted topic.
@@ -325,6 +335,16 @@ pub(super) mod tests {
                 0x3ff8_e619_a14c_506a_e1fe_bd3e_fc55_446b
             );
         }
+    }
+
+    #[test]
+    fn duplicate_dead_letters_of_a_share_group_have_one_fingerprint() {
+        let mut first = dead_letter(7, &[]);
+        for (name, _) in &mut first.headers {
+            *name = name.replace("__streams", "__dlq").into();
+        }
+        let second = Record { timestamp: 2000, ..first.clone() };
+        assert_eq!(DeadLetter::new(&first).fingerprint(), DeadLetter::new(&second).fingerprint());
     }
 
     #[test]

@@ -12,6 +12,8 @@ use crate::{Context, Error, Result, apps, connectors};
 
 /// Conventional endings, for topics whose writer the console does not know.
 const SUFFIXES: [&str; 4] = ["dead-letters", "dlq", "-dlt", ".dlt"];
+/// The brokers' default prefix for the dead-letter topics of share groups.
+const SHARE_PREFIX: &str = "dlq.";
 
 #[derive(Serialize)]
 struct Writer {
@@ -62,6 +64,7 @@ pub(super) async fn topics(cx: Context) -> Result<Response> {
     let (listing, mut topics) = (cx.listing(), topics?);
     topics.retain(|Topic { name, .. }| {
         let is_known = writers.iter().any(|writer| writer.topic == name.as_str())
+            || name.starts_with(SHARE_PREFIX)
             || SUFFIXES.iter().any(|suffix| name.to_lowercase().ends_with(suffix));
         // Any other topic can be opened by its exact name.
         (is_known && listing.matches(name)) || cx.query().get("q") == Some(name.as_str())

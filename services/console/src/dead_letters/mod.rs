@@ -1,4 +1,4 @@
-//! Dead letters of connectors, apps and Spring Kafka listeners.
+//! Dead letters of connectors, apps, share groups and Spring Kafka listeners.
 //!
 //! A `survey` groups a bounded range of a topic by cause. A `replay` copies the records of one cause
 //! in that range back to their topic, and enters them in the `ledger` in the same transaction.
@@ -8,6 +8,7 @@ mod convention;
 mod dead_letter;
 mod ledger;
 mod list;
+mod original;
 mod pages;
 mod replay;
 mod scan;

@@ -11,9 +11,10 @@ use tokio::sync::Mutex;
 
 use super::dead_letter::DeadLetter;
 use super::ledger::Ledger;
+use super::original;
 use super::scan::Scan;
 use super::survey::{Entry, Group, span};
-use crate::topics::metadata::{self, Topic};
+use crate::topics::metadata::{self, Log, Topic};
 use crate::ui::format::plural;
 use crate::{Error, Result};
 
@@ -45,17 +46,19 @@ pub(super) async fn run(client: Client, topic: Topic, group: Group) -> Result<u6
     let producer =
         TransactionalProducer::new(&client, config, TransactionConfig::new(&ledger.name));
     let mut replay = Replay { ledger, producer, batch: Vec::new(), batch_bytes: 0, committed: 0 };
-    let result = replay.copy(Scan::new(&client, &topic, &span(&group.entries)), &group).await;
+    let scan = Scan::new(&client, &topic, &span(&group.entries));
+    let result = replay.copy(&client, scan, &group, &target.logs()).await;
     let Replay { ledger, producer, committed, .. } = replay;
     if let Err(error) = producer.close().await {
         tracing::warn!(%error, "cannot end the transaction of a replay; it will time out");
     }
     tracing::info!(from = %topic.name, to = %target.name, records = committed, "replayed dead letters");
-    result.map(|()| committed).map_err(|error| {
+    let missing = result.map_err(|error| {
         let remedy = match error.is_forbidden() {
             true => format!(
                 "A replay needs Write on the topic {0}; Create, Read and Write on the topic {1}; \
-                 and Write on the transactional id {1}.",
+                 and Write on the transactional id {1}. Dead letters without a copy of the record \
+                 also need Read on {0}.",
                 target.name, ledger.name
             ),
             false => format!(
@@ -67,7 +70,14 @@ pub(super) async fn run(client: Client, topic: Topic, group: Group) -> Result<u6
             "The replay stopped after {}. {remedy}",
             plural(committed, "record")
         ))
-    })
+    })?;
+    if missing > 0 {
+        return Err(Error::conflict(format!(
+            "Replayed {}, and skipped {} whose record is deleted from {} or not committed.",
+            plural(committed, "record"), plural(missing, "dead letter"), target.name
+        )).with_remedy("Set the group's errors.deadletterqueue.copy.record.enable=true to keep future records."));
+    }
+    Ok(committed)
 }
 
 struct Replay<'a> {
@@ -79,27 +89,42 @@ struct Replay<'a> {
 }
 
 impl Replay<'_> {
-    async fn copy(&mut self, mut scan: Scan, group: &Group) -> Result<()> {
+    /// Returns the number of dead letters that refer to a record which `targets` do not have.
+    async fn copy(
+        &mut self,
+        client: &Client,
+        mut scan: Scan,
+        group: &Group,
+        targets: &[Log],
+    ) -> Result<u64> {
         self.producer.init_transactions().await?;
         self.ledger.create_if_missing().await?;
         let mut pending = group.fingerprints();
         self.ledger.remove_replayed(&mut pending).await?;
+        let mut missing = 0;
         while let Some((partition, record)) = scan.next().await? {
             let letter = DeadLetter::new(&record);
             let entry =
                 Entry { partition, offset: record.offset, fingerprint: letter.fingerprint() };
+            let mut value = record.value.clone();
             if letter.cause() == group.cause && pending.remove(&entry.fingerprint) {
-                self.batch.push((entry, letter.restore().map_err(Error::invalid)?));
+                match original::restore(client, targets, &record).await? {
+                    Some(restored) => {
+                        value.clone_from(&restored.value);
+                        self.batch.push((entry, restored));
+                    }
+                    None => missing += 1,
+                }
             }
             // Skipped records count too, because they share buffers with the batch.
-            self.batch_bytes += record.value.map_or(0, |value| value.len());
+            self.batch_bytes += value.map_or(0, |value| value.len());
             if self.batch.len() == TRANSACTION_RECORDS || self.batch_bytes > TRANSACTION_BYTES {
                 self.commit().await?;
             }
         }
         self.commit().await?;
         match pending.len() as u64 {
-            0 => Ok(()),
+            0 => Ok(missing),
             lost => Err(Error::conflict(format!(
                 "Retention deleted {} during the replay.",
                 plural(lost, "dead letter")

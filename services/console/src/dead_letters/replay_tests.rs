@@ -1,5 +1,10 @@
+use std::time::Duration;
+
 use broker_testing::TestBroker;
-use client::{ClientConfig, ConfigOp, Isolation, NewTopic, Producer};
+use client::{
+    AcknowledgeType, ClientConfig, ConfigOp, Isolation, NewTopic, Producer, ShareConsumer,
+    TopicPartition,
+};
 use protocol::records::Record;
 
 use super::*;
@@ -9,7 +14,11 @@ use crate::dead_letters::survey::Survey;
 
 /// Starts a broker with the given dead letters, whose original topic accepts 100 kB.
 async fn start(letters: impl IntoIterator<Item = Record>) -> (TestBroker, Client) {
-    let broker = TestBroker::start(&[("transaction.state.log.num.partitions", "1")]).await;
+    let broker = TestBroker::start(&[
+        ("transaction.state.log.num.partitions", "1"),
+        ("errors.deadletterqueue.topic.name.prefix", "letters"),
+    ])
+    .await;
     let client = Client::new(ClientConfig::new(&broker.bootstrap()));
     let orders =
         NewTopic::new("orders").with_partitions(3).with_config("max.message.bytes", "100000");
@@ -114,4 +123,48 @@ async fn a_full_survey_names_the_remaining_offsets() {
     let (topic, first) = survey(&client).await;
     let second = Survey::read(&client, &topic, first.rest.unwrap()).await.unwrap();
     assert_eq!((first.groups.len(), second.groups.len(), second.rest), (100, 30, None));
+}
+
+#[tokio::test]
+async fn replays_a_share_groups_records_from_their_copies_or_their_topic() {
+    for (has_copies, expected) in [(true, vec!["a", "b"]), (false, vec!["b"])] {
+        let (_broker, client) = start([]).await;
+        let admin = client.admin();
+        let id = TopicPartition::new("orders", 2);
+        let set = |key: &str, value: &str| {
+            (format!("errors.deadletterqueue.{key}"), ConfigOp::Set(value.to_owned()))
+        };
+        admin.alter_topic_configs("letters", vec![set("group.enable", "true")]).await.unwrap();
+        let configs =
+            vec![set("topic.name", "letters"), set("copy.record.enable", &has_copies.to_string())];
+        admin.alter_group_configs("workers", configs).await.unwrap();
+        admin.alter_share_group_offsets("workers", &[(id.clone(), 0)]).await.unwrap();
+        let producer = Producer::new(&client, ProducerConfig::default());
+        let mut consumer = ShareConsumer::new(&client, "workers", &["orders"]);
+        let headers = vec![("trace".into(), None)];
+        for value in ["a", "b"] {
+            let job = ProducerRecord {
+                partition: Some(2),
+                headers: headers.clone(),
+                ..ProducerRecord::new("orders", value)
+            };
+            drop(producer.send(job).await.unwrap());
+            let jobs = consumer.poll(1, Duration::MAX).await.unwrap();
+            consumer.acknowledge(&jobs, AcknowledgeType::Reject).await.unwrap();
+        }
+        while survey(&client).await.1.groups.iter().all(|group| group.entries.len() < 2) {
+            tokio::time::sleep(Duration::from_millis(20)).await;
+        }
+        admin.delete_records(&[(id, 1)]).await.unwrap();
+
+        for _ in 0..2 {
+            assert_eq!(replay(&client, 0).await.is_ok(), has_copies);
+        }
+        assert_eq!(replayed(&client).await.len(), 1 + expected.len());
+        for value in expected {
+            let record = consumer.poll(1, Duration::MAX).await.unwrap().remove(0).record;
+            assert_eq!(record.value.unwrap(), value);
+            assert_eq!(record.headers, headers);
+        }
+    }
 }

@@ -38,6 +38,10 @@ pub(crate) async fn fetch(
 
 impl Query for Committed {
     async fn batch(client: &Client, groups: &[&Group]) -> Result<PerGroup<Self>, ClientError> {
+        // OffsetFetch does not return start offsets.
+        if groups[0].protocol == "share" {
+            return Ok(PerGroup::new());
+        }
         let mut request = OffsetFetchRequest::default();
         request.groups.extend(groups.iter().map(|group| OffsetFetchRequestGroup {
             group_id: Str::copy(&group.name),

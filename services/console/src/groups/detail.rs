@@ -23,6 +23,7 @@ struct View<'a> {
     name: &'a str,
     state: &'a str,
     protocol: Option<String>,
+    is_queue: bool,
     assignor: &'a str,
     coordinator: i32,
     lag: Lag,
@@ -50,8 +51,8 @@ struct Partition<'a> {
     records: Option<i64>,
     uncommitted: Option<i64>,
     seconds: Option<i64>,
-    /// The client ID and the member ID.
-    owner: Option<(&'a str, &'a str)>,
+    /// The client ID and the member ID of each consumer. Only a share group has several.
+    owners: &'a [(&'a str, &'a str)],
 }
 
 pub(super) async fn page(cx: Context, Path(Name(name)): Path<Name>) -> Result<Response> {
@@ -60,14 +61,17 @@ pub(super) async fn page(cx: Context, Path(Name(name)): Path<Name>) -> Result<Re
 
 async fn render(cx: Context, name: &str) -> Result<Response> {
     let (group, listing) = (describe(&cx, name).await?, cx.listing());
-    let (mut owners, mut members) = (BTreeMap::new(), Vec::new());
+    let mut owners = BTreeMap::<_, Vec<_>>::new();
+    let mut members = Vec::new();
     for member in &group.members {
         let (assigned, id, client) =
             (assignment(&group, member), &*member.member_id, &*member.client_id);
         let (instance, host) =
             (member.instance_id.as_deref(), member.client_host.trim_start_matches('/'));
         members.push(Member { id, instance, client, host, partitions: assigned.len() });
-        owners.extend(assigned.into_iter().map(|partition| (partition, (client, id))));
+        for partition in assigned {
+            owners.entry(partition).or_default().push((client, id));
+        }
     }
     let mut offsets: BTreeMap<_, _> = owners.keys().map(|id| (id.clone(), None)).collect();
     offsets.extend(Committed::single(cx.client(), name).await?);
@@ -95,7 +99,7 @@ async fn render(cx: Context, name: &str) -> Result<Response> {
         records: lag.records(),
         uncommitted: lag.uncommitted(),
         seconds: lag.seconds(),
-        owner: owners.get(&lag.log.id).copied(),
+        owners: owners.get(&lag.log.id).map(Vec::as_slice).unwrap_or_default(),
     });
     let view = View {
         name,
@@ -104,6 +108,7 @@ async fn render(cx: Context, name: &str) -> Result<Response> {
             .into_iter()
             .find(|listed| listed.name == name)
             .map(|listed| listed.protocol),
+        is_queue: group.protocol_type == "share",
         assignor: &group.protocol,
         coordinator,
         lag,
@@ -144,7 +149,7 @@ pub(super) fn require_inactive(group: &GroupDescription) -> Result<()> {
 
 fn assignment(group: &GroupDescription, member: &GroupMemberDescription) -> Vec<TopicPartition> {
     match &*group.protocol_type {
-        "consumer" | "streams" => member.assigned_partitions(),
+        "consumer" | "streams" | "share" => member.assigned_partitions(),
         _ => Vec::new(),
     }
 }

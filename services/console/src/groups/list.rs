@@ -30,7 +30,7 @@ pub(crate) struct Group {
 impl Group {
     /// Returns whether the group reads topics, unlike that of Connect's workers, for example.
     pub(crate) fn is_consumer(&self) -> bool {
-        matches!(self.protocol_type.as_str(), "" | "consumer" | "streams")
+        matches!(self.protocol_type.as_str(), "" | "consumer" | "streams" | "share")
     }
 }
 

@@ -165,9 +165,14 @@ pub(super) async fn apply(
     let offsets: Option<Vec<_>> = form.required("offsets")?.split(' ').map(parse_move).collect();
     let offsets = offsets
         .ok_or_else(|| Error::invalid("The offsets are invalid; preview the reset again."))?;
-    require_inactive(&describe(&cx, &name).await?)?;
+    let group = describe(&cx, &name).await?;
+    require_inactive(&group)?;
+    let result = match group.protocol_type.as_str() {
+        "share" => cx.admin().alter_share_group_offsets(&name, &offsets).await,
+        _ => cx.admin().alter_offsets(&name, &offsets).await,
+    };
     // The coordinator accepts or rejects each partition separately.
-    cx.admin().alter_offsets(&name, &offsets).await.map_err(|error| {
+    result.map_err(|error| {
         Error::from(error).with_remedy(
             "Some partitions may have been reset. Check the group's offsets before you start its \
              consumers.",

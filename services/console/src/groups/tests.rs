@@ -4,7 +4,8 @@ use std::time::{Duration, Instant};
 
 use broker_testing::TestBroker;
 use client::{
-    Client, ClientConfig, NewTopic, Producer, ProducerConfig, ProducerRecord, TopicPartition,
+    Client, ClientConfig, NewTopic, Producer, ProducerConfig, ProducerRecord, ShareConsumer,
+    TopicPartition,
 };
 
 use super::batch::{self, Query as _};
@@ -122,5 +123,35 @@ async fn sorts_by_lag_across_pages() {
         let url = format!("{}/groups?sort={sort}", console.url());
         let page = http.get(url).send().await.unwrap().text().await.unwrap();
         assert_eq!(page.contains("group-51"), is_listed, "{sort}");
+    }
+}
+
+#[tokio::test]
+async fn shows_the_lag_and_the_consumers_of_a_share_group() {
+    let (broker, client) = cluster(1, 1).await;
+    client.admin().alter_share_group_offsets("workers", &[(id(0), 0)]).await.unwrap();
+    let mut consumers = [(); 2].map(|()| ShareConsumer::new(&client, "workers", &["t"]));
+    for consumer in &mut consumers {
+        let jobs = consumer.poll(1, Duration::MAX).await.unwrap();
+        consumer.acknowledge(&jobs, client::AcknowledgeType::Release).await.unwrap();
+    }
+    let (groups, _) = super::all(&client).await.unwrap();
+    let lags = lag::measure_groups(&client, &Prober::default(), &[&groups[0]], &[].into()).await;
+    assert_eq!(Lag::total(lags["workers"].as_ref().unwrap()).records, Some(1));
+
+    let mut config = ConsoleConfig::new(&broker.bootstrap());
+    config.listen.set_port(0);
+    let console = Console::start(config).await.unwrap();
+    let http = transport::http::plain().build().unwrap();
+    for (path, expected) in [
+        ("/", "workers"),
+        ("/groups", "Share"),
+        ("/groups/workers", "2 consumers"),
+        ("/groups/workers/reset?to=latest", "and skip 1,"),
+        ("/topics/t/consumers", "workers"),
+    ] {
+        let response = http.get(format!("{}{path}", console.url())).send().await.unwrap();
+        let page = response.text().await.unwrap();
+        assert!(page.contains(expected), "{path}: {page}");
     }
 }

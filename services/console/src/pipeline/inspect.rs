@@ -21,6 +21,9 @@ use crate::groups::{self, Group};
 use crate::ui::segment;
 use crate::{Context, Error, Result};
 
+/// The default time in which a share group's member must acknowledge a record.
+const SHARE_LOCK_DURATION: Duration = Duration::from_secs(30);
+
 /// A stage of which only the listing is known.
 pub(super) struct Candidate {
     pub(super) stage: Stage,
@@ -282,6 +285,8 @@ fn describe_group(snapshot: &Snapshot, group: &Group, stage: &mut Stage) -> Resu
     };
     stage.commit_interval = if group.name.starts_with("connect-") {
         CONNECT_COMMIT_INTERVAL
+    } else if group.protocol_type == "share" {
+        SHARE_LOCK_DURATION
     } else if members.is_some_and(|members| members.is_streams) {
         STREAMS_COMMIT_INTERVAL
     } else {
