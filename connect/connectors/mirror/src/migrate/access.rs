@@ -34,8 +34,9 @@ impl Migration {
 
     pub(super) async fn omitted_settings(&self) -> BTreeSet<String> {
         let (source, target) = (self.source.admin(), self.target.admin());
-        let mut omissions =
-            BTreeSet::from(["broker configs, group configs and delegation tokens".to_owned()]);
+        let mut omissions = BTreeSet::from([
+            "broker configs, consumer group configs and delegation tokens".to_owned(),
+        ]);
         match source.describe_scram_credentials(&[]).await {
             Ok(users) => {
                 let existing = target.describe_scram_credentials(&[]).await.unwrap_or_default();

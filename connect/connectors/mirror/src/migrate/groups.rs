@@ -3,7 +3,7 @@
 //! Clients are stopped while `finish` does this, so each request covers many groups of one
 //! coordinator. Only a group that such a request fails for is read separately.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use client::{Admin, ClientError, CommittedOffset, GroupDescription, TopicPartition};
 use protocol::messages::list_groups_response::ListedGroup;
@@ -43,7 +43,8 @@ impl Group {
 #[derive(Debug, Default)]
 pub(super) struct Groups {
     pub(super) by_id: BTreeMap<String, Group>,
-    pub(super) share_groups: Vec<String>,
+    /// The ids of the share groups, whose positions are their start offsets.
+    pub(super) share_groups: BTreeSet<String>,
     /// The reasons why groups may be missing from `by_id`.
     pub(super) errors: Vec<MigrateError>,
 }
@@ -54,7 +55,7 @@ impl Migration {
         let mut batches = Vec::new();
         for (coordinator, mut listed) in list(admin, side, &mut groups.errors).await {
             listed.retain(|group| !self.excluded_groups.matches(&group.group_id));
-            let shared = listed.extract_if(.., |group| group.protocol_type == "share");
+            let shared = listed.iter().filter(|group| group.protocol_type == "share");
             groups.share_groups.extend(shared.map(|group| group.group_id.to_string()));
             for chunk in listed.chunks(GROUPS_PER_REQUEST) {
                 batches.push(read_batch(admin, coordinator, chunk.to_vec()));
@@ -141,7 +142,10 @@ async fn read_batch(
     for require_stable in [true, false] {
         let mut ids = Vec::new();
         for (group, assignment) in listed.iter().zip(&assignments) {
-            if assignment.as_ref().is_ok_and(|it| it.is_none() == require_stable) {
+            // OffsetFetch does not return the positions of a share group.
+            if group.protocol_type != "share"
+                && assignment.as_ref().is_ok_and(|it| it.is_none() == require_stable)
+            {
                 ids.push(group.group_id.as_str());
             }
         }
@@ -225,7 +229,7 @@ async fn complete(
     let positions =
         offsets.into_iter().map(|(partition, it)| (partition, (it.offset, it.metadata)));
     Ok(Group {
-        is_consumer: group.protocol_type == "consumer",
+        is_consumer: matches!(group.protocol_type.as_str(), "consumer" | "share"),
         assignment,
         positions: positions.collect(),
     })
@@ -235,13 +239,29 @@ async fn complete(
 pub(super) async fn commit(
     admin: &Admin,
     commits: BTreeMap<String, Positions>,
+    share_groups: &BTreeSet<String>,
 ) -> Vec<(String, ClientError)> {
     let mut requests = Vec::new();
     for (id, positions) in &commits {
-        let offsets =
-            positions.clone().into_iter().map(|(it, (offset, metadata))| (it, offset, metadata));
-        requests.push(admin.alter_offsets_with_metadata(id, offsets.collect()));
+        requests.push(commit_group(admin, id, positions.clone(), share_groups.contains(id)));
     }
     let results = concurrently(requests).await;
     commits.into_keys().zip(results).filter_map(|(id, result)| Some((id, result.err()?))).collect()
+}
+
+async fn commit_group(
+    admin: &Admin,
+    id: &str,
+    positions: Positions,
+    is_share_group: bool,
+) -> Result<(), ClientError> {
+    let positions = positions.into_iter();
+    if is_share_group {
+        let offsets: Vec<_> =
+            positions.map(|(partition, (offset, _))| (partition, offset)).collect();
+        return admin.alter_share_group_offsets(id, &offsets).await;
+    }
+    let offsets =
+        positions.map(|(partition, (offset, metadata))| (partition, offset, metadata)).collect();
+    admin.alter_offsets_with_metadata(id, offsets).await
 }

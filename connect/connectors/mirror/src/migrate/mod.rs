@@ -47,6 +47,7 @@ mod prepare;
 mod reader;
 mod reopen;
 mod revert;
+mod share_groups;
 mod status;
 mod topics;
 mod verify;

@@ -1,6 +1,6 @@
-//! Copies the committed positions of consumer groups to the target.
+//! Copies the positions of consumer groups and share groups to the target.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use protocol::ErrorCode;
 
@@ -18,12 +18,8 @@ impl Migration {
         logs: &Logs,
     ) -> (BTreeMap<String, Positions>, Vec<Blocker>) {
         let source = self.groups(&self.source.admin(), "source").await;
+        selection.omissions.extend(self.sync_share_groups(&source, logs).await);
         selection.failures.groups.extend(source.errors);
-        for id in source.share_groups {
-            selection
-                .omissions
-                .insert(format!("share group {id}: its delivery state is not copied"));
-        }
         let (mut desired, mut blockers) = (BTreeMap::new(), Vec::new());
         for (id, mut group) in source.by_id {
             if group.is_active(|partition| logs.contains_key(partition)) {
@@ -35,7 +31,8 @@ impl Migration {
             }
         }
         if !desired.is_empty() {
-            blockers.extend(self.commit_changes(&desired, logs, selection).await);
+            blockers
+                .extend(self.commit_changes(&desired, &source.share_groups, logs, selection).await);
         }
         (desired, blockers)
     }
@@ -43,6 +40,7 @@ impl Migration {
     async fn commit_changes(
         &self,
         desired: &BTreeMap<String, Positions>,
+        share_groups: &BTreeSet<String>,
         logs: &Logs,
         selection: &mut Selection,
     ) -> Vec<Blocker> {
@@ -68,8 +66,11 @@ impl Migration {
         let errors = &mut selection.failures.groups;
         errors.extend(target.errors);
         let mut blockers = Vec::new();
-        for (id, error) in commit(&admin, commits).await {
-            if error.code() == Some(ErrorCode::UNKNOWN_MEMBER_ID) {
+        for (id, error) in commit(&admin, commits, share_groups).await {
+            if matches!(
+                error.code(),
+                Some(ErrorCode::UNKNOWN_MEMBER_ID | ErrorCode::NON_EMPTY_GROUP)
+            ) {
                 blockers.push(Blocker::TargetMembers(id));
             } else {
                 let action = format!("commit the positions of group {id} on the target");

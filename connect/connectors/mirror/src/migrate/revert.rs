@@ -20,6 +20,7 @@ use super::cut_over::{CutOver, CutOvers};
 use super::groups::{Groups, Positions, commit};
 use super::logs::{Logs, logs_of};
 use super::mode::Mode;
+use super::share_groups::state_omission;
 use super::topics::{Failures, Selection, Topic};
 use super::{Blocker, MigrateError, Migration, Outcome};
 use crate::source::target_topics::saturating_i32;
@@ -188,9 +189,11 @@ impl Migration {
                 Err(error) => selection.failures.add(&partition.topic, error),
             }
         }
-        let commits = translate(groups, &appended);
+        let commits = translate(&groups, &appended);
+        let queues = groups.share_groups.iter().filter(|id| commits.contains_key(*id));
+        outcome.omissions.extend(queues.map(|id| state_omission(id)));
         outcome.groups = commits.len();
-        for (id, error) in commit(&self.source.admin(), commits).await {
+        for (id, error) in commit(&self.source.admin(), commits, &groups.share_groups).await {
             let action = format!("commit the positions of group {id} on the source");
             selection.failures.groups.push(MigrateError::request(action, error));
         }
@@ -287,20 +290,20 @@ fn plan(
 
 /// Returns the source's positions for the target's, in the partitions that were appended to.
 fn translate(
-    groups: Groups,
+    groups: &Groups,
     appended: &BTreeMap<TopicPartition, Appended>,
 ) -> BTreeMap<String, Positions> {
     let mut commits = BTreeMap::new();
-    for (id, group) in groups.by_id {
+    for (id, group) in &groups.by_id {
         let mut positions = Positions::new();
-        for (partition, (offset, metadata)) in group.positions {
+        for (partition, (offset, metadata)) in group.positions.clone() {
             if let Some(offset) = appended.get(&partition).and_then(|it| it.positions.get(&offset))
             {
                 positions.insert(partition, (*offset, metadata));
             }
         }
         if !positions.is_empty() {
-            commits.insert(id, positions);
+            commits.insert(id.clone(), positions);
         }
     }
     commits

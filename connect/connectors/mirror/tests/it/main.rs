@@ -5,5 +5,6 @@ mod cut_over;
 mod guards;
 mod isolation;
 mod outages;
+mod queues;
 mod support;
 mod way_back;
