@@ -20,8 +20,8 @@ const MAX_TRIAL: Duration = Duration::from_hours(4);
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Sample {
     pub(super) lag_seconds: i64,
-    /// Number of input partitions. Further workers would be idle.
-    pub(super) partitions: i32,
+    /// Number of workers that the input can keep busy.
+    pub(super) max_workers: i32,
 }
 
 #[derive(Debug)]
@@ -69,7 +69,7 @@ impl Autoscaler {
         });
         let desired = match sample {
             Some(sample) if is_behind && now - self.changed_at >= SETTLING => {
-                (replicas * 2).min(sample.partitions).max(replicas)
+                (replicas * 2).min(sample.max_workers).max(replicas)
             }
             _ if self.low_since.is_some_and(|since| now - since >= self.delay(spec)) => {
                 replicas - 1
@@ -119,7 +119,7 @@ mod tests {
         let step = |second: u32| {
             let growth = (load(second) - f64::from(replicas)) * f64::from(STEP_SECONDS);
             backlog = (backlog + growth).max(0.0);
-            let sample = Sample { lag_seconds: (backlog / load(second)) as i64, partitions: 12 };
+            let sample = Sample { lag_seconds: (backlog / load(second)) as i64, max_workers: 12 };
             let now = start + Duration::from_secs(second.into());
             replicas = scaler.observe(&spec, replicas, Some(sample), now).unwrap_or(replicas);
             replicas
@@ -167,7 +167,7 @@ mod tests {
         let (spec, start) = (serde_json::from_value(spec).unwrap(), Instant::now());
         let mut scaler = Autoscaler::new(2, start);
         for (minute, lag_seconds) in [(2, 20), (3, 500), (4, 20)] {
-            let sample = Some(Sample { lag_seconds, partitions: 12 });
+            let sample = Some(Sample { lag_seconds, max_workers: 12 });
             assert_eq!(scaler.observe(&spec, 2, sample, start + Duration::from_mins(minute)), None);
         }
         let now = start + Duration::from_mins(5);

@@ -1,6 +1,6 @@
 //! Reads the lag of a cluster's groups from its brokers' metrics.
 
-use std::collections::HashMap;
+use std::collections::{HashMap, HashSet};
 
 use crds::cluster::resource::Cluster;
 use crds::lag::ConsumerLag;
@@ -11,11 +11,17 @@ use super::MetricsUrl;
 use super::autoscale::Sample;
 
 const CONCURRENCY: usize = 4;
+/// The start of a series that only share groups have.
+const SHARE_SERIES: &str = "vltava_broker_share_in_flight_records{group=\"";
 
-/// Lag by group label and by the remaining labels. Two brokers can export the same partition just
-/// after a leader change, and it must count once.
 #[derive(Debug, Default)]
-pub(super) struct Groups(HashMap<String, HashMap<String, ConsumerLag>>);
+pub(super) struct Groups {
+    /// Lag by group label and by the remaining labels. Two brokers can export the same partition
+    /// just after a leader change, and it must count once.
+    lags: HashMap<String, HashMap<String, ConsumerLag>>,
+    /// The labels of share groups, in which several workers can read one partition.
+    queues: HashSet<String>,
+}
 
 impl Groups {
     pub(super) fn lag(&self, group: &str) -> Option<ConsumerLag> {
@@ -32,27 +38,31 @@ impl Groups {
         let inputs = self.partitions(group)?.iter().filter(|(labels, _)| is_selected(labels));
         let seconds: Vec<i64> = inputs.map(|(_, lag)| lag.seconds).collect();
         let partitions = i32::try_from(seconds.len()).unwrap_or(i32::MAX);
-        Some(Sample { lag_seconds: seconds.into_iter().max()?, partitions })
+        let max_workers = if self.queues.contains(&label(group)) { i32::MAX } else { partitions };
+        Some(Sample { lag_seconds: seconds.into_iter().max()?, max_workers })
     }
 
     /// Forgets the groups that a tenant may not see.
     pub(super) fn confine(&mut self, prefix: &str) {
-        self.0
+        self.lags
             .retain(|group, _| group.strip_prefix("connect-").unwrap_or(group).starts_with(prefix));
     }
 
     fn partitions(&self, group: &str) -> Option<&HashMap<String, ConsumerLag>> {
-        self.0.get(&group.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n"))
+        self.lags.get(&label(group))
     }
 
     /// Adds a line of metrics. Returns `None` if it is not a lag sample.
     pub(super) fn add(&mut self, line: &str) -> Option<()> {
+        if let Some(rest) = line.strip_prefix(SHARE_SERIES) {
+            self.queues.insert(rest.rsplit_once("\"} ")?.0.to_owned());
+        }
         let (unit, rest) =
             line.strip_prefix("vltava_broker_group_lag_")?.split_once("{group=\"")?;
         let (group, rest) = rest.rsplit_once("\",topic=")?;
         let (partition, value) = rest.split_once("} ")?;
         let value = value.split('.').next()?.parse().ok()?;
-        let lag = self.0.entry(group.to_owned()).or_default().entry(partition.to_owned());
+        let lag = self.lags.entry(group.to_owned()).or_default().entry(partition.to_owned());
         match unit {
             "records" => lag.or_default().records = value,
             "seconds" => lag.or_default().seconds = value,
@@ -60,6 +70,10 @@ impl Groups {
         }
         Some(())
     }
+}
+
+fn label(group: &str) -> String {
+    group.replace('\\', "\\\\").replace('"', "\\\"").replace('\n', "\\n")
 }
 
 /// Scrapes all brokers. Returns no groups if a serving broker does not report lag, because the sums

@@ -116,5 +116,22 @@ fn sample_ignores_former_inputs() {
         groups.add(line);
     }
     let sample = groups.sample("app", |topic| topic == "t").unwrap();
-    assert_eq!((sample.lag_seconds, sample.partitions), (7, 1));
+    assert_eq!((sample.lag_seconds, sample.max_workers), (7, 1));
+}
+
+#[test]
+fn only_a_share_group_scales_beyond_its_partitions() {
+    let mut groups = Groups::default();
+    groups.add(r#"vltava_broker_share_in_flight_records{group="queue"} 0"#);
+    let spec = serde_json::from_value(json!({"max": 3, "targetLagSeconds": 10})).unwrap();
+    for (group, expected) in [("app", None), ("queue", Some(3))] {
+        for line in samples(group, 0, 9, 900).lines() {
+            groups.add(line);
+        }
+        let start = Instant::now();
+        let sample = groups.sample(group, |_| true);
+        let mut scaler = autoscale::Autoscaler::new(2, start);
+        scaler.observe(&spec, 2, sample, start);
+        assert_eq!(scaler.observe(&spec, 2, sample, start + Duration::from_mins(1)), expected);
+    }
 }
