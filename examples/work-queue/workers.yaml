@@ -10,6 +10,7 @@ spec:
   image: work-queue:1
   access:
     reads: [jobs]
+    # Choosing a dead-letter topic requires permission to write to it.
     writes: [results, dlq.jobs]
   autoscaling:
     max: 8
