@@ -38,11 +38,17 @@ macro_rules! call {
 #[derive(Debug, Clone)]
 pub(crate) struct StateClient {
     cluster: Arc<Cluster>,
+    timeout: Duration,
 }
 
 impl StateClient {
     pub(crate) fn new(cluster: Arc<Cluster>) -> Self {
-        Self { cluster }
+        Self { cluster, timeout: RETRY_TIMEOUT }
+    }
+
+    /// Returns a client that retries an operation on several partitions for `timeout`.
+    pub(crate) fn with_timeout(&self, timeout: Duration) -> Self {
+        Self { timeout, ..self.clone() }
     }
 
     /// Creates or resets share partitions, given as topic id, index and start offset. Creates the state
@@ -80,6 +86,10 @@ impl StateClient {
         }
         self.for_each(partitions.len(), |index| async move {
             let key = key(group_id, partitions[index]);
+            if self.cluster.image().topic_by_id(&key.topic_id).is_none() {
+                // The coordinator prunes the state of deleted topics.
+                return Ok(());
+            }
             call!(self, key, delete_share_group_state_request::{DeleteShareGroupStateRequest, DeleteStateData},).map(drop)
         })
         .await
@@ -186,7 +196,7 @@ impl StateClient {
     where
         F: Future<Output = Result<T, ErrorCode>>,
     {
-        let deadline = Instant::now() + RETRY_TIMEOUT;
+        let deadline = Instant::now() + self.timeout;
         let attempt = &attempt;
         let retried = |index| async move {
             let mut backoff = RETRY_BACKOFF;

@@ -129,6 +129,13 @@ pub(crate) fn plan(
             };
         plan.add(ObjectKey::new(Kind::StreamsApp, name.clone()), step);
     }
+    for (name, app) in &desired.external_apps {
+        plan.notes.push(streams_app::external_note(app, &running.client_address));
+        if actual.apps.contains_key(name) {
+            let step = Step::with_action(Action::StopApp { name: name.clone() });
+            plan.add(ObjectKey::new(Kind::StreamsApp, name.clone()), step);
+        }
+    }
     plan
 }
 

@@ -3,13 +3,14 @@
 use crate::api::config::{Config, ConfigDef, ConfigProblem};
 use crate::definitions::connector::{CONNECTOR_CLASS, NAME, source_def};
 use crate::definitions::info::ConfigInfos;
+use crate::plugins::alternatives::alternative;
 use crate::plugins::{AnyConnector, PluginKind, Plugins};
 use crate::settings::WorkerSettings;
 use crate::tasks::converters::Converters;
 pub use crate::tasks::keys::full_def;
 use crate::tasks::sink_task::group_id;
 use crate::tasks::{exactly_once, overrides, source_offsets, subscription, topic_creation};
-use crate::transforms::{self, Chain};
+use crate::transforms::{self, Chain, Scripts};
 
 /// Returns the definition for a configuration, if its class is known.
 pub fn def_of(plugins: &Plugins, config: &Config) -> Option<ConfigDef> {
@@ -72,7 +73,7 @@ fn problems(
     let plugin_problems = connector.connector().validate(config);
     let are_keys_valid = problems.is_empty() && plugin_problems.is_empty();
     problems.extend(Converters::make(plugins, settings, config).err().unwrap_or_default());
-    problems.extend(Chain::make(plugins, config).err().unwrap_or_default());
+    problems.extend(Chain::make(plugins, config, Scripts::of(settings)).err().unwrap_or_default());
     let worker = &settings.properties;
     problems.extend(overrides::access_problems(worker, config));
     problems.extend(overrides::producer(worker, config).err().unwrap_or_default());
@@ -90,12 +91,11 @@ fn problems(
             problems.extend(exactly_once::checks::problems(settings, &**source, &parsed, config));
         }
         problems.extend(topic_creation::check(&parsed, config).err());
-        for topic in source.uses(config).topics_written {
-            let key = config.iter().find(|(_, value)| value.trim() == topic);
-            let key = key.map_or(CONNECTOR_CLASS, |(key, _)| key);
-            problems
-                .extend(reserved.check_write(&topic).err().map(|e| ConfigProblem::invalid(key, e)));
-        }
+    }
+    for topic in connector.connector().uses(config).topics_written {
+        let key = config.iter().find(|(_, value)| value.trim() == topic);
+        let key = key.map_or(CONNECTOR_CLASS, |(key, _)| key);
+        problems.extend(reserved.check_write(&topic).err().map(|e| ConfigProblem::invalid(key, e)));
     }
     problems
         .extend(plugin_problems.into_iter().map(|(key, message)| ConfigProblem { key, message }));
@@ -117,8 +117,9 @@ fn unknown_class(plugins: &Plugins, config: &Config) -> Option<ConfigProblem> {
     Some(ConfigProblem {
         key: CONNECTOR_CLASS.to_owned(),
         message: format!(
-            "Failed to find any class that implements Connector and which name matches {class}, available connectors \
-             are: {}",
+            "Failed to find any class that implements Connector and which name matches {class}. \
+             {} The available connectors are: {}",
+            alternative(class.trim()),
             available.join(", ")
         ),
     })
