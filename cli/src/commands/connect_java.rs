@@ -123,6 +123,8 @@ mod steps {
     async fn fetch(args: PluginArgs) -> anyhow::Result<WorkDir> {
         let entries = args.plugins.iter().map(|json| serde_json::from_str(json));
         let entries: Vec<_> = entries.collect::<Result<_, _>>().context("--plugin is invalid")?;
+        // The cache must stay writable by the pod's group after a change of `runAsUser`.
+        rustix::process::umask(rustix::fs::Mode::WOTH);
         let work = WorkDir::create(&args.work_dir)?;
         plugins::install(&entries, &args.cache_dir, &work).await?;
         Ok(work)

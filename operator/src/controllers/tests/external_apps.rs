@@ -71,7 +71,7 @@ async fn new_image_is_pulled_but_not_run_before_the_workers_stop() {
         (json!({"terminated": not_found}), "app:2"),
     ] {
         edit(&workers.api, TRIAL, |pod| {
-            pod["status"] = json!({"containerStatuses": [{"state": state}]})
+            pod["status"] = json!({"containerStatuses": [{"state": state}]});
         });
         workers.pass::<StreamsApp>().await;
         assert_eq!(container(&workers)["image"], image);

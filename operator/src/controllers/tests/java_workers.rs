@@ -75,7 +75,7 @@ async fn failing_plugins_are_reported_and_reach_no_worker() {
         }
 
         edit(api, TRIAL, |pod| {
-            pod["metadata"]["creationTimestamp"] = json!("2020-01-01T00:00:00Z")
+            pod["metadata"]["creationTimestamp"] = json!("2020-01-01T00:00:00Z");
         });
         workers.pass::<Connect>().await;
         assert_eq!(stalled(&workers.pass::<Connect>().await), None, "the trial is repeated");
@@ -180,6 +180,10 @@ async fn renewal_restarts_each_worker_behind_a_stuck_edit_once() {
         let mut pod = workers.api.get(&path).unwrap();
         assert_eq!(deletions().await, [format!("DELETE {path}")]);
         pod["metadata"]["creationTimestamp"] = json!("2999-01-01T00:00:00Z");
+        pod["status"] = unschedulable();
+        workers.api.put(&path, pod.clone());
+        assert_eq!(deletions().await, [""; 0], "a failed restart stops the renewal");
+        pod["status"] = ready();
         workers.api.put(&path, pod);
     }
     assert_eq!(deletions().await, [""; 0]);

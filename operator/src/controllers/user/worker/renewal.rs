@@ -96,9 +96,11 @@ async fn restart_held_pod(
         let patch = json!({"metadata": {"annotations": {RENEWED: format!("{hash} {now:.0}")}}});
         return api::merge_patch(&ctx.client, set, "annotate", patch).await;
     };
-    let is_settled = i32::try_from(held.len()) == Ok(partition)
-        && pods.iter().all(|pod| pod_state(pod) == PodState::Ready || is_stuck(pod, now));
     let is_outdated = |pod: &&Pod| pod.creation_timestamp().is_none_or(|time| time.0 < renewed);
+    // If a recreated pod fails, the previous template may no longer start at all.
+    let is_settled = i32::try_from(held.len()) == Ok(partition)
+        && held.iter().all(|pod| is_outdated(pod) || pod_state(pod) == PodState::Ready)
+        && pods.iter().all(|pod| pod_state(pod) == PodState::Ready || is_stuck(pod, now));
     if let Some(pod) = held.into_iter().find(is_outdated).filter(|_| is_settled)
         && ctx.check_namespace_managed(&set.namespace().unwrap_or_default()).await?.is_ok()
     {
