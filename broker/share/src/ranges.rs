@@ -47,7 +47,7 @@ impl<T: Clone + PartialEq> RangeMap<T> {
         }
         match self.by_end.range_mut(range.end..).next() {
             Some((_, (start, right))) if *start == range.end && *right == value => {
-                *start = range.start
+                *start = range.start;
             }
             _ => drop(self.by_end.insert(range.end, (range.start, value))),
         }

@@ -46,6 +46,16 @@ pub(crate) struct Fetch<'a> {
 struct Source {
     id: PartitionId,
     partition: Result<Arc<SharePartition>, ErrorCode>,
+    /// The version that this fetch has asked the coordinator to confirm.
+    pending_version: Option<u64>,
+}
+
+impl Source {
+    async fn await_confirmation(&self, deadline: Instant) {
+        if let (Ok(partition), Some(version)) = (&self.partition, self.pending_version) {
+            timeout_at(deadline, partition.stored(version)).await.ok();
+        }
+    }
 }
 
 /// The outcome of one pass over the partitions.
@@ -66,6 +76,11 @@ impl Fetch<'_> {
     pub(crate) async fn run(&self, partitions: Vec<PartitionId>) -> Results {
         let deadline = Instant::now() + self.max_wait;
         let mut sources: Vec<_> = partitions.into_iter().map(|id| self.source(id)).collect();
+        // Otherwise a slow consumer would only get the partitions whose coordinator responds first.
+        let confirmation_deadline = Instant::now() + GRACE_PERIOD;
+        for source in &sources {
+            source.await_confirmation(confirmation_deadline).await;
+        }
         let wait = FetchWait::new();
         let is_unserved = sources.iter().all(|source| source.partition.is_err());
         while self.shares.sessions.lock().is_open(self.session) {
@@ -101,7 +116,8 @@ impl Fetch<'_> {
 
     fn source(&self, id: PartitionId) -> Source {
         let partition = self.shares.get_or_load(&key(&self.session.member.group_id, id));
-        Source { id, partition: partition.inspect(|partition| partition.begin_fetch()) }
+        let pending_version = partition.as_ref().ok().and_then(|partition| partition.begin_fetch());
+        Source { id, partition, pending_version }
     }
 
     /// Returns whether enough bytes are available, or a partition needs a visit for another reason.
@@ -121,7 +137,7 @@ impl Fetch<'_> {
             let range = ReadRange { offset, max_bytes: missing, min_one: true };
             match read(partition, range, partition.settings().is_read_committed).await {
                 Ok(found) if !found.has_more && found.slice.len < missing => {
-                    missing -= found.slice.len
+                    missing -= found.slice.len;
                 }
                 _ => return true,
             }

@@ -211,19 +211,24 @@ impl SharePartition {
     }
 
     /// Prepares the window for a new fetch request, and has it revalidated if it may be stale.
-    pub(super) fn begin_fetch(&self) {
+    ///
+    /// Returns the version to wait for, if that interrupts delivery.
+    pub(super) fn begin_fetch(&self) -> Option<u64> {
         let settings = self.settings().window;
         let now_ms = self.services.monotonic_ms();
         self.change(|state| {
-            let Some(window) = &mut state.window else { return };
+            let was_confirmed = state.stored_version >= state.required_version;
+            let has_paused = now_ms >= state.fetched_at_ms + PAUSE_MS;
+            let window = state.window.as_mut()?;
             window.settings = settings;
-            if now_ms >= state.fetched_at_ms + PAUSE_MS {
+            if has_paused {
                 state.require_confirmation();
             } else if now_ms >= state.stored_at_ms + CHECK_INTERVAL_MS {
                 window.force_write();
             }
             state.fetched_at_ms = now_ms;
-        });
+            (was_confirmed && has_paused).then_some(state.required_version)
+        })
     }
 
     pub(super) fn on_stored(&self, version: u64) {

@@ -208,7 +208,7 @@ mod tests {
     fn points(data: &[u8]) -> Result<Vec<String>> {
         let mut points = Vec::new();
         decode(data, &mut |it| {
-            points.push(format!("{} {:?} {:?}", it.name, it.attributes, it.value))
+            points.push(format!("{} {:?} {:?}", it.name, it.attributes, it.value));
         })?;
         Ok(points)
     }

@@ -68,7 +68,7 @@ pub(super) async fn run(partition: &Arc<SharePartition>) {
                 "dropping pending dead letters, because the group no longer has a dead-letter topic"
             );
             partition.update(|window, _| {
-                pending.into_iter().for_each(|records| window.discard(records))
+                pending.into_iter().for_each(|records| window.discard(records));
             });
             continue;
         };
