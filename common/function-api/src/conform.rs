@@ -74,7 +74,7 @@ fn conform_fields(
     for (name, ty) in fields {
         match entries.iter_mut().find(|(key, _)| key == name) {
             Some((_, value)) => {
-                conform(ty, value, role).map_err(|error| error.within(name).within("."))?
+                conform(ty, value, role).map_err(|error| error.within(name).within("."))?;
             }
             None => entries.push((name.clone().into(), Value::Null)),
         }

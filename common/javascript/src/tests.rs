@@ -181,7 +181,7 @@ fn stack_limit_is_the_same_on_every_thread() {
     std::thread::scope(|scope| {
         for _ in 0..3 {
             scope.spawn(|| {
-                (0..20).for_each(|_| assert_eq!(function.call(Vec::new()).unwrap(), depth))
+                (0..20).for_each(|_| assert_eq!(function.call(Vec::new()).unwrap(), depth));
             });
         }
     });

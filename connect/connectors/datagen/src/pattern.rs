@@ -71,7 +71,7 @@ impl Sampler<'_> {
                 self.text.push_str(str::from_utf8(&literal.0).map_err(|_| SchemaError::NoMatch)?);
             }
             HirKind::Class(class) => {
-                self.text.push(character(class, self.rng).ok_or(SchemaError::NoMatch)?)
+                self.text.push(character(class, self.rng).ok_or(SchemaError::NoMatch)?);
             }
             HirKind::Capture(capture) => self.append(&capture.sub)?,
             HirKind::Concat(parts) => parts.iter().try_for_each(|part| self.append(part))?,
