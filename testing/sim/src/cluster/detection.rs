@@ -126,6 +126,8 @@ const RARE: &[Bug] = &[
     LostMetadataAccepted,
     CopyMistakenForOriginal,
     UnreadableLogReplaced,
+    DeposedShareLeaderWrites,
+    TruncationIgnoredByShareGroup,
 ];
 
 /// Returns every bug that the cluster simulation must detect.
