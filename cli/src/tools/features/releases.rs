@@ -17,25 +17,33 @@ const NAMES: &[&str] = &[
 
 struct Feature {
     name: &'static str,
+    default_level: i16,
     max_level: i16,
-    /// The metadata version from which `max_level` is the default, instead of 0.
+    /// The metadata version from which `default_level` applies, instead of 0.
     since: i16,
     /// The metadata version that a level above 0 requires.
     requires: Option<i16>,
 }
 
 const FEATURES: [Feature; 6] = [
-    Feature { name: "kraft.version", max_level: 1, since: 21, requires: None },
-    Feature { name: "transaction.version", max_level: 2, since: 24, requires: None },
-    Feature { name: "group.version", max_level: 1, since: 22, requires: None },
+    Feature { name: "kraft.version", default_level: 1, max_level: 1, since: 21, requires: None },
+    Feature {
+        name: "transaction.version",
+        default_level: 2,
+        max_level: 2,
+        since: 24,
+        requires: None,
+    },
+    Feature { name: "group.version", default_level: 1, max_level: 1, since: 22, requires: None },
     Feature {
         name: "eligible.leader.replicas.version",
+        default_level: 1,
         max_level: 1,
         since: 26,
         requires: Some(23),
     },
-    Feature { name: "share.version", max_level: 1, since: 28, requires: None },
-    Feature { name: "streams.version", max_level: 1, since: 29, requires: None },
+    Feature { name: "share.version", default_level: 1, max_level: 2, since: 28, requires: None },
+    Feature { name: "streams.version", default_level: 1, max_level: 1, since: 29, requires: None },
 ];
 
 /// A metadata version.
@@ -54,7 +62,9 @@ impl Release {
 
     /// Returns the default levels of the other features.
     pub(crate) fn defaults(&self) -> impl Iterator<Item = (&'static str, i16)> {
-        FEATURES.iter().map(|it| (it.name, if self.level >= it.since { it.max_level } else { 0 }))
+        FEATURES
+            .iter()
+            .map(|it| (it.name, if self.level >= it.since { it.default_level } else { 0 }))
     }
 }
 

@@ -32,7 +32,7 @@ pub(super) fn report(
         match result {
             Ok(()) => deleted.push(format!("'{group}'")),
             Err(error) => {
-                failed.push(format!("* Group '{group}' could not be deleted due to: {error}"))
+                failed.push(format!("* Group '{group}' could not be deleted due to: {error}"));
             }
         }
     }

@@ -7,10 +7,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
-use protocol::Uuid;
 use protocol::messages::ShareFetchResponse;
 use protocol::messages::share_fetch_response::PartitionData;
 use protocol::records::{RecordsError, batches};
+use protocol::{ErrorCode, Uuid};
 
 use crate::{ApiError, ConsumeError, ConsumerRecord, TopicPartition};
 
@@ -71,8 +71,13 @@ impl Delivery {
                 tracing::debug!(partition = %partition.id, %error, "a share fetch failed; retrying");
                 self.needs_retry = true;
             }
+            // Brokers return this until the group's state for the partition is initialized.
+            Err(error) if error.code == ErrorCode::UNKNOWN_SERVER_ERROR => {
+                tracing::warn!(partition = %partition.id, %error, "a share fetch failed; retrying");
+                self.needs_retry = true;
+            }
             Err(error) => {
-                self.error = Some(ConsumeError::Refused { partition: partition.id, error })
+                self.error = Some(ConsumeError::Refused { partition: partition.id, error });
             }
             Ok(()) => {
                 data.acquired_records.sort_by_key(|acquired| acquired.first_offset);

@@ -84,7 +84,7 @@ async fn send_heartbeats(
             }
             Err(error) => match error.code() {
                 Some(ErrorCode::UNKNOWN_MEMBER_ID | ErrorCode::FENCED_MEMBER_EPOCH) => {
-                    request.member_epoch = JOIN_EPOCH
+                    request.member_epoch = JOIN_EPOCH;
                 }
                 _ => sender.send_modify(|current| *current = Err(error)),
             },

@@ -1,14 +1,14 @@
 //! Copies the configs of share groups, which hold what a consumer would configure in its client.
 //! Their start offsets are copied like other positions.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use client::{
-    Admin, ClientError, ConfigOp, ConfigResourceType, DescribeConfigsOptions, config_source_name,
-    same_config_value,
+    Admin, ClientError, ConfigOp, ConfigResourceType, DescribeConfigsOptions, TopicPartition,
+    config_source_name, same_config_value,
 };
 
-use super::groups::Groups;
+use super::groups::{Groups, Positions};
 use super::logs::Logs;
 use super::{Migration, concurrently};
 
@@ -16,24 +16,40 @@ impl Migration {
     /// Copies the configs of the share groups that may read an imported partition, and returns
     /// descriptions of anything that was not copied.
     pub(super) async fn sync_share_groups(&self, source: &Groups, logs: &Logs) -> Vec<String> {
-        let mut ids = Vec::new();
         let mut requests = Vec::new();
         for id in &source.share_groups {
-            let Some(group) = source.by_id.get(id) else { continue };
-            let is_selected = logs.iter().any(|(partition, log)| {
-                log.is_importing
-                    && (group.positions.is_empty() || group.positions.contains_key(partition))
-            });
-            if is_selected {
-                ids.push(id);
-                requests.push(self.copy_group_configs(id));
+            if let Some(group) = source.by_id.get(id) {
+                requests.push(self.sync_share_group(id, &group.positions, logs));
             }
         }
-        let results = concurrently(requests).await;
+        concurrently(requests).await.concat()
+    }
+
+    async fn sync_share_group(&self, id: &str, positions: &Positions, logs: &Logs) -> Vec<String> {
         let mut omissions = Vec::new();
-        for (id, result) in ids.into_iter().zip(results) {
+        let mut partitions: BTreeSet<TopicPartition> = positions.keys().cloned().collect();
+        // A partition has no position if the group has not stored one, or if Kafka cannot read it.
+        match self.source.admin().share_group_offsets(id).await {
+            Ok(offsets) => partitions.extend(offsets.into_keys()),
+            Err(error) => omissions.push(format!(
+                "any missing start offsets of share group {id}: cannot list them: {error}"
+            )),
+        }
+        let mut is_selected = false;
+        for (partition, log) in logs {
+            let is_read = partitions.contains(partition);
+            is_selected |= log.is_importing && (is_read || partitions.is_empty());
+            if log.is_importing && is_read && !positions.contains_key(partition) {
+                omissions.push(format!(
+                    "start offset of share group {id} in {partition}: the source reports none, so \
+                     its members may skip a backlog; run kafka-share-groups.sh --reset-offsets on \
+                     the target before they start"
+                ));
+            }
+        }
+        if is_selected {
             omissions.push(state_omission(id));
-            match result {
+            match self.copy_group_configs(id).await {
                 Ok(omitted) => omissions.extend(omitted),
                 Err(error) => omissions.push(format!("configs of share group {id}: {error}")),
             }

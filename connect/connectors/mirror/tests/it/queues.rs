@@ -7,7 +7,7 @@ use client::{
 };
 use connect_mirror::migrate::Blocker;
 
-use crate::support::{Pair, create, write};
+use crate::support::{Pair, create, first, wait_until, write};
 
 /// Joins the group `workers`, and accepts its next record.
 async fn accept(client: &Client, expected_offset: i64) -> ShareConsumer {
@@ -49,4 +49,24 @@ async fn share_group_resumes_after_a_cut_over_and_after_a_revert() {
 
     assert_eq!(Box::pin(pair.migration().await.revert()).await.unwrap().groups, 1);
     accept(&pair.source, 2).await.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn reports_a_partition_without_a_start_offset() {
+    let pair = Pair::start(&[]).await;
+    create(&pair.source, "t", &[]).await;
+    write(&pair.source, "t", 0..5).await;
+    // Joining initializes the partition, but only a fetch gives it a start offset.
+    let consumer = ShareConsumer::new(&pair.source, "workers", &["t"]);
+    let admin = pair.source.admin();
+    wait_until(async || {
+        admin
+            .share_group_offsets("workers")
+            .await
+            .is_ok_and(|offsets| offsets.contains_key(&first("t")))
+    })
+    .await;
+    consumer.close().await;
+    let status = pair.copy().await.unwrap();
+    assert!(status.omissions.iter().any(|text| text.contains("may skip a backlog")), "{status:?}");
 }
