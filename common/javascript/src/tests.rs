@@ -267,7 +267,8 @@ fn dates_are_in_utc() {
         ("+new Date(1970, 0, 1)", "0"),
         ("+new Date(['1970-01-01T00:00'])", "0"),
         ("['1970', '1970-01-01 00:00:00.5', '1970-01-01T01:00+0100'].map(Date.parse)", "0,500,0"),
-        ("['Thu, 01 Jan 1970 01:00:00 +0100', 'Jan 1 1970'].map(Date.parse)", "0,NaN"),
+        ("['Thu, 01 Jan 1970 01:00:00 +0100', 'never'].map(Date.parse)", "0,NaN"),
+        ("(() => { try { new Date('Jan 1 1970') } catch (e) { return e.name } })()", "RangeError"),
         ("(x = Date.fromEpochNanoseconds(5n), x.setSeconds(1), x.epochNanoseconds)", "1000000005"),
         ("(x = Date.fromEpochNanoseconds(5n), x.setHours(0, 0, 0, 0), x.epochNanoseconds)", "0"),
     ]);

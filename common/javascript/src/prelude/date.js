@@ -28,7 +28,12 @@ function parseDate(value) {
   const text = String(value);
   const [, day, time = "00:00", seconds = "00", fraction = "", hours = "+00", minutes = "00"] =
     ISO_8601.exec(text) ?? [];
-  if (!day) return new NativeDate(RFC_2822.test(text) ? text : NaN);
+  if (!day) {
+    const date = new NativeDate(text);
+    if (RFC_2822.test(text) || Number.isNaN(date.getTime())) return date;
+    // Other engines accept this text, and an invalid Date would make every comparison false.
+    throw new RangeError(`"${text}" is not in ISO 8601 or RFC 2822 format; parse its parts`);
+  }
   const nanos = fraction.padEnd(9, "0");
   const date = new NativeDate(`${day}T${time}:${seconds}.${nanos.slice(0, 3)}${hours}:${minutes}`);
   return withExtraNanos(date, BigInt(nanos.slice(3, 9)));
