@@ -41,7 +41,7 @@ pub(super) fn estimate(stage: Stage, recorded: Option<Duration>) -> Duration {
         Stage::Connectors => (12, 22),
         Stage::Console => (7, 16),
         Stage::Kubernetes => (28, 38),
-        Stage::Rollouts => (60, 100),
+        Stage::Rollouts => (75, 120),
         // These run regardless of the budget.
         Stage::Build
         | Stage::Unit

@@ -40,7 +40,7 @@ pub(crate) fn encode(types: &Types, id: Id, value: &Json, budget: &mut Budget) -
             return (out.len() == *size).then_some(out);
         }
         Kind::Enum(symbols) => {
-            put_long(&mut out, symbols.iter().position(|symbol| value == symbol)? as i64)
+            put_long(&mut out, symbols.iter().position(|symbol| value == symbol)? as i64);
         }
         Kind::Array(item) => {
             for value in value.as_array()? {

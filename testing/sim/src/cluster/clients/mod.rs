@@ -69,7 +69,7 @@ pub(super) fn start(world: &Rc<World>) {
         for number in 0..2 * plan.data_partitions {
             let index = number / 2;
             spawn(world, Some(format!("worker {number} of {DATA_TOPIC}-{index}")), move |world| {
-                worker::run(world, index)
+                worker::run(world, index);
             });
         }
     }
