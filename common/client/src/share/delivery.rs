@@ -72,7 +72,7 @@ impl Delivery {
                 self.needs_retry = true;
             }
             // Brokers return this until the group's state for the partition is initialized.
-            Err(error) if error.code == ErrorCode::UNKNOWN_SERVER_ERROR => {;
+            Err(error) if error.code == ErrorCode::UNKNOWN_SERVER_ERROR => {
                 tracing::warn!(partition = %partition.id, %error, "a share fetch failed; retrying");
                 self.needs_retry = true;
             }
