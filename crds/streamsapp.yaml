@@ -198,6 +198,61 @@ spec:
                     type: object
                     x-kubernetes-preserve-unknown-fields: true
                 type: object
+              functions:
+                description: JavaScript functions that expressions can call.
+                items:
+                  description: A JavaScript function that every expression of the application can call.
+                  properties:
+                    body:
+                      description: >-
+                        JavaScript statements that `return` the result. They have no I/O, clock or
+                        randomness, and keep nothing between calls.
+                      maxLength: 65536
+                      minLength: 1
+                      type: string
+                    name:
+                      description: Name in expressions, such as `isValidIban`.
+                      maxLength: 63
+                      minLength: 1
+                      pattern: ^[a-zA-Z_][a-zA-Z0-9_]*$
+                      type: string
+                    params:
+                      description: Parameters, in the order of the arguments.
+                      items:
+                        description: A parameter of a function.
+                        properties:
+                          name:
+                            description: Name of the variable in the body.
+                            maxLength: 63
+                            minLength: 1
+                            pattern: ^[a-zA-Z_][a-zA-Z0-9_]*$
+                            type: string
+                          type:
+                            description: "One of `bool`, `int`, `bigint`, `double`, `decimal`, `decimal(PLACES)`, `string`, `bytes`, `timestamp`, `dyn`, `list(TYPE)`, `map(string, TYPE)` and `{NAME: TYPE, …}`."
+                            maxLength: 4096
+                            minLength: 1
+                            type: string
+                        required:
+                        - name
+                        - type
+                        type: object
+                      maxItems: 64
+                      type: array
+                    returns:
+                      description: Type of the result, written like the type of a parameter.
+                      maxLength: 4096
+                      minLength: 1
+                      type: string
+                  required:
+                  - body
+                  - name
+                  - returns
+                  type: object
+                maxItems: 64
+                type: array
+                x-kubernetes-list-map-keys:
+                - name
+                x-kubernetes-list-type: map
               image:
                 description: "Container image of the workers. Default: the operator's default image at the time the workers were created or last restarted for a processing change, so upgrading the operator does not restart them. Removing this field switches to the operator's current default."
                 maxLength: 512
