@@ -11,8 +11,10 @@ use e2e::kubectl::repository;
 const OTHER_NAMES: &[&str] = &[
     "connect-mirror-maker",
     "kafka-clients",
+    "kafka-connect-datagen",
     "kafka-protocol",
     "kafka-signal",
+    "kafka-streams-application-reset",
     "kafka-streams-test-utils",
 ];
 
