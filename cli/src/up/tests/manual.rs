@@ -85,6 +85,11 @@ fn yaml_samples_load() {
             "spec" => head("Cluster") + sample,
             "acls" => in_spec("User") + "authentication: {type: scram-sha-512}",
             "access" => in_spec("Connect"),
+            "transforms" => format!(
+                "{}spec:\n  connectRef: {{name: demo}}\n  class: FileStreamSource\n  config:\n    {}",
+                head("Connector"),
+                sample.replace('\n', "\n    ")
+            ),
             _ => in_spec("StreamsApp"),
         };
         let loaded = load(&[("sample.yaml".into(), Ok(manifest.as_str().into()))].into());

@@ -100,8 +100,7 @@ impl World {
     }
 
     fn fetch(&mut self, member: &'static str) {
-        let mode =
-            if self.rng.bool() { AcquireMode::RecordLimit } else { AcquireMode::BatchOptimized };
+        let mode = if self.rng.bool() { RecordLimit } else { BatchOptimized };
         let limits = FetchLimits {
             mode,
             max_records: self.rng.i64(1..20),
@@ -126,10 +125,7 @@ impl World {
                 total += 1;
             }
         }
-        assert!(
-            total
-                < limits.max_records + if mode == AcquireMode::RecordLimit { 1 } else { MAX_BATCH }
-        );
+        assert!(total < limits.max_records + if mode == RecordLimit { 1 } else { MAX_BATCH });
     }
 
     fn acknowledge(&mut self, member: &'static str) {
