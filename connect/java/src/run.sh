@@ -1,3 +1,4 @@
+# shellcheck shell=sh
 # Starts Apache Kafka's Connect worker (`sh run.sh worker`), or lists the plugins that load in
 # scan.txt (`sh run.sh scan`). It needs only Java and the JAR files in $KAFKA_HOME/libs.
 set -eu
