@@ -101,7 +101,7 @@ kinds! {
     NoCommits: Degraded, "No commits", Some("VltavaConsumerGroupStalled"),
         "Check whether the consumer hangs, and whether it commits offsets.";
     Behind: Degraded, "Behind", Some("VltavaConsumerGroupLagging"),
-        "If the lag keeps growing, add consumers or tasks, up to one per partition.";
+        "If the lag keeps growing, add consumers or tasks, up to one per partition except in a share group.";
     FailedRecords: Degraded, "Failed records", None,
         "Review the dead letters, fix the cause and replay them.";
 }
