@@ -288,6 +288,15 @@ impl Engine {
         broker: &Config,
         connect: &Config,
     ) -> Result<Vec<(ObjectKey, ApplyError)>, EngineError> {
+        // A failed download must not stop anything, unless the brokers need the restart too.
+        #[cfg(feature = "java")]
+        if let Some(platform) = self.platform.as_mut().filter(|it| it.running.broker == *broker)
+            && let Err(error) = super::java_worker::download_plugins(&platform.env, connect).await
+        {
+            platform.running.connect_rejected = Some(connect.clone());
+            let error = PlatformError::Connect(error);
+            return Ok(vec![self.reject_settings((error.component(), error))]);
+        }
         let Some(platform) = self.platform.take() else { return Ok(Vec::new()) };
         let previous = platform.running.clone();
         let env = platform.stop().await;

@@ -10,7 +10,21 @@ use connect_java::LocalWorker;
 use reqwest::StatusCode;
 
 use super::actual::ActualConnector;
+use super::desired::JAVA_PLUGINS_KEY;
 use super::platform::Environment;
+use super::settings::Config;
+
+/// The worker's directory in the data directory.
+const WORK_DIR: &str = "connect-java";
+
+/// Downloads and verifies the plugins in a worker's settings, if it has any.
+pub(super) async fn download_plugins(env: &Environment, settings: &Config) -> anyhow::Result<()> {
+    let Some(plugins) = settings.get(JAVA_PLUGINS_KEY) else { return Ok(()) };
+    let plugins: Vec<_> = serde_json::from_str(plugins)?;
+    let dir = env.data_dir.join(WORK_DIR);
+    let downloading = LocalWorker::download(&plugins, &dir);
+    Ok(env.stop.run_until_cancelled(downloading).await.context("it was interrupted")??)
+}
 
 /// Starts the worker. `plugins` is the Connect's `spec.plugins` as JSON.
 pub(super) async fn start(
@@ -27,7 +41,7 @@ pub(super) async fn start(
          and set KAFKA_HOME to its directory",
     )?;
     let plugins: Vec<_> = serde_json::from_str(plugins)?;
-    let dir = env.data_dir.join("connect-java");
+    let dir = env.data_dir.join(WORK_DIR);
     env.terminal
         .line(&format!("starting Kafka's Connect worker; log: {}/worker.log", dir.display()));
     let starting = LocalWorker::start(config, &plugins, Path::new(&home), &dir);

@@ -111,6 +111,7 @@ fn copies_mongodb_collection_and_keeps_cached_plugin_after_invalid_edit() -> Res
     wait_for_log(&up, "plugin \"mongodb\": the sha256 checksum")?;
     database.wait_for_copy().with_context(|| up.log())?;
     ensure!(repository.log().matches("GET ").count() == 2, "{}", repository.log());
+    ensure!(up.log().matches("starting Kafka's Connect worker").count() == 1, "{}", up.log());
 
     let properties = fs::read_to_string(dir.join("data/connect-java/worker.properties"))?;
     let listener = properties.lines().find_map(|line| line.strip_prefix("listeners=http\\://"));

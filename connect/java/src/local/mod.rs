@@ -24,6 +24,7 @@ use crate::{launch, proxy};
 /// Scanning large plugins takes minutes on a slow machine.
 const READY_TIMEOUT: Duration = Duration::from_mins(10);
 const READY_POLL_INTERVAL: Duration = Duration::from_millis(250);
+const CACHE_DIR: &str = "cache";
 
 /// A running worker. Dropping it kills the JVM.
 #[derive(Debug)]
@@ -36,6 +37,14 @@ pub struct LocalWorker {
 }
 
 impl LocalWorker {
+    /// Downloads `plugins` for the next start in `dir`, where a worker may be running.
+    ///
+    /// # Errors
+    /// If a plugin cannot be downloaded, verified or unpacked.
+    pub async fn download(plugins: &[Plugin], dir: &Path) -> Result<(), Error> {
+        plugins::fill_cache(plugins, &dir.join(CACHE_DIR)).await.map(drop)
+    }
+
     /// Installs `plugins` in `dir`, starts the worker of the Kafka installation in `kafka_home`, and
     /// waits until it is ready.
     ///
@@ -55,7 +64,7 @@ impl LocalWorker {
         config.rest_listen = rest_addr;
         let worker = ForeignWorker::new(config)?;
         let work = WorkDir::create(dir)?;
-        let staged = plugins::stage(plugins, &dir.join("cache"), &work).await?;
+        let staged = plugins::stage(plugins, &dir.join(CACHE_DIR), &work).await?;
         let (_, java) = bind((Ipv4Addr::LOCALHOST, 0).into()).await?;
         launch::configure(&worker, java.port(), &work).await?;
         let process = Process::spawn(kafka_home, &work)?;

@@ -35,7 +35,7 @@ pub async fn install(plugins: &[Plugin], cache: &Path, work: &WorkDir) -> Result
     stage(plugins, cache, work).await?.prune_cache()
 }
 
-/// Installed plugins whose predecessors are still in the cache.
+/// Cached plugins whose predecessors are still in the cache.
 pub(crate) struct Staged {
     cache: PathBuf,
     targets: Vec<PathBuf>,
@@ -53,6 +53,14 @@ pub(crate) async fn stage(
     cache: &Path,
     work: &WorkDir,
 ) -> Result<Staged, Error> {
+    let staged = fill_cache(plugins, cache).await?;
+    let plugin_path = work.plugins();
+    link(&plugin_path, plugins, &staged.targets).map_err(Error::at(&plugin_path))?;
+    Ok(staged)
+}
+
+/// Adds the missing plugins to the cache, which does not affect a running worker.
+pub(crate) async fn fill_cache(plugins: &[Plugin], cache: &Path) -> Result<Staged, Error> {
     fs::create_dir_all(cache).map_err(Error::at(cache))?;
     let cache = cache.canonicalize().map_err(Error::at(cache))?;
     prune(&cache, &[PARTIAL_PREFIX], &[]).map_err(Error::at(&cache))?;
@@ -65,8 +73,6 @@ pub(crate) async fn stage(
         };
         targets.push(target.map_err(|error| error.of(&plugin.name))?);
     }
-    let plugin_path = work.plugins();
-    link(&plugin_path, plugins, &targets).map_err(Error::at(&plugin_path))?;
     Ok(Staged { cache, targets })
 }
 
