@@ -28,15 +28,16 @@ impl Mask {
         }
     }
 
-    /// Redacts a task's configuration, in which a connector may repeat a secret under another key.
+    /// Hides the values that the connector derived for a task. Until the connector has applied an
+    /// edit, they may contain secrets that its configuration no longer names.
     pub(super) fn task_config(&self, value: &mut Value) {
-        let mut task = secret::redact(Some(&self.def), &to_config(value));
+        let mut task = to_config(value);
         for (key, text) in &mut task {
-            if self.config.get(key) != Some(text) {
-                *text = self.secrets.redact(text);
+            if key != "task.class" && self.config.get(key) != Some(text) {
+                secret::HIDDEN.clone_into(text);
             }
         }
-        *value = json!(task);
+        *value = json!(secret::redact(Some(&self.def), &task));
     }
 
     /// Redacts the result of a validation, in which Kafka returns the values of config providers.

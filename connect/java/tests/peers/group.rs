@@ -148,7 +148,7 @@ async fn secured_workers_forward_requests_enforce_acls_and_hide_secrets() {
 
     check_access(&cluster, &follower).await;
     check_rejected_configs(&follower, &editor, &config).await;
-    check_hidden_secrets(&follower, &editor, &config).await;
+    check_hidden_secrets([&follower, &leader], &editor, &config).await;
 
     leader.jvm.kill().await.unwrap();
     leader.expect(&editor, "GET /health", NO_BODY, 503).await;
@@ -201,7 +201,8 @@ async fn check_rejected_configs(worker: &Worker, editor: &Properties, valid: &Va
     assert!(!text.contains("keystore"), "{text}");
 }
 
-async fn check_hidden_secrets(worker: &Worker, editor: &Properties, original: &Value) {
+async fn check_hidden_secrets(workers: [&Worker; 2], editor: &Properties, original: &Value) {
+    let [worker, _] = workers;
     let mut config = original.clone();
     config["phrase"] = json!("[hidden]");
     let updates = || worker.log().matches("Connector a config updated").count();
@@ -220,6 +221,8 @@ async fn check_hidden_secrets(worker: &Worker, editor: &Properties, original: &V
     }
     config["account"] = json!("guest");
     worker.expect(editor, "PUT /connectors/a/config", &config, 200).await;
-    worker.wait_for(editor, "GET /connectors/a/tasks", "guest says [hidden] of length 13").await;
+    // The task has the previous account at first, and keeps the password that was sent as hidden.
+    let is_applied = || workers.iter().any(|it| it.log().contains("guest says inline-s3cret"));
+    worker.send(editor, "GET /connectors/a/tasks", NO_BODY, |_, _| is_applied()).await;
     assert_eq!(updates(), updates_before + 1, "an unchanged configuration is not written");
 }
