@@ -1,4 +1,4 @@
-//! [`ErrorCode`]: Kafka's error codes, from `org.apache.kafka.common.protocol.Errors` of Kafka 4.3.
+//! [`ErrorCode`]: Kafka's error codes, from `org.apache.kafka.common.protocol.Errors` of Kafka 4.4.
 
 use std::fmt;
 
@@ -14,7 +14,7 @@ macro_rules! codes {
                 pub const $name: Self = Self($code);
             )*
 
-            /// Every code that Kafka 4.3 knows, in Kafka's order.
+            /// Every code that Kafka 4.4 knows, in Kafka's order.
             pub const ALL: &[Self] = &[$(Self::$name),*];
 
             /// Returns Kafka's name, such as `NOT_LEADER_OR_FOLLOWER`, or `UNKNOWN`.
@@ -209,7 +209,7 @@ codes! {
     121 INVALID_RECORD_STATE false "The record state is invalid. The acknowledgement of delivery could not be completed.";
     122 SHARE_SESSION_NOT_FOUND true "The share session was not found.";
     123 INVALID_SHARE_SESSION_EPOCH true "The share session epoch is invalid.";
-    124 FENCED_STATE_EPOCH false "The share coordinator rejected the request because the share-group state epoch did not match.";
+    124 FENCED_STATE_EPOCH false "The coordinator rejected the request because the state epoch did not match.";
     125 INVALID_VOTER_KEY false "The voter key doesn't match the receiving replica's key.";
     126 DUPLICATE_VOTER false "The voter is already part of the set of voters.";
     127 VOTER_NOT_FOUND false "The voter is not part of the set of voters.";
@@ -219,6 +219,9 @@ codes! {
     131 STREAMS_INVALID_TOPOLOGY_EPOCH false "The supplied topology epoch is invalid.";
     132 STREAMS_TOPOLOGY_FENCED false "The supplied topology epoch is outdated.";
     133 SHARE_SESSION_LIMIT_REACHED true "The limit of share sessions has been reached.";
+    134 GROUP_DELETION_FAILED false "DeleteGroups could not complete; see the error message on the per-group result for details.";
+    135 STREAMS_TOPOLOGY_DESCRIPTION_UPDATE_FAILED false "The broker could not process the topology description update; see the error message for details.";
+    136 CONTROLLER_ID_NOT_REGISTERED false "The given controller ID was not registered.";
 }
 
 #[cfg(test)]

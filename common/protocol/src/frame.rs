@@ -3,6 +3,7 @@
 use bytes::Bytes;
 
 use crate::codec::{self, Encoder, Segment};
+use crate::generated::latest;
 use crate::{ApiKey, DecodeError, Decoder, EncodeError, Message, Request, Str};
 
 /// Kafka's default maximum frame size (`socket.request.max.bytes`).
@@ -33,7 +34,8 @@ pub fn decode_request_header(d: &mut Decoder) -> Result<RequestHeader, DecodeErr
     let correlation_id = d.i32()?;
     // Never compact: a broker must be able to read it whatever the version.
     let client_id = d.nullable_str(false)?;
-    if ApiKey::try_from(api_key).is_ok_and(|key| key.request_header_version(api_version) >= 2) {
+    let key = latest::ApiKey::try_from(api_key);
+    if key.is_ok_and(|key| key.request_header_version(api_version) >= 2) {
         d.skip_tagged_fields()?;
     }
     Ok(RequestHeader { api_key, api_version, correlation_id, client_id })
@@ -46,16 +48,28 @@ pub fn encode_request_segments<R: Request>(
     version: i16,
     request: &R,
 ) -> Result<Vec<Segment>, EncodeError> {
+    let header_version = R::KEY.request_header_version(version);
+    write_request(R::KEY.into(), header_version, correlation_id, client_id, version, request)
+}
+
+pub(crate) fn write_request(
+    key: i16,
+    header_version: i16,
+    correlation_id: i32,
+    client_id: Option<&str>,
+    version: i16,
+    request: &impl Message,
+) -> Result<Vec<Segment>, EncodeError> {
     let mut e = Encoder::new();
     e.i32(0);
-    e.i16(R::KEY.into());
+    e.i16(key);
     e.i16(version);
     e.i32(correlation_id);
     match client_id {
         Some(id) => e.str(id, false)?,
         None => e.i16(-1),
     }
-    if R::KEY.request_header_version(version) >= 2 {
+    if header_version >= 2 {
         e.uvarint(0);
     }
     request.encode(&mut e, version)?;
@@ -87,10 +101,19 @@ pub fn encode_response<M: Message>(
     correlation_id: i32,
     response: &M,
 ) -> Result<Vec<Segment>, EncodeError> {
+    write_response(key.response_header_version(version), version, correlation_id, response)
+}
+
+pub(crate) fn write_response(
+    header_version: i16,
+    version: i16,
+    correlation_id: i32,
+    response: &impl Message,
+) -> Result<Vec<Segment>, EncodeError> {
     let mut e = Encoder::new();
     e.i32(0);
     e.i32(correlation_id);
-    if key.response_header_version(version) >= 1 {
+    if header_version >= 1 {
         e.uvarint(0);
     }
     response.encode(&mut e, version)?;
@@ -107,12 +130,20 @@ pub fn decode_response<R: Request>(
     frame: Bytes,
     version: i16,
 ) -> Result<(i32, R::Response), DecodeError> {
+    read_response(frame, R::KEY.response_header_version(version), version)
+}
+
+pub(crate) fn read_response<M: Message>(
+    frame: Bytes,
+    header_version: i16,
+    version: i16,
+) -> Result<(i32, M), DecodeError> {
     let mut d = Decoder::new(frame);
     let correlation_id = d.i32()?;
-    if R::KEY.response_header_version(version) >= 1 {
+    if header_version >= 1 {
         d.skip_tagged_fields()?;
     }
-    Ok((correlation_id, R::Response::decode(&mut d, version)?))
+    Ok((correlation_id, M::decode(&mut d, version)?))
 }
 
 #[cfg(test)]

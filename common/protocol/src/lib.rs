@@ -5,6 +5,7 @@
 //!
 //! * [`messages`]: one module per message, generated from Kafka's JSON (`schemas/`) by
 //!   `cargo xtask codegen`.
+//! * `latest`: the messages of later Kafka releases, for the broker. Not public API.
 //! * [`Message`], [`Request`], [`ApiKey`]: traits and types common to all messages.
 //! * [`Decoder`], [`Encoder`]: the protocol's primitive types. [`Segment`]s let responses use
 //!   `sendfile`.
@@ -26,6 +27,8 @@ pub mod frame;
 #[doc(hidden)]
 #[rustfmt::skip]
 pub mod generated;
+#[doc(hidden)]
+pub mod latest;
 mod message;
 pub mod records;
 mod str;

@@ -17,8 +17,8 @@ fn round_trip<M: Message>(version: i16, bytes: Bytes) {
 }
 
 macro_rules! targets {
-    ($($name:ident)*) => {
-        const TARGETS: &[fn(i16, Bytes)] = &[$(round_trip::<protocol::messages::$name>),*];
+    ($($name:ident $(::$latest:ident)?)*) => {
+        const TARGETS: &[fn(i16, Bytes)] = &[$(round_trip::<protocol::messages::$name$(::$latest)?>),*];
     };
 }
 
@@ -26,6 +26,8 @@ protocol::with_every_message!(targets);
 
 fuzz_target!(|data: &[u8]| {
     let [which, version, rest @ ..] = data else { return };
-    let target = TARGETS[usize::from(*which) % TARGETS.len()];
+    // One byte cannot select all messages.
+    let index = u16::from_le_bytes([*which, version >> 7]);
+    let target = TARGETS[usize::from(index) % TARGETS.len()];
     target(i16::from(*version) % 20, Bytes::copy_from_slice(rest));
 });

@@ -15,6 +15,9 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
 
+use self::module::Edition;
+use self::schema::Message;
+
 /// Generates the messages. With `check` nothing is written, and a difference to the committed files
 /// is an error.
 pub(crate) fn run(check: bool) -> anyhow::Result<()> {
@@ -33,9 +36,9 @@ pub(crate) fn run(check: bool) -> anyhow::Result<()> {
         }
         return Ok(());
     }
-    fs::create_dir_all(&target)?;
+    fs::create_dir_all(target.join(Edition::Latest.dir()))?;
     for path in stale {
-        match path.file_name().and_then(|name| expected.get(name.to_str()?)) {
+        match expected.get(path.strip_prefix(&target)?) {
             Some(text) => fs::write(&path, text)?,
             None => fs::remove_file(&path)?,
         }
@@ -44,7 +47,10 @@ pub(crate) fn run(check: bool) -> anyhow::Result<()> {
 }
 
 /// Returns the files that are outdated, missing or obsolete.
-fn stale_files(target: &Path, expected: &BTreeMap<String, String>) -> anyhow::Result<Vec<PathBuf>> {
+fn stale_files(
+    target: &Path,
+    expected: &BTreeMap<PathBuf, String>,
+) -> anyhow::Result<Vec<PathBuf>> {
     let mut stale = Vec::new();
     for (name, text) in expected {
         let path = target.join(name);
@@ -52,10 +58,11 @@ fn stale_files(target: &Path, expected: &BTreeMap<String, String>) -> anyhow::Re
             stale.push(path);
         }
     }
-    if target.is_dir() {
-        for entry in fs::read_dir(target)? {
+    let dirs = [Edition::Stable, Edition::Latest].map(|edition| target.join(edition.dir()));
+    for dir in dirs.iter().filter(|dir| dir.is_dir()) {
+        for entry in fs::read_dir(dir)? {
             let path = entry?.path();
-            if path.file_name().is_some_and(|n| !expected.contains_key(&*n.to_string_lossy())) {
+            if path.is_file() && !expected.contains_key(path.strip_prefix(target)?) {
                 stale.push(path);
             }
         }
@@ -63,10 +70,10 @@ fn stale_files(target: &Path, expected: &BTreeMap<String, String>) -> anyhow::Re
     Ok(stale)
 }
 
-/// Returns the generated contents by file name.
-fn generate(schemas: &Path) -> anyhow::Result<BTreeMap<String, String>> {
+/// Returns the messages that the directories define, sorted by name.
+fn read_schemas(dirs: &[&Path]) -> anyhow::Result<Vec<Message>> {
     let mut messages = Vec::new();
-    for dir in [schemas, &schemas.join("own")] {
+    for dir in dirs {
         for entry in fs::read_dir(dir).with_context(|| dir.display().to_string())? {
             let path = entry?.path();
             if path.extension().is_some_and(|e| e == "json") {
@@ -77,13 +84,29 @@ fn generate(schemas: &Path) -> anyhow::Result<BTreeMap<String, String>> {
         }
     }
     messages.sort_by(|a, b| a.name.cmp(&b.name));
+    Ok(messages)
+}
+
+/// Returns the generated contents by relative path.
+fn generate(schemas: &Path) -> anyhow::Result<BTreeMap<PathBuf, String>> {
+    let stable = read_schemas(&[schemas, &schemas.join("own")])?;
+    let latest = read_schemas(&[&schemas.join(Edition::Latest.dir())])?;
     let mut files = BTreeMap::new();
-    for message in &messages {
-        let text = module::message(message).with_context(|| message.name.clone())?;
-        files.insert(format!("{}.rs", module::file_stem(&message.name)), text);
+    // The latest messages replace the stable ones of the same name.
+    let mut by_name = BTreeMap::new();
+    for (edition, messages, contents) in [
+        (Edition::Stable, &stable, module::stable_contents(&stable, &latest)),
+        (Edition::Latest, &latest, module::latest_contents(&stable, &latest)),
+    ] {
+        let dir = Path::new(edition.dir());
+        for message in messages {
+            let text = module::message(message, edition).with_context(|| message.name.clone())?;
+            files.insert(dir.join(format!("{}.rs", module::file_stem(&message.name))), text);
+            by_name.insert(message.name.as_str(), message);
+        }
+        files.insert(dir.join("mod.rs"), contents);
+        files.insert(dir.join("api_key.rs"), module::api_key(&by_name, edition)?);
     }
-    files.insert("mod.rs".to_owned(), module::contents(&messages));
-    files.insert("api_key.rs".to_owned(), module::api_key(&messages)?);
     Ok(files)
 }
 

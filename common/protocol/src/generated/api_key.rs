@@ -387,7 +387,7 @@ impl ApiKey {
         }
     }
 
-    /// Versions that Kafka 4.3 speaks.
+    /// Versions of its messages.
     pub fn versions(self) -> RangeInclusive<i16> {
         match self {
             Self::Produce => super::ProduceRequest::VERSIONS,

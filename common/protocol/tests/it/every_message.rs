@@ -37,20 +37,24 @@ fn encode_default<M: Message>(version: i16) -> bool {
     M::decode(&mut d, version) == Ok(M::default()) && d.remaining() == 0
 }
 
+macro_rules! path {
+    ($name:ident $($latest:ident)?) => { concat!(stringify!($name) $(, "::", stringify!($latest))?) };
+}
+
 macro_rules! dispatch {
-    ($($name:ident)*) => {
+    ($($name:ident $(::$latest:ident)?)*) => {
         fn reencode_named(name: &str, bytes: Bytes, version: i16) -> Outcome {
             match name {
-                $(stringify!($name) => reencode::<protocol::messages::$name>(bytes, version),)*
+                $(path!($name $($latest)?) => reencode::<protocol::messages::$name$(::$latest)?>(bytes, version),)*
                 _ => panic!("{name} was not generated"),
             }
         }
 
         fn described(name: &str) -> (std::ops::RangeInclusive<i16>, i16) {
             match name {
-                $(stringify!($name) => (
-                    protocol::messages::$name::VERSIONS,
-                    protocol::messages::$name::FLEXIBLE_FROM,
+                $(path!($name $($latest)?) => (
+                    protocol::messages::$name$(::$latest)?::VERSIONS,
+                    protocol::messages::$name$(::$latest)?::FLEXIBLE_FROM,
                 ),)*
                 _ => panic!("{name} was not generated"),
             }
@@ -58,12 +62,12 @@ macro_rules! dispatch {
 
         fn default_round_trips(name: &str, version: i16) -> bool {
             match name {
-                $(stringify!($name) => encode_default::<protocol::messages::$name>(version),)*
+                $(path!($name $($latest)?) => encode_default::<protocol::messages::$name$(::$latest)?>(version),)*
                 _ => panic!("{name} was not generated"),
             }
         }
 
-        const GENERATED: &[&str] = &[$(stringify!($name)),*];
+        const GENERATED: &[&str] = &[$(path!($name $($latest)?)),*];
     };
 }
 
@@ -185,7 +189,7 @@ fn unknown_version_has_distinct_error() {
             else {
                 panic!("{name} v{version}: {outcome:?}")
             };
-            assert_eq!((message, v), (*name, version));
+            assert_eq!((message, v), (name.trim_start_matches("latest::"), version));
         }
     }
 }

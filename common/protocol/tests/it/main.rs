@@ -3,6 +3,7 @@
 mod bounds;
 mod encoded_records;
 mod every_message;
+mod latest;
 mod oracle;
 mod schema;
 mod wire;

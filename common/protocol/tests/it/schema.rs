@@ -6,6 +6,7 @@ use std::path::Path;
 use serde_json::Value;
 
 pub(crate) struct Message {
+    /// The path within `protocol::messages`.
     pub(crate) name: String,
     pub(crate) json: Value,
 }
@@ -57,7 +58,8 @@ pub(crate) fn all() -> Vec<Message> {
     let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("schemas");
     let mut all = Vec::new();
     let own = fs::read_dir(dir.join("own")).unwrap();
-    for entry in fs::read_dir(&dir).unwrap().chain(own) {
+    let latest = fs::read_dir(dir.join("latest")).unwrap();
+    for entry in fs::read_dir(&dir).unwrap().chain(own).chain(latest) {
         let path = entry.unwrap().path();
         if path.extension().is_none_or(|e| e != "json") {
             continue;
@@ -66,7 +68,9 @@ pub(crate) fn all() -> Vec<Message> {
         let code: String = text.lines().filter(|l| !l.trim_start().starts_with("//")).collect();
         let json: Value = serde_json::from_str(&code).unwrap();
         if versions(&json, "validVersions").is_some() {
-            all.push(Message { name: json["name"].as_str().unwrap().to_owned(), json });
+            let module = if path.starts_with(dir.join("latest")) { "latest::" } else { "" };
+            let name = format!("{module}{}", json["name"].as_str().unwrap());
+            all.push(Message { name, json });
         }
     }
     all.sort_by(|a, b| a.name.cmp(&b.name));
