@@ -16,7 +16,8 @@ use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
-use protocol::{ApiKey, ErrorCode};
+use protocol::ErrorCode;
+use protocol::latest::ApiKey;
 
 use connection::ConnectionMetrics;
 use leadership::LeadershipMetrics;

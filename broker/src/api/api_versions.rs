@@ -1,13 +1,15 @@
-//! ApiVersions, versions 0 to 4: supported APIs (KIP-35) and the fallback for newer clients
-//! (KIP-511).
+//! ApiVersions, versions 0 to 5: supported APIs (KIP-35), the fallback for newer clients
+//! (KIP-511), and the detection of misrouted connections (KIP-1242).
 
-use protocol::messages::api_versions_response::{
+use protocol::latest::ApiKey;
+use protocol::latest::messages::api_versions_response::{
     ApiVersion, FinalizedFeatureKey, SupportedFeatureKey,
 };
-use protocol::messages::{ApiVersionsRequest, ApiVersionsResponse};
-use protocol::{ApiKey, ErrorCode, Str};
+use protocol::latest::messages::{ApiVersionsRequest, ApiVersionsResponse};
+use protocol::{ErrorCode, Str};
 use quorum::MetadataImage;
 
+use crate::cluster::Cluster;
 use crate::session::{ClientSoftware, RequestContext};
 
 /// First version in which clients give their software's name and version.
@@ -19,9 +21,13 @@ const MAX_SOFTWARE_CHARS: usize = 128;
 /// levels.
 const WITH_LEVEL_0: i16 = 4;
 
-/// `request` is `None` when its version is unknown. Returns the version to answer in.
+/// Returns the response and its version.
+///
+/// `request` is `None` when its version is unknown. `cluster` is `None` on a controller listener,
+/// where Kafka does not check which node the client expects.
 pub(crate) fn handle(
     image: &MetadataImage,
+    cluster: Option<&Cluster>,
     offered: impl Iterator<Item = ApiKey>,
     ctx: &RequestContext,
     request: Option<ApiVersionsRequest>,
@@ -34,8 +40,19 @@ pub(crate) fn handle(
     let version = ctx.api_version;
     let has_valid_software = is_software_name(&request.client_software_name)
         && is_software_name(&request.client_software_version);
-    if version >= SOFTWARE_VERSION && !has_valid_software {
+    let has_only_one_id = request.cluster_id.is_none() != (request.node_id == -1);
+    if (version >= SOFTWARE_VERSION && !has_valid_software) || has_only_one_id {
         let error_code = ErrorCode::INVALID_REQUEST.0;
+        return (version, ApiVersionsResponse { error_code, ..Default::default() });
+    }
+    if let (Some(cluster), Some(cluster_id)) = (cluster, &request.cluster_id)
+        && (*cluster_id != cluster.id || request.node_id != cluster.node_id)
+    {
+        tracing::debug!(
+            peer = %ctx.identity.peer, ?cluster_id, node_id = request.node_id,
+            "the client expects another broker; if this persists, check advertised.listeners"
+        );
+        let error_code = ErrorCode::REBOOTSTRAP_REQUIRED.0;
         return (version, ApiVersionsResponse { error_code, ..Default::default() });
     }
     if has_valid_software {

@@ -2,6 +2,7 @@
 
 use std::sync::Arc;
 
+use protocol::ErrorCode;
 use protocol::messages::create_acls_request::AclCreation;
 use protocol::messages::create_acls_response::AclCreationResult;
 use protocol::messages::{CreateAclsRequest, CreateAclsResponse};
@@ -42,6 +43,11 @@ pub(crate) async fn handle(
 }
 
 fn parse(wire: &AclCreation) -> Result<Acl, ApiError> {
+    // As in Kafka before metadata version 4.4-IV1. A Deny for a range would silently match no client.
+    if wire.host.contains('/') {
+        let reason = "the host of an ACL cannot be a CIDR range; create one ACL per address";
+        return Err((ErrorCode::UNSUPPORTED_VERSION.0, Some(reason.into())));
+    }
     // The error would repeat the client's text, which may be too long for a message.
     let principal = wire.principal.parse::<Principal>();
     let error = "a principal must have the form type:name, such as User:alice";

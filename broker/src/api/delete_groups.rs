@@ -1,8 +1,8 @@
 //! DeleteGroups: empty groups, with their offsets or delivery state.
 
 use protocol::ErrorCode;
-use protocol::messages::delete_groups_response::DeletableGroupResult;
-use protocol::messages::{DeleteGroupsRequest, DeleteGroupsResponse};
+use protocol::latest::messages::delete_groups_response::DeletableGroupResult;
+use protocol::latest::messages::{DeleteGroupsRequest, DeleteGroupsResponse};
 
 use crate::group::{GroupCoordinator, ShareGroups};
 use crate::session::RequestContext;
@@ -22,7 +22,11 @@ pub(crate) async fn handle(
             Err(error) => Err(error),
         };
         let error = deleted.err().unwrap_or(ErrorCode::NONE);
-        results.push(DeletableGroupResult { group_id, error_code: error.into() });
+        results.push(DeletableGroupResult {
+            group_id,
+            error_code: error.into(),
+            error_message: None,
+        });
     }
     DeleteGroupsResponse { results, ..Default::default() }
 }

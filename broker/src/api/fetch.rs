@@ -11,6 +11,7 @@ mod session;
 use std::sync::Arc;
 use std::time::Duration;
 
+use protocol::latest::ApiKey;
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic};
 use protocol::messages::fetch_response::{
     AbortedTransaction, EpochEndOffset, FetchableTopicResponse, LeaderIdAndEpoch, NodeEndpoint,
@@ -18,7 +19,7 @@ use protocol::messages::fetch_response::{
 };
 use protocol::messages::{FetchRequest, FetchResponse};
 use protocol::records::Compression;
-use protocol::{ApiKey, ErrorCode, Records, Segment};
+use protocol::{ErrorCode, Records, Segment};
 use tokio::time::Instant;
 
 use super::leader_hint::{self, Hints};

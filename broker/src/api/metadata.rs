@@ -3,11 +3,12 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use protocol::latest::ApiKey;
 use protocol::messages::create_topics_request::CreatableTopic;
 use protocol::messages::metadata_request::MetadataRequestTopic;
 use protocol::messages::metadata_response::{MetadataResponsePartition, MetadataResponseTopic};
 use protocol::messages::{CreateTopicsRequest, MetadataRequest, MetadataResponse};
-use protocol::{ApiKey, ErrorCode, Str};
+use protocol::{ErrorCode, Str};
 use quorum::MetadataImage;
 use quorum::controller::check_topic_name;
 use quorum::image::{PartitionImage, TopicImage};

@@ -11,6 +11,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use planted_bugs::planted;
+use protocol::latest::ApiKey;
 use protocol::messages::produce_request::TopicProduceData;
 use protocol::messages::produce_response::{
     BatchIndexAndErrorMessage, LeaderIdAndEpoch, NodeEndpoint, PartitionProduceResponse,
@@ -18,7 +19,7 @@ use protocol::messages::produce_response::{
 };
 use protocol::messages::{ProduceRequest, ProduceResponse};
 use protocol::records::{BatchHeader, IMPORT_ACKS};
-use protocol::{ApiKey, ErrorCode, Str};
+use protocol::{ErrorCode, Str};
 
 use self::latency::TopicTimer;
 use super::leader_hint::{self, Hints};

@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 
+use protocol::ErrorCode;
+use protocol::latest::ApiKey;
 use protocol::messages::share_acknowledge_response::{
     LeaderIdAndEpoch, NodeEndpoint, PartitionData, ShareAcknowledgeTopicResponse,
 };
 use protocol::messages::share_fetch_request::AcknowledgementBatch;
 use protocol::messages::{ShareAcknowledgeRequest, ShareAcknowledgeResponse};
-use protocol::{ApiKey, ErrorCode};
 use share::sessions::FINAL_EPOCH;
 
 use super::share_request::ShareRequest;

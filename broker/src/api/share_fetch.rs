@@ -7,11 +7,12 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use bytes::Bytes;
+use protocol::latest::ApiKey;
 use protocol::messages::share_fetch_response::{
     LeaderIdAndEpoch, NodeEndpoint, PartitionData, ShareFetchableTopicResponse,
 };
 use protocol::messages::{ShareFetchRequest, ShareFetchResponse};
-use protocol::{ApiKey, ErrorCode, Records, Uuid};
+use protocol::{ErrorCode, Records, Uuid};
 use share::sessions::{
     FINAL_EPOCH, INITIAL_EPOCH, Member, PartitionId, SessionId, SessionPartition,
 };

@@ -3,8 +3,9 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use protocol::latest::ApiKey;
 use protocol::messages::share_fetch_request::AcknowledgementBatch;
-use protocol::{ApiKey, ErrorCode, Str, Uuid};
+use protocol::{ErrorCode, Str, Uuid};
 use quorum::MetadataImage;
 use security::acl::{Operation, ResourceType};
 use share::sessions::{Member, PartitionId, SessionId};

@@ -6,8 +6,9 @@
 
 use std::sync::Arc;
 
+use protocol::ErrorCode;
+use protocol::latest::Request;
 use protocol::messages::*;
-use protocol::{ErrorCode, Request};
 use share::shard::{Decision, Shard};
 use share::{ShareKey, StateBatch, StateSummary, StateUpdate, StoredState};
 

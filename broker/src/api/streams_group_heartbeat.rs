@@ -5,12 +5,13 @@ use std::time::Duration;
 
 use groups::streams::{InternalTopic, Status, StreamsAnswer, StreamsHeartbeat};
 use planted_bugs::planted;
-use protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
-use protocol::messages::streams_group_heartbeat_request::Topology;
-use protocol::messages::{
+use protocol::latest::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
+use protocol::latest::messages::streams_group_heartbeat_request::Topology;
+use protocol::latest::messages::{
     CreateTopicsRequest, StreamsGroupHeartbeatRequest, StreamsGroupHeartbeatResponse,
 };
-use protocol::{ApiKey, ErrorCode, Str};
+use protocol::latest::{ApiKey, ConvertError, convert};
+use protocol::{ErrorCode, Str};
 use quorum::controller::{MAX_PARTITIONS_PER_REQUEST, NameError, check_topic_name};
 
 use super::audit;
@@ -27,6 +28,10 @@ use crate::session::RequestContext;
 const CREATE_TIMEOUT: Duration = Duration::from_secs(2);
 /// Maximum unauthorized topics listed in the response.
 const MAX_DENIED_NAMES: usize = 20;
+/// How often members report their tasks' offsets, and the lag at which a warm-up task is ready.
+/// Assignment uses neither, so these are Kafka's defaults.
+const TASK_OFFSET_INTERVAL_MS: i32 = 60_000;
+const ACCEPTABLE_RECOVERY_LAG: i64 = 10_000;
 
 /// A topic of the topology is invalid or cannot be created.
 #[derive(Debug, thiserror::Error)]
@@ -49,14 +54,33 @@ pub(crate) async fn handle(
     request: StreamsGroupHeartbeatRequest,
     _version: i16,
 ) -> StreamsGroupHeartbeatResponse {
+    heartbeat(broker, ctx, &request)
+        .await
+        .unwrap_or_else(|error| rejection(ErrorCode::UNKNOWN_SERVER_ERROR, error.to_string()))
+}
+
+fn rejection(error: ErrorCode, message: impl Into<Str>) -> StreamsGroupHeartbeatResponse {
+    StreamsGroupHeartbeatResponse {
+        error_code: error.0,
+        error_message: Some(message.into()),
+        ..Default::default()
+    }
+}
+
+/// Passes the request to the coordinator, whose public API has the stable message types.
+async fn heartbeat(
+    broker: &Arc<Broker>,
+    ctx: &RequestContext,
+    request: &StreamsGroupHeartbeatRequest,
+) -> Result<StreamsGroupHeartbeatResponse, ConvertError> {
     if !broker.groups.serves_streams_groups() {
         let reason = "Streams groups need the feature streams.version=1, and streams in group.coordinator.rebalance.protocols.";
-        return StreamsAnswer::refused(ErrorCode::UNSUPPORTED_VERSION, reason).response;
+        return Ok(rejection(ErrorCode::UNSUPPORTED_VERSION, reason));
     }
     if let Err(reason) = request.topology.iter().try_for_each(check_names) {
-        return StreamsAnswer::refused(ErrorCode::STREAMS_INVALID_TOPOLOGY, reason.to_string())
-            .response;
+        return Ok(rejection(ErrorCode::STREAMS_INVALID_TOPOLOGY, reason.to_string()));
     }
+    let request: protocol::messages::StreamsGroupHeartbeatRequest = convert(request)?;
     planted!(RevocationNotAwaited, mut request => request.active_tasks = Some(vec![]));
     let heartbeat = StreamsHeartbeat {
         request,
@@ -75,7 +99,12 @@ pub(crate) async fn handle(
             status.status_detail = format!("{} {reason}", status.status_detail).into();
         }
     }
-    response
+    let mut response: StreamsGroupHeartbeatResponse = convert(&response)?;
+    if response.member_epoch > 0 {
+        response.task_offset_interval_ms = TASK_OFFSET_INTERVAL_MS;
+        response.acceptable_recovery_lag = ACCEPTABLE_RECOVERY_LAG;
+    }
+    Ok(response)
 }
 
 pub(crate) fn check_names(topology: &Topology) -> Result<(), TopicError> {

@@ -4,15 +4,15 @@
 use std::sync::Arc;
 
 use groups::{OFFSETS_TOPIC, TransactionalProducer};
-use protocol::messages::offset_commit_request::{
+use protocol::latest::messages::offset_commit_request::{
     OffsetCommitRequestPartition, OffsetCommitRequestTopic,
 };
-use protocol::messages::txn_offset_commit_request::TxnOffsetCommitRequestTopic;
-use protocol::messages::txn_offset_commit_response::{
+use protocol::latest::messages::txn_offset_commit_request::TxnOffsetCommitRequestTopic;
+use protocol::latest::messages::txn_offset_commit_response::{
     TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
 };
-use protocol::messages::{TxnOffsetCommitRequest, TxnOffsetCommitResponse};
-use protocol::{ErrorCode, Str, Uuid};
+use protocol::latest::messages::{TxnOffsetCommitRequest, TxnOffsetCommitResponse};
+use protocol::{ErrorCode, Str};
 
 use super::offset_commit::{check_topic, max_metadata_bytes};
 use crate::config::Configs;
@@ -29,6 +29,10 @@ const ABORTABLE_FROM: i16 = 4;
 /// First version that adds the group's partition to the transaction (KIP-890); its producers get a
 /// new epoch with each one.
 const IMPLICIT_ADD_FROM: i16 = 5;
+/// First version that identifies topics by id (KIP-1319).
+pub(super) const TOPIC_IDS_FROM: i16 = 6;
+/// First version whose senders know GROUP_ID_NOT_FOUND and STALE_MEMBER_EPOCH.
+const GROUP_ID_NOT_FOUND_FROM: i16 = 6;
 
 pub(crate) async fn handle(
     broker: &Arc<Broker>,
@@ -36,7 +40,7 @@ pub(crate) async fn handle(
     request: TxnOffsetCommitRequest,
     version: i16,
 ) -> TxnOffsetCommitResponse {
-    let (commits, codes) = check(&broker.image, &broker.configs, &request);
+    let (commits, codes) = check(&broker.image, &broker.configs, &request, version);
     let result = match commits.is_empty() {
         true => Ok(()),
         false => commit(broker, &request, version, &commits).await,
@@ -51,7 +55,11 @@ pub(crate) async fn handle(
                 error_code: code.into(),
             }
         });
-        TxnOffsetCommitResponseTopic { partitions: partitions.collect(), name: topic.name }
+        TxnOffsetCommitResponseTopic {
+            partitions: partitions.collect(),
+            name: topic.name,
+            topic_id: topic.topic_id,
+        }
     });
     TxnOffsetCommitResponse { topics: topics.collect(), ..Default::default() }
 }
@@ -73,9 +81,13 @@ async fn commit(
         group_id: request.group_id.clone(),
         member_id: request.member_id.clone(),
         instance_id: request.group_instance_id.clone(),
-        generation: request.generation_id,
+        generation: request.generation_id_or_member_epoch,
         retention_ms: None,
-        unknown_group: ErrorCode::ILLEGAL_GENERATION,
+        unknown_group: if version >= GROUP_ID_NOT_FOUND_FROM {
+            ErrorCode::GROUP_ID_NOT_FOUND
+        } else {
+            ErrorCode::ILLEGAL_GENERATION
+        },
     };
     let adds_implicitly = version >= IMPLICIT_ADD_FROM;
     let context = ProducerContext {
@@ -109,12 +121,17 @@ fn check(
     images: &ImageCell,
     configs: &Configs,
     request: &TxnOffsetCommitRequest,
+    version: i16,
 ) -> (Vec<CommitPartition>, Vec<Vec<ErrorCode>>) {
     let (image, max) = (images.load(), max_metadata_bytes(configs));
     let mut commits = Vec::new();
     let codes = request.topics.iter().map(|topic| {
-        let found = image.topic(&topic.name).map(|found| &**found);
-        let unknown = ErrorCode::UNKNOWN_TOPIC_OR_PARTITION;
+        let (found, unknown) = if version >= TOPIC_IDS_FROM {
+            (image.topic_by_id(&topic.topic_id), ErrorCode::UNKNOWN_TOPIC_ID)
+        } else {
+            (image.topic(&topic.name), ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
+        };
+        let found = found.map(|found| &**found);
         check_topic(&as_offset_commit(topic), found, unknown, max, &mut commits)
     });
     let codes = codes.collect();
@@ -129,7 +146,7 @@ fn as_offset_commit(topic: &TxnOffsetCommitRequestTopic) -> OffsetCommitRequestT
         committed_metadata: partition.committed_metadata.clone(),
     });
     let partitions = partitions.collect();
-    OffsetCommitRequestTopic { name: topic.name.clone(), topic_id: Uuid::ZERO, partitions }
+    OffsetCommitRequestTopic { name: topic.name.clone(), topic_id: topic.topic_id, partitions }
 }
 
 /// Maps an error to a code that this version supports.

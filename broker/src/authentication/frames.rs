@@ -4,10 +4,11 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use protocol::messages::{
+use protocol::latest::ApiKey;
+use protocol::latest::messages::{
     ApiVersionsResponse, SaslAuthenticateRequest, SaslHandshakeRequest, SaslHandshakeResponse,
 };
-use protocol::{ApiKey, Decoder, ErrorCode, Str};
+use protocol::{Decoder, ErrorCode, Str};
 use ring::rand::{SystemRandom, generate};
 use security::sasl::Refusal;
 

@@ -1,8 +1,9 @@
 //! Encoding of SASL requests and responses.
 
 use bytes::Bytes;
+use protocol::latest::{ApiKey, frame};
 use protocol::messages::SaslAuthenticateResponse;
-use protocol::{ApiKey, Decoder, ErrorCode, Message, Segment, Str, frame};
+use protocol::{Decoder, ErrorCode, Message, Segment, Str};
 use security::sasl::{Mechanism, Refusal};
 
 use crate::connection::encode;

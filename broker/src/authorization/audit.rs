@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU32, Ordering};
 
 use http_server::audit::{admit_denial, truncate};
 use parking_lot::Mutex;
-use protocol::ApiKey;
+use protocol::latest::ApiKey;
 use security::acl::{Operation, ResourceType};
 
 use crate::session::Identity;

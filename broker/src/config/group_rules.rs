@@ -43,6 +43,8 @@ impl Configs {
 /// Checks a group override.
 pub(super) fn check(configs: &Configs, key: &str, value: &str) -> Result<(), ValueError> {
     match (key, value.trim()) {
+        // It has no limits, although a tag can look like a number.
+        ("streams.rack.aware.assignment.tags", _) => Ok(()),
         ("share.auto.offset.reset", value) => value.parse::<OffsetReset>().map(drop),
         (DEAD_LETTER_TOPIC, "") => Ok(()),
         (DEAD_LETTER_TOPIC, name) if name.starts_with("__") => Err(ValueError::DeadLetterTopic),

@@ -15,6 +15,10 @@ pub(super) const GROUPS: &[Group] = &[
         keys: &["sasl.kerberos."],
     },
     Group {
+        reason: "A broker that does not verify the audience or the issuer of tokens starts with a warning.",
+        keys: &["sasl.oauthbearer.allow.unverified."],
+    },
+    Group {
         reason: "It is for a part of Java's TLS or SASL that this broker does not have.",
         keys: &["ssl.", "sasl.", "security."],
     },
@@ -36,6 +40,10 @@ pub(super) const GROUPS: &[Group] = &[
         keys: &["log.dir.failure.timeout.ms"],
     },
     Group {
+        reason: "Uploads to the archive cannot be delayed per topic.",
+        keys: &["log.remote.copy.lag.", "remote.copy.lag."],
+    },
+    Group {
         reason: "Tiered storage is built in, and archive.url enables it.",
         keys: &["remote."],
     },
@@ -44,8 +52,12 @@ pub(super) const GROUPS: &[Group] = &[
         keys: &["group.share.assignors", "share.coordinator.state.topic.compression.codec"],
     },
     Group {
+        reason: "Streams groups always use the sticky assignor, which ignores client tags.",
+        keys: &["group.streams.assignors", "group.streams.rack.aware.assignment.tags"],
+    },
+    Group {
         reason: "Java classes are not loaded.",
-        keys: &[".class.name", "client.quota.callback.class", "config.providers", "kafka.metrics.reporters", "metric.reporters"],
+        keys: &[".class.name", ".plugin.class", "client.quota.callback.class", "config.providers", "kafka.metrics.reporters", "metric.reporters"],
     },
     Group {
         reason: "Files are deleted immediately; reads in progress are unaffected.",
@@ -75,6 +87,10 @@ pub(super) const GROUPS: &[Group] = &[
     Group {
         reason: "It is written together with the recovery points: see log.flush.offset.checkpoint.interval.ms.",
         keys: &["log.flush.start.offset.checkpoint.interval.ms"],
+    },
+    Group {
+        reason: "The broker decompresses at most 128 MiB per batch.",
+        keys: &["max.decompressed.message.bytes"],
     },
     Group {
         reason: "There is one level of LZ4.",
@@ -130,7 +146,7 @@ mod tests {
             assert!(keys.iter().any(|key| reason(key) == group.reason), "{}", group.reason);
         }
         assert_eq!(reason("num.io.threads"), DEFAULT_REASON);
-        assert_eq!(for_broker("ssl.provider"), Some(GROUPS[1].reason));
+        assert_eq!(for_broker("ssl.provider"), Some(GROUPS[2].reason));
         assert_eq!(for_topic("retention.ms"), None);
     }
 }

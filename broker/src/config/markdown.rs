@@ -9,7 +9,7 @@ use super::table::{broker_configs, group_configs, topic_configs};
 pub fn markdown() -> String {
     let mut page = String::from(
         "# Configuration reference\n\n\
-         Generated from the broker's own tables. Names, types, defaults and meanings are Apache Kafka 4.3's, except where noted. Configs that \
+         Generated from the broker's own tables. Names, types, defaults and meanings are Apache Kafka 4.4's, except where noted. Configs that \
          have no effect here are accepted and shown to clients, so that existing files and tools work; they are listed at \
          the end, with the reason.\n",
     );

@@ -25,6 +25,7 @@ const TOPIC: &[(&str, &[(&str, Unit)])] = &[
     ("local.retention.bytes", &[("log.local.retention.bytes", Same)]),
     ("local.retention.ms", &[("log.local.retention.ms", Same)]),
     ("max.compaction.lag.ms", &[("log.cleaner.max.compaction.lag.ms", Same)]),
+    ("max.decompressed.message.bytes", &[("max.decompressed.message.bytes", Same)]),
     ("max.message.bytes", &[("message.max.bytes", Same)]),
     ("message.timestamp.after.max.ms", &[("log.message.timestamp.after.max.ms", Same)]),
     ("message.timestamp.before.max.ms", &[("log.message.timestamp.before.max.ms", Same)]),
@@ -33,6 +34,8 @@ const TOPIC: &[(&str, &[(&str, Unit)])] = &[
     ("min.compaction.lag.ms", &[("log.cleaner.min.compaction.lag.ms", Same)]),
     ("min.insync.replicas", &[("min.insync.replicas", Same)]),
     ("preallocate", &[("log.preallocate", Same)]),
+    ("remote.copy.lag.bytes", &[("log.remote.copy.lag.bytes", Same)]),
+    ("remote.copy.lag.ms", &[("log.remote.copy.lag.ms", Same)]),
     ("retention.bytes", &[("log.retention.bytes", Same)]),
     (
         "retention.ms",

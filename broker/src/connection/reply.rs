@@ -6,7 +6,8 @@ use std::pin::Pin;
 use std::sync::Arc;
 
 use bytes::Bytes;
-use protocol::{ApiKey, Message, Segment, frame};
+use protocol::latest::{ApiKey, frame};
+use protocol::{Message, Segment};
 
 use crate::metrics::requests::PhaseTimes;
 use crate::metrics::usage::ClientUsage;

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use protocol::ApiKey;
+use protocol::latest::ApiKey;
 
 use crate::metrics::requests::{Phase, PhaseTimes, ReportedPhases};
 use crate::platform::Instant;

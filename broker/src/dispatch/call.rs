@@ -5,7 +5,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use protocol::frame::{self, RequestHeader};
-use protocol::{ApiKey, DecodeError, Decoder, Message, Request};
+use protocol::latest::{ApiKey, Request};
+use protocol::{DecodeError, Decoder, Message};
 
 use super::table::Api;
 use crate::api::rules::{Access, Decision, Rule};

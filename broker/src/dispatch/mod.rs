@@ -12,7 +12,8 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use futures_util::future::BoxFuture;
-use protocol::{ApiKey, Segment, frame};
+use protocol::latest::ApiKey;
+use protocol::{Segment, frame};
 
 use crate::cluster::{Loopback, forward};
 use crate::connection::{Reply, Service};

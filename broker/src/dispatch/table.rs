@@ -1,8 +1,8 @@
 //! The API table: each API's audience, permissions and handler. Used by routing, forwarding,
 //! authorization and ApiVersions.
 
-use protocol::messages::ApiVersionsRequest;
-use protocol::{ApiKey, frame};
+use protocol::latest::messages::ApiVersionsRequest;
+use protocol::latest::{ApiKey, frame};
 use security::acl::Operation;
 
 use super::call::Call;
@@ -138,6 +138,7 @@ const TABLE: &[Api] = table! {
     ConsumerGroupDescribe, CLIENTS, (group_listings::describe_consumers), (async consumer_group_describe::handle(groups));
     StreamsGroupHeartbeat, CLIENTS, (groups::streams_heartbeat), (async streams_group_heartbeat::handle);
     StreamsGroupDescribe, CLIENTS, (group_listings::describe_streams), (async streams_group_describe::handle(groups));
+    StreamsGroupTopologyDescriptionUpdate, CLIENTS, (groups::update_topology_description), (async streams_group_topology_description_update::handle());
     ShareGroupHeartbeat, CLIENTS, (groups::share_heartbeat), (async share_group_heartbeat::handle(share_groups));
     ShareGroupDescribe, CLIENTS, (group_listings::describe_shares), (async share_group_describe::handle(share_groups));
     DescribeGroups, CLIENTS, (group_listings::describe), (async describe_groups::handle(groups));
@@ -171,6 +172,7 @@ const TABLE: &[Api] = table! {
     AlterPartitionReassignments, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async alter_partition_reassignments::handle(cluster.controller));
     ListPartitionReassignments, CLIENTS | TOOLS, (cluster Describe), (async list_partition_reassignments::handle(image));
     UnregisterBroker, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async unregister_broker::handle(cluster.controller));
+    UnregisterController, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async unregister_controller::handle(cluster));
     UpdateFeatures, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async update_features::handle(cluster, transactions));
     DescribeQuorum, CLIENTS | TOOLS | CONTROLLER, (cluster Describe), (async describe_quorum::handle(cluster, listeners));
     AddRaftVoter, CLIENTS | TOOLS | CONTROLLER, (cluster Alter), (async raft_voters::add(cluster));
@@ -213,10 +215,11 @@ fn api_versions(mut call: Call<'_>) -> Result<Reply, CloseReason> {
         Err(CloseReason::UnsupportedApi { .. }) => None,
         Err(reason) => return Err(reason),
     };
-    let advertised =
-        Api::advertised(call.broker.acts_as_broker_for(call.identity)).map(|api| api.key);
+    let is_broker = call.broker.acts_as_broker_for(call.identity);
+    let advertised = Api::advertised(is_broker).map(|api| api.key);
+    let cluster = is_broker.then_some(&*call.broker.cluster);
     let (version, response) =
-        api_versions::handle(&call.broker.image(), advertised, &call.context(), request);
+        api_versions::handle(&call.broker.image(), cluster, advertised, &call.context(), request);
     Ok(Reply::Now(frame::encode_response(
         call.key,
         version,

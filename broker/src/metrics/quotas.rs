@@ -6,7 +6,7 @@ use std::time::Duration;
 use prometheus_client::metrics::counter::Counter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::registry::Registry;
-use protocol::ApiKey;
+use protocol::latest::ApiKey;
 
 use super::ApiLabels;
 

@@ -5,7 +5,7 @@ use std::sync::OnceLock;
 use std::sync::atomic::{AtomicU64, AtomicUsize, Ordering::Relaxed};
 use std::time::Duration;
 
-use protocol::ApiKey;
+use protocol::latest::ApiKey;
 
 use super::MAX_API_KEY;
 use super::histogram::{Histogram, Snapshot};

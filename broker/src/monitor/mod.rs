@@ -26,7 +26,8 @@ use std::sync::Arc;
 use health::node::Finding;
 use health::report::{ClientTraffic, Sample, Status};
 use parking_lot::Mutex;
-use protocol::{ApiKey, Str};
+use protocol::Str;
+use protocol::latest::ApiKey;
 
 use self::clients::Clients;
 use self::history::History;

@@ -6,7 +6,8 @@ use std::time::Duration;
 
 use health::node::{Detector, DirectoryState, Finding, Latency, Observation, SAMPLE_INTERVAL};
 use health::report::ClientTraffic;
-use protocol::{ApiKey, Uuid};
+use protocol::Uuid;
+use protocol::latest::ApiKey;
 use tokio::task::{JoinError, spawn_blocking};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 use std::time::Duration;
 
 use parking_lot::Mutex;
-use protocol::ApiKey;
+use protocol::latest::ApiKey;
 
 use crate::metrics::requests::{Phase, PhaseTimes};
 use crate::platform::Instant;

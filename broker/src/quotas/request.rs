@@ -5,7 +5,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use protocol::{ApiKey, Decoder, Segment, frame};
+use protocol::latest::ApiKey;
+use protocol::{Decoder, Segment, frame};
 use security::quota::Kind;
 use tokio::time::Instant;
 

@@ -2,11 +2,12 @@
 //! responses.
 
 use bytes::Bytes;
-use protocol::messages::{
+use protocol::Segment;
+use protocol::latest::messages::{
     ApiVersionsRequest, CreateDelegationTokenRequest, DescribeDelegationTokenRequest,
     ExpireDelegationTokenRequest, OffsetDeleteRequest, ProduceRequest, RenewDelegationTokenRequest,
 };
-use protocol::{ApiKey, Request, Segment, frame};
+use protocol::latest::{ApiKey, Request, frame};
 
 const FIELD_BYTES: usize = size_of::<i32>();
 

@@ -1,6 +1,6 @@
 //! [`SaslSession`]: where one connection is in its login. No I/O; time is a parameter.
 
-use protocol::ApiKey;
+use protocol::latest::ApiKey;
 use security::sasl::scram::{Credential, Hash};
 use security::sasl::{Accounts, Mechanism, Proved, Refusal, ServerExchange, Step};
 

@@ -295,7 +295,7 @@ async fn supports_per_group_configs() {
     let configs = conn.call(&request, 4).await.results.remove(0).configs;
     let listed =
         |at: usize| (&*configs[at].name, configs[at].value.as_deref(), configs[at].config_source);
-    assert_eq!((configs.len(), listed(1)), (21, (HEARTBEAT, Some("20"), 8)));
+    assert_eq!((configs.len(), listed(1)), (23, (HEARTBEAT, Some("20"), 8)));
     assert_eq!(listed(2), (SESSION, Some("45000"), 5));
     assert_eq!(configs[1].synonyms[1].name, "group.consumer.heartbeat.interval.ms");
     let request = ListConfigResourcesRequest { resource_types: vec![GROUP_RESOURCE] };

@@ -32,6 +32,7 @@ mod long_poll;
 mod lost_volume;
 mod many_partitions;
 mod monitoring;
+mod node_identity;
 mod offsets_topic;
 mod queues;
 mod quotas;

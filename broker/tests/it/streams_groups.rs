@@ -2,6 +2,7 @@
 
 use client::{Client, ClientConfig};
 use protocol::ErrorCode;
+use protocol::latest::{convert, messages as latest};
 use protocol::messages::describe_configs_request::DescribeConfigsResource;
 use protocol::messages::streams_group_heartbeat_request::{
     KeyValue, Subtopology, TopicInfo, Topology,
@@ -111,6 +112,42 @@ async fn group_gets_topics_and_tasks_and_survives_restart() {
     assert_eq!(conn.call(&describe, 0).await.groups[0].error_code, ErrorCode::GROUP_ID_NOT_FOUND.0);
 }
 
+#[tokio::test]
+async fn version_1_reports_settings_and_no_topology_description() {
+    let broker = start().await;
+    let mut conn = find(&broker, GROUP).await;
+    let epoch = wait_for_assignment(&mut conn).await.member_epoch;
+    let heartbeat = latest::StreamsGroupHeartbeatRequest {
+        task_offsets: Some(vec![Default::default()]),
+        ..convert(&beat(epoch)).unwrap()
+    };
+    let response = conn.call_latest(&heartbeat, 1).await;
+    assert_eq!((response.error_code, response.member_epoch), (0, epoch));
+    assert_eq!(response.task_offset_interval_ms, 60_000);
+    assert_eq!(response.acceptable_recovery_lag, 10_000);
+    assert!(!response.topology_description_required);
+
+    let update = latest::StreamsGroupTopologyDescriptionUpdateRequest {
+        group_id: GROUP.into(),
+        member_id: "a".into(),
+        ..Default::default()
+    };
+    assert_eq!(conn.call_latest(&update, 0).await.error_code, ErrorCode::UNSUPPORTED_VERSION.0);
+
+    for (include_topology_description, status) in [(false, 0), (true, 1)] {
+        let describe = latest::StreamsGroupDescribeRequest {
+            group_ids: vec![GROUP.into(), "missing".into()],
+            include_topology_description,
+            ..Default::default()
+        };
+        let groups = conn.call_latest(&describe, 1).await.groups;
+        assert_eq!(groups[0].members.len(), 1);
+        assert_eq!(groups[0].assignor_name.as_deref(), Some("sticky"));
+        assert_eq!(groups[0].topology_description_status, status);
+        assert_eq!((&groups[1].assignor_name, groups[1].topology_description_status), (&None, 0));
+    }
+}
+
 fn admin(broker: &TestBroker) -> client::Admin {
     Client::new(ClientConfig::new(&format!("127.0.0.1:{}", broker.port()))).admin()
 }
@@ -164,4 +201,19 @@ async fn supports_per_group_configs_and_requires_feature() {
     assert_eq!(conn.call(&join("log", -1), 0).await.error_code, ErrorCode::UNSUPPORTED_VERSION.0);
     let missing = admin(&broker).describe_group("other").await.unwrap_err();
     assert_eq!(missing.code(), Some(ErrorCode::GROUP_ID_NOT_FOUND));
+}
+
+#[tokio::test]
+async fn accepts_only_the_sticky_assignor_and_any_tags() {
+    let broker = start().await;
+    let mut conn = broker.connect().await;
+    for (key, value, expected) in [
+        ("streams.assignor.name", "sticky", ErrorCode::NONE),
+        ("streams.assignor.name", "custom", ErrorCode::INVALID_CONFIG),
+        ("streams.rack.aware.assignment.tags", "7", ErrorCode::NONE),
+    ] {
+        let (code, message) =
+            alter(&mut conn, GROUP_RESOURCE, GROUP, &[(key, 0, Some(value))]).await;
+        assert_eq!(code, expected, "{key}: {message}");
+    }
 }

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use protocol::messages::create_topics_request::CreatableTopic;
 use protocol::messages::{CreateTopicsRequest, ProduceRequest};
 use protocol::records::{BatchBuilder, Compression};
-use protocol::{ErrorCode, Request, Str, frame};
+use protocol::{ErrorCode, Request, Str, frame, latest};
 use tempfile::TempDir;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::TcpStream;
@@ -139,12 +139,27 @@ impl Conn {
         version: i16,
     ) -> io::Result<R::Response> {
         self.try_send(request, version).await?;
-        let len = self.stream.read_u32().await?;
-        let mut response = vec![0; len as usize];
-        self.stream.read_exact(&mut response).await?;
-        let (id, response) = frame::decode_response::<R>(Bytes::from(response), version).unwrap();
+        let (id, response) =
+            frame::decode_response::<R>(self.read_frame().await?, version).unwrap();
         assert_eq!(id, self.next);
         Ok(response)
+    }
+
+    pub(crate) async fn call_latest<R: latest::Request>(
+        &mut self,
+        request: &R,
+        version: i16,
+    ) -> R::Response {
+        let bytes = latest::frame::encode_request(0, Some("test"), version, request).unwrap();
+        self.stream.write_all(&bytes).await.unwrap();
+        latest::frame::decode_response::<R>(self.read_frame().await.unwrap(), version).unwrap().1
+    }
+
+    async fn read_frame(&mut self) -> io::Result<Bytes> {
+        let len = self.stream.read_u32().await?;
+        let mut frame = vec![0; len as usize];
+        self.stream.read_exact(&mut frame).await?;
+        Ok(frame.into())
     }
 
     /// Produces one record with acks=all and returns the error code.

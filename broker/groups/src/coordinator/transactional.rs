@@ -66,9 +66,12 @@ impl<W> Coordinator<W> {
             }
             (None, Some(group)) => group.check_commit(committer, true, partitions),
         };
-        // Producers do not understand member epoch errors.
+        // Producers learned both errors in the same version of the request.
+        let supports_member_epoch = committer.unknown_group == ErrorCode::GROUP_ID_NOT_FOUND;
         checked.map_err(|error| match error {
-            ErrorCode::STALE_MEMBER_EPOCH => ErrorCode::ILLEGAL_GENERATION,
+            ErrorCode::STALE_MEMBER_EPOCH if !supports_member_epoch => {
+                ErrorCode::ILLEGAL_GENERATION
+            }
             other => other,
         })?;
         records(committer, partitions, now)

@@ -5,7 +5,8 @@ use std::fmt::{Display, Write as _};
 use std::sync::Arc;
 
 use http_server::audit::{Change, Outcome};
-use protocol::{ApiKey, ErrorCode};
+use protocol::ErrorCode;
+use protocol::latest::ApiKey;
 
 use crate::authorization::audit::Streak;
 use crate::session::Identity;

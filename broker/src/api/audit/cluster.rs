@@ -1,7 +1,7 @@
 //! Changes to configs, quotas, features and nodes.
 
 use protocol::Str;
-use protocol::messages::*;
+use protocol::latest::messages::*;
 
 use super::{Audited, Changes};
 use crate::api::resource::{ARCHIVE, CLIENT_METRICS, GROUP, LOGGERS, TOPIC};
@@ -94,6 +94,16 @@ impl Audited for UpdateFeaturesRequest {
 impl Audited for UnregisterBrokerRequest {
     fn describe(&self, _: &Broker, changes: &mut Changes) {
         changes.add("Broker", self.broker_id);
+    }
+
+    fn record(response: &Self::Response, changes: &mut Changes) {
+        changes.record_remaining([response.error_code]);
+    }
+}
+
+impl Audited for UnregisterControllerRequest {
+    fn describe(&self, _: &Broker, changes: &mut Changes) {
+        changes.add("Voter", self.controller_id);
     }
 
     fn record(response: &Self::Response, changes: &mut Changes) {

@@ -1,7 +1,7 @@
 //! Changes to groups and their offsets.
 
 use http_server::audit::truncate;
-use protocol::messages::*;
+use protocol::latest::messages::*;
 
 use super::{Audited, Changes};
 use crate::context::Broker;

@@ -13,8 +13,8 @@ mod topics;
 use std::any::Any;
 use std::time::Duration;
 
-use protocol::messages::*;
-use protocol::{ApiKey, Request};
+use protocol::latest::messages::*;
+use protocol::latest::{ApiKey, Request};
 
 use crate::cluster::to_controller::{self, NoController};
 use crate::context::Broker;
@@ -100,6 +100,7 @@ audited! {
     RemoveRaftVoterRequest,
     RenewDelegationTokenRequest,
     UnregisterBrokerRequest,
+    UnregisterControllerRequest,
     UpdateFeaturesRequest,
     WriteTxnMarkersRequest,
 }

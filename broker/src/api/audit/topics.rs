@@ -1,6 +1,6 @@
 //! Changes to topics, their records and their replicas.
 
-use protocol::ApiKey;
+use protocol::latest::ApiKey;
 use protocol::messages::*;
 use security::acl::CLUSTER;
 

@@ -2,7 +2,8 @@
 
 use std::sync::Arc;
 
-use protocol::{ApiKey, ErrorCode};
+use protocol::ErrorCode;
+use protocol::latest::ApiKey;
 use quorum::MetadataImage;
 use security::acl::Operation::{
     self, Alter, AlterConfigs, ClusterAction, Create, Delete, Describe, DescribeConfigs,

@@ -1,9 +1,9 @@
 //! Denial responses for cluster-level requests.
 
 use protocol::ErrorCode;
-use protocol::messages::create_acls_response::AclCreationResult;
-use protocol::messages::delete_acls_response::DeleteAclsFilterResult;
-use protocol::messages::*;
+use protocol::latest::messages::create_acls_response::AclCreationResult;
+use protocol::latest::messages::delete_acls_response::DeleteAclsFilterResult;
+use protocol::latest::messages::*;
 
 use super::{ClusterRequest, message};
 
@@ -36,6 +36,7 @@ impl_error_response! {
     QuorumMessageRequest -> QuorumMessageResponse;
     RemoveRaftVoterRequest -> RemoveRaftVoterResponse with message;
     UnregisterBrokerRequest -> UnregisterBrokerResponse with message;
+    UnregisterControllerRequest -> UnregisterControllerResponse with message;
     UpdateFeaturesRequest -> UpdateFeaturesResponse with message;
 }
 

@@ -1,6 +1,7 @@
 //! [`Decision`]: the result of an authorization rule.
 
-use protocol::{ErrorCode, Request};
+use protocol::ErrorCode;
+use protocol::latest::Request;
 
 use super::Access;
 

@@ -1,7 +1,7 @@
 //! Requests that list, describe and delete groups.
 
-use protocol::messages::delete_groups_response::DeletableGroupResult;
-use protocol::messages::*;
+use protocol::latest::messages::delete_groups_response::DeletableGroupResult;
+use protocol::latest::messages::*;
 use protocol::{ErrorCode, Str};
 use security::acl::Operation::{Delete, Describe};
 use security::acl::ResourceType::{Group, Topic};
@@ -125,7 +125,7 @@ pub(crate) fn delete(
         |response: &mut DeleteGroupsResponse| &mut response.results,
         |id| {
             let error_code = access.require(Delete, Group, id).err()?.0;
-            Some(DeletableGroupResult { group_id: id.clone(), error_code })
+            Some(DeletableGroupResult { group_id: id.clone(), error_code, error_message: None })
         },
     )
 }

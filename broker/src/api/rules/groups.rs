@@ -1,7 +1,7 @@
 //! Requests of the members of groups.
 
 use protocol::ErrorCode;
-use protocol::messages::*;
+use protocol::latest::messages::*;
 use security::acl::Operation::{All, Describe, Read, Write};
 use security::acl::ResourceType::{Group, Topic, TransactionalId};
 use security::acl::{CONNECT_LEADER_PREFIX, Permission};
@@ -106,6 +106,19 @@ pub(crate) fn streams_heartbeat(
     let authorized = authorized
         .map_err(|error| unless_disabled(access.broker.groups.serves_streams_groups(), error));
     Decision::for_request(authorized, |error_code| StreamsGroupHeartbeatResponse {
+        error_code,
+        ..Default::default()
+    })
+}
+
+pub(crate) fn update_topology_description(
+    access: &Access<'_>,
+    request: &mut StreamsGroupTopologyDescriptionUpdateRequest,
+) -> Decision<StreamsGroupTopologyDescriptionUpdateResponse> {
+    let authorized = access
+        .require(Read, Group, &request.group_id)
+        .map_err(|error| unless_disabled(access.broker.groups.serves_streams_groups(), error));
+    Decision::for_request(authorized, |error_code| StreamsGroupTopologyDescriptionUpdateResponse {
         error_code,
         ..Default::default()
     })

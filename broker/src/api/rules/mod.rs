@@ -1,4 +1,4 @@
-//! Per-API authorization rules, matching the permissions and denial responses of Kafka 4.3.
+//! Per-API authorization rules, matching the permissions and denial responses of Kafka 4.4.
 //!
 //! Rules reject unknown topic ids, because the handler might resolve them in a newer image without
 //! authorization.
@@ -24,7 +24,8 @@ pub(crate) mod transactions;
 
 use std::collections::BTreeMap;
 
-use protocol::{ErrorCode, Request, Str, Uuid};
+use protocol::latest::Request;
+use protocol::{ErrorCode, Str, Uuid};
 use security::acl::{Operation, ResourceType};
 
 pub(crate) use access::Access;

@@ -1,22 +1,23 @@
 //! Requests that find a coordinator, and that commit and delete a group's offsets.
 
-use protocol::messages::find_coordinator_response::Coordinator;
-use protocol::messages::offset_commit_response::{
+use protocol::latest::messages::find_coordinator_response::Coordinator;
+use protocol::latest::messages::offset_commit_response::{
     OffsetCommitResponsePartition, OffsetCommitResponseTopic,
 };
-use protocol::messages::offset_delete_response::{
+use protocol::latest::messages::offset_delete_response::{
     OffsetDeleteResponsePartition, OffsetDeleteResponseTopic,
 };
-use protocol::messages::txn_offset_commit_response::{
+use protocol::latest::messages::txn_offset_commit_response::{
     TxnOffsetCommitResponsePartition, TxnOffsetCommitResponseTopic,
 };
-use protocol::messages::*;
+use protocol::latest::messages::*;
 use protocol::{ErrorCode, Str};
 use security::acl::Operation::{ClusterAction, Delete, Describe, Read, Write};
 use security::acl::ResourceType::{Group, Topic, TransactionalId};
 
 use super::decision::take_denied_results;
 use super::{Access, Decision, message, require_on_topic};
+use crate::api::txn_offset_commit;
 
 pub(crate) fn find_coordinator(
     access: &Access<'_>,
@@ -97,7 +98,10 @@ pub(crate) fn commit_in_transaction(
         &mut request.topics,
         |response: &mut TxnOffsetCommitResponse| &mut response.topics,
         |topic| {
-            let error = group.and_then(|()| access.require(Read, Topic, &topic.name)).err()?;
+            let id =
+                (access.version >= txn_offset_commit::TOPIC_IDS_FROM).then_some(&topic.topic_id);
+            let error =
+                group.and_then(|()| require_on_topic(access, Read, &topic.name, id)).err()?;
             let partitions =
                 topic.partitions.iter().map(|partition| TxnOffsetCommitResponsePartition {
                     partition_index: partition.partition_index,
@@ -105,6 +109,7 @@ pub(crate) fn commit_in_transaction(
                 });
             Some(TxnOffsetCommitResponseTopic {
                 name: topic.name.clone(),
+                topic_id: topic.topic_id,
                 partitions: partitions.collect(),
             })
         },

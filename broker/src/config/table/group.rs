@@ -1,7 +1,7 @@
 //! Group configs. Their defaults are the broker configs prefixed with `group.`.
 
 use crate::config::def::ConfigDef;
-use crate::config::def::Kind::{Boolean, Int, Text};
+use crate::config::def::Kind::{Boolean, Int, List, Text};
 use crate::config::def::Update::ClusterWide;
 use crate::config::def::Valid::{Any, AtLeast, NonEmpty, OneOf};
 
@@ -144,6 +144,14 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         doc: "How long a new assignment of a streams group waits after the last one, for more changes.",
     },
     ConfigDef {
+        name: "streams.assignor.name",
+        kind: Text,
+        default: None,
+        valid: OneOf(&["sticky"]),
+        update: ClusterWide,
+        doc: "The task assignor of the group.",
+    },
+    ConfigDef {
         name: "streams.heartbeat.interval.ms",
         kind: Int,
         default: Some("5000"),
@@ -166,6 +174,14 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         valid: AtLeast(0),
         update: ClusterWide,
         doc: "How many other processes keep a copy of the state of each task.",
+    },
+    ConfigDef {
+        name: "streams.rack.aware.assignment.tags",
+        kind: List,
+        default: Some(""),
+        valid: Any,
+        update: ClusterWide,
+        doc: "Accepted without effect: the placement of standby tasks ignores client tags.",
     },
     ConfigDef {
         name: "streams.session.timeout.ms",

@@ -1,7 +1,7 @@
 //! Configs of a broker: consumer, share and streams groups, committed offsets.
 
 use crate::config::def::ConfigDef;
-use crate::config::def::Kind::{Boolean, Int, List, Long, Short, Text};
+use crate::config::def::Kind::{Boolean, Class, Int, List, Long, Short, Text};
 use crate::config::def::Update::{ClusterWide, ReadOnly};
 use crate::config::def::Valid::{Any, AtLeast, ListOf, OneOfAnyCase, Range};
 
@@ -379,6 +379,14 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         doc: "The interval between assignment updates for a streams group.",
     },
     ConfigDef {
+        name: "group.streams.assignors",
+        kind: List,
+        default: Some("sticky"),
+        valid: Any,
+        update: ReadOnly,
+        doc: "The task assignors that streams groups can select. The first is the default.",
+    },
+    ConfigDef {
         name: "group.streams.heartbeat.interval.ms",
         kind: Int,
         default: Some("5000"),
@@ -467,12 +475,28 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         doc: "The number of standby replicas for each task.",
     },
     ConfigDef {
+        name: "group.streams.rack.aware.assignment.tags",
+        kind: List,
+        default: Some(""),
+        valid: Any,
+        update: ReadOnly,
+        doc: "The client tags by which standby tasks are spread.",
+    },
+    ConfigDef {
         name: "group.streams.session.timeout.ms",
         kind: Int,
         default: Some("45000"),
         valid: AtLeast(1),
         update: ReadOnly,
         doc: "The timeout to detect client failures when using the streams group protocol.",
+    },
+    ConfigDef {
+        name: "group.streams.topology.description.plugin.class",
+        kind: Class,
+        default: None,
+        valid: Any,
+        update: ReadOnly,
+        doc: "The class that stores the topology descriptions of streams groups.",
     },
     ConfigDef {
         name: "offset.metadata.max.bytes",

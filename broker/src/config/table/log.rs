@@ -329,6 +329,22 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         doc: "Should pre allocate file when create new segment? If you are using Kafka on Windows, you probably need to set it to true.",
     },
     ConfigDef {
+        name: "log.remote.copy.lag.bytes",
+        kind: Long,
+        default: Some("-1"),
+        valid: AtLeast(-1),
+        update: ClusterWide,
+        doc: "How many newer bytes must follow a segment before it is copied to remote storage; -1 uses the local retention size.",
+    },
+    ConfigDef {
+        name: "log.remote.copy.lag.ms",
+        kind: Long,
+        default: Some("0"),
+        valid: AtLeast(-1),
+        update: ClusterWide,
+        doc: "How old a segment must be before it is copied to remote storage; -1 uses the local retention time.",
+    },
+    ConfigDef {
         name: "log.retention.bytes",
         kind: Long,
         default: Some("-1"),
@@ -415,6 +431,14 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         valid: AtLeast(0),
         update: ClusterWide,
         doc: "The amount of time to wait before deleting a file from the filesystem. If the value is 0 and there is no file to delete, the system will wait 1 millisecond. Low value will cause busy waiting",
+    },
+    ConfigDef {
+        name: "max.decompressed.message.bytes",
+        kind: Int,
+        default: Some("2147483639"),
+        valid: Range(1, 2_147_483_639),
+        update: ClusterWide,
+        doc: "The largest size of a record after decompression.",
     },
     ConfigDef {
         name: "message.max.bytes",

@@ -1,4 +1,4 @@
-//! The definitions, as Apache Kafka 4.3's `ConfigDef`s have them (its internal configs left out),
+//! The definitions, as Apache Kafka 4.4's `ConfigDef`s have them (its internal configs left out),
 //! with its documentation (Apache License 2.0), shortened. Sorted by name within a file.
 
 mod archive;

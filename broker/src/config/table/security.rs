@@ -270,6 +270,22 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         doc: "SASL mechanism used for inter-broker communication. Default is GSSAPI.",
     },
     ConfigDef {
+        name: "sasl.oauthbearer.allow.unverified.audience",
+        kind: Boolean,
+        default: Some("false"),
+        valid: Any,
+        update: ReadOnly,
+        doc: "Whether the broker may start without `sasl.oauthbearer.expected.audience`.",
+    },
+    ConfigDef {
+        name: "sasl.oauthbearer.allow.unverified.issuer",
+        kind: Boolean,
+        default: Some("false"),
+        valid: Any,
+        update: ReadOnly,
+        doc: "Whether the broker may start without `sasl.oauthbearer.expected.issuer`.",
+    },
+    ConfigDef {
         name: "sasl.oauthbearer.assertion.algorithm",
         kind: Text,
         default: Some("RS256"),

@@ -146,6 +146,14 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         doc: "The maximum time a message will remain ineligible for compaction in the log. Only applicable for logs that are being compacted.",
     },
     ConfigDef {
+        name: "max.decompressed.message.bytes",
+        kind: Int,
+        default: Some("2147483639"),
+        valid: Range(1, 2_147_483_639),
+        update: ClusterWide,
+        doc: "The largest size of a record after decompression.",
+    },
+    ConfigDef {
         name: "max.message.bytes",
         kind: Int,
         default: Some("1048588"),
@@ -208,6 +216,22 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         valid: Any,
         update: ClusterWide,
         doc: "True if we should preallocate the file on disk when creating a new log segment.",
+    },
+    ConfigDef {
+        name: "remote.copy.lag.bytes",
+        kind: Long,
+        default: Some("-1"),
+        valid: AtLeast(-1),
+        update: ClusterWide,
+        doc: "How many newer bytes must follow a segment before it is copied to remote storage; -1 uses the local retention size.",
+    },
+    ConfigDef {
+        name: "remote.copy.lag.ms",
+        kind: Long,
+        default: Some("0"),
+        valid: AtLeast(-1),
+        update: ClusterWide,
+        doc: "How old a segment must be before it is copied to remote storage; -1 uses the local retention time.",
     },
     ConfigDef {
         name: "remote.log.copy.disable",

@@ -6,12 +6,9 @@ use super::*;
 #[test]
 fn field_positions_match_schemas() {
     for &key in ApiKey::ALL {
-        let path = format!(
-            "{}/../common/protocol/schemas/{}Response.json",
-            env!("CARGO_MANIFEST_DIR"),
-            key.name()
-        );
-        let schema = std::fs::read_to_string(path).unwrap_or_default();
+        let schemas = concat!(env!("CARGO_MANIFEST_DIR"), "/../common/protocol/schemas");
+        let read = |dir| std::fs::read_to_string(format!("{schemas}/{dir}/{key}Response.json"));
+        let schema = read("latest").or_else(|_| read(".")).unwrap_or_default();
         let lines = schema.lines().filter(|line| !line.trim_start().starts_with("//"));
         let schema: String = lines.flat_map(str::split_whitespace).collect();
         let fields = schema.split_once(r#""fields":["#).map_or("", |(_, fields)| fields);

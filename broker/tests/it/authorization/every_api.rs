@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
+use protocol::latest::{ApiKey, Request};
 use protocol::messages::{ApiVersionsRequest, MetadataRequest};
-use protocol::{ApiKey, ErrorCode, Request, Uuid};
+use protocol::{ErrorCode, Uuid};
 use security::acl::{CLUSTER, Operation, ResourceType};
 
 use super::requests::{check_cluster_apis, check_resource_apis};
@@ -61,7 +62,7 @@ impl ApiChecker {
     ) {
         self.checked.insert(R::KEY.into());
         for version in versions {
-            let response = format!("{:?}", self.conn.call(&request(version), version).await);
+            let response = format!("{:?}", self.conn.call_latest(&request(version), version).await);
             let has = |code: &ErrorCode| {
                 [",", " "]
                     .iter()

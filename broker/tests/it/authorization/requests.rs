@@ -1,6 +1,6 @@
 //! Sample requests for every API. Topic, group and transactional id share one name.
 
-use protocol::messages::*;
+use protocol::latest::messages::*;
 use protocol::{Str, Uuid};
 
 use super::every_api::ApiChecker;
@@ -45,6 +45,7 @@ pub(super) async fn check_resource_apis(checker: &mut ApiChecker, name: &'static
     checker.check(|v| with!(DescribeGroupsRequest, groups: vec![n()], include_authorized_operations: v >= 3)).await;
     checker.check(|_| with!(ConsumerGroupDescribeRequest, group_ids: vec![n()])).await;
     checker.check(|_| with!(StreamsGroupDescribeRequest, group_ids: vec![n()])).await;
+    checker.check(|_| with!(StreamsGroupTopologyDescriptionUpdateRequest, group_id: n())).await;
     checker.check(|_| with!(ShareGroupHeartbeatRequest, group_id: n())).await;
     checker.check(|_| with!(ShareGroupDescribeRequest, group_ids: vec![n()])).await;
     checker.check(|_| with!(DescribeShareGroupOffsetsRequest, groups: vec![with!(describe_share_group_offsets_request/DescribeShareGroupOffsetsRequestGroup, group_id: n())])).await;
@@ -57,7 +58,7 @@ pub(super) async fn check_resource_apis(checker: &mut ApiChecker, name: &'static
     checker.check(|_| with!(InitProducerIdRequest, transactional_id: Some(n()))).await;
     checker.check(|_| with!(AddOffsetsToTxnRequest, transactional_id: n(), group_id: n())).await;
     checker.check(|_| with!(EndTxnRequest, transactional_id: n())).await;
-    checker.check(|_| with!(TxnOffsetCommitRequest, transactional_id: n(), group_id: n(), topics: vec![txn_offset_commit_request::TxnOffsetCommitRequestTopic { name: n(), partitions: one() }])).await;
+    checker.check(|_| with!(TxnOffsetCommitRequest, transactional_id: n(), group_id: n(), topics: vec![txn_offset_commit_request::TxnOffsetCommitRequestTopic { name: n(), topic_id: id, partitions: one() }])).await;
     checker.check(|_| DescribeTransactionsRequest { transactional_ids: vec![n()] }).await;
     checker.check_version(0..=3, |_| with!(AddPartitionsToTxnRequest, v3_and_below_transactional_id: n(), v3_and_below_topics: vec![add_partitions_to_txn_request::AddPartitionsToTxnTopic { name: n(), partitions: one() }])).await;
     checker.check(|_| DescribeProducersRequest { topics: vec![describe_producers_request::TopicRequest { name: n(), partition_indexes: one() }] }).await;
@@ -90,6 +91,7 @@ pub(super) async fn check_cluster_apis(checker: &mut ApiChecker) {
     // Earlier versions have no error code and return an empty response when denied.
     checker.check_version(3..=*<DescribeLogDirsRequest as protocol::Message>::VERSIONS.end(), |_| DescribeLogDirsRequest::default()).await;
     checker.check(|_| with!(UnregisterBrokerRequest, broker_id: 99)).await;
+    checker.check(|_| with!(UnregisterControllerRequest, controller_id: 99)).await;
     checker.check(|_| CreateAclsRequest { creations: one() }).await;
     checker.check(|_| DeleteAclsRequest { filters: one() }).await;
     checker.check(|_| with!(AlterClientQuotasRequest, entries: one())).await;

@@ -1,6 +1,7 @@
 //! Validation of transactional offset commits.
 
-use protocol::messages::TxnOffsetCommitRequest;
+use protocol::messages::{MetadataRequest, TxnOffsetCommitRequest};
+use protocol::{Uuid, latest};
 
 use super::offsets::{commit, commit_request, fetch_stable};
 use super::*;
@@ -83,7 +84,7 @@ async fn rejects_commit_from_replaced_member() {
     assert_cases(&mut conn, &cases).await;
 }
 
-/// KIP-848. Producers are unaware of member epochs.
+/// KIP-848. Before version 6, producers are unaware of member epochs.
 #[tokio::test]
 async fn rejects_commit_with_wrong_member_epoch() {
     let (broker, mut conn) = start(&[]).await;
@@ -96,4 +97,35 @@ async fn rejects_commit_with_wrong_member_epoch() {
     ];
     assert_cases(&mut conn, &cases).await;
     assert_eq!(fetch_stable(&mut conn).await, 1);
+}
+
+/// KIP-1319.
+#[tokio::test]
+async fn version_6_commits_by_topic_id_and_reports_group_errors() {
+    let (broker, mut conn) = start(&[]).await;
+    find_group(&broker, "g").await;
+    find_group(&broker, "missing").await;
+    let member = Member::join(&broker, "m", &["t"]).await;
+    let all = MetadataRequest { topics: None, ..Default::default() };
+    let topics = conn.call(&all, 12).await.topics;
+    let id = topics.iter().find(|topic| topic.name.as_deref() == Some("t")).unwrap().topic_id;
+    let producer = init(&mut conn, "a").await;
+    let mut request: latest::messages::TxnOffsetCommitRequest =
+        latest::convert(&commit_request(("a", producer), 0, 7)).unwrap();
+    request.member_id = "m".into();
+    for (group, epoch, topic_id, expected) in [
+        ("g", member.epoch, Uuid::ZERO, ErrorCode::UNKNOWN_TOPIC_ID),
+        ("missing", member.epoch, id, ErrorCode::GROUP_ID_NOT_FOUND),
+        ("g", member.epoch + 1, id, ErrorCode::STALE_MEMBER_EPOCH),
+        ("g", member.epoch, id, ErrorCode::NONE),
+    ] {
+        request.group_id = group.into();
+        request.generation_id_or_member_epoch = epoch;
+        request.topics[0].topic_id = topic_id;
+        let topic = conn.call_latest(&request, 6).await.topics.remove(0);
+        assert_eq!(topic.topic_id, topic_id);
+        assert_eq!(ErrorCode(topic.partitions[0].error_code), expected);
+    }
+    end(&mut conn, ("a", producer), true, 5).await.unwrap();
+    assert_eq!(fetch_stable(&mut conn).await, 7);
 }
