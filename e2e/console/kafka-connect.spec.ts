@@ -6,8 +6,8 @@ import { expect, test } from "./support/index.ts";
 import { STRINGS, confirm, press } from "./support/processing.ts";
 import { freeAddress } from "./support/servers.ts";
 
-const CLASSPATH = process.env.KAFKA_CLASSPATH ?? "";
-test.beforeAll(() => expect(CLASSPATH, "set KAFKA_CLASSPATH to the jars of Kafka").not.toBe(""));
+const CLASSPATH = process.env.CONNECT_CLASSPATH ?? "";
+test.beforeAll(() => expect(CLASSPATH, "set CONNECT_CLASSPATH to the jars of Kafka").not.toBe(""));
 
 test("manages a connector of Kafka Connect without revealing its secret", async ({ page, request, servers }) => {
   test.slow();

@@ -2,7 +2,7 @@
 # Type-checks the console's scripts and runs its browser tests. Arguments go to `playwright test`.
 #
 #   VLTAVA                 the binary, built with the features `oidc`, `registry` and `tools`
-#   KAFKA_CLASSPATH        the jars of Apache Kafka, for its Connect worker
+#   CONNECT_CLASSPATH      the jars of Apache Kafka, for its Connect worker
 #   CHROMIUM               the browser; defaults to /usr/bin/chromium
 #   NGINX_BINARY           nginx; defaults to the one in PATH
 #   OAUTH2_PROXY           oauth2-proxy; defaults to the one in PATH

@@ -45,6 +45,7 @@ pub(crate) fn run_bench(Args { arguments }: &Args) -> Result<()> {
             Tool::debian("curl", "curl", PURPOSE),
             Tool::manual("micromamba", PURPOSE),
         ])?;
+        bench.env("BENCH_CONNECT_LIB", peers::kafka::install_connect()?.jars());
         bench.env("BENCH_CONNECTORS_LIB", peers::connectors::install()?);
     }
     run(&mut bench)

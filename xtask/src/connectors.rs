@@ -60,6 +60,7 @@ fn test(build: Build, args: &Args) -> Result<()> {
             .args(&args.filters)
             .args(args.skip.iter().map(|part| format!("--skip={part}")))
             .env("KAFKA_CLASSPATH", kafka.classpath())
+            .env("CONNECT_CLASSPATH", peers::kafka::install_connect()?.classpath())
             .env("VLTAVA", vltava),
     )
 }

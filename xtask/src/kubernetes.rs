@@ -109,7 +109,8 @@ impl Session {
             self.environment.push(("VLTAVA", binary.into()));
         }
         if listed.lines().any(|test| test.starts_with("java::")) {
-            self.environment.push(("KAFKA_CLASSPATH", peers::kafka::install()?.classpath().into()));
+            let classpath = peers::kafka::install_connect()?.classpath();
+            self.environment.push(("CONNECT_CLASSPATH", classpath.into()));
         }
         let table = Table::create()?;
         let result = process::run(

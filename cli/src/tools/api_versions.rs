@@ -7,7 +7,7 @@ use anyhow::ensure;
 use clap::Args;
 use client::{Admin, ApiError, ClientError};
 use futures_util::future::join_all;
-use protocol::ApiKey;
+use protocol::latest::ApiKey;
 use protocol::messages::api_versions_response::ApiVersion;
 
 use super::cluster::{BrokerOptions, admin_client, api_versions_request};

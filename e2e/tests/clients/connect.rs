@@ -85,8 +85,8 @@ fn worker(dir: &Path, broker: SocketAddr, name: &str) -> Result<Worker> {
     );
     let file = dir.join(format!("worker-{name}.properties"));
     std::fs::write(&file, settings)?;
-    let mut command =
-        Java::from_environment()?.program("org.apache.kafka.connect.cli.ConnectDistributed");
+    let mut command = Java::from_variable("CONNECT_CLASSPATH")?
+        .program("org.apache.kafka.connect.cli.ConnectDistributed");
     command.arg(file);
     let server = Server::start(command, &dir.join(format!("worker-{name}.log")))?;
     Ok(Worker { server: server.listens_on(rest)?, rest })

@@ -13,7 +13,7 @@ const PRELUDE: &str = r#"
 tool() { java -XX:TieredStopAtLevel=1 -Xmx256m -cp "$KAFKA_CLASSPATH" "$@"; }
 tools=org.apache.kafka.tools
 kafka-acls.sh() { tool $tools.AclCommand "$@"; }
-kafka-configs.sh() { tool kafka.admin.ConfigCommand "$@"; }
+kafka-configs.sh() { tool org.apache.kafka.tools.ConfigCommand "$@"; }
 kafka-console-share-consumer.sh() { tool $tools.consumer.ConsoleShareConsumer "$@"; }
 kafka-consumer-groups.sh() { tool $tools.consumer.group.ConsumerGroupCommand "$@"; }
 kafka-features.sh() { tool $tools.FeatureCommand "$@"; }

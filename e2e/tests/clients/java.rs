@@ -15,8 +15,12 @@ pub(crate) struct Java {
 
 impl Java {
     pub(crate) fn from_environment() -> Result<Self> {
-        let classpath = std::env::var("KAFKA_CLASSPATH")
-            .context("KAFKA_CLASSPATH names no jars: run `cargo xtask test`")?;
+        Self::from_variable("KAFKA_CLASSPATH")
+    }
+
+    pub(crate) fn from_variable(name: &str) -> Result<Self> {
+        let classpath = std::env::var(name)
+            .with_context(|| format!("{name} names no jars: run `cargo xtask test`"))?;
         Ok(Self { classpath })
     }
 
@@ -117,10 +121,7 @@ impl Tools {
     fn java(&self, class: &str) -> Command {
         let mut command = Command::new("java");
         command.args(["-XX:TieredStopAtLevel=1", "-Xmx256m", "-cp", &self.classpath]);
-        // One of them is written in Scala.
-        let package =
-            if class == "ConfigCommand" { "kafka.admin" } else { "org.apache.kafka.tools" };
-        command.arg(format!("{package}.{class}"));
+        command.arg(format!("org.apache.kafka.tools.{class}"));
         command
     }
 

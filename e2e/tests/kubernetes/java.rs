@@ -36,7 +36,7 @@ fn run(name: &str, test: impl FnOnce(&Namespace) -> Result<()>) -> Result<()> {
 
 fn load_image() -> Result<()> {
     let jars =
-        std::env::var("KAFKA_CLASSPATH").context("KAFKA_CLASSPATH must name Kafka's jars")?;
+        std::env::var("CONNECT_CLASSPATH").context("CONNECT_CLASSPATH must name Kafka's jars")?;
     let mut script = Command::new(repository("e2e/cluster/load-java.sh"));
     let status = script.args([IMAGE, jars.trim_end_matches("/*")]).status()?;
     ensure!(status.success(), "load-java.sh failed with {status}");

@@ -73,10 +73,10 @@ pub fn python() -> Result<PathBuf> {
     Ok(python)
 }
 
-/// Makes `dir` a `KAFKA_HOME` with the JAR files of `$KAFKA_CLASSPATH`.
+/// Makes `dir` a `KAFKA_HOME` with the JAR files of `$CONNECT_CLASSPATH`.
 pub fn link_kafka_home(dir: &Path) -> Result<()> {
     let class_path =
-        std::env::var("KAFKA_CLASSPATH").context("KAFKA_CLASSPATH must name Kafka's jars")?;
+        std::env::var("CONNECT_CLASSPATH").context("CONNECT_CLASSPATH must name Kafka's jars")?;
     Ok(std::os::unix::fs::symlink(class_path.trim_end_matches("/*"), dir.join("libs"))?)
 }
 

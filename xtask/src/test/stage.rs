@@ -124,24 +124,26 @@ impl Stage {
                 run(e2e("laptop", Build::Test)?.arg(PYTHON_TEST))?;
                 run(e2e("clients", Build::Test)?
                     .env("KAFKA_CLASSPATH", peers::kafka::install()?.classpath())
+                    .env("CONNECT_CLASSPATH", peers::kafka::install_connect()?.classpath())
                     .env("GO_CLIENTS", peers::go::install()?)
                     .env("KAFKAJS_NODE", peers::node::install_kafkajs()?)
                     .env("KAFKA_PYTHON", peers::python::install()?)
                     .env("LIBRDKAFKA_PYTHON", peers::python::install_librdkafka()?))
             }
             Self::Connect => {
-                let classpath = peers::kafka::install()?.classpath();
+                let classpath = peers::kafka::install_connect()?.classpath();
                 let compared = run(suite("peers", &[])
-                    .env("KAFKA_CLASSPATH", &classpath)
+                    .env("KAFKA_CLASSPATH", peers::kafka::install()?.classpath())
+                    .env("CONNECT_CLASSPATH", &classpath)
                     .env("LIBRDKAFKA_PYTHON", peers::python::install_serializers()?));
-                compared.and(run(e2e("connect", Build::Test)?.env("KAFKA_CLASSPATH", classpath)))
+                compared.and(run(e2e("connect", Build::Test)?.env("CONNECT_CLASSPATH", classpath)))
             }
             Self::Connectors => connectors::run_quick(),
             Self::Console => run(command("e2e/console/run.sh")
                 .env("PATH", peers::node::search_path()?)
                 .env("NGINX_BINARY", conda("nginx", "1.31.1")?.join("nginx"))
                 .env("OAUTH2_PROXY", conda("oauth2-proxy", "7.15.1")?.join("oauth2-proxy"))
-                .env("KAFKA_CLASSPATH", peers::kafka::install()?.classpath())
+                .env("CONNECT_CLASSPATH", peers::kafka::install_connect()?.classpath())
                 .env("VLTAVA", Build::Test.binary()?)),
             // Helm is installed by now, so the chart check also renders it.
             Self::Smoke => chart::run(true).and_then(|()| kind.test(&[SMOKE_TEST])),

@@ -6,6 +6,8 @@ use anyhow::{Context, ensure};
 
 pub(crate) const METADATA: &str = "metadata.version";
 pub(crate) const LATEST: &str = NAMES[NAMES.len() - 1];
+/// The metadata version of a new Vltava cluster.
+pub(crate) const INITIAL: &str = "4.3-IV0";
 
 const FIRST_LEVEL: i16 = 7;
 /// The names of consecutive metadata versions.
@@ -13,37 +15,30 @@ const NAMES: &[&str] = &[
     "3.3-IV3", "3.4-IV0", "3.5-IV0", "3.5-IV1", "3.5-IV2", "3.6-IV0", "3.6-IV1", "3.6-IV2",
     "3.7-IV0", "3.7-IV1", "3.7-IV2", "3.7-IV3", "3.7-IV4", "3.8-IV0", "3.9-IV0", "4.0-IV0",
     "4.0-IV1", "4.0-IV2", "4.0-IV3", "4.1-IV0", "4.1-IV1", "4.2-IV0", "4.2-IV1", "4.3-IV0",
+    "4.4-IV0", "4.4-IV1", "4.4-IV2",
 ];
 
 struct Feature {
     name: &'static str,
-    default_level: i16,
-    max_level: i16,
-    /// The metadata version from which `default_level` applies, instead of 0.
-    since: i16,
+    /// For each level from 1 on, the metadata version from which it is enabled by default.
+    since: &'static [i16],
     /// The metadata version that a level above 0 requires.
     requires: Option<i16>,
 }
 
+impl Feature {
+    fn default_level(&self, metadata_level: i16) -> i16 {
+        self.since.iter().map(|since| i16::from(metadata_level >= *since)).sum()
+    }
+}
+
 const FEATURES: [Feature; 6] = [
-    Feature { name: "kraft.version", default_level: 1, max_level: 1, since: 21, requires: None },
-    Feature {
-        name: "transaction.version",
-        default_level: 2,
-        max_level: 2,
-        since: 24,
-        requires: None,
-    },
-    Feature { name: "group.version", default_level: 1, max_level: 1, since: 22, requires: None },
-    Feature {
-        name: "eligible.leader.replicas.version",
-        default_level: 1,
-        max_level: 1,
-        since: 26,
-        requires: Some(23),
-    },
-    Feature { name: "share.version", default_level: 1, max_level: 2, since: 28, requires: None },
-    Feature { name: "streams.version", default_level: 1, max_level: 1, since: 29, requires: None },
+    Feature { name: "kraft.version", since: &[21], requires: None },
+    Feature { name: "transaction.version", since: &[24, 24], requires: None },
+    Feature { name: "group.version", since: &[22], requires: None },
+    Feature { name: "eligible.leader.replicas.version", since: &[26], requires: Some(23) },
+    Feature { name: "share.version", since: &[28, 31], requires: None },
+    Feature { name: "streams.version", since: &[29], requires: None },
 ];
 
 /// A metadata version.
@@ -62,9 +57,7 @@ impl Release {
 
     /// Returns the default levels of the other features.
     pub(crate) fn defaults(&self) -> impl Iterator<Item = (&'static str, i16)> {
-        FEATURES
-            .iter()
-            .map(|it| (it.name, if self.level >= it.since { it.default_level } else { 0 }))
+        FEATURES.iter().map(|feature| (feature.name, feature.default_level(self.level)))
     }
 }
 
@@ -92,6 +85,6 @@ impl std::fmt::Display for Release {
 pub(super) fn requirement(name: &str, level: i16) -> anyhow::Result<Option<Release>> {
     let feature = FEATURES.iter().find(|feature| feature.name == name);
     let feature = feature.with_context(|| format!("unknown feature {name}"))?;
-    ensure!((0..=feature.max_level).contains(&level), "{name} has no level {level}");
+    ensure!((0..=feature.default_level(i16::MAX)).contains(&level), "{name} has no level {level}");
     feature.requires.filter(|_| level > 0).map(Release::at).transpose()
 }

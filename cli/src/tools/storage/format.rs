@@ -16,7 +16,7 @@ use super::log_dirs;
 use super::saved_options::{Quorum, SavedOptions, VOTERS, is_controller, local_voter};
 use crate::properties;
 use crate::tools::features::parse_level;
-use crate::tools::features::releases::{LATEST, METADATA, Release};
+use crate::tools::features::releases::{INITIAL, METADATA, Release};
 use crate::tools::print::{self, join, outln};
 use crate::tools::syntax::{list_items, parse_initial_controller};
 
@@ -54,11 +54,11 @@ pub(super) struct Format {
 impl Format {
     /// Rejects feature levels other than those with which every new cluster starts.
     fn check_features(&self) -> anyhow::Result<()> {
-        let latest: Release = LATEST.parse()?;
+        let initial: Release = INITIAL.parse()?;
         let mut requested: Vec<_> = self.feature.iter().map(|(name, to)| (&**name, *to)).collect();
         requested.extend(self.release_version.as_ref().map(|release| (METADATA, release.level)));
         for (name, level) in requested {
-            let mut defaults = latest.defaults().chain([(METADATA, latest.level)]);
+            let mut defaults = initial.defaults().chain([(METADATA, initial.level)]);
             let default = defaults.find(|(known, _)| *known == name);
             let (_, default) = default.with_context(|| format!("unknown feature {name}"))?;
             // Voters can be added and removed regardless of how the first ones were chosen.
@@ -199,7 +199,7 @@ pub(super) fn run(options: &Format) -> anyhow::Result<()> {
 }
 
 fn prepare(dir: &Path, kind: &str) -> anyhow::Result<()> {
-    outln!("Formatting {kind} directory {} with {METADATA} {LATEST}.", dir.display())?;
+    outln!("Formatting {kind} directory {} with {METADATA} {INITIAL}.", dir.display())?;
     Ok(OsDisk.create_dir(dir)?)
 }
 

@@ -56,7 +56,7 @@ fn jar(classes: &[&str]) -> Vec<u8> {
     let class_path = test_install::java_program(
         "CarelessSource",
         source,
-        &["org.apache.kafka:connect-api:4.4.0"],
+        &["org.apache.kafka:connect-api:4.3.1"],
     )
     .unwrap();
     let (dir, _) = class_path.split_once(':').unwrap();

@@ -3,7 +3,7 @@ import java.io.*;
 import java.lang.reflect.InvocationTargetException;
 import java.nio.charset.StandardCharsets;
 import java.util.*;
-import org.apache.kafka.common.utils.Exit;
+import org.apache.kafka.common.utils.internals.Exit;
 
 /** Runs Kafka's tools in one JVM. Each request and each response is a line of JSON. */
 public class ToolRunner {
@@ -13,7 +13,7 @@ public class ToolRunner {
         Map.entry("kafka-console-producer", TOOLS + "ConsoleProducer"),
         Map.entry("kafka-console-consumer", TOOLS + "consumer.ConsoleConsumer"),
         Map.entry("kafka-consumer-groups", TOOLS + "consumer.group.ConsumerGroupCommand"),
-        Map.entry("kafka-configs", "kafka.admin.ConfigCommand"),
+        Map.entry("kafka-configs", TOOLS + "ConfigCommand"),
         Map.entry("kafka-acls", TOOLS + "AclCommand"),
         Map.entry("kafka-reassign-partitions", TOOLS + "reassign.ReassignPartitionsCommand"),
         Map.entry("kafka-get-offsets", TOOLS + "GetOffsetShell"),

@@ -65,7 +65,8 @@ impl Deployment {
         self.tool("org.apache.kafka.tools.TopicCommand", "--create --topic orders")?;
         let acls = "org.apache.kafka.tools.AclCommand";
         self.tool(acls, "--add --allow-principal User:alice --producer --consumer --topic orders --group readers")?;
-        let configs = |arguments: &str| self.tool("kafka.admin.ConfigCommand", arguments);
+        let configs =
+            |arguments: &str| self.tool("org.apache.kafka.tools.ConfigCommand", arguments);
         for (user, bits) in [("alice", 256), ("alice", 512), ("nobody", 512), ("revoked", 512)] {
             configs(&format!(
                 "--alter --user {user} --add-config SCRAM-SHA-{bits}=[password={PASSWORD}]"

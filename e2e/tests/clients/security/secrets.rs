@@ -38,7 +38,8 @@ pub(super) fn ensure_no_leak(deployment: &Deployment, dir: &Path, token_hmac: &s
     let app = repository("examples/wordcount/app.yaml");
     let streams = start("streams", format!("--app {} --state-dir state", app.display()))?;
     let responses = copy_a_line_as_alice(&format!("http://{rest}"), dir, deployment)?;
-    let configs = deployment.tool("kafka.admin.ConfigCommand", "--describe --all --broker 1")?;
+    let configs =
+        deployment.tool("org.apache.kafka.tools.ConfigCommand", "--describe --all --broker 1")?;
 
     let key = std::fs::read_to_string(deployment.certificates.path("broker.key"))?;
     let secrets = [

@@ -70,8 +70,8 @@ impl Group {
     }
 
     fn kafka_worker(&self) -> Result<Worker> {
-        let classpath = std::env::var("KAFKA_CLASSPATH")
-            .context("KAFKA_CLASSPATH names no jars: run `cargo xtask test`")?;
+        let classpath = std::env::var("CONNECT_CLASSPATH")
+            .context("CONNECT_CLASSPATH names no jars: run `cargo xtask test`")?;
         let (rest, broker) = (vltava::free_address()?, self.broker);
         let file = self.dir.path().join("worker.properties");
         let own = format!(

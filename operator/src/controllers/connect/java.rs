@@ -10,7 +10,7 @@ use serde_json::json;
 use crate::kubernetes::Health;
 use crate::workload::{hash, template_annotation, template_config_hash};
 
-pub(super) const DEFAULT_IMAGE: &str = "apache/kafka:4.4.0";
+pub(super) const DEFAULT_IMAGE: &str = "apache/kafka:4.3.1";
 /// Pod annotation with [`Java::plugins_hash`].
 pub(super) const PLUGINS_HASH: &str = "vltava.dev/plugins-hash";
 /// Name of the container that serves the REST API.

@@ -47,6 +47,11 @@ impl Worker {
         let jars = std::path::absolute(jars)?.join("*");
         let classes = environment.compile_java(&JAVA_SOURCES, &[&jars])?;
         let mut command = environment.java(&[&jars, &classes])?;
+        if let Some(directory) = &environment.options.connect_lib {
+            // The last class path on the command line applies.
+            let worker = std::path::absolute(directory)?.join("*");
+            command.arg("-cp").arg(std::env::join_paths([&worker, &jars, &classes])?);
+        }
         command.args([
             "-Xms256M",
             "-Xmx2G",

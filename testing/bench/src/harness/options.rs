@@ -48,6 +48,9 @@ pub(crate) struct Options {
     /// Directory with Apache Kafka's jars
     #[arg(long, env = "BENCH_KAFKA_LIB")]
     pub(super) kafka_lib: Option<PathBuf>,
+    /// Directory with the jars of Kafka Connect, if they differ from those of --kafka-lib.
+    #[arg(long, env = "BENCH_CONNECT_LIB")]
+    pub(crate) connect_lib: Option<PathBuf>,
     /// Directory with the jars of the peer connectors
     #[arg(long, env = "BENCH_CONNECTORS_LIB")]
     pub(crate) connectors_lib: Option<PathBuf>,

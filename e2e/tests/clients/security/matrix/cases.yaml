@@ -92,6 +92,9 @@
     activeTasks: []
     standbyTasks: []
     warmupTasks: []
+- api: StreamsGroupTopologyDescriptionUpdate
+  rights: [Read Group $fresh]
+  request: {groupId: $fresh, memberId: m}
 - api: StreamsGroupDescribe
   rights: [Describe Group $fresh]
   request: {groupIds: [$fresh], includeAuthorizedOperations: true}
@@ -211,7 +214,10 @@
   request: {transactionalId: $tx, producerId: 999999}
 - api: TxnOffsetCommit
   rights: [Write TransactionalId $tx, Read Group $group, Read Topic $topic]
-  request: {transactionalId: $tx, groupId: $group, producerId: 999999, topics: [{name: $topic, partitions: [{}]}]}
+  request: {transactionalId: $tx, groupId: $group, producerId: 999999, topics: [{name: $topic, topicId: $id, partitions: [{}]}]}
+- api: TxnOffsetCommit
+  rights: [Write TransactionalId $tx, Read Group $group, Read Topic $new]
+  request: {transactionalId: $tx, groupId: $group, producerId: 999999, topics: [{name: $new, topicId: $unknown, partitions: [{}]}]}
 - api: WriteTxnMarkers
   rights: [ClusterAction Cluster]
   request: {markers: [{producerId: 999999, topics: [{name: $new, partitionIndexes: [0]}]}]}
@@ -266,6 +272,9 @@
 - api: UnregisterBroker
   rights: [Alter Cluster]
   request: {brokerId: 7}
+- api: UnregisterController
+  rights: [Alter Cluster]
+  request: {controllerId: 1}
 - api: UpdateFeatures
   rights: [Alter Cluster]
   request: {featureUpdates: [{feature: group.version, maxVersionLevel: 1}], validateOnly: true}

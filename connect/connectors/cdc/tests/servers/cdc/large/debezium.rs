@@ -57,7 +57,7 @@ fn records_match_debezium() {
     .unwrap();
     let mut java = install::java(&format!(
         "{}:{}/*",
-        std::env::var("KAFKA_CLASSPATH").unwrap(),
+        std::env::var("CONNECT_CLASSPATH").unwrap(),
         jars.display()
     ));
     let (broker, rest) = (platform.address(Part::Broker), free_address().unwrap());
