@@ -33,9 +33,9 @@ pub(crate) fn install() -> Result<Kafka> {
     fetch(VERSION, &streams)
 }
 
-/// Fetches the jars of a Connect worker, with the file connectors.
+/// Fetches the jars of a Connect worker, with the file connectors and, as in Kafka's image, Streams.
 pub(crate) fn install_connect() -> Result<Kafka> {
-    fetch(CONNECT_VERSION, &[("connect-file", CONNECT_VERSION)])
+    fetch(CONNECT_VERSION, &[("connect-file", CONNECT_VERSION), ("kafka-streams", CONNECT_VERSION)])
 }
 
 /// Fetches the classpath of Kafka's `bin/` scripts and the `additional` artifacts. Among transitive
