@@ -2,7 +2,6 @@
 
 use std::sync::Arc;
 
-use protocol::ErrorCode;
 use protocol::messages::create_acls_request::AclCreation;
 use protocol::messages::create_acls_response::AclCreationResult;
 use protocol::messages::{CreateAclsRequest, CreateAclsResponse};
@@ -15,6 +14,8 @@ use super::submit_error_response;
 use crate::context::Broker;
 use crate::session::RequestContext;
 
+const MAX_LOGGED_HOST_CHARS: usize = 64;
+
 pub(crate) async fn handle(
     broker: &Arc<Broker>,
     _ctx: &RequestContext,
@@ -25,6 +26,11 @@ pub(crate) async fn handle(
         |acl| if broker.authorization.is_enabled() { parse(acl) } else { Err(NO_AUTHORIZER) };
     let mut acls: Vec<_> = request.creations.iter().map(parse).collect();
     let valid: Vec<_> = acls.iter().flatten().cloned().collect();
+    // Kafka 4.4 matches ranges. Earlier releases accepted them, so they cannot be an error.
+    if let Some(acl) = valid.iter().find(|acl| acl.host.contains('/')) {
+        let host: String = acl.host.chars().take(MAX_LOGGED_HOST_CHARS).collect();
+        tracing::warn!(?host, "an ACL for a CIDR range matches no client; create one per address");
+    }
     let count = valid.len();
     let results: Vec<_> = match broker.cluster.controller.submit(CreateAcls(valid)).await {
         Ok(results) => results.into_iter().map(|result| result.map_err(acl_error)).collect(),
@@ -43,11 +49,6 @@ pub(crate) async fn handle(
 }
 
 fn parse(wire: &AclCreation) -> Result<Acl, ApiError> {
-    // As in Kafka before metadata version 4.4-IV1. A Deny for a range would silently match no client.
-    if wire.host.contains('/') {
-        let reason = "the host of an ACL cannot be a CIDR range; create one ACL per address";
-        return Err((ErrorCode::UNSUPPORTED_VERSION.0, Some(reason.into())));
-    }
     // The error would repeat the client's text, which may be too long for a message.
     let principal = wire.principal.parse::<Principal>();
     let error = "a principal must have the form type:name, such as User:alice";

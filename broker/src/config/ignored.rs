@@ -89,7 +89,7 @@ pub(super) const GROUPS: &[Group] = &[
         keys: &["log.flush.start.offset.checkpoint.interval.ms"],
     },
     Group {
-        reason: "The broker decompresses at most 128 MiB per batch.",
+        reason: "The limit applies to a whole batch: the larger of 128 MiB and 128 times max.message.bytes.",
         keys: &["max.decompressed.message.bytes"],
     },
     Group {

@@ -37,7 +37,8 @@ pub struct Committer {
     pub generation: i32,
     /// The requested retention, or `None` for the broker default.
     pub retention_ms: Option<i64>,
-    /// The error to return to a member if the group does not exist.
+    /// The error to return to a member if the group does not exist. `GROUP_ID_NOT_FOUND` also
+    /// means that the client understands member epochs and `STALE_MEMBER_EPOCH`.
     pub unknown_group: ErrorCode,
 }
 

@@ -34,10 +34,10 @@ pub(super) struct Format {
     /// Skip directories that are already formatted
     #[arg(long, short = 'g')]
     ignore_formatted: bool,
-    /// Kafka release of the initial feature levels; only the latest is supported
+    /// Kafka release of the initial feature levels; only 4.3 is supported
     #[arg(long, short, value_name = "VERSION")]
     release_version: Option<Release>,
-    /// Initial feature level; only the latest release's default is supported
+    /// Initial feature level; only the default of 4.3 is supported
     #[arg(long, short, value_name = "NAME=LEVEL", value_parser = parse_level)]
     feature: Vec<(String, i16)>,
     /// Create a cluster with this node as its only voter

@@ -18,7 +18,10 @@ impl World {
             instance_id: None,
             generation,
             retention_ms: None,
-            unknown_group: ErrorCode::GROUP_ID_NOT_FOUND,
+            unknown_group: match is_transactional {
+                true => ErrorCode::ILLEGAL_GENERATION,
+                false => ErrorCode::GROUP_ID_NOT_FOUND,
+            },
         };
         let offsets = [CommitPartition {
             topic: Str::copy(topic),
