@@ -61,10 +61,11 @@ pub fn check(work: &WorkDir) -> Result<Vec<String>, Error> {
 /// connector unless it has a service manifest.
 pub(crate) fn check_log(log: &str, dir: &Path) -> Result<(), PluginError> {
     for kind in ["SinkConnector", "SourceConnector"] {
-        let marker = format!("Failed to discover {kind} in {}: ", dir.display());
+        let marker = format!("Failed to discover {kind} in {}", dir.display());
         for (at, _) in log.match_indices(&marker) {
-            let entry = &log[at + marker.len()..];
-            let summary = entry.lines().next().unwrap_or_default();
+            // The scanner of service manifests logs no colon. Any other character continues the path.
+            let Some(entry) = log[at + marker.len()..].strip_prefix([':', ' ']) else { continue };
+            let summary = entry.lines().next().unwrap_or_default().trim();
             if !NOT_A_PLUGIN.iter().any(|text| summary.contains(text)) {
                 return Err(PluginError::NotLoadable(
                     java_cause(entry).unwrap_or(summary).to_owned(),

@@ -118,6 +118,15 @@ async fn verifies_caches_and_prunes_downloads() {
 }
 
 #[test]
+fn reports_a_connector_whose_base_class_is_missing() {
+    let log = "[1] ERROR Failed to discover SourceConnector in /plugins/ab (PluginScanner)\n\
+               java.lang.NoClassDefFoundError: a/Base\n";
+    let error = check_log(log, Path::new("/plugins/ab")).unwrap_err();
+    assert!(error.to_string().contains("NoClassDefFoundError: a/Base"), "{error}");
+    assert!(check_log(log, Path::new("/plugins/a")).is_ok());
+}
+
+#[test]
 fn scan_passes_only_if_it_finished_and_every_connector_loads() {
     let dir = TempDir::new().unwrap();
     let work = WorkDir::create(dir.path()).unwrap();
