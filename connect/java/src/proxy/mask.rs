@@ -28,18 +28,6 @@ impl Mask {
         }
     }
 
-    /// Hides the values that the connector derived for a task. Until the connector has applied an
-    /// edit, they may contain secrets that its configuration no longer names.
-    pub(super) fn task_config(&self, value: &mut Value) {
-        let mut task = to_config(value);
-        for (key, text) in &mut task {
-            if key != "task.class" && self.config.get(key) != Some(text) {
-                secret::HIDDEN.clone_into(text);
-            }
-        }
-        *value = json!(secret::redact(Some(&self.def), &task));
-    }
-
     /// Redacts the result of a validation, in which Kafka returns the values of config providers.
     pub(super) fn validation(&self, result: &mut Value) {
         let visible = self.visible_config();
@@ -52,6 +40,17 @@ impl Mask {
             }
         }
     }
+}
+
+/// Hides the values that a connector derived for a task. Until the connector has applied an edit,
+/// they may contain secrets that its configuration no longer names.
+pub(super) fn redact_task(def: &ConfigDef, connector: &Config, mut task: Config) -> Config {
+    for (key, text) in &mut task {
+        if key != "task.class" && connector.get(key) != Some(text) {
+            secret::HIDDEN.clone_into(text);
+        }
+    }
+    secret::redact(Some(def), &task)
 }
 
 /// Returns the text entries of a JSON object.

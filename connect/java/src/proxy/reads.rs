@@ -11,7 +11,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::sync::OnceCell;
 
-use super::mask::{items, to_config, traces};
+use super::mask::{items, redact_task, to_config, traces};
 use super::upstream::Upstream;
 use crate::rest_client::{Request, Response};
 
@@ -81,10 +81,11 @@ pub(super) async fn tasks(
     Path(ConnectorPath { name }): Path<ConnectorPath>,
     request: Request,
 ) -> Result {
-    let mask = upstream.mask_of(&name).await?;
+    let connector = upstream.config(&name).await?;
+    let def = upstream.password_keys(&connector).await?;
     let mut response = upstream.client.send(request).await?;
     for config in items(Some(&mut response.body)).filter_map(|task| task.get_mut("config")) {
-        mask.task_config(config);
+        *config = json!(redact_task(&def, &connector, to_config(config)));
     }
     Ok(response)
 }
@@ -92,7 +93,8 @@ pub(super) async fn tasks(
 async fn send(upstream: &Upstream, name: &str, request: Request) -> Result {
     let mut response = upstream.client.send(request).await?;
     if !response.status.is_success() {
-        upstream.mask_of(name).await?.text(response.body.get_mut("message"));
+        let mask = upstream.mask(upstream.config(name).await?).await?;
+        mask.text(response.body.get_mut("message"));
     }
     Ok(response)
 }

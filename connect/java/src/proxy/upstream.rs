@@ -37,9 +37,9 @@ impl Upstream {
         self.client.get("/connectors?expand=info").await
     }
 
-    /// Returns the mask for a stored connector.
-    pub(super) async fn mask_of(&self, name: &str) -> Result<Mask, RestError> {
-        self.mask(to_config(&self.info(name).await?["config"])).await
+    /// Returns a connector's stored configuration, which is empty if it does not exist.
+    pub(super) async fn config(&self, name: &str) -> Result<Config, RestError> {
+        Ok(to_config(&self.info(name).await?["config"]))
     }
 
     pub(super) async fn mask(&self, config: Config) -> Result<Mask, RestError> {

@@ -42,7 +42,7 @@ pub(super) async fn create(
     if let Some(audit) = audit {
         audit.set_resource(location);
     }
-    let mask = check(&upstream, &name, parse_config(config)?).await?;
+    let mask = check(&upstream, &name, parse_config(config)?, &Config::new()).await?;
     body.insert("name".to_owned(), json!(name));
     body.insert("config".to_owned(), json!(mask.config));
     write(&upstream, &name, &mask, request.with_json(&body.into())).await
@@ -57,7 +57,7 @@ pub(super) async fn put(
     config.entry("name".to_owned()).or_insert_with(|| name.clone());
     let mut info = upstream.info(&name).await?;
     let stored = to_config(&info["config"]);
-    let mask = check(&upstream, &name, restore(&upstream, config, &stored).await?).await?;
+    let mask = check(&upstream, &name, config, &stored).await?;
     // A reconciler cannot compare hidden values, so it repeats its request. Kafka would restart the
     // connector each time.
     if mask.config == stored && mask.visible_config() != stored {
@@ -73,7 +73,7 @@ pub(super) async fn patch(
     request: Request,
 ) -> Result {
     let changes = parse_patch(parse_object(&request.body)?)?;
-    let stored = to_config(&upstream.info(&name).await?["config"]);
+    let stored = upstream.config(&name).await?;
     let mut config = stored.clone();
     for (key, value) in &changes {
         match value {
@@ -81,7 +81,7 @@ pub(super) async fn patch(
             None => config.remove(key),
         };
     }
-    let mask = check(&upstream, &name, restore(&upstream, config, &stored).await?).await?;
+    let mask = check(&upstream, &name, config, &stored).await?;
     let changes: Map<_, _> =
         changes.iter().map(|(key, _)| (key.clone(), json!(mask.config.get(key)))).collect();
     write(&upstream, &name, &mask, request.with_json(&changes.into())).await
@@ -95,8 +95,8 @@ pub(super) async fn validate(
     let mut config = read_config(&request.body)?;
     config.entry("connector.class".to_owned()).or_insert(plugin);
     let name = config.get("name").cloned().unwrap_or_default();
-    let stored = to_config(&upstream.info(&name).await?["config"]);
-    let mask = check(&upstream, &name, restore(&upstream, config, &stored).await?).await?;
+    let stored = upstream.config(&name).await?;
+    let mask = check(&upstream, &name, config, &stored).await?;
     let mut response = send(&upstream, &mask, request.with_json(&json!(mask.config))).await?;
     mask.validation(&mut response.body);
     Ok(response)
@@ -106,20 +106,16 @@ fn read_config(body: &Bytes) -> Result<Config> {
     parse_config(parse_object(body)?)
 }
 
-/// Replaces placeholders with the stored secrets. Only the passwords of the new class are restored,
-/// so that a change of class reveals none.
-async fn restore(upstream: &Upstream, config: Config, stored: &Config) -> Result<Config> {
+/// Replaces placeholders with the stored secrets, and checks the result against the policy.
+async fn check(upstream: &Upstream, name: &str, config: Config, stored: &Config) -> Result<Mask> {
+    // Only the passwords of the new class are restored, so that a change of class reveals none.
     let def = upstream.password_keys(&config).await?;
     let config = secret::restore(Some(&def), config, stored);
-    match config.iter().find(|(key, value)| *value == secret::HIDDEN && stored.contains_key(*key)) {
-        Some((key, _)) => Err(RestError::bad_request(format!(
-            "{key} is not a password of this class; send its value"
-        ))),
-        None => Ok(config),
+    let is_hidden = |key: &&String| config.get(*key).is_some_and(|value| value == secret::HIDDEN);
+    if let Some(key) = stored.keys().find(is_hidden) {
+        let message = format!("{key} is not a password of this class; send its value");
+        return Err(RestError::bad_request(message));
     }
-}
-
-async fn check(upstream: &Upstream, name: &str, config: Config) -> Result<Mask> {
     let mask = upstream.mask(config).await?;
     let problems = policy::problems(&upstream.worker, name, &mask.resolved);
     if problems.is_empty() { Ok(mask) } else { Err(HerderError::InvalidConfig(problems).into()) }
