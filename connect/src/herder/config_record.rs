@@ -57,6 +57,16 @@ const TARGET_STATE: &str = "target-state-";
 const RESTART: &str = "restart-connector-";
 
 impl ConfigRecord {
+    /// Returns the records that change a connector's target state.
+    pub(crate) fn for_target(name: &str, target: TargetState) -> Vec<Self> {
+        let state = Self::TargetState { name: name.to_owned(), state: Some(target) };
+        match target {
+            // As in Kafka, a stopped connector has no tasks, so a resume cannot run outdated ones.
+            TargetState::Stopped => vec![Self::Commit { name: name.to_owned(), tasks: 0 }, state],
+            TargetState::Started | TargetState::Paused => vec![state],
+        }
+    }
+
     /// Parses a record. Returns `None` for session keys, fencing records, and log levels, which
     /// [`crate::loggers`] handles.
     ///

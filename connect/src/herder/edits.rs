@@ -270,13 +270,7 @@ impl Herder {
             return Ok(());
         }
         let _task_config_guard = started.task_config_lock.lock().await;
-        let mut records = Vec::new();
-        if target == TargetState::Stopped {
-            // As in Kafka, a stopped connector has no tasks. They are regenerated on resume.
-            records.push(ConfigRecord::Commit { name: name.to_owned(), tasks: 0 });
-        }
-        records.push(ConfigRecord::TargetState { name: name.to_owned(), state: Some(target) });
-        started.write(&records).await
+        started.write(&ConfigRecord::for_target(name, target)).await
     }
 
     /// # Errors

@@ -76,13 +76,10 @@ impl Recovery {
         };
         if !connectors.is_empty() {
             tracing::warn!(?connectors, "stopping the restored connectors until they are resumed");
-            let state = Some(TargetState::Stopped);
-            // Without the first record, the restored task configurations could run after a resume.
-            let records = connectors.into_iter().flat_map(|name| {
-                let no_tasks = ConfigRecord::Commit { name: name.clone(), tasks: 0 };
-                [no_tasks.encode(), ConfigRecord::TargetState { name, state }.encode()]
-            });
-            log.write(records.collect()).await?;
+            let records = connectors
+                .iter()
+                .flat_map(|name| ConfigRecord::for_target(name, TargetState::Stopped));
+            log.write(records.map(|record| record.encode()).collect()).await?;
         }
         let value = json!({ "id": new_id }).to_string();
         log.write(vec![(RECORD_KEY.to_owned(), Some(value))]).await?;
