@@ -5,6 +5,8 @@
 
 pub(crate) mod kind;
 pub mod plugin;
+#[doc(hidden)]
+pub mod providers;
 pub mod resource;
 
 use schemars::JsonSchema;

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crds::connect::providers::allowed_paths_key;
 use serde_json::Value;
 
 use crate::catalog::{Catalog, Scope};
@@ -129,10 +130,7 @@ pub(crate) fn keep_override_policy(spec: &mut Output, connectors: &[&Fields<'_>]
 fn report_unrestricted_providers(spec: &Fields<'_>) {
     let config = spec.peek("config");
     for (key, class) in config.as_object().into_iter().flatten() {
-        let Some(provider) = key.strip_suffix(".class") else { continue };
-        let paths = format!("{provider}.param.allowed.paths");
-        let name = class.as_str().and_then(|class| class.trim().rsplit('.').next());
-        if matches!(name, Some("DirectoryConfigProvider" | "FileConfigProvider"))
+        if let Some(paths) = class.as_str().and_then(|class| allowed_paths_key(key, class))
             && config[&paths].is_null()
         {
             let message = format!("copied, but Java workers with credentials also need {paths}");

@@ -6,7 +6,6 @@ use connect::config::Config;
 
 use crate::error::Error;
 
-const FILE_PROVIDERS: [&str; 2] = ["DirectoryConfigProvider", "FileConfigProvider"];
 /// Directories with links to every file of a process.
 const LINK_DIRS: [&str; 2] = ["/dev/fd", "/proc"];
 
@@ -15,9 +14,10 @@ pub(super) fn check(properties: &Config, work_dir: &Path) -> Result<(), Error> {
     let value = |key: &str| properties.get(key).map_or("", |value| value.trim());
     for name in value("config.providers").split(',').map(str::trim) {
         let class = value(&format!("config.providers.{name}.class"));
-        let simple_name = class.rsplit('.').next().unwrap_or_default();
+        // Kafka also accepts a class without its package and suffix.
+        let alias = class.rsplit('.').next().unwrap_or_default().trim_end_matches("ConfigProvider");
         let key = format!("config.providers.{name}.param.allowed.paths");
-        if FILE_PROVIDERS.contains(&simple_name)
+        if matches!(alias, "Directory" | "File")
             && !value(&key).split(',').all(|path| excludes(Path::new(path.trim()), work_dir))
         {
             let reason = format!(

@@ -68,6 +68,9 @@ async fn rejects_settings_that_expose_the_api_or_the_credentials() {
             "{setting:?}"
         );
     }
+    let aliased = with(base, &[("config.providers.dir.class", "Directory"), (PATHS, "/")]);
+    let result = configured(&dir, "broker:9092", aliased).await;
+    assert!(matches!(result, Err(Error::Setting { key, .. }) if key == PATHS));
 }
 
 #[tokio::test]

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use crds::connect::plugin::Plugin;
+use crds::connect::providers::allowed_paths_key;
 use crds::connect::resource::ConnectSpec;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use serde_json::json;
@@ -18,8 +19,6 @@ pub(super) const PROXY: &str = "proxy";
 
 /// These keys would allow requests without authentication, or load plugins that were not tried.
 const RESERVED_KEYS: [&str; 3] = ["admin.listeners", "connect.protocol", "plugin.path"];
-/// Without `allowed.paths`, these let a connector read the workers' credentials.
-const FILE_PROVIDERS: [&str; 2] = [".DirectoryConfigProvider", ".FileConfigProvider"];
 
 #[derive(Clone, Debug)]
 pub(crate) struct Java {
@@ -63,11 +62,8 @@ pub(super) fn check_config(config: &BTreeMap<String, String>) -> Result<(), Heal
         let text = format!("spec.config may not set {key} with runtime: kafka; remove it");
         return Err(Health::invalid_spec(text));
     }
-    for (key, class) in config {
-        let Some(provider) = key.strip_suffix(".class") else { continue };
-        let paths = format!("{provider}.param.allowed.paths");
-        let reads_files = FILE_PROVIDERS.iter().any(|name| class.trim().ends_with(name));
-        if reads_files && config.get(&paths).is_none_or(|paths| paths.trim().is_empty()) {
+    for paths in config.iter().filter_map(|(key, class)| allowed_paths_key(key, class)) {
+        if config.get(&paths).is_none_or(|paths| paths.trim().is_empty()) {
             let text =
                 format!("spec.config needs {paths}: list the directories that connectors may read");
             return Err(Health::invalid_spec(text));

@@ -192,8 +192,9 @@ async fn renewal_restarts_each_worker_behind_a_stuck_edit_once() {
 #[tokio::test]
 async fn rejects_a_file_provider_that_may_read_everything() {
     let workers = start("disabled", json!({})).await;
-    let class = "org.apache.kafka.common.config.provider.FileConfigProvider";
-    let config = json!({"config.providers": "file", "config.providers.file.class": class});
-    let connect = workers.edit::<Connect>("config", config).await;
-    assert!(ready_message(&connect).contains("file.param.allowed.paths"), "{connect}");
+    for class in ["org.apache.kafka.common.config.provider.FileConfigProvider", "File"] {
+        let config = json!({"config.providers": "file", "config.providers.file.class": class});
+        let connect = workers.edit::<Connect>("config", config).await;
+        assert!(ready_message(&connect).contains("file.param.allowed.paths"), "{connect}");
+    }
 }
