@@ -36,35 +36,31 @@ pub(super) async fn workers(
     Ok((ctx.connect.with_login(auth.https(ctx).await?, is_https_only), auth))
 }
 
-/// Returns whether the Connect's cluster was recovered from an archive.
-pub(super) async fn is_recovered(connect: &Connect, ctx: &Context) -> Result<bool, KubeError> {
-    if connect.spec.config.contains_key(RECOVERY_ID_KEY) {
-        return Ok(true);
-    }
+pub(super) async fn cluster(
+    connect: &Connect,
+    ctx: &Context,
+) -> Result<Option<ResolvedCluster>, KubeError> {
     let namespace = connect.namespace().unwrap_or_default();
-    let cluster = ResolvedCluster::get(ctx, &namespace, &connect.spec.cluster_ref.name).await?;
-    Ok(cluster.is_some_and(|cluster| cluster.recovery_point.is_some()))
+    ResolvedCluster::get(ctx, &namespace, &connect.spec.cluster_ref.name).await
+}
+
+/// Returns whether the Connect's cluster was recovered from an archive.
+pub(super) fn is_recovered(connect: &Connect, cluster: Option<&ResolvedCluster>) -> bool {
+    connect.spec.config.contains_key(RECOVERY_ID_KEY)
+        || cluster.is_some_and(|cluster| cluster.recovery_point.is_some())
 }
 
 /// Returns a health status if the connector cannot work with its Connect's RemoteCluster.
-pub(super) async fn remote_problem(
+pub(super) fn remote_problem(
     object: &Connector,
-    connect: &Connect,
-    ctx: &Context,
-) -> Result<Option<Health>, KubeError> {
-    if !is_sink(object) {
-        return Ok(None);
-    }
-    let (namespace, name) =
-        (connect.namespace().unwrap_or_default(), &connect.spec.cluster_ref.name);
-    let cluster = ResolvedCluster::get(ctx, &namespace, name).await?;
-    Ok(cluster.and_then(|cluster| {
-        // A sink's group is derived from its name.
-        let is_renamed = object.spec.connector_name.is_some();
-        let field = if is_renamed { "spec.connectorName" } else { "metadata.name" };
-        let prefix_check = cluster.check_prefix(field, object.kafka_name());
-        prefix_check.and(cluster.check_autoscaling(object.spec.autoscaling.as_ref())).err()
-    }))
+    cluster: Option<&ResolvedCluster>,
+) -> Option<Health> {
+    let cluster = cluster.filter(|_| is_sink(object))?;
+    // A sink's group is derived from its name.
+    let is_renamed = object.spec.connector_name.is_some();
+    let field = if is_renamed { "spec.connectorName" } else { "metadata.name" };
+    let prefix_check = cluster.check_prefix(field, object.kafka_name());
+    prefix_check.and(cluster.check_autoscaling(object.spec.autoscaling.as_ref())).err()
 }
 
 /// Returns a health status if an older Connector of the same Connect has the same `connectorName`.

@@ -93,7 +93,9 @@ async fn observe_and_apply(
         Ok(live) => live,
         Err(failure) => return Ok(Err(failure)),
     };
-    live.may_be_restored = live.is_idle() && dereference::is_recovered(connect, ctx).await?;
+    let needs_cluster = live.is_idle() || permissions::is_sink(object);
+    let cluster = if needs_cluster { dereference::cluster(connect, ctx).await? } else { None };
+    live.may_be_restored = live.is_idle() && dereference::is_recovered(connect, cluster.as_ref());
     // Dedicated workers are deleted with the object.
     if object.spec.workers.is_none()
         && let Some(needed) = compare::needs_finalizer(desired, &live)
@@ -101,17 +103,18 @@ async fn observe_and_apply(
         finalizer::set(&ctx.client, object, needed).await?;
     }
     let conflict = dereference::group_conflict(object, connect, ctx).await?;
-    if let Some(health) = conflict.or(dereference::remote_problem(object, connect, ctx).await?) {
+    if let Some(health) = conflict.or_else(|| dereference::remote_problem(object, cluster.as_ref()))
+    {
         return Ok(keep_config(&rest_client, desired, &live, health).await);
     }
-    let request_health =
-        operations::run_requests(object, ctx, &rest_client, desired, &live).await?;
     let change = plan::plan(desired, &live);
+    let request_health =
+        operations::run_requests(object, ctx, &rest_client, desired, &live, change).await?;
     let sends_config = matches!(change, Some(Change::Create | Change::Reconfigure));
     if let Some(health) = access::check_acls(object, &auth).filter(|_| sends_config) {
         return Ok(keep_config(&rest_client, desired, &live, health).await);
     }
-    let result = execute(&rest_client, desired, &live).await;
+    let result = execute(&rest_client, desired, &live, change).await;
     let result = match result.map_err(|failure| unknown_class::explain(failure, object, connect)) {
         Err(mut failure) if change.is_some() && live.config.is_some() => {
             if let RestError::Rejected(text) = &mut failure {
@@ -135,8 +138,8 @@ async fn execute(
     rest_client: &ConnectRest,
     desired: &Desired,
     live: &LiveConnector,
+    change: Option<Change>,
 ) -> Result<(Health, ConnectorStatus), RestError> {
-    let change = plan::plan(desired, live);
     // A redacted value may name the destination, so it is sent before a change that starts tasks.
     if matches!(change, None | Some(Change::SetState("resume" | "pause")))
         && let Some(config) = compare::with_secrets(desired, live)

@@ -7,7 +7,7 @@ use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
 use serde_json::{Value, json};
 
-use super::plan::{self, LiveConnector};
+use super::plan::{Change, LiveConnector};
 use super::request::{self, ObservedState};
 use super::send::send;
 use super::status_details::StoredDetails;
@@ -28,9 +28,10 @@ pub(super) async fn run_requests(
     rest_client: &ConnectRest,
     desired: &Desired,
     live: &LiveConnector,
+    change: Option<Change>,
 ) -> Result<Option<Health>, KubeError> {
     let Some(mut stored) = StoredDetails::read(object, ctx).await? else { return Ok(None) };
-    let matches_spec = live.info.is_some() && plan::plan(desired, live).is_none();
+    let matches_spec = live.info.is_some() && change.is_none();
     let observed = ObservedState { is_new: stored.is_new, matches_spec, state: desired.state };
     let mut details = stored.details.clone();
     let task_count = live.info.as_ref().and_then(|info| i32::try_from(info.tasks.len()).ok());
