@@ -19,8 +19,8 @@ mod template;
 pub(crate) use config_versions::ConfigVersions;
 pub(crate) use image::{IMAGE_SOURCE, Image, live_claims};
 pub(crate) use pods::{
-    PodState, first_failure, has_started, is_being_evicted, is_node_unreachable, is_stuck,
-    is_unschedulable, main_container, pod_state, pods_health, ready_for, running_since,
+    PodState, first_failure, has_started, is_being_evicted, is_node_lost, is_node_unreachable,
+    is_stuck, is_unschedulable, main_container, pod_state, pods_health, ready_for, running_since,
 };
 pub(crate) use quantity::{
     Quantities, format_bytes, milli_units, normalized, same_quantities, same_resources, whole_units,

@@ -128,8 +128,17 @@ pub(crate) fn running_since(pod: &Pod) -> Option<Timestamp> {
 /// reported all containers ready, so the pod may still be healthy. See
 /// <https://kubernetes.io/docs/concepts/architecture/nodes/#node-controller>.
 pub(crate) fn is_node_unreachable(pod: &Pod) -> bool {
-    pod.metadata.deletion_timestamp.is_none()
-        && pod_state(pod) != PodState::Ready
+    pod.metadata.deletion_timestamp.is_none() && has_stale_status(pod)
+}
+
+/// Returns whether the pod's node has been unreachable for long. Its deletion would not complete.
+pub(crate) fn is_node_lost(pod: &Pod, now: Timestamp) -> bool {
+    has_stale_status(pod) && time_in_state(pod, "Ready", now) >= Some(READINESS_DEADLINE)
+}
+
+fn has_stale_status(pod: &Pod) -> bool {
+    let ready = pod.status.as_ref().and_then(|status| condition(status, "Ready"));
+    ready.is_none_or(|(state, _)| state != "True")
         && main_container(pod).is_some()
         && containers(pod).all(|container| container.ready)
 }

@@ -162,12 +162,16 @@ async fn connector_cannot_choose_the_code_of_its_workers() {
 }
 
 #[tokio::test]
-async fn renewal_restarts_each_worker_behind_a_stuck_edit_once() {
-    let workers = start("required", json!({"replicas": 3})).await;
-    (0..3).for_each(|ordinal| workers.put_pod(ordinal, "a", ready()));
+async fn renewal_restarts_each_reachable_worker_behind_a_stuck_edit_once() {
+    let workers = start("required", json!({"replicas": 4})).await;
+    (1..4).for_each(|ordinal| workers.put_pod(ordinal, "a", ready()));
+    let on_lost_node = json!({
+        "conditions": [{"type": "Ready", "status": "False", "lastTransitionTime": "2020-01-01T00:00:00Z"}],
+        "containerStatuses": [{"name": "connect", "ready": true}]});
+    workers.put_pod(0, "a", on_lost_node);
     workers.edit::<Connect>("config", json!({"offset.flush.interval.ms": "7"})).await;
     workers.observe("a", "b");
-    workers.put_pod(2, "b", unschedulable());
+    workers.put_pod(3, "b", unschedulable());
     workers.issue_certificate();
     let deletions = async || {
         for _ in 0..3 {
@@ -176,7 +180,7 @@ async fn renewal_restarts_each_worker_behind_a_stuck_edit_once() {
         Vec::from_iter(workers.api.writes().into_iter().filter(|it| it.starts_with("DELETE")))
     };
     workers.api.writes();
-    for path in ["0", "1"].map(|ordinal| TRIAL.replace("plugins", ordinal)) {
+    for path in ["1", "2"].map(|ordinal| TRIAL.replace("plugins", ordinal)) {
         let mut pod = workers.api.get(&path).unwrap();
         assert_eq!(deletions().await, [format!("DELETE {path}")]);
         pod["metadata"]["creationTimestamp"] = json!("2999-01-01T00:00:00Z");

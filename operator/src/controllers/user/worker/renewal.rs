@@ -21,7 +21,7 @@ use crate::pki::authority::{CERTIFICATE_KEY, TRUSTED_KEY, secret_text};
 use crate::reconciler::Context;
 use crate::workload::partition::{ordinal_of, partition_of};
 use crate::workload::{
-    PodPlan, PodState, hash, is_stuck, pod_state, replicas_of, template_annotation,
+    PodPlan, PodState, hash, is_node_lost, is_stuck, pod_state, replicas_of, template_annotation,
 };
 
 /// StatefulSet annotation: a hash, and the time since which new pods have those certificates.
@@ -84,7 +84,7 @@ async fn restart_held_pod(
     hash: &str,
 ) -> Result<(), KubeError> {
     let partition = partition_of(set).min(replicas_of(set));
-    let held: Vec<_> =
+    let mut held: Vec<_> =
         pods.iter().filter(|pod| ordinal_of(pod).is_some_and(|it| it < partition)).collect();
     if held.iter().all(|pod| pod.annotations().get(CERTIFICATE_HASH).is_none_or(|it| it == hash)) {
         return Ok(());
@@ -97,10 +97,14 @@ async fn restart_held_pod(
         return api::merge_patch(&ctx.client, set, "annotate", patch).await;
     };
     let is_outdated = |pod: &&Pod| pod.creation_timestamp().is_none_or(|time| time.0 < renewed);
+    let is_complete = i32::try_from(held.len()) == Ok(partition);
+    // A pod on a lost node cannot restart, and its failure is not caused by its template.
+    held.retain(|pod| !is_node_lost(pod, now));
+    let is_ready = |pod: &Pod| pod_state(pod) == PodState::Ready;
     // If a recreated pod fails, the previous template may no longer start at all.
-    let is_settled = i32::try_from(held.len()) == Ok(partition)
-        && held.iter().all(|pod| is_outdated(pod) || pod_state(pod) == PodState::Ready)
-        && pods.iter().all(|pod| pod_state(pod) == PodState::Ready || is_stuck(pod, now));
+    let is_settled = is_complete
+        && held.iter().all(|pod| is_outdated(pod) || is_ready(pod))
+        && pods.iter().all(|pod| is_ready(pod) || is_stuck(pod, now) || is_node_lost(pod, now));
     if let Some(pod) = held.into_iter().find(is_outdated).filter(|_| is_settled)
         && ctx.check_namespace_managed(&set.namespace().unwrap_or_default()).await?.is_ok()
     {
