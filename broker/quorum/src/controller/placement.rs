@@ -12,7 +12,8 @@ use crate::image::MetadataImage;
 pub enum PlacementError {
     /// More replicas than brokers.
     #[error(
-        "Unable to replicate the partition {wanted} time(s): The target replication factor of {wanted} cannot be reached because only {brokers} broker(s) are registered."
+        "Unable to replicate the partition {wanted} time(s): The target replication factor of {wanted} cannot be reached because {}.",
+        shortage(*.brokers)
     )]
     TooFewBrokers {
         wanted: i16,
@@ -24,6 +25,13 @@ pub enum PlacementError {
     NotPositive,
     #[error("{0}")]
     Assignment(String),
+}
+
+fn shortage(brokers: usize) -> String {
+    match brokers {
+        0 => "all brokers are starting, fenced or shutting down".to_owned(),
+        _ => format!("only {brokers} broker(s) are registered"),
+    }
 }
 
 /// Places `count` partitions, assigning leaders round-robin and spreading replicas across racks.
@@ -39,12 +47,10 @@ pub(super) fn place(
     }
     let active = interleaved_by_rack(image, true);
     let inactive = interleaved_by_rack(image, false);
-    let registered = active.len() + inactive.len();
-    if factor > registered || active.is_empty() {
-        return Err(PlacementError::TooFewBrokers {
-            wanted: replication_factor,
-            brokers: registered,
-        });
+    // Inactive brokers can only follow an active leader.
+    let brokers = if active.is_empty() { 0 } else { active.len() + inactive.len() };
+    if factor > brokers {
+        return Err(PlacementError::TooFewBrokers { wanted: replication_factor, brokers });
     }
     // Topics start at different brokers, so that many topics with one partition do not all land on
     // the first.

@@ -158,6 +158,14 @@ fn assigned(name: &str, assignments: &[(i32, &[i32])]) -> NewTopic {
 }
 
 #[test]
+fn reports_that_no_broker_can_lead_a_new_topic() {
+    let mut world = World::new(1);
+    world.heartbeat(0, true);
+    let error = super::placement::place(world.controller.image(), 0, 1, 1).unwrap_err();
+    assert!(error.to_string().ends_with("fenced or shutting down."), "{error}");
+}
+
+#[test]
 fn batched_topics_have_independent_results() {
     let mut world = World::new(3);
     assert_eq!(world.create(vec![topic("old", 1, 1), topic("a.b", 1, 1)]), [ErrorCode::NONE; 2]);
