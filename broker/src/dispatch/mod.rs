@@ -96,7 +96,11 @@ fn receive(
         return Err(call.unsupported_api());
     }
     let should_forward = api.is_forwarded() && !broker.cluster.quorum.leads() && !call.is_local();
-    let should_wait = !broker.lifecycle.is_serving() && !api.is_inter_node();
+    // Clients also send CreateTopics, which fails while no broker is unfenced.
+    let is_client_change =
+        || api.is_forwarded() && !quotas::is_from_node(&broker.authorization, &call.context());
+    let should_wait =
+        !broker.lifecycle.is_serving() && (!api.is_inter_node() || is_client_change());
     if should_forward && !call.key.versions().contains(&call.header.api_version) {
         return Err(call.unsupported_api());
     }
