@@ -1,5 +1,7 @@
 use std::collections::BTreeMap;
+use std::time::Duration;
 
+use broker::{Broker, BrokerConfig};
 use protocol::messages::create_partitions_request::CreatePartitionsTopic;
 use protocol::messages::create_topics_request::{CreatableTopic, CreatableTopicConfig};
 use protocol::messages::delete_topics_request::DeleteTopicState;
@@ -15,7 +17,7 @@ use protocol::messages::{
 };
 use protocol::{ErrorCode, Message, Str, Uuid};
 
-use crate::support::{Conn, TestBroker};
+use crate::support::{Conn, TestBroker, reserve_addresses};
 
 const TOPIC: i8 = 2;
 const BROKER: i8 = 4;
@@ -117,6 +119,35 @@ async fn topics_are_created_in_every_version_and_described() {
         assert_eq!(created.topic_id.is_zero(), version < 7);
         assert_eq!(conn.produce(&name, 2, "x").await, ErrorCode::NONE);
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn topic_creation_waits_for_a_starting_broker() {
+    let dir = tempfile::TempDir::new().unwrap();
+    let addrs = reserve_addresses(1);
+    let mut config = BrokerConfig::local(dir.path());
+    config.listen = addrs[0];
+    let starting = tokio::spawn(Broker::start(config));
+    let topic = CreatableTopic {
+        name: Str::from("early"),
+        num_partitions: 1,
+        replication_factor: 1,
+        ..Default::default()
+    };
+    let request =
+        CreateTopicsRequest { topics: vec![topic], validate_only: true, ..Default::default() };
+    while tokio::net::TcpStream::connect(addrs[0]).await.is_err() && !starting.is_finished() {
+        tokio::task::yield_now().await;
+    }
+    // Some requests arrive after the controller is elected, but before the broker is unfenced.
+    let send_after = async |millis| {
+        tokio::time::sleep(Duration::from_millis(millis)).await;
+        Conn::to(addrs[0]).await.call(&request, 7).await
+    };
+    for response in futures_util::future::join_all((0..100).step_by(2).map(send_after)).await {
+        assert_eq!(ErrorCode(response.topics[0].error_code), ErrorCode::NONE, "{response:?}");
+    }
+    starting.await.unwrap().unwrap().shutdown().await.unwrap();
 }
 
 #[tokio::test]
