@@ -14,8 +14,6 @@ use super::submit_error_response;
 use crate::context::Broker;
 use crate::session::RequestContext;
 
-const MAX_LOGGED_HOST_CHARS: usize = 64;
-
 pub(crate) async fn handle(
     broker: &Arc<Broker>,
     _ctx: &RequestContext,
@@ -26,11 +24,6 @@ pub(crate) async fn handle(
         |acl| if broker.authorization.is_enabled() { parse(acl) } else { Err(NO_AUTHORIZER) };
     let mut acls: Vec<_> = request.creations.iter().map(parse).collect();
     let valid: Vec<_> = acls.iter().flatten().cloned().collect();
-    // Kafka 4.4 matches ranges. Earlier releases accepted them, so they cannot be an error.
-    if let Some(acl) = valid.iter().find(|acl| acl.host.contains('/')) {
-        let host: String = acl.host.chars().take(MAX_LOGGED_HOST_CHARS).collect();
-        tracing::warn!(?host, "an ACL for a CIDR range matches no client; create one per address");
-    }
     let count = valid.len();
     let results: Vec<_> = match broker.cluster.controller.submit(CreateAcls(valid)).await {
         Ok(results) => results.into_iter().map(|result| result.map_err(acl_error)).collect(),
@@ -52,7 +45,7 @@ fn parse(wire: &AclCreation) -> Result<Acl, ApiError> {
     // The error would repeat the client's text, which may be too long for a message.
     let principal = wire.principal.parse::<Principal>();
     let error = "a principal must have the form type:name, such as User:alice";
-    Ok(Acl {
+    let acl = Acl {
         resource_type: parse_code("resource type", wire.resource_type, ResourceType::of)?,
         resource_name: wire.resource_name.to_string(),
         pattern_type: parse_code("pattern type", wire.resource_pattern_type, PatternType::of)?,
@@ -60,5 +53,9 @@ fn parse(wire: &AclCreation) -> Result<Acl, ApiError> {
         host: wire.host.to_string(),
         operation: parse_code("operation", wire.operation, Operation::of)?,
         permission: parse_code("permission", wire.permission_type, Permission::of)?,
-    })
+    };
+    if acl.has_malformed_range() {
+        return Err(invalid("the host is not a valid CIDR range, such as 10.1.0.0/16".to_owned()));
+    }
+    Ok(acl)
 }

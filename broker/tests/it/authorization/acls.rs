@@ -93,3 +93,25 @@ async fn startup_rejects_unknown_authorizer_and_untyped_super_user() {
         assert!(error.to_string().contains(key), "{error}");
     }
 }
+
+#[tokio::test]
+async fn rejects_acl_for_a_malformed_range() {
+    use protocol::messages::CreateAclsRequest;
+    use protocol::messages::create_acls_request::AclCreation;
+
+    let broker = start().await;
+    // Denies Read on a literal topic.
+    let acl = |host: &'static str| AclCreation {
+        resource_type: 2,
+        resource_name: "mine".into(),
+        resource_pattern_type: 3,
+        principal: "User:alice".into(),
+        host: host.into(),
+        operation: 3,
+        permission_type: 2,
+    };
+    let request = CreateAclsRequest { creations: vec![acl("10.0.0.0/33"), acl("10.0.0.0/8")] };
+    let results = broker.connect().await.call(&request, 3).await.results;
+    assert_eq!(results[0].error_code, ErrorCode::INVALID_REQUEST.0);
+    assert_eq!(results[1].error_code, 0);
+}

@@ -68,7 +68,7 @@ pub struct Acl {
     pub pattern_type: PatternType,
     /// The principal. `User:*` matches all.
     pub principal: Principal,
-    /// An IP address, or [`WILDCARD`].
+    /// An IP address, a CIDR range, or [`WILDCARD`].
     pub host: String,
     /// The operation allowed or denied.
     pub operation: Operation,
@@ -99,5 +99,10 @@ impl Acl {
     #[must_use]
     pub fn prefixed(self) -> Self {
         Self { pattern_type: PatternType::Prefixed, ..self }
+    }
+
+    /// Returns whether the host is meant as a CIDR range, but is not one.
+    pub fn has_malformed_range(&self) -> bool {
+        self.host.contains('/') && super::host::parse_range(&self.host).is_none()
     }
 }

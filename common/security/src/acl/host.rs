@@ -1,6 +1,8 @@
-//! Binary keys for ACL hosts, so that lookups need not format the client's address.
+//! Binary forms of ACL hosts, so that lookups need not format the client's address.
 
 use std::net::IpAddr;
+
+use ipnet::IpNet;
 
 use super::WILDCARD;
 
@@ -23,6 +25,11 @@ pub(super) fn host_key(host: &str) -> Option<Vec<u8>> {
     }
     let address = host.parse().ok()?;
     (format_like_java(address) == host).then(|| address_key(address).to_vec())
+}
+
+/// Parses a CIDR range (KIP-1276). An IPv4 range must not be written as a mapped IPv6 range.
+pub(super) fn parse_range(host: &str) -> Option<IpNet> {
+    host.parse().ok().filter(|range: &IpNet| range.addr() == range.addr().to_canonical())
 }
 
 /// Formats an address as Java does, with all eight IPv6 groups: `0:0:0:0:0:0:0:1`.

@@ -1,7 +1,11 @@
 //! [`AclIndex`]: a set of ACLs, arranged so that a decision does not depend on how many there are.
+//! Only the distinct CIDR ranges of the client's principal are scanned.
 
+use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
+
+use ipnet::IpNet;
 
 use super::host::{self, WILDCARD_HOST};
 use super::trie::Trie;
@@ -22,8 +26,40 @@ pub struct AclIndex {
 struct TypeIndex {
     /// By resource name.
     acls: Trie<Patterns<Trie<Option<Arc<Acl>>>>>,
-    /// By principal, then host.
-    permissions: Trie<Trie<Permissions>>,
+    /// By principal.
+    permissions: Trie<Hosts>,
+}
+
+/// Permissions of one principal, by host.
+#[derive(Debug, Clone, Default, PartialEq, Eq)]
+struct Hosts {
+    addresses: Trie<Permissions>,
+    /// The key includes the text, because two spellings of a range are separate ACLs.
+    ranges: BTreeMap<(IpNet, Arc<str>), Permissions>,
+}
+
+impl Hosts {
+    /// Changes the permissions of an ACL's host, unless it can match no client.
+    fn update(&mut self, host: &str, change: impl FnOnce(&mut Permissions)) {
+        if let Some(key) = host::host_key(host) {
+            self.addresses.update(&key, change);
+        } else if let Some(range) = host::parse_range(host) {
+            let key = (range, host.into());
+            let mut permissions = self.ranges.remove(&key).unwrap_or_default();
+            change(&mut permissions);
+            if !permissions.is_empty() {
+                self.ranges.insert(key, permissions);
+            }
+        }
+    }
+
+    fn matching(&self, address: IpAddr) -> impl Iterator<Item = &Permissions> + Clone {
+        let exact = [WILDCARD_HOST, &host::address_key(address)].map(|key| self.addresses.get(key));
+        let ranges = self.ranges.iter().filter_map(move |((range, _), permissions)| {
+            range.contains(&address.to_canonical()).then_some(permissions)
+        });
+        exact.into_iter().flatten().chain(ranges)
+    }
 }
 
 /// Permissions of one principal and host, by resource name.
@@ -121,10 +157,8 @@ impl AclIndex {
             Permission::Allow => patterns.get_mut(acl.pattern_type).allowed ^= bit(acl.operation),
             Permission::Deny => patterns.get_mut(acl.pattern_type).denied ^= bit(acl.operation),
         };
-        if let Some(host) = host::host_key(&acl.host) {
-            let update_host = |permissions: &mut Permissions| permissions.update(name, toggle);
-            type_index.permissions.update(principal, |hosts| hosts.update(&host, update_host));
-        }
+        let update_host = |permissions: &mut Permissions| permissions.update(name, toggle);
+        type_index.permissions.update(principal, |hosts| hosts.update(&acl.host, update_host));
         true
     }
 
@@ -136,12 +170,9 @@ impl AclIndex {
         resource_type: ResourceType,
     ) -> impl Iterator<Item = &Permissions> + Clone {
         let by_principal = &self.types[resource_type as usize].permissions;
-        let host = host::address_key(address);
-        let found = [principal.as_str(), WILDCARD_PRINCIPAL].map(|principal| {
-            let hosts = by_principal.get(principal.as_bytes());
-            hosts.map_or([None, None], |hosts| [hosts.get(WILDCARD_HOST), hosts.get(&host)])
-        });
-        found.into_iter().flatten().flatten()
+        let found = [principal.as_str(), WILDCARD_PRINCIPAL]
+            .map(|principal| by_principal.get(principal.as_bytes()));
+        found.into_iter().flatten().flat_map(move |hosts| hosts.matching(address))
     }
 
     /// Returns whether any principal has an ACL on this resource.

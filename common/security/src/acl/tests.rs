@@ -8,12 +8,17 @@ use super::Operation::{All, Alter, AlterConfigs, Delete, Describe, DescribeConfi
 use super::*;
 use crate::Principal;
 
-/// A client's address, and how Java writes it.
-const ADDRESSES: [(&str, &str); 4] = [
-    ("10.0.0.1", "10.0.0.1"),
-    ("::ffff:10.0.0.1", "10.0.0.1"),
-    ("10.0.0.2", "10.0.0.2"),
-    ("::1", "0:0:0:0:0:0:0:1"),
+/// A client's address, and the hosts other than the wildcard that match it.
+const ADDRESSES: [(&str, &[&str]); 4] = [
+    ("10.0.0.1", &["10.0.0.1", "10.0.0.0/31", "10.0.0.9/8"]),
+    ("::ffff:10.0.0.1", &["10.0.0.1", "10.0.0.0/31", "10.0.0.9/8"]),
+    ("10.0.0.2", &["10.0.0.9/8"]),
+    ("::1", &["0:0:0:0:0:0:0:1", "::/0", "0::/0"]),
+];
+const HOSTS: [&[&str]; 3] = [
+    &["*"],
+    &["10.0.0.1", "::1", "0:0:0:0:0:0:0:1", ""],
+    &["10.0.0.0/31", "10.0.0.9/8", "::/0", "0::/0", "10.0.0.0/33"],
 ];
 
 fn pick<T: Copy>(rng: &mut Rng, items: &[T]) -> T {
@@ -25,12 +30,13 @@ fn name(rng: &mut Rng, min: usize) -> String {
 }
 
 fn random_acl(rng: &mut Rng) -> Acl {
+    let hosts = pick(rng, &HOSTS);
     Acl {
         resource_type: pick(rng, &ResourceType::ALL[..2]),
         resource_name: name(rng, 1),
         pattern_type: pick(rng, PatternType::ALL),
         principal: pick(rng, &["User:a", "User:ab", "User:*", "Group:*"]).parse().unwrap(),
-        host: pick(rng, &["*", "*", "*", "10.0.0.1", "::1", "0:0:0:0:0:0:0:1", ""]).to_owned(),
+        host: pick(rng, hosts).to_owned(),
         operation: pick(rng, &Operation::ALL[..10]),
         permission: pick(rng, &[Permission::Allow, Permission::Allow, Permission::Deny]),
     }
@@ -70,12 +76,12 @@ fn model_on_any(all: &[&Acl], own: &[&Acl], is_open: bool) -> bool {
 fn check_decision(rng: &mut Rng, index: &AclIndex, acls: &BTreeSet<Acl>, seed: u64) {
     let (is_open, resource_type) = (rng.bool(), pick(rng, &ResourceType::ALL[..2]));
     let principal = Principal::user(pick(rng, &["a", "ab", "b"]));
-    let (address, host) = pick(rng, &ADDRESSES);
+    let (address, hosts) = pick(rng, &ADDRESSES);
     let (operation, name) = (pick(rng, &Operation::ALL[1..]), name(rng, 0));
     let all: Vec<_> = acls.iter().filter(|acl| acl.resource_type == resource_type).collect();
     let mut own = all.clone();
     own.retain(|acl| acl.principal == principal || acl.principal.as_str() == "User:*");
-    own.retain(|acl| acl.host == "*" || acl.host == host);
+    own.retain(|acl| acl.host == "*" || hosts.contains(&acl.host.as_str()));
     let (root, address) = (Principal::user("root"), address.parse().unwrap());
     let authorizer = Authorizer::new([root.clone()], is_open);
     let allowed = authorizer.allows(index, &principal, address, operation, resource_type, &name);
