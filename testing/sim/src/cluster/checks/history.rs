@@ -118,6 +118,7 @@ impl History {
             if epoch < self.unclean_epoch {
                 // This leader does not know yet that it was replaced.
                 self.lost.insert(header.crc);
+                self.lost_end = self.lost_end.max(header.next_offset());
                 self.contents.push_lost(batch);
             } else if base >= self.end || (contains_start && !log.is_compacted) {
                 assert!(base <= self.end, "{name} commits {base} after a gap at {}", self.end);
