@@ -1,5 +1,6 @@
 //! [`SharePartition`]: a group's window on a partition that this broker leads, and its waiters.
 
+use std::collections::VecDeque;
 use std::mem;
 use std::ops::Range;
 use std::sync::atomic::AtomicUsize;
@@ -82,6 +83,7 @@ pub(super) struct SharePartition {
     pub(super) write_needed: Notify,
     pub(super) timer_changed: Notify,
     pub(super) dead_letters_added: Notify,
+    capacity_freed: Notify,
     written: Notify,
     settings: Mutex<Arc<GroupSettings>>,
     state: Mutex<State>,
@@ -98,7 +100,7 @@ struct State {
     stored_at_ms: u64,
     fetched_at_ms: u64,
     /// Weak, so that a completed fetch leaves nothing in memory.
-    fetches: Vec<Weak<FetchWait>>,
+    fetches: VecDeque<Weak<FetchWait>>,
 }
 
 impl State {
@@ -110,6 +112,12 @@ impl State {
             }
             _ => Next::Unconfirmed,
         }
+    }
+
+    /// Removes the fetch that has waited longest, if the window has capacity for it.
+    fn pop_fetch(&mut self) -> Option<Arc<FetchWait>> {
+        let Next::Read(_) = self.next(1) else { return None };
+        std::iter::from_fn(|| self.fetches.pop_front()).find_map(|wait| wait.upgrade())
     }
 
     fn version(&self) -> u64 {
@@ -154,6 +162,7 @@ impl SharePartition {
             write_needed: Notify::new(),
             timer_changed: Notify::new(),
             dead_letters_added: Notify::new(),
+            capacity_freed: Notify::new(),
             written: Notify::new(),
             key,
             log,
@@ -245,8 +254,24 @@ impl SharePartition {
         state.fetched_at_ms = self.services.monotonic_ms();
         let wait = Arc::downgrade(wait);
         state.fetches.retain(|other| other.strong_count() > 0 && !other.ptr_eq(&wait));
-        state.fetches.push(wait);
+        state.fetches.push_back(wait);
         state.next(max_records)
+    }
+
+    /// Whenever a full window has capacity again, wakes its fetches in turn until they have filled it.
+    ///
+    /// An acknowledgement usually frees capacity for one fetch, so waking all of them would make its
+    /// cost grow with the number of consumers.
+    pub(super) async fn distribute_capacity(&self) {
+        loop {
+            self.capacity_freed.notified().await;
+            let waiting = self.state.lock().fetches.len();
+            for _ in 0..waiting {
+                let Some(wait) = self.state.lock().pop_fetch() else { break };
+                wait.wake();
+                tokio::task::yield_now().await;
+            }
+        }
     }
 
     pub(super) fn acknowledge(
@@ -302,17 +327,25 @@ impl SharePartition {
         let deadline_ms = state.deadline_ms();
         let in_flight = state.in_flight();
         let result = f(&mut state);
-        let wakes_fetches = match (next, state.next(1)) {
+        let transition = (next, state.next(1));
+        let frees_capacity =
+            matches!(transition, (Next::Full, Next::Read(_))) && !state.fetches.is_empty();
+        let wakes_fetches = match transition {
             (Next::Read(before), Next::Read(after)) => after.start < before.start,
-            (_, Next::Unconfirmed) | (Next::Read(_) | Next::Full, Next::Full) => false,
+            (_, Next::Unconfirmed)
+            | (Next::Read(_) | Next::Full, Next::Full)
+            | (Next::Full, Next::Read(_)) => false,
             _ => true,
         };
-        let fetches = if wakes_fetches { mem::take(&mut state.fetches) } else { Vec::new() };
+        let fetches = if wakes_fetches { mem::take(&mut state.fetches) } else { VecDeque::new() };
         let needs_write = state.version() > version;
         let has_new_deadline = state.deadline_ms() != deadline_ms;
         self.metrics.in_flight.inc_by(state.in_flight() - in_flight);
         drop(state);
         fetches.iter().filter_map(Weak::upgrade).for_each(|wait| wait.wake());
+        if frees_capacity {
+            self.capacity_freed.notify_one();
+        }
         if needs_write {
             self.write_needed.notify_one();
         }

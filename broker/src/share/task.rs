@@ -40,6 +40,7 @@ async fn serve(partition: &Arc<SharePartition>) -> Closed {
         biased;
         () = store_changes(partition, stored.state_epoch) => {}
         () = dead_letters::run(partition) => {}
+        () = partition.distribute_capacity() => {}
     }
     Closed::Unloaded
 }

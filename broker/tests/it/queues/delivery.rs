@@ -6,6 +6,7 @@ use protocol::{ErrorCode, Uuid};
 
 use super::support::*;
 use crate::archiving::{begin, create, eventually, transactional};
+use crate::cluster_protocol::TIMEOUT;
 use crate::import::{import, records};
 use crate::wire::{self, LONG_MS, decode};
 
@@ -51,7 +52,7 @@ async fn a_waiting_fetch_receives_new_and_released_records() {
         );
         assert_eq!(tokio::join!(first.receive(), async { drop(second) }).0, [(0, 3)]);
     };
-    tokio::time::timeout(crate::cluster_protocol::TIMEOUT, exchanges).await.unwrap();
+    tokio::time::timeout(TIMEOUT, exchanges).await.unwrap();
 }
 
 #[tokio::test]
@@ -241,4 +242,32 @@ async fn a_last_attempt_shares_its_fetch_with_no_other_partition() {
         assert_eq!(response.responses.len(), 1);
         assert_eq!(deliveries(&partition_of(response)), [(0, 3)]);
     }
+}
+
+#[tokio::test]
+async fn one_acknowledgement_serves_all_fetches_that_wait_for_a_full_window() {
+    let (_broker, queue) = start(&[]).await;
+    queue.configure("share.partition.max.record.locks", "100").await;
+    queue.produce(&["job"; 100]).await;
+    let mut holder = queue.worker("holder").await;
+    assert_eq!(holder.receive().await.len(), 100);
+    let mut workers = Vec::new();
+    for member_id in ["a", "b", "c"] {
+        queue.produce(&["job"]).await;
+        let mut worker = queue.worker(member_id).await;
+        assert_eq!(deliveries(&worker.fetch().await), []);
+        worker.request.max_records = 1;
+        worker.request.max_wait_ms = i32::MAX;
+        workers.push(worker);
+    }
+    let acknowledge = async {
+        // This long poll gives the others time to start waiting.
+        holder.fetch().await;
+        holder.acknowledge(0, 99, &[ACCEPT]).await.unwrap();
+    };
+    let fetches = futures_util::future::join_all(workers.iter_mut().map(Worker::fetch));
+    let (fetched, ()) = tokio::join!(tokio::time::timeout(TIMEOUT, fetches), acknowledge);
+    let mut delivered = Vec::from_iter(fetched.unwrap().iter().flat_map(deliveries));
+    delivered.sort_unstable();
+    assert_eq!(delivered, [(100, 1), (101, 1), (102, 1)]);
 }
