@@ -58,6 +58,10 @@ impl ShareCoordinator {
         let submitted = self.slot(key).and_then(|slot| {
             slot.with(|shard| {
                 let record = decide(shard)?;
+                // As in Kafka, missing state takes precedence over an unknown partition.
+                if !exists(&self.services.cluster.image(), key) {
+                    return Err(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
+                }
                 Ok((self.append(&slot, shard, key, record)?, read(shard, key)))
             })?
         });
@@ -77,8 +81,7 @@ impl ShareCoordinator {
         let slots = Arc::clone(self.slots.lock().get_or_insert_with(|| self.start()));
         let image = self.services.cluster.image();
         self.apply_image(&slots, &image);
-        let slot = slots.for_key(&image, &key.to_string())?;
-        exists(&image, key).then_some(slot).ok_or(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)
+        slots.for_key(&image, &key.to_string())
     }
 
     fn start(self: &Arc<Self>) -> Arc<Slots<Shard>> {

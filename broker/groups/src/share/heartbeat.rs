@@ -125,11 +125,12 @@ impl Edit<'_> {
             if epoch > 0 && !is_known {
                 return Err(ErrorCode::FENCED_MEMBER_EPOCH.into());
             }
-        } else if epoch != 0 {
-            return Err(ErrorCode::UNKNOWN_MEMBER_ID.into());
-        } else if self.group.members.len() >= self.settings.max_size {
+        } else if epoch != LEAVING && self.group.members.len() >= self.settings.max_size {
+            // As in Kafka, this takes precedence over an unknown member.
             let message = "The group has reached group.share.max.size.";
             return Err(ShareError::new(ErrorCode::GROUP_MAX_SIZE_REACHED, message));
+        } else if epoch != 0 {
+            return Err(ErrorCode::UNKNOWN_MEMBER_ID.into());
         } else if self.transient.task.is_some_and(|(_, kind)| kind != TaskKind::Reconcile) {
             return Err(TASK_IN_PROGRESS);
         }

@@ -117,13 +117,14 @@ fn rejects_invalid_heartbeats_without_writing() {
         heartbeat(world, &member.to_string(), 0, &["t"]).unwrap();
     }
     let written = world.log.len();
-    let cases: [(&str, i32, &[&str], ErrorCode); 7] = [
+    let cases: [(&str, i32, &[&str], ErrorCode); 8] = [
         ("", 0, &["t"], ErrorCode::INVALID_REQUEST),
         (&"x".repeat(37), 0, &["t"], ErrorCode::INVALID_REQUEST),
         ("0", 0, &[], ErrorCode::INVALID_REQUEST),
         ("0", -2, &[], ErrorCode::INVALID_REQUEST),
         ("0", 7, &[], ErrorCode::FENCED_MEMBER_EPOCH),
         ("new", -1, &[], ErrorCode::UNKNOWN_MEMBER_ID),
+        ("new", 1, &[], ErrorCode::GROUP_MAX_SIZE_REACHED),
         ("new", 0, &["t"], ErrorCode::GROUP_MAX_SIZE_REACHED),
     ];
     for (member, epoch, topics, error) in cases {

@@ -9,19 +9,19 @@ use e2e::{process, realm};
 
 use crate::java::Java;
 
-pub(super) const PLAIN_MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule";
+pub(crate) const PLAIN_MODULE: &str = "org.apache.kafka.common.security.plain.PlainLoginModule";
 /// Kafka fetches tokens and keys only from addresses that this property lists.
-pub(super) const ALLOWED_URLS: &str = "-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls";
-pub(super) const TOKEN_KEY: &str = "key-of-delegation-tokens";
+pub(crate) const ALLOWED_URLS: &str = "-Dorg.apache.kafka.sasl.oauthbearer.allowed.urls";
+pub(crate) const TOKEN_KEY: &str = "key-of-delegation-tokens";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Vendor {
+pub(crate) enum Vendor {
     Kafka,
     Vltava,
 }
 
 /// Runs a test against Kafka and Vltava concurrently, and returns the results in that order.
-pub(super) fn with_both<T: Send>(test: impl Fn(Vendor) -> Result<T> + Sync) -> Result<(T, T)> {
+pub(crate) fn with_both<T: Send>(test: impl Fn(Vendor) -> Result<T> + Sync) -> Result<(T, T)> {
     std::thread::scope(|scope| {
         let kafka = scope.spawn(|| test(Vendor::Kafka));
         let ours = test(Vendor::Vltava);
@@ -29,24 +29,24 @@ pub(super) fn with_both<T: Send>(test: impl Fn(Vendor) -> Result<T> + Sync) -> R
     })
 }
 
-pub(super) struct Settings<'a> {
+pub(crate) struct Settings<'a> {
     /// Name and protocol of each client listener. The first is also the inter-broker listener.
-    pub(super) listeners: &'a [(&'a str, &'a str)],
+    pub(crate) listeners: &'a [(&'a str, &'a str)],
     /// The password of the super user `admin`.
-    pub(super) password: &'a str,
-    pub(super) lines: String,
+    pub(crate) password: &'a str,
+    pub(crate) lines: String,
     /// The identity provider's JWKS URL.
-    pub(super) jwks: &'a str,
+    pub(crate) jwks: &'a str,
 }
 
-pub(super) struct Broker {
-    pub(super) server: Server,
+pub(crate) struct Broker {
+    pub(crate) server: Server,
     /// `host:port` of each listener for clients.
-    pub(super) addresses: Vec<String>,
+    pub(crate) addresses: Vec<String>,
 }
 
 impl Broker {
-    pub(super) fn start(make: Vendor, dir: &Path, settings: &Settings<'_>) -> Result<Self> {
+    pub(crate) fn start(make: Vendor, dir: &Path, settings: &Settings<'_>) -> Result<Self> {
         let first = vltava::free_ports(u16::try_from(settings.listeners.len())? + 1)?;
         let addresses: Vec<String> = (first..)
             .take(settings.listeners.len() + 1)

@@ -2,7 +2,7 @@
 
 mod authentication;
 mod authorization;
-mod brokers;
+pub(crate) mod brokers;
 pub(crate) mod certificates;
 mod deployment;
 mod kerberos;

@@ -4,7 +4,7 @@ import org.apache.kafka.common.Uuid;
 import org.apache.kafka.common.acl.*;
 import org.apache.kafka.common.protocol.ApiKeys;
 import org.apache.kafka.common.resource.*;
-import org.apache.kafka.common.utils.SecurityUtils;
+import org.apache.kafka.common.utils.internals.SecurityUtils;
 
 /** An entry of cases.yaml, and the users who try it. */
 record Case(int number, JsonNode entry) {

@@ -1,12 +1,15 @@
 //! Kafka's Java share consumer and share group tools work against three brokers.
 
+mod differential;
+
 use anyhow::{Result, ensure};
 use e2e::{process, vltava};
 
 use crate::java::{Java, Tools};
 use crate::three_brokers::ThreeBrokers;
 
-const WORKERS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/clients/ShareWorkers.java");
+const WORKERS: &str =
+    concat!(env!("CARGO_MANIFEST_DIR"), "/tests/clients/queues/ShareWorkers.java");
 
 /// Runs a tool and checks that its output contains `expected`, ignoring column widths.
 fn expect(tools: &Tools, class: &str, args: &str, expected: &str) -> Result<()> {
