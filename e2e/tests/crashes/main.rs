@@ -1,5 +1,6 @@
-//! Results stay exact while processes are killed under load. Requires kcat.
+//! Results stay exact while processes are killed under load. Requires kcat and Java.
 
 mod archive;
 mod cluster;
+mod queues;
 mod streams;

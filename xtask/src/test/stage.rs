@@ -118,7 +118,8 @@ impl Stage {
                 // The control run loses records on purpose, which proves that the checker works.
                 faults::run_harness(&["--brokers=1", "--control", "--scenario=control-truncated"])?;
                 faults::run_harness(&["--brokers=3", "--set=short"])?;
-                run(&mut e2e("crashes", Build::Basic)?)
+                run(e2e("crashes", Build::Basic)?
+                    .env("KAFKA_CLASSPATH", peers::kafka::install()?.classpath()))
             }
             Self::Clients => {
                 run(e2e("laptop", Build::Test)?.arg(PYTHON_TEST))?;
