@@ -48,6 +48,10 @@ public final class Client {
     private final long[] latencies;
     private final AtomicReference<Exception> failure = new AtomicReference<>();
 
+    interface Session {
+        String run(String command) throws Exception;
+    }
+
     public static void main(String[] args) throws Exception {
         var server = new ServerSocket(Integer.parseInt(args[0]), 0, InetAddress.getLoopbackAddress());
         while (true) {
@@ -70,20 +74,22 @@ public final class Client {
             String[] pair = property.split("=", 2);
             config.put(pair[0], pair[1]);
         }
-        var client = new Client(config);
+        Session session = config.containsKey("bench.share.consumers") ? new ShareClient(config) : new Client(config)::run;
         out.println("ok");
-        for (String command; (command = in.readLine()) != null; ) {
-            String result = "";
-            switch (command) {
-                case "produce" -> client.produce();
-                case "produce-and-tail" -> client.produceAndTail();
-                case "consume" -> client.consume();
-                case "p99" -> result = Double.toString(client.p99Millis());
-                case "close" -> client.close();
-                default -> throw new IllegalArgumentException(command);
-            }
-            out.println("ok " + result);
+        for (String command; (command = in.readLine()) != null; ) out.println("ok " + session.run(command));
+    }
+
+    private String run(String command) throws Exception {
+        String result = "";
+        switch (command) {
+            case "produce" -> produce();
+            case "produce-and-tail" -> produceAndTail();
+            case "consume" -> consume();
+            case "p99" -> result = Double.toString(p99Millis());
+            case "close" -> close();
+            default -> throw new IllegalArgumentException(command);
         }
+        return result;
     }
 
     private Client(Properties config) throws Exception {
@@ -127,7 +133,7 @@ public final class Client {
                 producers.get(0).commitTransaction();
                 producers.get(0).beginTransaction();
             }
-            value.clear().putInt(index).put(body(index));
+            value.clear().putInt(index).put(body(index, recordBytes));
             send(index, value.array(), started);
         }
         if (transaction > 0) producers.get(0).commitTransaction();
@@ -174,7 +180,7 @@ public final class Client {
             for (var record : polled) {
                 if (record.offset() < producers.size() && record.value() == null) continue;
                 int index = record.value().getInt();
-                check(index >= 0 && index < records && record.value().equals(body(index)), index, "corrupt");
+                check(index >= 0 && index < records && record.value().equals(body(index, recordBytes)), index, "corrupt");
                 var key = record.key();
                 boolean hasIndexAsKey = key != null && key.remaining() == Integer.BYTES && key.getInt() == index;
                 check(isKeyed ? hasIndexAsKey : key == null, index, "stored with a wrong key");
@@ -198,12 +204,12 @@ public final class Client {
         consumer.close();
     }
 
-    private ByteBuffer body(int index) {
+    static ByteBuffer body(int index, int recordBytes) {
         int start = (int) ((long) index * recordBytes % (TEXT.length - recordBytes));
         return ByteBuffer.wrap(TEXT, start, recordBytes - Integer.BYTES);
     }
 
-    private static void check(boolean isValid, int index, String problem) {
+    static void check(boolean isValid, int index, String problem) {
         if (!isValid) throw new IllegalStateException("record " + index + " is " + problem);
     }
 

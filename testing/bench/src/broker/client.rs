@@ -8,7 +8,10 @@ use anyhow::{Context, Result};
 
 use crate::harness::{Environment, Process, free_port};
 
-const SOURCE: &str = include_str!("../../drivers/Client.java");
+const SOURCES: [(&str, &str); 2] = [
+    ("Client.java", include_str!("../../drivers/Client.java")),
+    ("ShareClient.java", include_str!("../../drivers/ShareClient.java")),
+];
 const TIMEOUT: Duration = Duration::from_secs(600);
 
 /// A JVM that serves all rounds of all contenders, so that none of them pays for its startup.
@@ -19,14 +22,14 @@ pub(crate) struct Client {
 
 impl Client {
     pub(crate) fn start(environment: &Environment) -> Result<Self> {
-        let (classes, port) =
-            (environment.compile_java(&[("Client.java", SOURCE)], &[])?, free_port()?);
+        let classes = environment.compile_java(&SOURCES, &[])?;
+        let port = free_port()?;
         let mut java = environment.java(&[&classes])?;
         java.args(["-Xms768m", "-Xmx768m", "-XX:+AlwaysPreTouch", "Client", &port.to_string()]);
         Ok(Self { process: Process::spawn(&mut java, &classes.join("output"))?, port })
     }
 
-    /// Connects the producers and a consumer. Of two properties with one key, the last applies.
+    /// Connects the producers and consumers. Of two properties with one key, the last applies.
     pub(crate) fn open(&self, properties: &[String]) -> Result<Session> {
         let connect = || Ok(TcpStream::connect(("127.0.0.1", self.port))?);
         let stream = self.process.until("the Java client", connect)?;

@@ -2,6 +2,7 @@
 
 mod availability;
 pub(crate) mod client;
+mod queue;
 mod traffic;
 
 use anyhow::Result;
@@ -35,6 +36,7 @@ pub(crate) fn run(bench: &mut Bench) {
     one_broker(bench);
     three_brokers(bench);
     availability(bench);
+    queues(bench);
 }
 
 fn one_broker(bench: &mut Bench) {
@@ -131,6 +133,14 @@ fn availability(bench: &mut Bench) {
     };
     run("startup", "Start to first acknowledged record", availability::startup);
     run("failover", "Failover, 3 brokers, 300 partitions", availability::failover);
+}
+
+fn queues(bench: &mut Bench) {
+    let mut suite = bench.suite("queues", queue::Fixture::start);
+    suite.run(Workload::new("queue-1", "Queue, 1 consumer"), |fixture| fixture.compare(1));
+    suite.run(Workload::new("queue-32", "Queue, 32 consumers"), |fixture| fixture.compare(32));
+    let workload = Workload::new("queue-backlog", "Backlog of 100,000 or 1,000,000 records");
+    suite.run(workload, |fixture| fixture.scale(100_000, 1_000_000));
 }
 
 fn contender<'a>(broker: Broker, round: impl FnMut() -> Result<Round> + 'a) -> Contender<'a> {
