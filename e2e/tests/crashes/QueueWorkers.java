@@ -1,8 +1,13 @@
 import java.time.Duration;
 import java.util.List;
 import java.util.Map;
+import java.util.stream.Stream;
+import org.apache.kafka.clients.admin.Admin;
+import org.apache.kafka.clients.admin.AlterConfigOp;
+import org.apache.kafka.clients.admin.ConfigEntry;
 import org.apache.kafka.clients.consumer.AcknowledgeType;
 import org.apache.kafka.clients.consumer.KafkaShareConsumer;
+import org.apache.kafka.common.config.ConfigResource;
 import org.apache.kafka.common.serialization.StringDeserializer;
 
 /**
@@ -15,9 +20,22 @@ import org.apache.kafka.common.serialization.StringDeserializer;
 public class QueueWorkers {
     private static final long WORK_MS = 10;
 
-    public static void main(String[] args) {
+    public static void main(String[] args) throws Exception {
         for (String group : List.of(args).subList(1, args.length)) {
+            configure(args[0], group);
             new Thread(() -> work(args[0], group)).start();
+        }
+    }
+
+    private static void configure(String brokers, String group) throws Exception {
+        var changes = Stream.of(
+                        new ConfigEntry("share.auto.offset.reset", "earliest"),
+                        new ConfigEntry("errors.deadletterqueue.topic.name", "dlq." + group),
+                        new ConfigEntry("errors.deadletterqueue.copy.record.enable", "true"))
+                .map(entry -> new AlterConfigOp(entry, AlterConfigOp.OpType.SET))
+                .toList();
+        try (var admin = Admin.create(Map.of("bootstrap.servers", brokers))) {
+            admin.incrementalAlterConfigs(Map.of(new ConfigResource(ConfigResource.Type.GROUP, group), changes)).all().get();
         }
     }
 

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
-use e2e::vltava::{self, Server};
-use e2e::wait;
+use e2e::vltava::Server;
+use e2e::{process, wait};
 
-use crate::cluster::{Cluster, DEADLINE};
+use crate::cluster::{BROKERS, Cluster, DEADLINE};
 
 const WORKERS: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/crashes/QueueWorkers.java");
 const GROUPS: [&str; 2] = ["first", "second"];
@@ -15,13 +15,12 @@ const GROUPS: [&str; 2] = ["first", "second"];
 const VICTIMS: [&[u16]; 4] = [&[0], &[1], &[2], &[0, 1, 2]];
 const JOBS_PER_ROUND: usize = 200;
 const POISON_INTERVAL: usize = 40;
-const PARTITIONS: usize = 3;
 
 #[test]
 fn queue_keeps_records_and_acknowledgements_when_brokers_are_killed() -> Result<()> {
     let cluster = Cluster::new(vec!["share.coordinator.state.topic.num.partitions=3".to_owned()])?;
     let mut brokers = cluster.brokers()?;
-    create_queues(&cluster)?;
+    create_topics(&cluster)?;
     let workers = start_workers(&cluster)?;
     let mut jobs = BTreeSet::new();
     for (round, victims) in VICTIMS.into_iter().enumerate() {
@@ -46,11 +45,7 @@ fn queue_keeps_records_and_acknowledgements_when_brokers_are_killed() -> Result<
             })?;
             *broker = cluster.broker(id)?;
         }
-        wait::until("all replicas to be in sync", DEADLINE, || {
-            let behind = tool(&cluster, "kafka-topics --describe --under-replicated-partitions")?;
-            ensure!(behind.trim().is_empty(), "{behind}");
-            Ok(())
-        })?;
+        await_replicas(&cluster)?;
     }
     await_start_offsets(&cluster, jobs.len()).with_context(|| workers.log())?;
 
@@ -81,25 +76,24 @@ fn check_deliveries(log: &str, group: &str, jobs: &BTreeSet<&str>) -> Result<()>
     Ok(())
 }
 
-fn tool(cluster: &Cluster, line: &str) -> Result<String> {
-    let line = format!("{line} --bootstrap-server {}", cluster.bootstrap());
-    vltava::run(&Vec::from_iter(line.split(' ')), "")
+fn create_topics(cluster: &Cluster) -> Result<()> {
+    let create = |options: &[&str]| {
+        let arguments = [&["topic", "create", "--if-not-exists", "--replicas=3"], options].concat();
+        wait::until("three brokers", DEADLINE, || cluster.run(&arguments, "")).map(drop)
+    };
+    create(&["jobs", "--partitions=3"])?;
+    let enable = "--config=errors.deadletterqueue.group.enable=true";
+    GROUPS.into_iter().try_for_each(|group| create(&[&format!("dlq.{group}"), enable]))
 }
 
-fn create_queues(cluster: &Cluster) -> Result<()> {
-    let create = "kafka-topics --create --if-not-exists --replication-factor 3 --topic";
-    let jobs = format!("{create} jobs --partitions {PARTITIONS}");
-    wait::until("three brokers", DEADLINE, || tool(cluster, &jobs))?;
-    for group in GROUPS {
-        let enable = "errors.deadletterqueue.group.enable=true";
-        tool(cluster, &format!("{create} dlq.{group} --config {enable}"))?;
-        let configs = format!(
-            "share.auto.offset.reset=earliest,errors.deadletterqueue.topic.name=dlq.{group},\
-             errors.deadletterqueue.copy.record.enable=true"
-        );
-        tool(cluster, &format!("kafka-configs --alter --group {group} --add-config {configs}"))?;
-    }
-    Ok(())
+fn await_replicas(cluster: &Cluster) -> Result<()> {
+    wait::until("all replicas to be in sync", DEADLINE, || {
+        let metadata =
+            process::run(Command::new("kcat").args(["-L", "-b", &cluster.bootstrap()]), "")?;
+        let mut isrs = metadata.lines().filter_map(|line| line.split("isrs: ").nth(1));
+        ensure!(isrs.all(|isr| isr.split(',').count() == usize::from(BROKERS)), "{metadata}");
+        Ok(())
+    })
 }
 
 fn start_workers(cluster: &Cluster) -> Result<Server> {
@@ -126,9 +120,10 @@ fn produce(cluster: &Cluster, round: usize) -> Result<Vec<String>> {
 fn await_start_offsets(cluster: &Cluster, total: usize) -> Result<()> {
     GROUPS.into_iter().try_for_each(|group| {
         wait::until("every job to finish", DEADLINE, || {
-            let describe = format!("kafka-share-groups --describe --offsets --group {group}");
-            let table = tool(cluster, &describe)?;
-            let start_offset = |row: &str| row.split_whitespace().nth(3)?.parse::<usize>().ok();
+            let table = cluster.run(&["group", "describe", group], "")?;
+            let start_offset = |row: &str| {
+                row.strip_prefix("jobs ")?.split_whitespace().nth(1)?.parse::<usize>().ok()
+            };
             ensure!(table.lines().filter_map(start_offset).sum::<usize>() == total, "{table}");
             Ok(())
         })

@@ -77,6 +77,8 @@ fn responses(vendor: Vendor, java: &Java) -> Result<BTreeMap<String, String>> {
     let lines = format!(
         "listener.name.clients.plain.sasl.jaas.config={PLAIN_MODULE} required \
          username=admin password=\"{PASSWORD}\" user_admin=\"{PASSWORD}\";
+# With an authorizer, Kafka fails a whole fetch that has an unknown topic id.
+authorizer.class.name=
 group.share.max.size=2
 group.share.max.share.sessions=3
 group.share.min.record.lock.duration.ms=1000"
