@@ -88,9 +88,9 @@ pub(super) enum Fault {
     Restore,
     /// A restored topic is deleted, possibly during its restore.
     DeleteRestored,
-    /// A leader archives records that only it has, and an unclean election replaces it.
-    LostArchivedRecords,
-    /// A leader is replaced, and applies that change only after several restore points.
+    /// A leader commits records that only it has, and an unclean election replaces it.
+    LostCommittedRecords,
+    /// A leader is replaced, and applies that change only seconds later.
     StaleLeader,
 }
 
@@ -208,7 +208,9 @@ impl Scenario {
                 (Reassign, 1),
                 (InterimLeader, 3),
                 (MetadataLag, 2),
-                (Unclean, 3),
+                (StaleLeader, 3),
+                (Unclean, 1),
+                (LostCommittedRecords, 5),
             ],
             Scenario::Imports => &[
                 (Kill, 4),
@@ -287,7 +289,7 @@ impl Scenario {
                 (Restore, 1),
             ],
             Scenario::UncleanArchive => &[
-                (LostArchivedRecords, 6),
+                (LostCommittedRecords, 6),
                 (Kill, 1),
                 (Unclean, 1),
                 (Elect, 1),

@@ -186,7 +186,7 @@ impl World {
             Fault::Backup => archiving::admin::change_backups(self),
             Fault::Restore => archiving::admin::restore_topic(self),
             Fault::DeleteRestored => archiving::admin::delete_copy(self),
-            Fault::LostArchivedRecords => self.lose_archived_records(),
+            Fault::LostCommittedRecords => self.lose_committed_records(),
             Fault::StaleLeader => self.replace_stale_leader(),
             Fault::LostDisk
             | Fault::RemovedMetadata

@@ -136,6 +136,7 @@ impl Plan {
         let needs_two_copies = loses_disks || (!flush_before_ack && scenario.loses_power());
         let unclean =
             scenario == Scenario::AnyLeader || (scenario.has(&[Fault::Unclean]) && one_in(4));
+        let commits_alone = unclean && scenario == Scenario::Queues;
         let must_trim = scenario.has(&[Fault::IdleReplacement]);
         let imports = scenario == Scenario::Imports;
         let transacts =
@@ -168,7 +169,7 @@ impl Plan {
                 .then(|| pick(&[500, 2_000, 8_000])),
             churns: scenario == Scenario::Topics || (is_everything && one_in(3)),
             replication_factor: if one_in(5) { 2 } else { 3 },
-            min_isr: if needs_two_copies || !one_in(3) { 2 } else { 1 },
+            min_isr: if needs_two_copies || !(one_in(3) || commits_alone) { 2 } else { 1 },
             lowest_min_isr: if needs_two_copies { 2 } else { 1 },
             misconfigured: (!needs_two_copies && one_in(3)).then(|| fastrand::usize(..machines)),
             unclean,

@@ -288,13 +288,15 @@ impl World {
         admin::move_leader(self, OFFSETS_TOPIC, 0, next);
     }
 
-    /// Lets a leader commit and archive records alone, and replaces it with a replica that lacks them.
-    pub(super) fn lose_archived_records(&self) {
+    /// Lets a leader commit records alone, and replaces it with a replica that lacks them.
+    pub(super) fn lose_committed_records(&self) {
         let Some(leader) = self.leader(DATA_TOPIC, 0).filter(|_| self.plan.unclean) else { return };
         if self.races.isolated.get().is_some_and(|(_, until_ms)| elapsed_ms() < until_ms) {
             return;
         }
-        let alone_ms = 2 * MAX_LAG_MS + fastrand::u64(..3 * self.plan.archive().interval_ms);
+        // Time for the archive or a share group to process them.
+        let interval_ms = self.plan.archive.as_ref().map_or(MAX_LAG_MS, |plan| plan.interval_ms);
+        let alone_ms = 2 * MAX_LAG_MS + fastrand::u64(..3 * interval_ms);
         self.races.isolated.set(Some((leader, elapsed_ms() + alone_ms + 100)));
         if !self.last(alone_ms) || !self.stop(leader, Crash::Process, 2 * BROKER_SESSION_MS, |_| {})
         {
@@ -306,7 +308,7 @@ impl World {
         }
     }
 
-    /// Replaces a leader whose metadata lags, so that it still takes part in rounds as the leader.
+    /// Replaces a leader whose metadata lags, so that it still acts as the leader.
     pub(super) fn replace_stale_leader(self: &Rc<Self>) {
         let (Some(leader), Some(next)) =
             (self.leader(DATA_TOPIC, 0), self.followers(DATA_TOPIC).pop())
