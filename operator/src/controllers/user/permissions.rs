@@ -116,7 +116,7 @@ pub(super) fn of_spec(
     let (mut acls, mut problem) = (BTreeSet::new(), None);
     for (index, entry) in spec.acls.iter().chain(&shorthand.entries()).enumerate() {
         let mut rule = rule(entry, principal);
-        if let Some(invalid_reason) = invalid_reason(entry) {
+        if let Some(invalid_reason) = invalid_reason(entry, &rule) {
             let text = format!("spec.acls[{index}]{invalid_reason}");
             problem.get_or_insert(Health::invalid_spec(text));
             if entry.permission == AclPermission::Allow {
@@ -136,12 +136,14 @@ pub(super) fn of_spec(
 }
 
 /// Describes why an entry is invalid, as a continuation of its path.
-fn invalid_reason(entry: &Acl) -> Option<&'static str> {
+fn invalid_reason(entry: &Acl, rule: &kafka::Acl) -> Option<&'static str> {
     let AclResource { name, type_, .. } = &entry.resource;
     if name.is_none() && *type_ != AclResourceType::Cluster {
         Some(".resource has no name: write one, or * for all")
     } else if serde_json::json!([name, entry.host]).to_string().len() > MAX_ENCODED_BYTES {
         Some(" is too long for the brokers: shorten its name or host")
+    } else if rule.has_malformed_range() {
+        Some(".host is not a valid CIDR range, such as 10.1.0.0/16")
     } else {
         None
     }
@@ -184,5 +186,31 @@ fn operation(named: AclOperation) -> Operation {
         DescribeConfigs => Operation::DescribeConfigs,
         AclOperation::AlterConfigs => Operation::AlterConfigs,
         AclOperation::IdempotentWrite => Operation::IdempotentWrite,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn malformed_range_allows_nothing_and_denies_every_host() {
+        let entry = |permission, host| {
+            let resource = json!({"type": Topic, "name": "orders"});
+            json!({"resource": resource, "operations": [Read], "permission": permission, "host": host})
+        };
+        let entries = [
+            entry(AclPermission::Allow, "10.0.0.0/8"),
+            entry(AclPermission::Allow, "10.0.0.0/33"),
+            entry(AclPermission::Deny, "10.0.0/24"),
+        ];
+        let spec = json!({"clusterRef": {"name": "demo"}, "acls": entries});
+        let spec = serde_json::from_value(spec).unwrap();
+        let (acls, problem) = of_spec(&spec, &Principal::user("alice"));
+        let hosts: Vec<_> = acls.iter().map(|acl| (acl.permission, acl.host.as_str())).collect();
+        assert_eq!(hosts, [(Permission::Deny, "*"), (Permission::Allow, "10.0.0.0/8")]);
+        assert!(problem.is_some());
     }
 }
