@@ -83,7 +83,7 @@ pub(super) async fn run(options: &Options) -> anyhow::Result<ExitCode> {
                 cluster.admin.remove_raft_voter(&RaftVoter { id, directory_id }).await?;
             }
             let verb = if dry_run { "DRY RUN of removing" } else { "Removed" };
-            outln!("{verb}  KRaft controller {id} with directory id {directory_id}")?;
+            outln!("{verb} KRaft controller {id} with directory id {directory_id}")?;
         }
     }
     Ok(ExitCode::SUCCESS)

@@ -68,7 +68,7 @@ impl Format {
             ensure!(
                 level == default || is_static_quorum || is_dead_letter_level,
                 "a new cluster starts with {name}={default}, not {level}; omit the option, and \
-                 lower the level later with kafka-features downgrade"
+                 set a lower level later, if needed, with kafka-features downgrade"
             );
         }
         Ok(())
