@@ -12,11 +12,8 @@ use protocol::records::{BatchHeader, TransactionMarker};
 use super::Log;
 use super::error::{OpenError, ReadError};
 use super::index::{Entry, SparseIndex};
-use super::open::open_error;
-use super::read::{find, read_error};
 use super::segment::Segment;
 use super::snapshot::segments_from;
-use super::walk::Walk;
 use crate::producers::{EndedTransaction, Producers};
 use crate::{Disk, DiskError, OpenMode};
 
@@ -292,28 +289,13 @@ impl Log {
         let first = self.segments.iter().position(is_stale);
         let last = self.segments.iter().rposition(is_stale);
         let Some((first, last)) = first.zip(last) else { return Ok(()) };
-        let held = (self.segments[0].base_offset(), self.segments[first].base_offset());
-        let (mut producers, from) = Producers::as_of(&*self.disk, &self.dir, held, now_ms)?;
-        for segment in &self.segments[..=last] {
-            let fills = is_stale(segment);
-            let found = find(segment, from, segment.len(), false).map_err(open_error)?.flatten();
-            let Some((position, _)) = found else { continue };
-            let mut walk = Walk::new(segment.file(), position, segment.len());
-            loop {
-                let next = walk.peek().and_then(|header| {
-                    header.map(|header| Ok((header, walk.marker(&header)?))).transpose()
-                });
-                let next = next.map_err(|e| open_error(read_error(segment, walk.position(), e)))?;
-                let Some((header, marker)) = next else { break };
-                let ended = marker
-                    .and_then(|marker| AbortedTransaction::ended_by(&producers, &header, marker));
-                if let Some(aborted) = ended.filter(|_| fills) {
-                    segment.add_aborted(aborted)?;
-                }
-                producers.update(&header, marker, now_ms);
-                walk.skip(&header);
+        let start = self.segments[first].base_offset();
+        self.replay_producers(start, last + 1, now_ms, |segment, producers, header, marker| {
+            match AbortedTransaction::ended_by(producers, header, marker) {
+                Some(aborted) if is_stale(segment) => segment.add_aborted(aborted),
+                _ => Ok(()),
             }
-        }
+        })?;
         self.persist_rebuilt_txn_indexes()
     }
 

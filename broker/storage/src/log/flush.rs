@@ -204,8 +204,8 @@ impl Log {
         let _files = dir_guard.files();
         self.producers.write_snapshot(&*self.disk, &self.dir, self.end_offset)?;
         if !self.producers.is_empty() {
-            // The new snapshot may have overwritten the only existing one.
-            Producers::sync_snapshots(&*self.disk, &self.dir, self.end_offset)?;
+            // A log that took over another's state cannot rebuild it from its batches.
+            Producers::sync_newest_snapshot(&*self.disk, &self.dir, self.end_offset)?;
         }
         self.record_active_txn_index()?;
         self.active().seal()?;

@@ -15,6 +15,7 @@ mod index;
 mod invariant;
 mod offload;
 mod open;
+mod producer_state;
 mod read;
 mod segment;
 mod segments;

@@ -361,16 +361,6 @@ impl Log {
         self.shared.write_epochs(&dir_guard.files(), &epochs, &*self.disk, &self.dir)
     }
 
-    /// Ensures a durable producer snapshot that needs no batch before `first_retained`. Snapshots
-    /// are not synced on write, and torn ones are dropped.
-    pub(super) fn persist_producers(&self, first_retained: i64) -> Result<(), DiskError> {
-        if !Producers::sync_snapshots(&*self.disk, &self.dir, first_retained)? {
-            self.producers.write_snapshot(&*self.disk, &self.dir, self.end_offset)?;
-            Producers::sync_snapshots(&*self.disk, &self.dir, first_retained)?;
-        }
-        self.disk.sync_dir(&self.dir)
-    }
-
     /// Moves the log's start (DeleteRecords). The caller makes it durable (checkpoint) before it
     /// answers. Clamped to the log's end; never moves back. Returns the new start.
     pub fn advance_start(&mut self, offset: i64) -> i64 {

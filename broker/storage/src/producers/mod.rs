@@ -255,14 +255,13 @@ impl Producers {
         snapshot::remove_before(disk, dir, i64::MAX)
     }
 
-    /// Syncs the snapshot at `offset` and the newest one. Returns whether there is any at or after
-    /// `offset`.
-    pub(crate) fn sync_snapshots(
+    /// Syncs the newest snapshot at or after `offset`. Returns whether there is one.
+    pub(crate) fn sync_newest_snapshot(
         disk: &dyn Disk,
         dir: &Path,
         offset: i64,
     ) -> Result<bool, DiskError> {
-        snapshot::sync_from(disk, dir, offset)
+        snapshot::sync_newest(disk, dir, offset)
     }
 
     /// Syncs the final snapshot at `offset`. Returns whether a readable one exists.

@@ -31,12 +31,18 @@ pub(super) fn write(
     dir: &Path,
     offset: i64,
 ) -> Result<(), DiskError> {
+    let path = dir.join(file_name(offset, SUFFIX));
+    let content = encode(producers);
+    let file = disk.open(&path, OpenMode::Create)?;
+    if file.len()? > 0 {
+        // The existing snapshot may be the only record of deleted batches, so it must not be torn.
+        drop(file);
+        let is_current = disk.read_file(&path)?.is_some_and(|existing| existing == content);
+        return if is_current { Ok(()) } else { disk.write_file_atomically(&path, &content) };
+    }
     // Not synced, because a roll must not block on the disk. The CRC detects a torn snapshot, and
     // the state is then rebuilt from an older one and the batches after it.
-    let path = dir.join(file_name(offset, SUFFIX));
-    let file = disk.open(&path, OpenMode::Create)?;
-    let written =
-        file.truncate(0).and_then(|()| file.write_at(&mut [IoSlice::new(&encode(producers))], 0));
+    let written = file.write_at(&mut [IoSlice::new(&content)], 0);
     if written.is_err() {
         // A partial file must not be treated as the latest snapshot.
         disk.remove(&path)?;
@@ -95,18 +101,11 @@ pub(super) fn newest(
     Ok((Producers::default(), 0))
 }
 
-/// Syncs the snapshots needed once the records before `offset` are deleted: the latest, read first
-/// at startup, and the one at `offset`, used after truncation to that offset. Returns whether a
-/// snapshot exists at or after `offset`.
-pub(super) fn sync_from(disk: &dyn Disk, dir: &Path, offset: i64) -> Result<bool, DiskError> {
-    let sync = |at| disk.open(&dir.join(file_name(at, SUFFIX)), OpenMode::Read)?.sync();
-    let snapshots = snapshots(disk, dir)?;
-    let newest = snapshots.iter().copied().max().filter(|newest| *newest >= offset);
+/// Syncs the newest snapshot at or after `offset`. Returns whether there is one.
+pub(super) fn sync_newest(disk: &dyn Disk, dir: &Path, offset: i64) -> Result<bool, DiskError> {
+    let newest = snapshots(disk, dir)?.into_iter().max().filter(|newest| *newest >= offset);
     let Some(newest) = newest else { return Ok(false) };
-    if newest != offset && snapshots.contains(&offset) {
-        sync(offset)?;
-    }
-    sync(newest)?;
+    disk.open(&dir.join(file_name(newest, SUFFIX)), OpenMode::Read)?.sync()?;
     Ok(true)
 }
 
@@ -143,7 +142,10 @@ pub(super) fn encode(producers: &Producers) -> Vec<u8> {
     out.extend_from_slice(&VERSION.to_be_bytes());
     out.extend_from_slice(&[0; 4]);
     out.extend_from_slice(&(count as i32).to_be_bytes());
-    for (id, producer) in &producers.by_id {
+    // Sorted, so that an unchanged state need not be written again.
+    let mut sorted = Vec::from_iter(&producers.by_id);
+    sorted.sort_unstable_by_key(|(id, _)| **id);
+    for (id, producer) in sorted {
         for batch in &producer.batches {
             put(*id, producer, batch, &mut out);
         }

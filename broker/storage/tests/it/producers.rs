@@ -85,6 +85,42 @@ fn retention_preserves_state_when_snapshot_is_torn() {
     assert_continues(&log, 7, 0, 1);
 }
 
+#[test]
+fn truncation_preserves_state_when_first_snapshot_was_torn() {
+    let dir = tempfile::tempdir().unwrap();
+    let (_logs, mut log) = open(dir.path());
+    for producer in [8, 7] {
+        append(&mut log, producer, 0);
+        log.roll(0).unwrap();
+    }
+    log.flush().unwrap();
+    std::fs::write(dir.path().join("t-0/00000000000000000001.snapshot"), b"").unwrap();
+    log.advance_start(1);
+    assert_eq!(log.apply_retention(1, 0).unwrap(), 1);
+    log.prepare_truncation(1);
+    log.truncate_to(1, 0).unwrap();
+    assert_continues(&log, 8, 0, 0);
+}
+
+/// A power failure during such a write would tear the only record of deleted batches.
+#[test]
+fn roll_does_not_overwrite_a_durable_snapshot() {
+    let dir = tempfile::tempdir().unwrap();
+    let (logs, mut log) = open(dir.path());
+    append(&mut log, 8, 0);
+    log.close().unwrap();
+    drop((log, logs));
+
+    let disk = HookedDisk::new(|call, path| {
+        assert!(call != Call::Write || !path.ends_with("00000000000000000001.snapshot"));
+        Ok(())
+    });
+    let logs = LogDir::open(disk, dir.path()).unwrap();
+    let (mut log, _) = logs.open_log("t", 0, "id", LogConfig::default(), 0).unwrap();
+    log.roll(0).unwrap();
+    assert_eq!(log.active_base_offset(), 1);
+}
+
 /// A power failure may bring back a snapshot that retention has removed, and tear the one after it.
 #[test]
 fn ignores_snapshot_older_than_removed_batches() {
