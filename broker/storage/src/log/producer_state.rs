@@ -24,18 +24,24 @@ impl Log {
             self.producers.write_snapshot(disk, &self.dir, self.end_offset)?;
             Producers::sync_newest_snapshot(disk, &self.dir, first_retained)?;
         }
-        // A truncation, or the loss of unflushed batches, invalidates every later snapshot.
-        if !Producers::sync_snapshot(disk, &self.dir, first_retained)? {
-            match self.rebuild_snapshot(first_retained) {
-                Ok(()) => {}
-                Err(OpenError::Disk(error)) => return Err(error),
-                Err(OpenError::Corrupt { path, .. }) => tracing::warn!(
+        disk.sync_dir(&self.dir)?;
+        // A truncation can invalidate every later snapshot, except the one that compaction keeps at the
+        // end of its range, which is committed.
+        let is_compacted = first_retained < self.shared.compacted().to;
+        if Producers::sync_snapshot(disk, &self.dir, first_retained)? || is_compacted {
+            return Ok(());
+        }
+        match self.rebuild_snapshot(first_retained) {
+            Ok(()) => disk.sync_dir(&self.dir),
+            Err(OpenError::Disk(error)) => Err(error),
+            Err(OpenError::Corrupt { path, .. }) => {
+                tracing::warn!(
                     segment = %path.display(),
                     "removing a corrupt segment; a later truncation may forget its producers"
-                ),
+                );
+                Ok(())
             }
         }
-        disk.sync_dir(&self.dir)
     }
 
     fn rebuild_snapshot(&self, base_offset: i64) -> Result<(), OpenError> {

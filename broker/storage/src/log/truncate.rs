@@ -338,7 +338,9 @@ impl Log {
             return Ok(());
         }
         ignore_disk_full(self.persist_epochs(dir_guard))?;
-        ignore_disk_full(self.persist_producers(first_retained))?;
+        let persisted = self.persist_producers(first_retained);
+        let needs_space = persisted.is_err();
+        ignore_disk_full(persisted)?;
         // One by one, oldest first: a crash or an error in between leaves a log without a gap.
         for _ in 0..count {
             if removal == Removal::Delete {
@@ -351,6 +353,9 @@ impl Log {
         // Keep snapshots for the remaining batches before the log start, which depend on them.
         Producers::remove_snapshots(&*self.disk, &self.dir, first_retained)?;
         self.epochs.truncate_from_start(self.start_offset());
+        if needs_space {
+            ignore_disk_full(self.persist_producers(first_retained))?;
+        }
         Ok(())
     }
 
@@ -386,7 +391,7 @@ fn truncation_point(segment: &Segment, offset: i64) -> Result<(u64, i64), ReadEr
 }
 
 /// Ignores a full disk when saving producers or epochs. Retention frees space, and only a crash
-/// before the next flush would expose the gap.
+/// or a truncation before they are saved again would expose the gap.
 fn ignore_disk_full(written: Result<(), DiskError>) -> Result<(), DiskError> {
     match written {
         Err(error) if error.is_transient() => {
