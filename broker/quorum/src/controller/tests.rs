@@ -161,7 +161,7 @@ fn assigned(name: &str, assignments: &[(i32, &[i32])]) -> NewTopic {
 fn reports_that_no_broker_can_lead_a_new_topic() {
     let mut world = World::new(1);
     world.heartbeat(0, true);
-    let error = super::placement::place(world.controller.image(), 0, 1, 1).unwrap_err();
+    let error = placement::place(world.controller.image(), 0, 1, 1).unwrap_err();
     assert!(error.to_string().ends_with("fenced or shutting down."), "{error}");
 }
 
