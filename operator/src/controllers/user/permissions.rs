@@ -206,7 +206,11 @@ mod tests {
             entry(AclPermission::Allow, "10.0.0.0/33"),
             entry(AclPermission::Deny, "10.0.0/24"),
         ];
-        let spec = json!({"clusterRef": {"name": "demo"}, "acls": entries});
+        let spec = json!({
+            "clusterRef": {"name": "demo"},
+            "authentication": {"type": "scram-sha-512"},
+            "acls": entries,
+        });
         let spec = serde_json::from_value(spec).unwrap();
         let (acls, problem) = of_spec(&spec, &Principal::user("alice"));
         let hosts: Vec<_> = acls.iter().map(|acl| (acl.permission, acl.host.as_str())).collect();
