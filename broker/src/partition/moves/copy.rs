@@ -316,13 +316,16 @@ fn source(error: &CopyError) -> String {
 
 /// Reads the next chunk to copy.
 fn read_next(log: &Log, copy: &mut Log, now_ms: i64) -> Result<Read, CopyError> {
-    // Retention may have been faster than the copy.
     let start = log.local_start_offset();
-    let is_behind = copy.size() == 0 || copy.end_offset() < start;
-    if is_behind && copy.size() > 0 && log.is_offloaded() {
-        // The gap would be above the log start, where it hides archived records.
-        copy.reset_to(start, now_ms)?;
+    if log.is_offloaded() && copy.end_offset() < start {
+        // The copy inherits the archived producers, so that its own snapshots are complete.
+        let prefix = log.archived_prefix(now_ms).map_err(ReadError::Disk)?;
+        // A gap after copied records would be above the log start, where it hides archived ones.
+        copy.reset_to(copy.end_offset(), now_ms)?;
+        copy.resume_after(prefix, now_ms)?;
     }
+    // Retention may have been faster than the copy.
+    let is_behind = copy.size() == 0 || copy.end_offset() < start;
     let offset = if is_behind { start } else { copy.end_offset() };
     Ok(log.read(offset, log.end(), CHUNK_BYTES, true)?)
 }
@@ -371,4 +374,37 @@ fn copy_rest(log: &Log, copy: &mut Log, now_ms: i64) -> Result<bool, CopyError> 
         }
     }
     Ok(copy.end_offset() == log.end_offset())
+}
+
+#[cfg(test)]
+mod tests {
+    use protocol::records::{Batch, BatchBuilder, Compression};
+    use storage::log::LocalRetention;
+    use storage::{LogConfig, LogDir, OsDisk};
+
+    use super::*;
+
+    #[test]
+    fn truncated_copy_keeps_the_producers_of_evicted_segments() {
+        let dir = tempfile::tempdir().unwrap();
+        let logs = LogDir::open(Arc::new(OsDisk), dir.path()).unwrap();
+        let open = |topic| logs.open_log(topic, 0, "id", LogConfig::default(), 0).unwrap().0;
+        let (mut log, mut copy) = (open("original"), open("copy"));
+        for producer in [8, 7] {
+            let mut builder = BatchBuilder::new(Compression::None);
+            builder.append(0, None, Some(b"value"), &[]).unwrap();
+            builder.set_producer(producer, 0, 0);
+            log.append(&Batch::parse(&builder.build().unwrap()).unwrap(), 1, None, 0).unwrap();
+            log.roll(0).unwrap();
+        }
+        log.flush().unwrap();
+        log.offload(1, LocalRetention { max_age_ms: -1, max_bytes: 0 }, 0).unwrap();
+        assert_eq!(log.local_start_offset(), 1);
+
+        assert!(copy_rest(&log, &mut copy, 0).unwrap());
+        copy.take_state_of(&log);
+        copy.truncate_to(1, 0).unwrap();
+        assert!(copy.producers().contains(8));
+        assert!(!copy.producers().contains(7));
+    }
 }

@@ -115,6 +115,8 @@ pub struct Log {
     epochs: LeaderEpochs,
     /// The offset in the name of the file that marks an offloaded log, if there is one.
     archived_below: Option<i64>,
+    /// What a full disk kept from being saved when segments were last removed.
+    unsaved_producers: Option<producer_state::Boundary>,
     /// The truncation count, used to invalidate flushes planned earlier.
     truncations: u64,
     /// See [`Log::set_acks_after_flush`].

@@ -109,6 +109,18 @@ impl Log {
         Ok(freed)
     }
 
+    /// Returns the state before the first segment of an offloaded log.
+    ///
+    /// # Errors
+    /// If the producer snapshot cannot be read.
+    #[doc(hidden)]
+    pub fn archived_prefix(&self, now_ms: i64) -> Result<ArchivedPrefix, DiskError> {
+        let end_offset = self.local_start_offset();
+        let (producers, _) = self.producers_as_of(end_offset, now_ms)?;
+        let epochs = self.epochs.entries().to_vec();
+        Ok(ArchivedPrefix { start_offset: self.start_offset(), end_offset, epochs, producers })
+    }
+
     /// Makes an empty log continue after archived records. Returns whether it did, which requires that
     /// they end after the log. A crash leaves the log either unchanged or complete.
     ///

@@ -136,6 +136,7 @@ impl Log {
             first_txn_index_base,
             epochs: LeaderEpochs::default(),
             archived_below,
+            unsaved_producers: None,
             truncations: 0,
             acks_after_flush: false,
             failed: false,
@@ -165,7 +166,8 @@ impl Log {
         // active.
         let first = self.segments.first().map_or(0, |segment| segment.base_offset());
         let held = (first, self.end_offset);
-        let (producers, snapshot) = Producers::load(&*self.disk, &self.dir, held, now_ms)?;
+        let stored = Producers::load(&*self.disk, &self.dir, held, now_ms)?;
+        let (producers, snapshot) = self.or_unsaved(stored, now_ms);
         self.producers = producers;
         // The epochs' file is as new as the last flush; a snapshot may be newer.
         let mut from = snapshot.min(self.recovery_point()).max(first);

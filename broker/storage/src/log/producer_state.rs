@@ -16,41 +16,96 @@ use super::walk::Walk;
 use crate::DiskError;
 use crate::producers::Producers;
 
+/// The base offset of a segment whose predecessors are removed.
+#[derive(Debug)]
+pub(super) struct Boundary {
+    pub(super) offset: i64,
+    /// The producer state there, if its snapshot has to be written again.
+    pub(super) rebuilt: Option<Producers>,
+}
+
 impl Log {
     /// Ensures durable snapshots that need no batch before `first_retained`, a segment's base offset.
     pub(super) fn persist_producers(&self, first_retained: i64) -> Result<(), DiskError> {
-        let disk = &*self.disk;
-        if !Producers::sync_newest_snapshot(disk, &self.dir, first_retained)? {
-            self.producers.write_snapshot(disk, &self.dir, self.end_offset)?;
-            Producers::sync_newest_snapshot(disk, &self.dir, first_retained)?;
-        }
-        disk.sync_dir(&self.dir)?;
+        let rebuilt = self.sync_or_rebuild_snapshot(first_retained)?;
+        self.save_producers(&Boundary { offset: first_retained, rebuilt })
+    }
+
+    /// Syncs the snapshot at a segment's base offset. If it is needed but unreadable, returns the state
+    /// that it should hold. Needs no disk space.
+    pub(super) fn sync_or_rebuild_snapshot(
+        &self,
+        base_offset: i64,
+    ) -> Result<Option<Producers>, DiskError> {
         // A truncation can invalidate every later snapshot, except the one that compaction keeps at the
         // end of its range, which is committed.
-        let is_compacted = first_retained < self.shared.compacted().to;
-        if Producers::sync_snapshot(disk, &self.dir, first_retained)? || is_compacted {
-            return Ok(());
+        let is_compacted = base_offset < self.shared.compacted().to;
+        if Producers::sync_snapshot(&*self.disk, &self.dir, base_offset)? || is_compacted {
+            return Ok(None);
         }
-        match self.rebuild_snapshot(first_retained) {
-            Ok(()) => disk.sync_dir(&self.dir),
+        let count = self.segments.partition_point(|segment| segment.base_offset() < base_offset);
+        // Snapshots do not store the time of the replay.
+        match self.replay_producers(base_offset, count, 0, |_, _, _, _| Ok(())) {
+            Ok(producers) => Ok(Some(producers)),
             Err(OpenError::Disk(error)) => Err(error),
             Err(OpenError::Corrupt { path, .. }) => {
                 tracing::warn!(
                     segment = %path.display(),
                     "removing a corrupt segment; a later truncation may forget its producers"
                 );
-                Ok(())
+                Ok(None)
             }
         }
     }
 
-    fn rebuild_snapshot(&self, base_offset: i64) -> Result<(), OpenError> {
-        let count = self.segments.partition_point(|segment| segment.base_offset() < base_offset);
-        // Snapshots do not store the time of the replay.
-        let producers = self.replay_producers(base_offset, count, 0, |_, _, _, _| Ok(()))?;
-        producers.write_snapshot(&*self.disk, &self.dir, base_offset)?;
-        Producers::sync_snapshot(&*self.disk, &self.dir, base_offset)?;
+    /// Makes the snapshot at `boundary` and the newest one durable.
+    pub(super) fn save_producers(&self, boundary: &Boundary) -> Result<(), DiskError> {
+        let disk = &*self.disk;
+        if !Producers::sync_newest_snapshot(disk, &self.dir, boundary.offset)? {
+            self.producers.write_snapshot(disk, &self.dir, self.end_offset)?;
+            Producers::sync_snapshot(disk, &self.dir, self.end_offset)?;
+        }
+        disk.sync_dir(&self.dir)?;
+        let Some(rebuilt) = &boundary.rebuilt else { return Ok(()) };
+        rebuilt.write_snapshot(disk, &self.dir, boundary.offset)?;
+        Producers::sync_snapshot(disk, &self.dir, boundary.offset)?;
+        disk.sync_dir(&self.dir)
+    }
+
+    /// Retries a save that failed on a full disk.
+    pub(super) fn save_unsaved_producers(&mut self) -> Result<(), DiskError> {
+        if let Some(boundary) = &self.unsaved_producers
+            && boundary.offset == self.segments[0].base_offset()
+        {
+            self.save_producers(boundary)?;
+        }
+        self.unsaved_producers = None;
         Ok(())
+    }
+
+    /// Returns the newest known producer state from the first segment up to `latest`, and its offset.
+    pub(super) fn producers_as_of(
+        &self,
+        latest: i64,
+        now_ms: i64,
+    ) -> Result<(Producers, i64), DiskError> {
+        let first = self.segments[0].base_offset();
+        let stored = Producers::as_of(&*self.disk, &self.dir, (first, latest), now_ms)?;
+        Ok(self.or_unsaved(stored, now_ms))
+    }
+
+    /// Returns a loaded snapshot and its offset, or the unsaved state if no snapshot was found.
+    pub(super) fn or_unsaved(&self, stored: (Producers, i64), now_ms: i64) -> (Producers, i64) {
+        match &self.unsaved_producers {
+            Some(Boundary { offset, rebuilt: Some(producers) })
+                if *offset == self.segments[0].base_offset() && stored.1 < *offset =>
+            {
+                // As if it were loaded now, which restarts the expiry of its producers.
+                let loaded = Producers::from_snapshot(&producers.to_snapshot(), now_ms);
+                loaded.map_or(stored, |producers| (producers, *offset))
+            }
+            _ => stored,
+        }
     }
 
     /// Returns the producer state after the first `count` segments.
@@ -69,8 +124,7 @@ impl Log {
             TransactionMarker,
         ) -> Result<(), DiskError>,
     ) -> Result<Producers, OpenError> {
-        let held = (self.segments[0].base_offset(), latest_start);
-        let (mut producers, from) = Producers::as_of(&*self.disk, &self.dir, held, now_ms)?;
+        let (mut producers, from) = self.producers_as_of(latest_start, now_ms)?;
         for segment in &self.segments[..count] {
             let found = find(segment, from, segment.len(), false).map_err(open_error)?.flatten();
             let Some((position, _)) = found else { continue };

@@ -3,6 +3,7 @@ use std::sync::Arc;
 
 use super::compaction::progress;
 use super::error::{OpenError, ReadError};
+use super::producer_state::Boundary;
 use super::read::{find, read_error};
 use super::segment::Segment;
 use super::shared::{DirGuard, Files, LogShared};
@@ -153,6 +154,7 @@ impl Log {
         self.has_epochs_file = true;
         self.epochs.clear();
         self.producers = Producers::default();
+        self.unsaved_producers = None;
         Producers::remove_all_snapshots(&*self.disk, &self.dir)?;
         self.remove_archived_mark()?;
         if let Some(epochs) = self.epochs.unwritten(self.shared.epochs_written(), offset) {
@@ -334,13 +336,20 @@ impl Log {
         let Some(first_retained) = self.segments.get(count).map(|s| s.base_offset()) else {
             return Ok(());
         };
+        ignore_disk_full(self.save_unsaved_producers())?;
         if count == 0 {
             return Ok(());
         }
         ignore_disk_full(self.persist_epochs(dir_guard))?;
-        let persisted = self.persist_producers(first_retained);
-        let needs_space = persisted.is_err();
-        ignore_disk_full(persisted)?;
+        let rebuilt = match self.sync_or_rebuild_snapshot(first_retained) {
+            // Retention must go on, because it frees file descriptors.
+            Err(error) if error.is_transient() && removal == Removal::Delete => None,
+            rebuilt => rebuilt?,
+        };
+        let boundary = Boundary { offset: first_retained, rebuilt };
+        let saved = self.save_producers(&boundary);
+        self.unsaved_producers = saved.is_err().then_some(boundary);
+        ignore_disk_full(saved)?;
         // One by one, oldest first: a crash or an error in between leaves a log without a gap.
         for _ in 0..count {
             if removal == Removal::Delete {
@@ -353,10 +362,7 @@ impl Log {
         // Keep snapshots for the remaining batches before the log start, which depend on them.
         Producers::remove_snapshots(&*self.disk, &self.dir, first_retained)?;
         self.epochs.truncate_from_start(self.start_offset());
-        if needs_space {
-            ignore_disk_full(self.persist_producers(first_retained))?;
-        }
-        Ok(())
+        ignore_disk_full(self.save_unsaved_producers())
     }
 
     /// Persists the leader epochs before deleting the batches they could be rebuilt from.
@@ -391,7 +397,7 @@ fn truncation_point(segment: &Segment, offset: i64) -> Result<(u64, i64), ReadEr
 }
 
 /// Ignores a full disk when saving producers or epochs. Retention frees space, and only a crash
-/// or a truncation before they are saved again would expose the gap.
+/// before they are saved again would expose the gap.
 fn ignore_disk_full(written: Result<(), DiskError>) -> Result<(), DiskError> {
     match written {
         Err(error) if error.is_transient() => {

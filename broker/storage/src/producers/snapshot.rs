@@ -101,12 +101,10 @@ pub(super) fn newest(
     Ok((Producers::default(), 0))
 }
 
-/// Syncs the newest snapshot at or after `offset`. Returns whether there is one.
+/// Syncs the newest snapshot at or after `offset`. Returns whether it exists and is readable.
 pub(super) fn sync_newest(disk: &dyn Disk, dir: &Path, offset: i64) -> Result<bool, DiskError> {
     let newest = snapshots(disk, dir)?.into_iter().max().filter(|newest| *newest >= offset);
-    let Some(newest) = newest else { return Ok(false) };
-    disk.open(&dir.join(file_name(newest, SUFFIX)), OpenMode::Read)?.sync()?;
-    Ok(true)
+    newest.map_or(Ok(false), |newest| sync_at(disk, dir, newest))
 }
 
 /// Syncs the snapshot at `offset`. Returns whether it exists and is readable.

@@ -102,6 +102,36 @@ fn truncation_preserves_state_when_first_snapshot_was_torn() {
     assert_continues(&log, 8, 0, 0);
 }
 
+#[test]
+fn torn_snapshot_is_rebuilt_on_a_full_disk() {
+    let dir = tempfile::tempdir().unwrap();
+    let is_full = Arc::new(AtomicBool::new(false));
+    let disk = HookedDisk::new({
+        let is_full = Arc::clone(&is_full);
+        let first_segment = dir.path().join("t-0/00000000000000000000.log");
+        move |call, _| {
+            if call == Call::Write && is_full.load(Ordering::Relaxed) && first_segment.exists() {
+                return Err(std::io::ErrorKind::StorageFull.into());
+            }
+            Ok(())
+        }
+    });
+    let logs = LogDir::open(disk, dir.path()).unwrap();
+    let (mut log, _) = logs.open_log("t", 0, "id", LogConfig::default(), 0).unwrap();
+    for producer in [8, 7] {
+        append(&mut log, producer, 0);
+        log.roll(0).unwrap();
+    }
+    log.flush().unwrap();
+    std::fs::write(dir.path().join("t-0/00000000000000000001.snapshot"), b"").unwrap();
+    is_full.store(true, Ordering::Relaxed);
+    log.advance_start(1);
+    assert_eq!(log.apply_retention(1, 0).unwrap(), 1);
+    log.prepare_truncation(1);
+    log.truncate_to(1, 0).unwrap();
+    assert_continues(&log, 8, 0, 0);
+}
+
 /// A power failure during such a write would tear the only record of deleted batches.
 #[test]
 fn roll_does_not_overwrite_a_durable_snapshot() {
