@@ -133,7 +133,14 @@ pub(crate) fn is_node_unreachable(pod: &Pod) -> bool {
 
 /// Returns whether the pod's node has been unreachable for long. Its deletion would not complete.
 pub(crate) fn is_node_lost(pod: &Pod, now: Timestamp) -> bool {
-    has_stale_status(pod) && time_in_state(pod, "Ready", now) >= Some(READINESS_DEADLINE)
+    // A failing readiness gate also leaves the containers ready. Then only a deletion that exceeds
+    // its grace period shows that the node is lost.
+    let mut conditions = pod.status.iter().flat_map(|status| status.conditions.iter().flatten());
+    let is_gated = conditions.any(|it| it.reason.as_deref() == Some("ReadinessGatesNotReady"));
+    let is_overdue = pod.metadata.deletion_timestamp.as_ref().is_some_and(|at| at.0 < now);
+    has_stale_status(pod)
+        && (!is_gated || is_overdue)
+        && time_in_state(pod, "Ready", now) >= Some(READINESS_DEADLINE)
 }
 
 fn has_stale_status(pod: &Pod) -> bool {
@@ -365,6 +372,20 @@ mod tests {
         assert!(
             matches!(pod_state(&marked(true)), PodState::Waiting(text) if text.contains("node"))
         );
+    }
+
+    #[test]
+    fn failing_readiness_gate_is_not_a_lost_node_until_deletion_is_overdue() {
+        let at = |second| Timestamp::from_second(second).unwrap();
+        let mut pod = pod(serde_json::json!({
+            "conditions": [{"type": "Ready", "status": "False", "reason": "ReadinessGatesNotReady",
+                "lastTransitionTime": "1970-01-01T00:00:00Z"}],
+            "containerStatuses": [{"name": "c", "ready": true}]}));
+        assert!(!is_node_lost(&pod, at(600)));
+        pod.metadata.deletion_timestamp =
+            Some(k8s_openapi::apimachinery::pkg::apis::meta::v1::Time(at(630)));
+        assert!(!is_node_lost(&pod, at(600)));
+        assert!(is_node_lost(&pod, at(660)));
     }
 
     #[test]

@@ -14,7 +14,8 @@ pub(super) fn check(properties: &Config, work_dir: &Path) -> Result<(), Error> {
     let value = |key: &str| properties.get(key).map_or("", |value| value.trim());
     for name in value("config.providers").split(',').map(str::trim) {
         let class = value(&format!("config.providers.{name}.class"));
-        // Kafka also accepts a class without its package and suffix.
+        // Kafka also accepts a class without its package and suffix. Keep this in sync with
+        // `allowed_paths_key` in `crds`, on which this crate may not depend.
         let alias = class.rsplit('.').next().unwrap_or_default().trim_end_matches("ConfigProvider");
         let key = format!("config.providers.{name}.param.allowed.paths");
         if matches!(alias, "Directory" | "File")
