@@ -1,4 +1,4 @@
-//! Front ends with the options, standard output and exit codes of Kafka 4.3's command-line tools.
+//! Front ends with the options, standard output and exit codes of Kafka's command-line tools.
 //!
 //! Scripts parse that output, so its wording and spacing are Kafka's, and
 //! `e2e/tests/clients/kafka_tools` compares them. Usage errors and standard error are not compared.

@@ -129,7 +129,10 @@ impl Edit<'_> {
             let state = self.group.topics.get(&topic.id);
             let missing = (0..topic.partitions)
                 .filter(|partition| state.is_none_or(|it| !it.initialized.contains(partition)));
-            offsets.extend(missing.map(|partition| ((topic.id, partition), UNSET_OFFSET)));
+            // As in Kafka, an added partition starts at 0. `latest` would skip its first records.
+            let is_consumed = state.is_some_and(|it| !it.initialized.is_empty());
+            let offset = if is_consumed { 0 } else { UNSET_OFFSET };
+            offsets.extend(missing.map(|partition| ((topic.id, partition), offset)));
         }
         offsets
     }
@@ -209,9 +212,15 @@ impl Edit<'_> {
         let mut states = self.group.topics.clone();
         states.retain(|topic_id, state| {
             state.is_deleting &= results.deleted.get(topic_id) != Some(&Ok(()));
-            state.initialized.extend(state.initializing.extract_if(.., |partition| {
+            let succeeded = |partition: &i32| {
                 results.initialized.get(&(*topic_id, *partition)) == Some(&Ok(()))
-            }));
+            };
+            // A new topic is initialized as a whole, or a retry would mistake the rest for added
+            // partitions.
+            let is_new = kind == TaskKind::Reconcile && state.initialized.is_empty();
+            if !is_new || state.initializing.iter().all(succeeded) {
+                state.initialized.extend(state.initializing.extract_if(.., succeeded));
+            }
             state.is_deleting || !state.initializing.is_empty() || !state.initialized.is_empty()
         });
         self.update_topics(states);

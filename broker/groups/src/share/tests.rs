@@ -88,6 +88,16 @@ fn consumer_join() -> ConsumerGroupHeartbeatRequest {
 }
 
 #[test]
+fn retried_partitions_of_a_new_topic_keep_the_reset_strategy() {
+    let world = &mut World::new(&[("t", 2)]);
+    heartbeat(world, "a", 0, &["t"]).unwrap();
+    let task = begin(world, StateRequest::Reconcile).unwrap();
+    finish(world, &task, &task.results(&[], &[Ok(())]));
+    let retry = begin(world, StateRequest::Reconcile).unwrap();
+    assert_eq!(retry.initialize, [0, 1].map(|partition| (world.id_of("t"), partition, -1)));
+}
+
+#[test]
 fn assigns_partitions_after_their_state_is_initialized() {
     let world = &mut World::new(&[("t", 1)]);
     let joined = heartbeat(world, "a", 0, &["t"]).unwrap();
@@ -103,7 +113,7 @@ fn assigns_partitions_after_their_state_is_initialized() {
     assert_eq!(assigned(&heartbeat(world, "a", shared.member_epoch, &["other"]).unwrap()), 0);
 
     world.put_topic("t", 2);
-    assert_eq!(reconcile(world).initialize, [(world.id_of("t"), 1, -1)]);
+    assert_eq!(reconcile(world).initialize, [(world.id_of("t"), 1, 0)]);
     world.put_topic("t", 0);
     reconcile(world);
     assert!(group(world).unwrap().topics.is_empty());
