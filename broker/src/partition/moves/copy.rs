@@ -320,8 +320,10 @@ fn read_next(log: &Log, copy: &mut Log, now_ms: i64) -> Result<Read, CopyError> 
     if log.is_offloaded() && copy.end_offset() < start {
         // The copy inherits the archived producers, so that its own snapshots are complete.
         let prefix = log.archived_prefix(now_ms).map_err(ReadError::Disk)?;
-        // A gap after copied records would be above the log start, where it hides archived ones.
-        copy.reset_to(copy.end_offset(), now_ms)?;
+        if copy.size() > 0 {
+            // The gap would be above the log start, where it hides archived records.
+            copy.reset_to(copy.end_offset(), now_ms)?;
+        }
         copy.resume_after(prefix, now_ms)?;
     }
     // Retention may have been faster than the copy.

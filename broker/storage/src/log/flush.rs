@@ -207,6 +207,9 @@ impl Log {
             // A log that took over another's state cannot rebuild it from its batches.
             Producers::sync_newest_snapshot(&*self.disk, &self.dir, self.end_offset)?;
         }
+        if let Some(boundary) = &self.unsaved_producers {
+            self.save_producers(boundary)?;
+        }
         self.record_active_txn_index()?;
         self.active().seal()?;
         self.disk.sync_dir(&self.dir)

@@ -101,8 +101,8 @@ impl Log {
         }
         if count > 0 {
             self.mark_archived_below(self.segments[count].base_offset())?;
-            self.remove_first(dir_guard, count, Removal::Offload)?;
         }
+        self.remove_first(dir_guard, count, Removal::Offload)?;
         if self.is_expired(self.segments.len() - 1, retention.max_age_ms, now_ms) {
             self.roll_for_deletion(dir_guard, now_ms)?;
         }
@@ -135,23 +135,24 @@ impl Log {
         let dir_guard = self.lock_dir_for_truncation(&shared)?;
         let files = dir_guard.files();
         shared.failure().check(&self.dir)?;
-        let end = prefix.end_offset;
-        let prepared = self.mark_archived_below(end).and_then(|()| {
-            prefix.producers.write_snapshot(&*self.disk, &self.dir, end)?;
-            Producers::sync_snapshot(&*self.disk, &self.dir, end)
-        });
-        prepared.map_err(|error| self.disk_failed(error))?;
-        let resumed = self.replace_empty_segments(&files, prefix, now_ms);
+        let new = self.prepare_resume(&files, &prefix).map_err(|error| {
+            self.epochs.truncate_from_end(self.end_offset);
+            self.disk_failed(error)
+        })?;
+        let resumed = self.replace_empty_segments(&files, new, prefix, now_ms);
         resumed.inspect_err(|error| self.failed_permanently(error)).map(|()| true)
     }
 
-    fn replace_empty_segments(
+    /// Creates the files that a log needs to continue after `prefix`. Can be retried on a full disk.
+    fn prepare_resume(
         &mut self,
         files: &Files,
-        prefix: ArchivedPrefix,
-        now_ms: i64,
-    ) -> Result<(), DiskError> {
+        prefix: &ArchivedPrefix,
+    ) -> Result<Segment, DiskError> {
         let end = prefix.end_offset;
+        self.mark_archived_below(end)?;
+        prefix.producers.write_snapshot(&*self.disk, &self.dir, end)?;
+        Producers::sync_snapshot(&*self.disk, &self.dir, end)?;
         self.epochs.clear();
         for entry in prefix.epochs.iter().filter(|entry| entry.start_offset < end) {
             self.epochs.assign(entry.epoch, entry.start_offset);
@@ -162,7 +163,17 @@ impl Log {
         }
         self.disk.sync_dir(&self.dir)?;
         // Until the old segments are gone, recovery discards this one, because it follows a gap.
-        let new = Arc::new(Segment::create(&self.disk, &self.dir, end)?);
+        Segment::create(&self.disk, &self.dir, end)
+    }
+
+    fn replace_empty_segments(
+        &mut self,
+        files: &Files,
+        new: Segment,
+        prefix: ArchivedPrefix,
+        now_ms: i64,
+    ) -> Result<(), DiskError> {
+        let end = prefix.end_offset;
         self.disk.sync_dir(&self.dir)?;
         self.truncations += 1;
         self.unsynced.clear();
@@ -172,7 +183,7 @@ impl Log {
         self.shared.set_start_offset(prefix.start_offset.min(end));
         self.shared.clear_truncation();
         self.shared.names().add();
-        for old in std::mem::replace(&mut self.segments, vec![new]).iter().rev() {
+        for old in std::mem::replace(&mut self.segments, vec![Arc::new(new)]).iter().rev() {
             old.remove(&*self.disk)?;
         }
         self.disk.sync_dir(&self.dir)?;

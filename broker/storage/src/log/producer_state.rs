@@ -72,12 +72,15 @@ impl Log {
         disk.sync_dir(&self.dir)
     }
 
-    /// Retries a save that failed on a full disk.
+    /// Retries a save that failed on a full disk. If it is still full, the save stays pending.
     pub(super) fn save_unsaved_producers(&mut self) -> Result<(), DiskError> {
         if let Some(boundary) = &self.unsaved_producers
             && boundary.offset == self.segments[0].base_offset()
         {
-            self.save_producers(boundary)?;
+            match self.save_producers(boundary) {
+                Err(error) if error.is_transient() => return Ok(()),
+                saved => saved?,
+            }
         }
         self.unsaved_producers = None;
         Ok(())

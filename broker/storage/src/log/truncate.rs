@@ -336,7 +336,7 @@ impl Log {
         let Some(first_retained) = self.segments.get(count).map(|s| s.base_offset()) else {
             return Ok(());
         };
-        ignore_disk_full(self.save_unsaved_producers())?;
+        self.save_unsaved_producers()?;
         if count == 0 {
             return Ok(());
         }
@@ -362,7 +362,7 @@ impl Log {
         // Keep snapshots for the remaining batches before the log start, which depend on them.
         Producers::remove_snapshots(&*self.disk, &self.dir, first_retained)?;
         self.epochs.truncate_from_start(self.start_offset());
-        ignore_disk_full(self.save_unsaved_producers())
+        self.save_unsaved_producers()
     }
 
     /// Persists the leader epochs before deleting the batches they could be rebuilt from.
