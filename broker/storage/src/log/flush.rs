@@ -202,13 +202,13 @@ impl Log {
     fn write_clean_shutdown_state(&self) -> Result<(), DiskError> {
         let Some(dir_guard) = self.shared.lock_dir() else { return Ok(()) };
         let _files = dir_guard.files();
+        if let Some(boundary) = &self.unsaved_producers {
+            self.save_producers(boundary)?;
+        }
         self.producers.write_snapshot(&*self.disk, &self.dir, self.end_offset)?;
         if !self.producers.is_empty() {
             // A log that took over another's state cannot rebuild it from its batches.
             Producers::sync_newest_snapshot(&*self.disk, &self.dir, self.end_offset)?;
-        }
-        if let Some(boundary) = &self.unsaved_producers {
-            self.save_producers(boundary)?;
         }
         self.record_active_txn_index()?;
         self.active().seal()?;

@@ -61,14 +61,14 @@ impl Log {
     /// Makes the snapshot at `boundary` and the newest one durable.
     pub(super) fn save_producers(&self, boundary: &Boundary) -> Result<(), DiskError> {
         let disk = &*self.disk;
+        if let Some(rebuilt) = &boundary.rebuilt {
+            rebuilt.write_snapshot(disk, &self.dir, boundary.offset)?;
+            Producers::sync_snapshot(disk, &self.dir, boundary.offset)?;
+        }
         if !Producers::sync_newest_snapshot(disk, &self.dir, boundary.offset)? {
             self.producers.write_snapshot(disk, &self.dir, self.end_offset)?;
             Producers::sync_snapshot(disk, &self.dir, self.end_offset)?;
         }
-        disk.sync_dir(&self.dir)?;
-        let Some(rebuilt) = &boundary.rebuilt else { return Ok(()) };
-        rebuilt.write_snapshot(disk, &self.dir, boundary.offset)?;
-        Producers::sync_snapshot(disk, &self.dir, boundary.offset)?;
         disk.sync_dir(&self.dir)
     }
 
