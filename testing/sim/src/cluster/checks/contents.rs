@@ -3,6 +3,7 @@
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 use std::fmt::Display;
+use std::ops::Range;
 use std::rc::Rc;
 
 use bytes::Bytes;
@@ -43,6 +44,8 @@ pub(in crate::cluster) struct Contents {
     versions: BTreeMap<(i64, i32), (Rc<Parsed>, Option<i32>)>,
     /// Whether repeated unclean elections may have lost offsets that only the archive had.
     pub(in crate::cluster) may_have_gaps: bool,
+    /// The committed offsets at which an uncleanly elected leader already had other records.
+    pub(super) replaced: Range<i64>,
 }
 
 impl Contents {

@@ -227,6 +227,7 @@ impl History {
         self.lost.extend(self.committed.split_off(&missing).values().map(|batch| batch.crc));
         self.contents.current.split_off(&missing);
         self.lost_end = self.highest_end();
+        self.contents.replaced = missing..self.lost_end.min(log.end);
         // The log may start inside the first missing batch.
         self.end = missing.max(log.start);
         let sequences = self.committed.iter().filter_map(|(base, batch)| {

@@ -66,11 +66,11 @@ pub(in crate::cluster) fn is_poison(record: &Record) -> bool {
 pub(in crate::cluster) fn is_finished(world: &World, key: Key) -> bool {
     let (dead_letters, _) = world.partition(DEAD_LETTER_TOPIC, 0).expect("it is never deleted");
     let checker = world.checker.borrow();
-    let values = |key| -> BTreeSet<_> {
+    let records = |key| {
         let batches = visible(checker.partitions[&key].contents.before(i64::MAX));
-        batches.into_iter().flat_map(Parsed::records).map(|record| &record.value).collect()
+        batches.into_iter().flat_map(Parsed::records)
     };
-    let dead_letters = values(dead_letters);
+    let dead_letters: BTreeSet<_> = records(dead_letters).map(|record| &record.value).collect();
     let is_handled = |value: &Option<Bytes>| {
         checker.queues.processed.contains(value) || dead_letters.contains(value)
     };
@@ -83,6 +83,8 @@ pub(in crate::cluster) fn is_finished(world: &World, key: Key) -> bool {
             "uncommitted {base} is delivered"
         );
     }
+    // The delivery state has no record epochs, so it cannot reveal that a record was replaced.
+    let mut required = records(key).filter(|record| !contents.replaced.contains(&record.offset));
     // A second unclean election can bring back records below the start offset.
-    contents.may_have_gaps || values(key).into_iter().all(is_handled)
+    contents.may_have_gaps || required.all(|record| is_handled(&record.value))
 }
