@@ -25,10 +25,11 @@ const JOBS: Backlog =
 /// Needs a request per record, which makes the JVM optimise Kafka's request path.
 const PRIMER: Backlog = Backlog {
     topic: "primer",
-    records: 20_000,
-    properties: &["batch.size=1200", "max.poll.records=1"],
+    records: 15_000,
+    properties: &["batch.size=1200", "max.poll.records=1", "fetch.max.bytes=1200"],
 };
-const PRIMER_CONSUMERS: u32 = 8;
+/// With several such consumers of one partition, requests to Kafka can time out.
+const PRIMER_CONSUMERS: u32 = 1;
 
 /// The client, and a Kafka broker that stays warm from one workload to the next.
 pub(super) struct Fixture {
