@@ -115,7 +115,7 @@ pub struct Log {
     epochs: LeaderEpochs,
     /// The offset in the name of the file that marks an offloaded log, if there is one.
     archived_below: Option<i64>,
-    /// What a full disk kept from being saved when segments were last removed.
+    /// The producer state that the last segment removal could not save on a full disk.
     unsaved_producers: Option<producer_state::Boundary>,
     /// The truncation count, used to invalidate flushes planned earlier.
     truncations: u64,

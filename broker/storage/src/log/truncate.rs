@@ -342,7 +342,7 @@ impl Log {
         }
         ignore_disk_full(self.persist_epochs(dir_guard))?;
         let rebuilt = match self.sync_or_rebuild_snapshot(first_retained) {
-            // Retention must go on, because it frees file descriptors.
+            // Retention must continue, because it frees file descriptors.
             Err(error) if error.is_transient() && removal == Removal::Delete => None,
             rebuilt => rebuilt?,
         };
