@@ -8,6 +8,8 @@ use planted_bugs::planted;
 const MIN_CHUNK_SHARE: u64 = 4;
 /// The longest time for which the newest point has records that compaction has removed.
 const MAX_REWRITE_AGE_MS: i64 = 24 * 60 * 60 * 1000;
+/// The assumed bound on the difference between two nodes' clocks.
+const MAX_CLOCK_SKEW_MS: i64 = 5 * 60 * 1000;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Action {
@@ -59,7 +61,9 @@ impl LogState {
     /// could then keep a deleted key.
     pub(super) fn may_expire_tombstones(&self, entry: &Entry) -> bool {
         planted!(ExpiredTombstonesIgnored, return false);
-        self.tombstone_ms.is_some_and(|limit| self.now_ms.saturating_sub(entry.chunked_ms) > limit)
+        // After a failover, the two times are from different controllers.
+        let max_age_ms = (self.now_ms + MAX_CLOCK_SKEW_MS).saturating_sub(entry.chunked_ms);
+        self.tombstone_ms.is_some_and(|limit| max_age_ms > limit)
     }
 
     fn has_garbage(&self, entry: &Entry) -> bool {
@@ -95,10 +99,25 @@ mod tests {
             (LogState { closed_end: Some(11), ..quiet }, Action::Append),
             (LogState { compacted_to: 20, ..compacted }, Action::Keep),
             (LogState { compacted_to: 21, ..compacted }, Action::Rewrite),
-            (LogState { compacted_to: 21, tombstone_ms: Some(100), ..quiet }, Action::Keep),
+            (LogState { compacted_to: 21, tombstone_ms: Some(3_600_000), ..quiet }, Action::Keep),
             (LogState { compacted_to: 20, now_ms: 1_400, ..compacted }, Action::Rewrite),
         ] {
             assert_eq!(state.action(&entry), action, "{state:?}");
         }
+    }
+
+    #[test]
+    fn rewrites_when_a_slower_clock_hides_an_expired_tombstone() {
+        let (chunked_ms, retention_ms) = (1_000_000, 60_000);
+        let entry = Entry { end: 10, chunks_end: 10, chunked_ms, ..Entry::default() };
+        let state = LogState {
+            now_ms: chunked_ms + retention_ms + 1 - MAX_CLOCK_SKEW_MS,
+            stable: 20,
+            compacted_to: 20,
+            tombstone_ms: Some(retention_ms),
+            ..LogState::default()
+        };
+        assert_eq!(state.action(&entry), Action::Rewrite);
+        assert_eq!(LogState { now_ms: state.now_ms - 1, ..state }.action(&entry), Action::Append);
     }
 }

@@ -182,7 +182,7 @@ impl World {
     fn start(self: &Rc<Self>, machine: &Machine) {
         let id = machine.id;
         let process = Process::on_host(host(id));
-        trace!("machine {id} starts {process}");
+        trace!("machine {id} starts {process} with {:?}", machine.clock.get());
         process.set_clock(machine.clock.get());
         let disk = machine.disk.borrow().clone();
         disk.set_cold_percent(super::pick(&[0, 0, 20]));
