@@ -5,7 +5,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use archive::TopicId;
-use archive_api::RECOVERY;
+use archive_api::{MAX_CLOCK_SKEW_MS, RECOVERY};
 use health::node::{Cause, Finding};
 use parking_lot::Mutex;
 
@@ -83,18 +83,10 @@ impl Archiver {
         let max_age = self.settings.interval * MAX_AGE_INTERVALS + AGE_MARGIN;
         let uptime = Duration::from_millis(now_ms - self.problems.started_ms);
         let age_ms = status.newest_point.map(|point| self.cluster.clock.now_ms() - point.time_ms);
-        let age = age_ms.map(|ms| Duration::from_millis(ms.max(0).unsigned_abs()));
         let reason = status.partial_reason.map(|it| format!(" The last one is partial: {it}."));
-        let is_old = self.stores.own.is_some() && age.unwrap_or(uptime) > max_age;
-        let old = is_old.then(|| {
-            let state = match age {
-                Some(age) => {
-                    format!("The newest complete restore point is {} s old.", age.as_secs())
-                }
-                None => "No complete restore point is known.".to_owned(),
-            };
-            (Cause::RestorePointOld, state + reason.as_deref().unwrap_or_default())
-        });
+        let old = age_problem(age_ms, uptime, max_age)
+            .filter(|_| self.stores.own.is_some())
+            .map(|state| (Cause::RestorePointOld, state + reason.as_deref().unwrap_or_default()));
         let broker = self.cluster.node_id;
         let finding = |(cause, message)| Finding { cause, broker, subject: None, message };
         failing.into_iter().chain(old).map(finding).collect()
@@ -140,5 +132,37 @@ impl Archiver {
             gauge(out, descriptor, [("", value)].into_iter())?;
         }
         Ok(())
+    }
+}
+
+/// Describes the newest complete point, unless it is recent or not due yet.
+fn age_problem(age_ms: Option<i64>, uptime: Duration, max_age: Duration) -> Option<String> {
+    match age_ms {
+        None if uptime > max_age => Some("No complete restore point is known.".to_owned()),
+        Some(ms) if ms > max_age.as_millis() as i64 => {
+            Some(format!("The newest complete restore point is {} s old.", ms / 1_000))
+        }
+        Some(ms) if ms < -MAX_CLOCK_SKEW_MS => Some(format!(
+            "The newest complete restore point is dated {} s in the future, so its age is unknown.",
+            ms / -1_000
+        )),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reports_missing_old_and_future_points() {
+        let max_age = Duration::from_secs(180);
+        let problem = |age_ms| age_problem(age_ms, 2 * max_age, max_age);
+        assert_eq!(age_problem(None, max_age, max_age), None);
+        assert_eq!(problem(Some(180_000)), None);
+        assert_eq!(problem(Some(-MAX_CLOCK_SKEW_MS)), None);
+        assert!(problem(None).unwrap().starts_with("No complete"));
+        assert!(problem(Some(181_000)).unwrap().contains("181 s old"));
+        assert!(problem(Some(-3_600_000)).unwrap().contains("3600 s in the future"));
     }
 }

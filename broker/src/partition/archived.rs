@@ -1,5 +1,7 @@
 //! A replica's part in the archive: cuts, views for uploads, and how much of its log is archived.
 
+use std::time::Duration;
+
 use archive::{Entry, EpochStart};
 use planted_bugs::planted;
 use storage::Log;
@@ -8,7 +10,7 @@ use storage::log::LogSnapshot;
 use super::hosted::{Inner, Partition};
 use super::read::{ReadRequest, Reader};
 use super::waiters::{PartitionEvent, Wakeups};
-use crate::platform::observe;
+use crate::platform::{Instant, observe};
 
 #[derive(Debug, Default)]
 pub(super) struct ArchiveState {
@@ -18,13 +20,13 @@ pub(super) struct ArchiveState {
     pub(super) log_version: u64,
     /// Whether the replica is copying its records from an archive, and so has no role.
     pub(super) is_restoring: bool,
-    /// A Unix time.
-    pub(super) compaction_paused_until_ms: i64,
+    pub(super) compaction_paused_until: Option<Instant>,
 }
 
 impl ArchiveState {
-    pub(super) fn pauses_compaction(&self, now_ms: i64) -> bool {
-        self.is_restoring || now_ms < self.compaction_paused_until_ms
+    pub(super) fn pauses_compaction(&self) -> bool {
+        self.is_restoring
+            || self.compaction_paused_until.is_some_and(|until| Instant::now() < until)
     }
 
     pub(super) fn on_truncation(&mut self, end: i64) {
@@ -93,8 +95,10 @@ impl Partition {
         self.inner.lock().replica.serve(leader_epoch).is_ok()
     }
 
-    pub(crate) fn pause_compaction_until(&self, until_ms: i64) {
-        self.inner.lock().archive.compaction_paused_until_ms = until_ms;
+    /// Pauses compaction, or resumes it if `pause` is `None`.
+    pub(crate) fn set_compaction_pause(&self, pause: Option<Duration>) {
+        self.inner.lock().archive.compaction_paused_until =
+            pause.map(|pause| Instant::now() + pause);
     }
 
     /// Returns the offsets that are only in the archive.

@@ -110,7 +110,7 @@ impl Partition {
         let settings = self.settings();
         let rules = settings.compaction.filter(|_| !settings.is_frozen)?;
         let inner = self.inner.lock();
-        let is_paused = inner.archive.pauses_compaction(now_ms);
+        let is_paused = inner.archive.pauses_compaction();
         if is_paused || inner.has_future_log() || inner.replica.log().is_failed() {
             return None;
         }

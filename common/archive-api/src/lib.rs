@@ -13,4 +13,4 @@ mod status;
 pub mod store;
 
 pub use restore::{RestoreRequest, Source, Target, TopicSelection};
-pub use status::{Phase, PointId, RECOVERY, RestoreStatus, Status};
+pub use status::{MAX_CLOCK_SKEW_MS, Phase, PointId, RECOVERY, RestoreStatus, Status};

@@ -7,6 +7,9 @@ use serde::{Deserialize, Serialize};
 /// The name of the restore that bootstraps a whole cluster. It is not valid for other restores.
 pub const RECOVERY: &str = "(cluster)";
 
+/// The assumed bound on the difference between two nodes' clocks.
+pub const MAX_CLOCK_SKEW_MS: i64 = 2 * 60 * 1000;
+
 /// Identifies a restore point.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PointId {

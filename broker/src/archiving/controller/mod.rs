@@ -137,7 +137,10 @@ impl<'a> Term<'a> {
         let is_new = |id: archive::TopicId| {
             image.topic_by_id(&id.0).is_some() && !self.newest.topics.contains_key(&id)
         };
-        (self.failures == 0 && rows::backups(&image).any(|(_, row)| !row.is_taken))
+        // No point satisfies a request from a faster clock until this one has reached its time.
+        let now_ms = self.archiver.cluster.clock.now_ms();
+        let is_due = |row: BackupRow| !row.is_taken && row.requested_ms <= now_ms;
+        (self.failures == 0 && rows::backups(&image).any(|(_, row)| is_due(row)))
             || (self.error.is_none() && rows::topics(&image).any(|(id, _)| is_new(id)))
     }
 

@@ -144,16 +144,15 @@ impl Uploader<'_> {
         if let Err(error) = chunks.append(self.bucket, self.sequence, new).await {
             written = Err(error.into());
         }
-        let mut paused_until_ms = 0;
+        let mut pause = None;
         if chunks.end().unwrap_or(start) >= source.cut.stable {
             upload.entry.replace_chunks(chunks, &source.log.epochs, self.time_ms);
         } else {
             upload.entry.rewrite = Some(Rewrite { log_version, chunks });
-            let pause = self.archiver.settings.upload_timeout() * 2;
-            paused_until_ms = self.time_ms + pause.as_millis() as i64;
+            pause = Some(self.archiver.settings.upload_timeout() * 2);
         }
         // If the store fails, compaction must continue to free disk space.
-        upload.partition.pause_compaction_until(if written.is_ok() { paused_until_ms } else { 0 });
+        upload.partition.set_compaction_pause(pause.filter(|_| written.is_ok()));
         written
     }
 
@@ -220,10 +219,10 @@ impl Uploader<'_> {
         // Chunks of this round would be counted twice.
         let later_bytes = if upload.has_read { 0 } else { state.unchunked_bytes };
         let retention = Retention { max_age_ms, max_bytes };
+        // A controller with a fast clock must not expire the records of every broker.
+        let now_ms = self.time_ms.min(self.archiver.cluster.clock.now_ms());
         let chunks = &upload.entry.chunks;
-        if let Some(end) =
-            chunks.expired_end(self.bucket, retention, later_bytes, self.time_ms).await?
-        {
+        if let Some(end) = chunks.expired_end(self.bucket, retention, later_bytes, now_ms).await? {
             upload.partition.expire_before(end, upload.source.cut.leader_epoch);
         }
         Ok(())

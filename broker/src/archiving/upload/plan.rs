@@ -1,6 +1,7 @@
 //! Decides what a round does with a partition's chunks. No I/O.
 
 use archive::Entry;
+use archive_api::MAX_CLOCK_SKEW_MS;
 use planted_bugs::planted;
 
 /// A partition gets a chunk once it has this share of `archive.chunk.bytes`. Below it, a record is
@@ -8,8 +9,9 @@ use planted_bugs::planted;
 const MIN_CHUNK_SHARE: u64 = 4;
 /// The longest time for which the newest point has records that compaction has removed.
 const MAX_REWRITE_AGE_MS: i64 = 24 * 60 * 60 * 1000;
-/// The assumed bound on the difference between two nodes' clocks.
-const MAX_CLOCK_SKEW_MS: i64 = 5 * 60 * 1000;
+/// The error of a tombstone's age. Two controllers may have measured it, and one replica may have set
+/// the delete horizon that another applies.
+const MAX_AGE_ERROR_MS: i64 = 2 * MAX_CLOCK_SKEW_MS;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Action {
@@ -61,9 +63,9 @@ impl LogState {
     /// could then keep a deleted key.
     pub(super) fn may_expire_tombstones(&self, entry: &Entry) -> bool {
         planted!(ExpiredTombstonesIgnored, return false);
-        // After a failover, the two times are from different controllers.
-        let max_age_ms = (self.now_ms + MAX_CLOCK_SKEW_MS).saturating_sub(entry.chunked_ms);
-        self.tombstone_ms.is_some_and(|limit| max_age_ms > limit)
+        let age_ms = self.now_ms.saturating_sub(entry.chunked_ms);
+        let is_unknown = age_ms < -MAX_CLOCK_SKEW_MS;
+        self.tombstone_ms.is_some_and(|limit| is_unknown || age_ms > limit - MAX_AGE_ERROR_MS)
     }
 
     fn has_garbage(&self, entry: &Entry) -> bool {
@@ -108,16 +110,22 @@ mod tests {
 
     #[test]
     fn rewrites_when_a_slower_clock_hides_an_expired_tombstone() {
-        let (chunked_ms, retention_ms) = (1_000_000, 60_000);
+        let (chunked_ms, retention_ms) = (1_000_000, 600_000);
         let entry = Entry { end: 10, chunks_end: 10, chunked_ms, ..Entry::default() };
-        let state = LogState {
-            now_ms: chunked_ms + retention_ms + 1 - MAX_CLOCK_SKEW_MS,
-            stable: 20,
-            compacted_to: 20,
-            tombstone_ms: Some(retention_ms),
-            ..LogState::default()
-        };
-        assert_eq!(state.action(&entry), Action::Rewrite);
-        assert_eq!(LogState { now_ms: state.now_ms - 1, ..state }.action(&entry), Action::Append);
+        for (age_ms, action) in [
+            (retention_ms - MAX_AGE_ERROR_MS + 1, Action::Rewrite),
+            (retention_ms - MAX_AGE_ERROR_MS, Action::Append),
+            (-MAX_CLOCK_SKEW_MS, Action::Append),
+            (-MAX_CLOCK_SKEW_MS - 1, Action::Rewrite),
+        ] {
+            let state = LogState {
+                now_ms: chunked_ms + age_ms,
+                stable: 20,
+                compacted_to: 20,
+                tombstone_ms: Some(retention_ms),
+                ..LogState::default()
+            };
+            assert_eq!(state.action(&entry), action, "{age_ms}");
+        }
     }
 }

@@ -1,6 +1,6 @@
 //! Computes the status of the archive and of the recovery. No I/O.
 
-use archive_api::{RECOVERY, Status};
+use archive_api::{MAX_CLOCK_SKEW_MS, RECOVERY, Status};
 use crds::cluster::archive::{ARCHIVING, Archive, ArchiveStatus, RestorePhase, RestoreProgress};
 use crds::cluster::resource::{Cluster, ClusterStatus};
 use crds::{Condition, ConditionStatus, Reason};
@@ -75,6 +75,9 @@ fn archiving(
         None => (Unknown, "NoRestorePoint", format!("no restore point is complete yet{cause}")),
         Some(age_ms) if age_ms > archive.max_point_age_ms() => {
             (False, "RestorePointOld", format!("no recent restore point is complete{cause}"))
+        }
+        Some(age_ms) if age_ms < -MAX_CLOCK_SKEW_MS => {
+            (Unknown, "ClockSkew", "the newest restore point is dated in the future".to_owned())
         }
         Some(_) => (True, "RestorePointRecent", "restore points are current".to_owned()),
     }
@@ -185,6 +188,8 @@ mod tests {
             (Evidence::Reported(reported(None)), ["Unknown", "NoRestorePoint"]),
             (Evidence::Reported(reported(Some(820))), ["True", "RestorePointRecent"]),
             (Evidence::Reported(reported(Some(819))), ["False", "RestorePointOld"]),
+            (Evidence::Reported(reported(Some(1120))), ["True", "RestorePointRecent"]),
+            (Evidence::Reported(reported(Some(1121))), ["Unknown", "ClockSkew"]),
             (Evidence::Reported(failing), ["False", "ArchiveFailing"]),
         ] {
             let mut cluster = cluster();
