@@ -18,7 +18,7 @@ fn named_schema(ty: &Declared, name: &str) -> Result<Schema, &'static str> {
         Declared::Bool => SchemaBuilder::new(Type::Boolean),
         Declared::Int | Declared::BigInt => SchemaBuilder::new(Type::Int64),
         Declared::Double => SchemaBuilder::new(Type::Float64),
-        Declared::Decimal(Some(places)) => logical::decimal((*places).into()),
+        Declared::Decimal(Some(scale)) => logical::decimal((*scale).into()),
         Declared::String => SchemaBuilder::new(Type::String),
         Declared::Bytes => SchemaBuilder::new(Type::Bytes),
         Declared::Timestamp => SchemaBuilder::new(Type::Int64).name(logical::TIMESTAMP).version(1),
@@ -32,7 +32,7 @@ fn named_schema(ty: &Declared, name: &str) -> Result<Schema, &'static str> {
             builder
         }
         Declared::Decimal(None) => {
-            return Err("a schema needs the places of a decimal, as in decimal(2)");
+            return Err("a decimal requires a scale, as in decimal(2)");
         }
         Declared::Dyn => {
             return Err("a schema cannot contain dyn; declare every part, or only dyn");
@@ -45,31 +45,33 @@ pub(crate) fn convert(result: External<'_>, schema: Option<&Schema>) -> Result<V
     let element = |item| {
         convert(item, schema.and_then(Schema::value_schema)).map_err(|error| error.within("[]"))
     };
-    let is = |ty| schema.is_none_or(|schema| schema.type_() == ty);
+    let accepts_type = |ty| schema.is_none_or(|schema| schema.type_() == ty);
     let found = result.kind();
     match (result, schema) {
-        (External::List(items), _) if is(Type::Array) => {
+        (External::List(items), _) if accepts_type(Type::Array) => {
             items.into_iter().map(element).collect::<Result<_, _>>().map(Value::Array)
         }
-        (External::Map(entries), _) if is(Type::Map) => {
+        (External::Map(entries), _) if accepts_type(Type::Map) => {
             let key = |name| convert(External::String(name), schema.and_then(Schema::key_schema));
             let entries =
                 entries.into_iter().map(|(name, value)| Ok((key(name)?, element(value)?)));
             entries.collect::<Result<_, _>>().map(Value::Map)
         }
-        (External::Map(entries), Some(schema)) if is(Type::Struct) => structure(entries, schema),
-        (result, Some(schema)) => {
-            scalar(result, schema).filter(|value| value.check(schema).is_ok()).ok_or_else(|| {
-                let name = schema.name().unwrap_or(schema.type_().name());
-                Mismatch::new(format!("a value that {name} holds exactly"), found)
-            })
+        (External::Map(entries), Some(schema)) if accepts_type(Type::Struct) => {
+            convert_struct(entries, schema)
         }
+        (result, Some(schema)) => convert_scalar(result, schema)
+            .filter(|value| value.check(schema).is_ok())
+            .ok_or_else(|| {
+                let name = schema.name().unwrap_or(schema.type_().name());
+                Mismatch::new(format!("a value exactly representable as {name}"), found)
+            }),
         (result, None) => schemaless_scalar(result)
             .ok_or_else(|| Mismatch::new("converted to a string or declared in `returns`", found)),
     }
 }
 
-fn structure(
+fn convert_struct(
     entries: Vec<(Cow<'_, str>, External<'_>)>,
     schema: &Schema,
 ) -> Result<Value, Mismatch> {
@@ -84,11 +86,11 @@ fn structure(
         convert(result, Some(&field.schema)).map_err(|error| error.within(&field.name).within("."))
     });
     let record = Struct::new(schema.clone(), values.collect::<Result<_, _>>()?);
-    record.map(Value::Struct).map_err(|_| Mismatch::new(EXPECTED, "a different map"))
+    record.map(Value::Struct).map_err(|_| Mismatch::new(EXPECTED, "an incompatible map"))
 }
 
-fn scalar(result: External<'_>, schema: &Schema) -> Option<Value> {
-    let count = |nanos: i128, unit: i128| (nanos % unit == 0).then_some(nanos / unit);
+fn convert_scalar(result: External<'_>, schema: &Schema) -> Option<Value> {
+    let exact_div = |nanos: i128, unit: i128| (nanos % unit == 0).then_some(nanos / unit);
     let decimal = |digits: &str| {
         let unscaled = logical::decimal_from_str(digits, logical::decimal_scale(schema)?)?;
         Some(Value::Bytes(unscaled.into()))
@@ -99,10 +101,10 @@ fn scalar(result: External<'_>, schema: &Schema) -> Option<Value> {
         }
         (External::Int(int), Some(logical::DECIMAL)) => decimal(&int.to_string())?,
         (External::Timestamp(nanos), Some(logical::DATE)) => {
-            Value::Int32(count(nanos, NANOS_PER_DAY)?.try_into().ok()?)
+            Value::Int32(exact_div(nanos, NANOS_PER_DAY)?.try_into().ok()?)
         }
         (External::Timestamp(nanos), Some(logical::TIMESTAMP)) => {
-            Value::Int64(count(nanos, NANOS_PER_MILLI)?.try_into().ok()?)
+            Value::Int64(exact_div(nanos, NANOS_PER_MILLI)?.try_into().ok()?)
         }
         (result, _) => schemaless_scalar(result)?,
     };

@@ -1,7 +1,7 @@
 //! Parses escapes and bracketed character classes.
 
 use super::class::{Class, is_space, is_word};
-use super::parse::{Node, Parsed, Parser};
+use super::parse::{Node, ParseResult, Parser};
 use super::program::Anchor;
 
 enum Item {
@@ -32,7 +32,7 @@ impl Parser {
     }
 
     /// Parses an escape outside brackets.
-    pub(super) fn escape(&mut self) -> Parsed<Node> {
+    pub(super) fn escape(&mut self) -> ParseResult<Node> {
         let ignores_case = self.flags.ignores_case;
         Ok(match self.next()? {
             'A' | 'G' => Node::Anchor(Anchor::Start),
@@ -41,10 +41,11 @@ impl Parser {
             'b' => Node::Anchor(Anchor::Boundary(true)),
             'B' => Node::Anchor(Anchor::Boundary(false)),
             'k' if self.eat("<") => {
-                let name = Some(self.until('>')?);
+                let name = Some(self.read_until('>')?);
                 let group = self.groups.iter().position(|group_name| *group_name == name);
-                let group =
-                    group.ok_or_else(|| self.syntax_error("no group before has this name"))?;
+                let group = group.ok_or_else(|| {
+                    self.syntax_error("backreference to an undefined named group")
+                })?;
                 Node::Backreference { group, ignores_case }
             }
             digit @ '1'..='9' => {
@@ -54,7 +55,7 @@ impl Parser {
                 }
                 Node::Backreference { group, ignores_case }
             }
-            c => match self.escaped(c)? {
+            c => match self.escape_item(c)? {
                 Item::Char(c) => Node::one(self.range(c, c)),
                 Item::Class(class) => Node::one(class),
             },
@@ -67,40 +68,39 @@ impl Parser {
         (extended < self.groups.len()).then_some(extended)
     }
 
-    fn escaped(&mut self, c: char) -> Parsed<Item> {
+    fn escape_item(&mut self, c: char) -> ParseResult<Item> {
         let class = |class: Class| Item::Class(class.negated_if(c.is_ascii_uppercase()));
         Ok(match c {
             'd' | 'D' => class(Class::Named(|c| c.is_ascii_digit())),
             's' | 'S' => class(Class::Named(is_space)),
             'w' | 'W' => class(Class::Named(is_word)),
             'p' | 'P' => {
-                let name = if self.eat("{") { self.until('}')? } else { String::new() };
+                let name = if self.eat("{") { self.read_until('}')? } else { String::new() };
                 let named = Class::named(&name, self.flags.ignores_case);
-                class(named.ok_or_else(|| self.unsupported("other named classes than POSIX's"))?)
+                class(named.ok_or_else(|| self.unsupported("non-POSIX named classes"))?)
             }
             't' => Item::Char('\t'),
             'n' => Item::Char('\n'),
             'r' => Item::Char('\r'),
             'f' => Item::Char('\u{c}'),
-            'x' | 'u' => Item::Char(self.hexadecimal(c)?),
+            'x' | 'u' => Item::Char(self.hex_escape(c)?),
             _ if c.is_ascii_alphanumeric() => return Err(self.unsupported("this escape")),
             _ => Item::Char(c),
         })
     }
 
-    fn hexadecimal(&mut self, escape: char) -> Parsed<char> {
+    fn hex_escape(&mut self, escape: char) -> ParseResult<char> {
         let digits = match escape {
-            'x' if self.eat("{") => self.until('}')?,
-            'x' => (0..2).map(|_| self.next()).collect::<Parsed<_>>()?,
-            _ => (0..4).map(|_| self.next()).collect::<Parsed<_>>()?,
+            'x' if self.eat("{") => self.read_until('}')?,
+            'x' => (0..2).map(|_| self.next()).collect::<ParseResult<_>>()?,
+            _ => (0..4).map(|_| self.next()).collect::<ParseResult<_>>()?,
         };
         let code = u32::from_str_radix(&digits, 16).ok().filter(|_| !digits.starts_with('+'));
-        code.and_then(char::from_u32)
-            .ok_or_else(|| self.syntax_error("this is not a valid character code"))
+        code.and_then(char::from_u32).ok_or_else(|| self.syntax_error("invalid hexadecimal escape"))
     }
 
     /// Parses a class after `[`.
-    pub(super) fn class(&mut self) -> Parsed<Class> {
+    pub(super) fn class(&mut self) -> ParseResult<Class> {
         let is_negated = self.eat("^");
         let (mut all, mut any) = (Vec::new(), Vec::new());
         // A leading `]` is a literal.
@@ -115,12 +115,12 @@ impl Parser {
         }
         all.push(any);
         if all.iter().any(Vec::is_empty) {
-            return Err(self.unsupported("&& with nothing on one side"));
+            return Err(self.unsupported("&& with an empty operand"));
         }
         Ok(Class::AllOf(all.into_iter().map(Class::AnyOf).collect()).negated_if(is_negated))
     }
 
-    fn member(&mut self) -> Parsed<Class> {
+    fn member(&mut self) -> ParseResult<Class> {
         let first = match self.item()? {
             Item::Class(class) => return Ok(class),
             Item::Char(first) => first,
@@ -130,13 +130,13 @@ impl Parser {
         }
         match self.item()? {
             Item::Char(last) if first <= last => Ok(self.range(first, last)),
-            _ => Err(self.syntax_error("a range does not end at a later character")),
+            _ => Err(self.syntax_error("invalid character range")),
         }
     }
 
-    fn item(&mut self) -> Parsed<Item> {
+    fn item(&mut self) -> ParseResult<Item> {
         match self.next()? {
-            '\\' => self.next().and_then(|c| self.escaped(c)),
+            '\\' => self.next().and_then(|c| self.escape_item(c)),
             c => Ok(Item::Char(c)),
         }
     }

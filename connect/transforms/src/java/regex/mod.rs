@@ -25,11 +25,13 @@ pub(crate) use self::replacement::Replacement;
 /// An invalid or unsupported pattern or replacement.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum PatternError {
-    #[error("the regular expression is wrong at character {at}: {why}")]
+    #[error("invalid regular expression at character {at}: {why}")]
     Syntax { at: usize, why: &'static str },
-    #[error("this worker's regular expressions do not have {what} (at character {at})")]
+    #[error("this worker's regular expressions do not support {what} (at character {at})")]
     Unsupported { at: usize, what: &'static str },
-    #[error("the regular expression is too long, nested too deep, or repeats too often")]
+    #[error(
+        "the regular expression is too long, is nested too deeply, or has too many repetitions"
+    )]
     TooLarge,
     #[error("{0}")]
     Replacement(&'static str),
@@ -38,7 +40,7 @@ pub enum PatternError {
 /// Matching exceeded the step limit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error(
-    "the regular expression needs more than {MAX_STEPS} steps; avoid repeats in repeats, as in (a+)+"
+    "the regular expression needs more than {MAX_STEPS} steps; avoid nested quantifiers such as (a+)+"
 )]
 pub struct TooManySteps;
 

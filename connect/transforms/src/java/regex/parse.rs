@@ -42,10 +42,10 @@ pub(super) struct Parser {
     pub groups: Vec<Option<String>>,
 }
 
-pub(super) type Parsed<T> = Result<T, PatternError>;
+pub(super) type ParseResult<T> = Result<T, PatternError>;
 
 /// The tree of a pattern, and the names of its groups.
-pub(super) fn parse(pattern: &str) -> Parsed<(Node, Vec<Option<String>>)> {
+pub(super) fn parse(pattern: &str) -> ParseResult<(Node, Vec<Option<String>>)> {
     if pattern.len() > MAX_PATTERN_BYTES {
         return Err(PatternError::TooLarge);
     }
@@ -53,7 +53,7 @@ pub(super) fn parse(pattern: &str) -> Parsed<(Node, Vec<Option<String>>)> {
     let mut parser = Parser { chars, at: 0, depth: 0, flags: Flags::default(), groups: vec![None] };
     let tree = parser.alternation()?;
     if parser.peek(0).is_some() {
-        return Err(parser.syntax_error("no group is open here"));
+        return Err(parser.syntax_error("unmatched closing parenthesis"));
     }
     Ok((Node::Group(0, Box::new(tree)), parser.groups))
 }
@@ -63,9 +63,8 @@ impl Parser {
         self.chars.get(self.at + ahead).copied()
     }
 
-    pub(super) fn next(&mut self) -> Parsed<char> {
-        let c =
-            self.peek(0).ok_or_else(|| self.syntax_error("it ends before something is closed"))?;
+    pub(super) fn next(&mut self) -> ParseResult<char> {
+        let c = self.peek(0).ok_or_else(|| self.syntax_error("unexpected end of pattern"))?;
         self.at += 1;
         Ok(c)
     }
@@ -78,7 +77,7 @@ impl Parser {
     }
 
     /// Returns the text up to `end` and consumes `end`.
-    pub(super) fn until(&mut self, end: char) -> Parsed<String> {
+    pub(super) fn read_until(&mut self, end: char) -> ParseResult<String> {
         std::iter::repeat_with(|| self.next()).take_while(|c| *c != Ok(end)).collect()
     }
 
@@ -90,14 +89,14 @@ impl Parser {
         PatternError::Unsupported { at: self.at, what }
     }
 
-    pub(super) fn nested<T>(&mut self, read: fn(&mut Parser) -> Parsed<T>) -> Parsed<T> {
+    pub(super) fn nested<T>(&mut self, read: fn(&mut Parser) -> ParseResult<T>) -> ParseResult<T> {
         self.depth += 1;
         let inner = if self.depth > MAX_DEPTH { Err(PatternError::TooLarge) } else { read(self) };
         self.depth -= 1;
         inner
     }
 
-    fn alternation(&mut self) -> Parsed<Node> {
+    fn alternation(&mut self) -> ParseResult<Node> {
         let mut branches = Vec::new();
         loop {
             let mut sequence = Vec::new();
@@ -114,7 +113,7 @@ impl Parser {
     }
 
     /// Returns `None` for a group that only sets flags.
-    fn atom(&mut self) -> Parsed<Option<Node>> {
+    fn atom(&mut self) -> ParseResult<Option<Node>> {
         Ok(Some(match self.next()? {
             '(' => return self.nested(Parser::group),
             '[' => Node::one(self.nested(Parser::class)?),
@@ -123,12 +122,12 @@ impl Parser {
             '.' => Node::one(Class::Named(|c| !is_line_terminator(c))),
             '^' => Node::Anchor(Anchor::Start),
             '$' => Node::Anchor(Anchor::LastLineEnd),
-            '*' | '+' | '?' | '{' => return Err(self.syntax_error("there is nothing to repeat")),
+            '*' | '+' | '?' | '{' => return Err(self.syntax_error("quantifier without an operand")),
             c => Node::one(self.range(c, c)),
         }))
     }
 
-    fn group(&mut self) -> Parsed<Option<Node>> {
+    fn group(&mut self) -> ParseResult<Option<Node>> {
         let outer = self.flags;
         let inner = Inner::OPENINGS.into_iter().find(|(opening, _)| self.eat(opening));
         let node = if let Some((_, inner)) = inner {
@@ -143,21 +142,23 @@ impl Parser {
             return Ok(None);
         };
         self.flags = outer;
-        if self.eat(")") { Ok(Some(node)) } else { Err(self.syntax_error("a group is not closed")) }
+        if self.eat(")") { Ok(Some(node)) } else { Err(self.syntax_error("unclosed group")) }
     }
 
-    fn group_name(&mut self) -> Parsed<String> {
-        let name = self.until('>')?;
+    fn group_name(&mut self) -> ParseResult<String> {
+        let name = self.read_until('>')?;
         let is_name = name.starts_with(|c: char| c.is_ascii_alphabetic())
             && name.chars().all(|c| c.is_ascii_alphanumeric());
         if !is_name || self.groups.iter().flatten().any(|existing| *existing == name) {
-            return Err(self.syntax_error("a group needs a unique name of letters and digits"));
+            return Err(self.syntax_error(
+                "a group name must be unique, alphanumeric and start with a letter",
+            ));
         }
         Ok(name)
     }
 
     /// Reads `?i-s`; returns the character that ends it.
-    fn read_flags(&mut self) -> Parsed<char> {
+    fn read_flags(&mut self) -> ParseResult<char> {
         let mut is_enabled = self.eat("?");
         loop {
             match self.next()? {
@@ -166,20 +167,20 @@ impl Parser {
                 '-' if is_enabled => is_enabled = false,
                 end @ (':' | ')') => return Ok(end),
                 'c' | 'd' | 'm' | 'u' | 'x' | 'U' => {
-                    return Err(self.unsupported("other flags than i and s"));
+                    return Err(self.unsupported("flags other than i and s"));
                 }
-                _ => return Err(self.syntax_error("there is no such flag")),
+                _ => return Err(self.syntax_error("unknown flag")),
             }
         }
     }
 
-    fn repeat(&mut self, node: Node) -> Parsed<Node> {
+    fn repeat(&mut self, node: Node) -> ParseResult<Node> {
         let (min, max) = match () {
             () if self.eat("*") => (0, None),
             () if self.eat("+") => (1, None),
             () if self.eat("?") => (0, Some(1)),
             () if self.eat("{") => {
-                let bounds = bounds(&self.until('}')?);
+                let bounds = bounds(&self.read_until('}')?);
                 bounds.ok_or_else(|| {
                     self.syntax_error("expected a count such as {2}, {2,} or {2,5}")
                 })?

@@ -20,10 +20,10 @@ impl Replacement {
         let mut chars = text.chars().peekable();
         while let Some(c) = chars.next() {
             let part = match c {
-                '\\' => chars.next().map(Part::Text).ok_or("nothing follows the last backslash"),
-                '$' => group(&mut chars, regex).map(Part::Group).ok_or(
-                    "a $ names no group of the regular expression; write \\$ for the character itself",
-                ),
+                '\\' => chars.next().map(Part::Text).ok_or("trailing backslash"),
+                '$' => group(&mut chars, regex)
+                    .map(Part::Group)
+                    .ok_or("invalid group reference; write \\$ for a literal $"),
                 c => Ok(Part::Text(c)),
             };
             parts.push(part.map_err(PatternError::Replacement)?);
