@@ -7,12 +7,12 @@ use connect_api::config::Config;
 pub(crate) fn check(connector: &dyn Connector, config: &Config, max_tasks: u32) -> Vec<Config> {
     let def = connector.config_def();
     for key in def.keys() {
-        assert!(!key.documentation.trim().is_empty(), "the key {} is not explained", key.name);
+        assert!(!key.documentation.trim().is_empty(), "the key {} is undocumented", key.name);
     }
     let (_, problems) = def.parse(config);
-    assert!(problems.is_empty(), "the test's own configuration is rejected: {problems:?}");
+    assert!(problems.is_empty(), "the test configuration was rejected: {problems:?}");
     let problems = connector.validate(config);
-    assert!(problems.is_empty(), "the test's own configuration is rejected: {problems:?}");
+    assert!(problems.is_empty(), "the test configuration was rejected: {problems:?}");
     for key in def.keys().iter().filter(|key| key.default.is_none()) {
         let mut incomplete = config.clone();
         incomplete.remove(&key.name);
@@ -21,8 +21,13 @@ pub(crate) fn check(connector: &dyn Connector, config: &Config, max_tasks: u32) 
         assert!(is_reported, "a configuration without the required key {} is accepted", key.name);
     }
     let tasks = connector.task_configs(config, max_tasks);
-    let tasks = tasks.unwrap_or_else(|error| panic!("the work cannot be split: {error}"));
-    assert!(tasks.len() <= max_tasks as usize, "{} tasks, where {max_tasks} may be", tasks.len());
-    assert!(!tasks.is_empty(), "the connector makes no task");
+    let tasks =
+        tasks.unwrap_or_else(|error| panic!("failed to generate task configurations: {error}"));
+    assert!(
+        tasks.len() <= max_tasks as usize,
+        "{} tasks exceed the limit of {max_tasks}",
+        tasks.len()
+    );
+    assert!(!tasks.is_empty(), "the connector generated no task configurations");
     tasks
 }

@@ -46,6 +46,6 @@ fn context() -> ConnectorContext {
 async fn with_timeout<T>(what: &str, call: impl Future<Output = T>) -> T {
     match tokio::time::timeout(PATIENCE, call).await {
         Ok(result) => result,
-        Err(_) => panic!("{what} does not end within {PATIENCE:?}"),
+        Err(_) => panic!("{what} timed out after {PATIENCE:?}"),
     }
 }

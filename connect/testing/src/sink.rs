@@ -73,7 +73,7 @@ impl ErrantRecordReporter for ErrantReporter {
     }
 }
 
-struct Running {
+struct RunningTask {
     task: Box<dyn SinkTask>,
     partition: TopicPartition,
     errant: Arc<ErrantReporter>,
@@ -91,7 +91,7 @@ pub async fn check_sink(test: &mut dyn SinkUnderTest) {
     let mut first = start(test, 0).await;
     put_up_to(test, &mut first, BATCH).await;
     let committed = flush(test, &mut first).await;
-    assert_eq!(committed, BATCH, "a flush lets less be committed than was put");
+    assert_eq!(committed, BATCH, "flush did not commit all delivered records");
     close(first).await;
     assert_stored(test, 0..BATCH).await;
 
@@ -107,54 +107,54 @@ pub async fn check_sink(test: &mut dyn SinkUnderTest) {
     assert_stored(test, 0..2 * BATCH).await;
     if test.writes_once() {
         let stored = test.stored().await.len();
-        assert_eq!(stored as i64, 2 * BATCH, "records that were sent again are there twice");
+        assert_eq!(stored as i64, 2 * BATCH, "redelivered records were duplicated");
     }
     let committed = backpressure::check(test, 2 * BATCH).await;
     check_errant_records(test, committed).await;
 }
 
 /// Delivers records from the task's position up to `end`.
-async fn put_up_to(test: &dyn SinkUnderTest, running: &mut Running, end: i64) {
+async fn put_up_to(test: &dyn SinkUnderTest, running: &mut RunningTask, end: i64) {
     put(running, (running.next..end).map(|offset| test.record(offset)).collect()).await;
 }
 
-async fn start(test: &dyn SinkUnderTest, committed: i64) -> Running {
+async fn start(test: &dyn SinkUnderTest, committed: i64) -> RunningTask {
     let mut connector = test.connector();
     let context = crate::context();
     let started = connector.start(context.clone(), &test.config());
-    started.unwrap_or_else(|error| panic!("the connector does not start: {error}"));
+    started.unwrap_or_else(|error| panic!("the connector failed to start: {error}"));
     let config = definition::check(&*connector, &test.config(), 1).remove(0);
     let (mut task, errant) = (connector.task(), Arc::new(ErrantReporter::default()));
     let reporter = Arc::clone(&errant) as Arc<dyn ErrantRecordReporter>;
     let context = SinkTaskContext { connector: context, task: 0, errant: reporter };
     let started = with_timeout("starting a task", task.start(context, &config)).await;
-    started.unwrap_or_else(|error| panic!("the task does not start: {error}"));
+    started.unwrap_or_else(|error| panic!("the task failed to start: {error}"));
     let partition = test.record(0).original;
     let opened = OpenedPartition { partition: partition.clone(), committed: Some(committed) };
     let start_offsets = with_timeout("opening a partition", task.open(&[opened])).await;
     let start_offsets =
-        start_offsets.unwrap_or_else(|error| panic!("a partition cannot be opened: {error}"));
+        start_offsets.unwrap_or_else(|error| panic!("failed to open a partition: {error}"));
     // A sink that stores offsets with its data may override the start.
     let next = start_offsets.get(&partition).copied().unwrap_or(committed);
-    assert!(next >= 0, "it begins at {next}");
-    Running { task, partition, errant, next, committed }
+    assert!(next >= 0, "negative start offset {next}");
+    RunningTask { task, partition, errant, next, committed }
 }
 
-async fn put(running: &mut Running, records: Vec<SinkRecord>) {
-    let putting = async {
+async fn put(running: &mut RunningTask, records: Vec<SinkRecord>) {
+    let put_with_retry = async {
         while let Err(error) = running.task.put(&records).await {
-            assert!(error.is_retriable(), "records are rejected: {error}");
+            assert!(error.is_retriable(), "put failed: {error}");
             tokio::time::sleep(BACKOFF).await;
         }
     };
-    with_timeout("putting records", putting).await;
+    with_timeout("putting records", put_with_retry).await;
     running.next = records.last().map_or(running.next, |last| last.offset + 1);
 }
 
 /// Returns the committable offset. Wakes a task that buffers records, such as in an open file, for
 /// as long as it requests.
-async fn flush(test: &dyn SinkUnderTest, running: &mut Running) -> i64 {
-    let flushing = async {
+async fn flush(test: &dyn SinkUnderTest, running: &mut RunningTask) -> i64 {
+    let flush_loop = async {
         loop {
             let before = running.committed;
             let end = commit(running).await;
@@ -168,31 +168,31 @@ async fn flush(test: &dyn SinkUnderTest, running: &mut Running) -> i64 {
             put(running, Vec::new()).await;
         }
     };
-    with_timeout("flushing", flushing).await
+    with_timeout("flushing", flush_loop).await
 }
 
-async fn commit(running: &mut Running) -> i64 {
-    let put = running.next;
-    let offsets = SinkOffsets::from([(running.partition.clone(), put)]);
+async fn commit(running: &mut RunningTask) -> i64 {
+    let next_offset = running.next;
+    let offsets = SinkOffsets::from([(running.partition.clone(), next_offset)]);
     let flushed = running.task.pre_commit(&offsets).await;
-    let flushed = flushed.unwrap_or_else(|error| panic!("flushing fails: {error}"));
+    let flushed = flushed.unwrap_or_else(|error| panic!("flush failed: {error}"));
     let end = flushed.get(&running.partition).copied().unwrap_or(running.committed);
-    assert!(end <= put, "{end} may be committed, and {put} was put");
+    assert!(end <= next_offset, "committable offset {end} exceeds the next offset {next_offset}");
     running.task.committed(&flushed);
     running.committed = end;
     end
 }
 
-async fn close(mut running: Running) {
+async fn close(mut running: RunningTask) {
     let closed = with_timeout("closing", running.task.close(&[running.partition.clone()])).await;
-    closed.unwrap_or_else(|error| panic!("closing fails: {error}"));
+    closed.unwrap_or_else(|error| panic!("close failed: {error}"));
     with_timeout("stopping", running.task.stop()).await;
 }
 
 async fn assert_stored(test: &dyn SinkUnderTest, expected: std::ops::Range<i64>) {
-    let stored = with_timeout("looking into the system", test.stored()).await;
+    let stored = with_timeout("reading stored records", test.stored()).await;
     let missing: Vec<i64> = expected.filter(|offset| !stored.contains(offset)).collect();
-    assert!(missing.is_empty(), "{missing:?} are committed, and not in the system");
+    assert!(missing.is_empty(), "{missing:?} were committed but not stored");
 }
 
 async fn check_errant_records(test: &dyn SinkUnderTest, index: i64) {
@@ -200,7 +200,7 @@ async fn check_errant_records(test: &dyn SinkUnderTest, index: i64) {
     let mut running = start(test, index).await;
     put(&mut running, vec![bad, test.record(index + 1)]).await;
     assert_eq!(flush(test, &mut running).await, index + 2);
-    assert_eq!(*running.errant.0.lock(), [index], "the record that cannot be written is reported");
+    assert_eq!(*running.errant.0.lock(), [index], "only the errant record must be reported");
     close(running).await;
     assert_stored(test, index + 1..index + 2).await;
 }

@@ -103,12 +103,12 @@ async fn start(test: &dyn SourceUnderTest, offsets: Committed) -> Box<dyn Source
     let mut connector = test.connector();
     let context = crate::context();
     let started = connector.start(context.clone(), &test.config());
-    started.unwrap_or_else(|error| panic!("the connector does not start: {error}"));
+    started.unwrap_or_else(|error| panic!("the connector failed to start: {error}"));
     let config = definition::check(&*connector, &test.config(), 1).remove(0);
     let mut task = connector.task();
     let context = SourceTaskContext { connector: context, task: 0, offsets: Arc::new(offsets) };
     let started = with_timeout("starting a task", task.start(context, &config)).await;
-    started.unwrap_or_else(|error| panic!("the task does not start: {error}"));
+    started.unwrap_or_else(|error| panic!("the task failed to start: {error}"));
     task
 }
 
@@ -131,7 +131,7 @@ fn acknowledge(task: &mut dyn SourceTask, count: usize) {
 async fn poll_only(task: &mut dyn SourceTask) -> Vec<SourceRecord> {
     match task.poll().await {
         Ok(polled) if !polled.is_empty() => return polled,
-        Err(error) if !error.is_retriable() => panic!("a poll fails: {error}"),
+        Err(error) if !error.is_retriable() => panic!("poll failed: {error}"),
         _ => tokio::time::sleep(BACKOFF).await,
     }
     Vec::new()
@@ -145,7 +145,7 @@ async fn read(task: &mut dyn SourceTask, count: usize) -> Vec<SourceRecord> {
         }
     };
     with_timeout("reading", reading).await;
-    assert_eq!(records.len(), count, "more records than there are things");
+    assert_eq!(records.len(), count, "more records than source items");
     records
 }
 
@@ -158,7 +158,7 @@ async fn check_resumes_at_each_offset(test: &dyn SourceUnderTest, all: &[SourceR
         let mut task = start(test, offsets.clone()).await;
         let found = read(&mut *task, rest.len()).await;
         let is_same = found.iter().map(content).eq(rest.iter().map(content));
-        assert!(is_same, "after the offset of record {index} other records come than before");
+        assert!(is_same, "resuming after record {index} returned different records");
         with_timeout("stopping", task.stop()).await;
     }
 }
@@ -171,15 +171,15 @@ async fn check_poll_is_cancel_safe(test: &dyn SourceUnderTest, all: &[SourceReco
         while found.len() < all.len() {
             let wait = Duration::from_micros(random.u64(0..2_000));
             if let Ok(polled) = tokio::time::timeout(wait, task.poll()).await {
-                let polled = polled.unwrap_or_else(|error| panic!("a poll fails: {error}"));
+                let polled = polled.unwrap_or_else(|error| panic!("poll failed: {error}"));
                 acknowledge(&mut *task, polled.len());
                 found.extend(polled);
             }
         }
     };
-    with_timeout("reading with polls that are dropped", reading).await;
+    with_timeout("reading with cancelled polls", reading).await;
     let is_same = found.iter().map(content).eq(all.iter().map(content));
-    assert!(is_same, "records are missing, or come twice, where polls were dropped");
+    assert!(is_same, "cancelled polls lost or duplicated records");
 }
 
 /// Returns the offsets after the added items.
@@ -187,13 +187,13 @@ async fn check_reads_new_items(test: &mut dyn SourceUnderTest, all: &[SourceReco
     let mut offsets = Committed::default();
     all.iter().for_each(|record| offsets.take(record));
     let mut task = start(test, offsets.clone()).await;
-    let nothing = with_timeout("a poll without anything new", task.poll()).await;
-    let nothing = nothing.unwrap_or_else(|error| panic!("a poll without anything new: {error}"));
-    assert!(nothing.is_empty(), "after the last offset the last record comes again");
+    let nothing = with_timeout("polling an idle source", task.poll()).await;
+    let nothing = nothing.unwrap_or_else(|error| panic!("polling an idle source failed: {error}"));
+    assert!(nothing.is_empty(), "resuming from the last offset redelivered records");
     test.add(ADDED_ITEMS).await;
     read(&mut *task, ADDED_ITEMS).await.iter().for_each(|record| offsets.take(record));
-    let committed = with_timeout("noting a commit", task.committed()).await;
-    committed.unwrap_or_else(|error| panic!("noting a commit fails: {error}"));
+    let committed = with_timeout("notifying the task of a commit", task.committed()).await;
+    committed.unwrap_or_else(|error| panic!("commit notification failed: {error}"));
     with_timeout("stopping", task.stop()).await;
     offsets
 }

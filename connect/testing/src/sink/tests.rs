@@ -156,31 +156,31 @@ async fn correct_sink_conforms() {
 }
 
 #[tokio::test]
-#[should_panic(expected = "29] are committed, and not in the system")]
+#[should_panic(expected = "29] were committed but not stored")]
 async fn detects_loss_during_pause() {
     check(Bug::DropsBufferWhenIdle).await;
 }
 
 #[tokio::test]
-#[should_panic(expected = "after a pause records are in another order")]
+#[should_panic(expected = "records were reordered after a pause")]
 async fn detects_reordering_after_pause() {
     check(Bug::ReordersWhenIdle).await;
 }
 
 #[tokio::test]
-#[should_panic(expected = "may be committed, and the system took nothing")]
+#[should_panic(expected = "is committable, but writes are stalled")]
 async fn detects_commit_ahead_of_slow_system() {
     check(Bug::CommitsBeforeFlush).await;
 }
 
 #[tokio::test]
-#[should_panic(expected = "takes more than 100 records while its system takes none")]
+#[should_panic(expected = "accepted more than 100 records during a stall")]
 async fn detects_unbounded_buffer() {
     check(Bug::UnboundedBuffer).await;
 }
 
 #[tokio::test]
-#[should_panic(expected = "after the system was slow records are there twice")]
+#[should_panic(expected = "records were duplicated after a stall")]
 async fn detects_retained_rejected_records() {
     check(Bug::KeepsRejectedRecords).await;
 }
@@ -191,7 +191,7 @@ async fn sink_committing_only_closed_files_conforms() {
 }
 
 #[tokio::test]
-#[should_panic(expected = "[0] are committed, and not in the system")]
+#[should_panic(expected = "[0] were committed but not stored")]
 async fn detects_commit_into_open_file() {
     let bug = Some(Bug::CommitsOpenFile);
     check_sink(&mut List { has_files: true, bug, ..List::default() }).await;

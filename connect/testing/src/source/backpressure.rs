@@ -24,10 +24,10 @@ async fn check_bounded_polls(
     while backlog.len() < count {
         let polled = next_records(&mut *task).await;
         let size = polled.len();
-        assert!(size <= max, "one poll gives {size} records, and a task may hold {max}");
+        assert!(size <= max, "one poll returned {size} records; the limit is {max}");
         backlog.extend(polled);
     }
-    assert_eq!(backlog.len(), count, "more records than there are things");
+    assert_eq!(backlog.len(), count, "more records than source items");
     with_timeout("stopping", task.stop()).await;
     backlog
 }
@@ -38,7 +38,7 @@ async fn check_resumes_after_pause(
     mut offsets: Committed,
     backlog: &[SourceRecord],
 ) {
-    const MISMATCH_MESSAGE: &str = "records are missing, or come in another order, after a pause";
+    const MISMATCH_MESSAGE: &str = "records are missing or reordered after a pause";
     let before = test.handed_out();
     let mut task = start(test, offsets.clone()).await;
     let mut found = next_records(&mut *task).await;
@@ -48,7 +48,7 @@ async fn check_resumes_after_pause(
         let (read_ahead, max) = (now.saturating_sub(before + found.len()), test.max_buffered());
         assert!(
             read_ahead <= max,
-            "a task that is not polled reads {read_ahead} ahead, and may hold {max}"
+            "an unpolled task read {read_ahead} records ahead; the limit is {max}"
         );
     }
     while found.len() < backlog.len() + ADDED_ITEMS {

@@ -43,8 +43,8 @@ impl Run<'_> {
         acknowledge(task, records.len());
         records.iter().for_each(|record| self.offsets.take(record));
         self.unacknowledged.start += records.len();
-        let committed = with_timeout("noting a commit", task.committed()).await;
-        committed.unwrap_or_else(|error| panic!("noting a commit fails: {error}"));
+        let committed = with_timeout("notifying the task of a commit", task.committed()).await;
+        committed.unwrap_or_else(|error| panic!("commit notification failed: {error}"));
     }
 
     fn assert_next(&self, records: &[SourceRecord], when: &str) {
@@ -52,7 +52,7 @@ impl Run<'_> {
         let is_valid = found.iter().copied().eq(self.unacknowledged.clone().take(found.len()));
         assert!(
             is_valid,
-            "{when} things {found:?} come, and Kafka lacks {:?}",
+            "{when}: got items {found:?}, expected a prefix of {:?}",
             self.unacknowledged
         );
     }
@@ -66,7 +66,7 @@ impl Run<'_> {
                 self.assert_next(&found, "after a stop");
             }
         };
-        with_timeout("reading what was not acknowledged", reading).await;
+        with_timeout("reading unacknowledged records", reading).await;
         self.commit(&mut *task, &found[..count]).await;
         with_timeout("stopping", task.stop()).await;
     }
@@ -80,7 +80,7 @@ impl Run<'_> {
                     found.extend(poll_only(&mut *task).await);
                 }
             };
-            with_timeout("reading what was not acknowledged", reading).await;
+            with_timeout("reading unacknowledged records", reading).await;
             found.sort_by_key(self.item_number);
             self.assert_next(&found, "around a kill");
             if !is_killed {
@@ -99,14 +99,14 @@ impl Run<'_> {
             while !self.unacknowledged.is_empty() {
                 let wait = Duration::from_micros(random.u64(0..2_000));
                 if let Ok(polled) = tokio::time::timeout(wait, task.poll()).await {
-                    let polled = polled.unwrap_or_else(|error| panic!("a poll fails: {error}"));
-                    self.assert_next(&polled, "where polls are dropped");
+                    let polled = polled.unwrap_or_else(|error| panic!("poll failed: {error}"));
+                    self.assert_next(&polled, "with cancelled polls");
                     self.commit(&mut *task, &polled).await;
                     tokio::task::yield_now().await;
                 }
             }
         };
-        with_timeout("reading with polls that are dropped", reading).await;
+        with_timeout("reading with cancelled polls", reading).await;
         with_timeout("stopping", task.stop()).await;
     }
 
@@ -123,7 +123,7 @@ impl Run<'_> {
             let read_ahead = now.saturating_sub(before + polled_count);
             assert!(
                 read_ahead <= max,
-                "a task that is not polled reads {read_ahead} ahead, not {max}"
+                "an unpolled task read {read_ahead} records ahead; the limit is {max}"
             );
         }
         while !self.unacknowledged.is_empty() {
@@ -142,7 +142,7 @@ impl Run<'_> {
         };
         with_timeout("reading a backlog", polling).await;
         let (size, max) = (polled.len(), self.test.max_buffered());
-        assert!(size <= max, "one poll gives {size} records, and a task may hold {max}");
+        assert!(size <= max, "one poll returned {size} records; the limit is {max}");
         self.assert_next(&polled, "in a backlog");
         self.commit(task, &polled).await;
         size

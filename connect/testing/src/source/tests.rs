@@ -122,25 +122,25 @@ async fn correct_source_conforms() {
 }
 
 #[tokio::test]
-#[should_panic(expected = "one poll gives 300 records")]
+#[should_panic(expected = "one poll returned 300 records")]
 async fn detects_unbounded_poll() {
     check(Bug::UnboundedPoll).await;
 }
 
 #[tokio::test]
-#[should_panic(expected = "not polled reads 296 ahead")]
+#[should_panic(expected = "unpolled task read 296 records ahead")]
 async fn detects_unbounded_read_ahead() {
     check(Bug::UnboundedReadAhead).await;
 }
 
 #[tokio::test]
-#[should_panic(expected = "missing, or come in another order, after a pause")]
+#[should_panic(expected = "missing or reordered after a pause")]
 async fn detects_loss_during_pause() {
     check(Bug::DropsOldest).await;
 }
 
 #[tokio::test]
-#[should_panic(expected = "missing, or come in another order, after a pause")]
+#[should_panic(expected = "missing or reordered after a pause")]
 async fn detects_reordering_after_pause() {
     check(Bug::NewestFirst).await;
 }

@@ -107,13 +107,13 @@ async fn correct_queue_conforms() {
 }
 
 #[tokio::test]
-#[should_panic(expected = "things [2, 3, 4, 5] come, and Kafka lacks 1..20")]
+#[should_panic(expected = "got items [2, 3, 4, 5], expected a prefix of 1..20")]
 async fn detects_premature_removal() {
     check_source(&mut Queue { removes: RemovalPolicy::OneTooMany, ..Queue::default() }).await;
 }
 
 #[tokio::test]
-#[should_panic(expected = "things [0, 1, 2, 3] come, and Kafka lacks 1..20")]
+#[should_panic(expected = "got items [0, 1, 2, 3], expected a prefix of 1..20")]
 async fn detects_missing_acknowledgement() {
     check_source(&mut Queue { removes: RemovalPolicy::Nothing, ..Queue::default() }).await;
 }
