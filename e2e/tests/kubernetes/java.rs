@@ -52,13 +52,13 @@ fn samples<const N: usize>(page: &str) -> Result<[Value; N]> {
 }
 
 /// Polls slowly, which leaves the CPU to the JVMs.
-fn until(what: &str, mut probe: impl FnMut() -> Result<()>) -> Result<()> {
+fn wait_for(what: &str, mut probe: impl FnMut() -> Result<()>) -> Result<()> {
     eprintln!("waiting for {what}");
     wait::until(what, DEADLINE, || probe().inspect_err(|_| std::thread::sleep(POLL_INTERVAL)))
 }
 
-fn until_ready(namespace: &Namespace) -> Result<()> {
-    until("all objects to be ready", || namespace.objects()?.iter().try_for_each(is_ready))
+fn wait_until_ready(namespace: &Namespace) -> Result<()> {
+    wait_for("all objects to be ready", || namespace.objects()?.iter().try_for_each(is_ready))
 }
 
 fn patch(namespace: &Namespace, object: &str, spec: &Value) -> Result<()> {
@@ -75,11 +75,11 @@ fn renew_certificate(
     let before = namespace.pods(component)?;
     let user = format!("users.vltava.dev/{name}-{component}");
     namespace.kubectl(&["annotate", &user, "vltava.dev/rotate=1"], "")?;
-    until("a restart with the new certificate", || {
+    wait_for("a restart with the new certificate", || {
         write()?;
         let pods = namespace.pods(component)?;
         ensure!(pods.iter().all(|pod| before.iter().all(|old| old.uid != pod.uid)), "{pods:?}");
         Ok(())
     })?;
-    until_ready(namespace)
+    wait_until_ready(namespace)
 }

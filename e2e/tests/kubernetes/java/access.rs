@@ -5,7 +5,7 @@ use e2e::kubectl::Namespace;
 use e2e::users::User;
 use serde_json::json;
 
-use super::{patch, until_ready};
+use super::{patch, wait_until_ready};
 
 const URL: &str = "https://java-connect:8083/connectors";
 const FORBIDDEN: [(&str, &str); 8] = [
@@ -37,8 +37,8 @@ pub(super) fn check(namespace: &Namespace) -> Result<()> {
     patch(namespace, "clusters.vltava.dev/demo", &json!({"security": {"tenants": tenants}}))?;
     Namespace::run("java-tenant", |tenant| {
         tenant.apply(REMOTE_CLUSTER)?;
-        until_ready(tenant)?;
-        until_ready(namespace)?;
+        wait_until_ready(tenant)?;
+        wait_until_ready(namespace)?;
         check_denied(namespace, &tenant.secret("demo-tenant", "client.properties")?)
     })?;
 

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 use test_install::java_connect as install;
 
 use super::systems::Systems;
-use super::{IMAGE, access, patch, renew_certificate, run, samples, until, until_ready};
+use super::{IMAGE, access, patch, renew_certificate, run, samples, wait_for, wait_until_ready};
 
 const CONNECT: &str = "connect/java";
 const SINK: &str = "connector/orders-out";
@@ -50,7 +50,7 @@ fn copy_every_document_despite_faults_and_protect_their_secrets() -> Result<()> 
         let mut systems = Systems::start(namespace, node::connect_pods_to_host()?)?;
         systems.insert()?;
         deploy(namespace, &systems)?;
-        systems.until_copied(namespace)?;
+        systems.wait_until_copied(namespace)?;
         access::check(namespace)?;
         reports_unknown_class(namespace)?;
         keeps_workers_despite_broken_plugins(namespace, &systems)?;
@@ -61,11 +61,11 @@ fn copy_every_document_despite_faults_and_protect_their_secrets() -> Result<()> 
             node::kill_process(&namespace.object(&format!("pod/{}", pod.name))?)?;
             systems.insert()?;
         }
-        systems.until_copied(namespace)?;
+        systems.wait_until_copied(namespace)?;
         renew_certificate(namespace, ("java", "connect"), || systems.insert())?;
-        operates_sink(namespace)?;
+        check_sink_lifecycle(namespace)?;
         systems.insert()?;
-        systems.until_copied(namespace)
+        systems.wait_until_copied(namespace)
     })
 }
 
@@ -91,15 +91,15 @@ fn deploy(namespace: &Namespace, systems: &Systems) -> Result<()> {
     config["iceberg.catalog.warehouse"] = json!(systems.warehouse());
     config["iceberg.control.commit.interval-ms"] = json!(10_000);
     namespace.apply(&format!("{OBJECTS}---\n{connect}\n---\n{source}\n---\n{lake}"))?;
-    until_ready(namespace)
+    wait_until_ready(namespace)
 }
 
 fn plugin(name: &str, file: &str, checksum: &str) -> Value {
     json!({"name": name, "url": format!("http://plugins/{file}"), "sha256": checksum})
 }
 
-fn until_stalled(namespace: &Namespace, name: &str, cause: &str) -> Result<()> {
-    until(&format!("{name} to report {cause:?}"), || {
+fn wait_until_stalled(namespace: &Namespace, name: &str, cause: &str) -> Result<()> {
+    wait_for(&format!("{name} to report {cause:?}"), || {
         let object = namespace.object(name)?;
         let stalled = condition(&object, "Stalled").context("it has no status")?;
         ensure!(stalled["status"] == "True" && stalled.to_string().contains(cause), "{stalled}");
@@ -115,7 +115,7 @@ kind: Connector
 metadata: {name: unknown}
 spec: {connectRef: {name: java}, class: example.Missing, config: {topics: lines}}",
     )?;
-    until_stalled(namespace, "connector/unknown", "plugins: [")?;
+    wait_until_stalled(namespace, "connector/unknown", "plugins: [")?;
     namespace.kubectl(&["delete", "connector/unknown"], "").map(drop)
 }
 
@@ -129,18 +129,18 @@ fn keeps_workers_despite_broken_plugins(namespace: &Namespace, systems: &Systems
         (plugin("broken", "broken.jar", &checksum), "example.Missing"),
     ] {
         patch(namespace, CONNECT, &json!({"plugins": [plugin]}))?;
-        until_stalled(namespace, CONNECT, cause)?;
+        wait_until_stalled(namespace, CONNECT, cause)?;
     }
     patch(namespace, CONNECT, &json!({"plugins": working}))?;
-    until_ready(namespace)?;
+    wait_until_ready(namespace)?;
     ensure!(namespace.pods("connect")? == pods, "a worker has restarted");
     Ok(())
 }
 
 /// Pauses, stops, resets, resumes and restarts a connector through its resource.
-fn operates_sink(namespace: &Namespace) -> Result<()> {
-    let until_status = |field: &str, text: &str| {
-        until(&format!("{text} in status.{field}"), || {
+fn check_sink_lifecycle(namespace: &Namespace) -> Result<()> {
+    let wait_for_status = |field: &str, text: &str| {
+        wait_for(&format!("{text} in status.{field}"), || {
             let status = namespace.object(SINK)?["status"].take();
             ensure!(status[field].to_string().contains(text), "{status}");
             Ok(())
@@ -148,15 +148,15 @@ fn operates_sink(namespace: &Namespace) -> Result<()> {
     };
     let set_state = |state: &str| {
         patch(namespace, SINK, &json!({"state": state}))?;
-        until_status("state", &state.to_uppercase())
+        wait_for_status("state", &state.to_uppercase())
     };
-    until_status("consumerLag", "records")?;
+    wait_for_status("consumerLag", "records")?;
     set_state("paused")?;
-    until_status("offsets", "kafka_offset")?;
+    wait_for_status("offsets", "kafka_offset")?;
     set_state("stopped")?;
     namespace.kubectl(&["annotate", SINK, "vltava.dev/reset-offsets=1"], "")?;
-    until_status("resetOffsets", "Done")?;
+    wait_for_status("resetOffsets", "Done")?;
     set_state("running")?;
     namespace.kubectl(&["annotate", SINK, "vltava.dev/restart=1"], "")?;
-    until_status("restart", "Done")
+    wait_for_status("restart", "Done")
 }

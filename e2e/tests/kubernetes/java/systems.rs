@@ -14,7 +14,7 @@ use e2e::vltava::{Server, free_address};
 use tempfile::TempDir;
 use test_install::java_connect as install;
 
-use super::until;
+use super::wait_for;
 use crate::orders::service;
 
 /// The location of the manual's coordinate in a Maven repository.
@@ -65,7 +65,7 @@ impl Systems {
         })?;
         let systems = Self { _servers: [plugins, database], dir, mongodb, inserted: 0 };
         systems.mongo("client.admin.command('replSetInitiate')")?;
-        until("MongoDB", || systems.mongo("assert client.is_primary").map(drop))?;
+        wait_for("MongoDB", || systems.mongo("assert client.is_primary").map(drop))?;
         Ok(systems)
     }
 
@@ -96,7 +96,7 @@ with zipfile.ZipFile('files/broken.jar', 'w') as jar:
 
     /// Waits until the second collection and the table have every order. The source delivers at
     /// least once, so the table may repeat some.
-    pub(super) fn until_copied(&self, namespace: &Namespace) -> Result<()> {
+    pub(super) fn wait_until_copied(&self, namespace: &Namespace) -> Result<()> {
         let print = "print(*sorted({(row['_id'], row['total']) for row in rows}), sep='\\n')";
         let expected: Vec<_> = (0..self.inserted).map(|n| format!("({n}, {})", 3 * n)).collect();
         let check = |rows: String| {
@@ -108,11 +108,11 @@ with zipfile.ZipFile('files/broken.jar', 'w') as jar:
             );
             Ok(())
         };
-        until("the collection", || {
+        wait_for("the collection", || {
             check(self.mongo(&format!("rows = client.copy.orders.find()\n{print}"))?)
         })?;
         let path = self.warehouse().display().to_string();
-        until("the table", || {
+        wait_for("the table", || {
             namespace.kubectl(&["cp", &format!("java-connect-0:{path}"), &path], "")?;
             check(self.python(&format!(
                 "from pyiceberg.table import StaticTable

@@ -7,7 +7,7 @@ use crds::user::resource::User;
 use super::worker_rollouts::{Workers, ready};
 use super::*;
 
-const TRIAL: &str = "/api/v1/namespaces/shop/pods/x-streams-preflight";
+const PREFLIGHT_POD: &str = "/api/v1/namespaces/shop/pods/x-streams-preflight";
 
 async fn start(mode: &str) -> Workers {
     let spec = json!({"runtime": "external", "image": "app:1", "access": {"reads": ["orders"]}});
@@ -64,13 +64,14 @@ async fn applies_and_validates_container_settings() {
 async fn new_image_is_pulled_but_not_run_before_the_workers_stop() {
     let workers = start("disabled").await;
     workers.edit::<StreamsApp>("image", json!("app:2")).await;
-    let command = workers.api.get(TRIAL).unwrap()["spec"]["containers"][0]["command"][0].take();
+    let command =
+        workers.api.get(PREFLIGHT_POD).unwrap()["spec"]["containers"][0]["command"][0].take();
     let not_found = json!({"exitCode": 128, "message": format!("exec: {command}: no such file")});
     for (state, image) in [
         (json!({"waiting": {"reason": "ErrImagePull"}}), "app:1"),
         (json!({"terminated": not_found}), "app:2"),
     ] {
-        edit(&workers.api, TRIAL, |pod| {
+        edit(&workers.api, PREFLIGHT_POD, |pod| {
             pod["status"] = json!({"containerStatuses": [{"state": state}]});
         });
         workers.pass::<StreamsApp>().await;

@@ -5,7 +5,7 @@ use k8s_openapi::jiff::Timestamp;
 use super::*;
 use crate::reconciler::Context;
 
-const TRIAL: &str = "/api/v1/namespaces/shop/pods/demo-preflight";
+const PREFLIGHT_POD: &str = "/api/v1/namespaces/shop/pods/demo-preflight";
 
 /// Creates the Cluster `demo` with a ready pod.
 pub(super) async fn single_broker() -> (FakeApi, Context) {
@@ -64,9 +64,11 @@ async fn only_broker_keeps_running_until_its_next_image_has_run() {
         for _ in 0..2 {
             pass(&api, &ctx).await;
         }
-        assert_eq!(api.get(TRIAL).unwrap()["spec"]["containers"][0]["image"], image);
+        assert_eq!(api.get(PREFLIGHT_POD).unwrap()["spec"]["containers"][0]["image"], image);
         assert_eq!(sets(&api.writes()), [""; 0]);
-        edit(&api, TRIAL, |pod| pod["status"] = json!({"containerStatuses": [{"state": state}]}));
+        edit(&api, PREFLIGHT_POD, |pod| {
+            pod["status"] = json!({"containerStatuses": [{"state": state}]})
+        });
         pass(&api, &ctx).await
     };
     let cluster = attempt("vltvaa:2", json!({"waiting": {"reason": "ErrImagePull"}})).await;
@@ -74,7 +76,7 @@ async fn only_broker_keeps_running_until_its_next_image_has_run() {
     attempt("vltava:2", json!({"terminated": {"exitCode": 0}})).await;
     assert_eq!(sets(&api.writes()), ["demo-0"]);
     pass(&api, &ctx).await;
-    assert_eq!(api.get(TRIAL), None);
+    assert_eq!(api.get(PREFLIGHT_POD), None);
 }
 
 #[tokio::test]
@@ -84,9 +86,9 @@ async fn replaces_restored_trial_pod() {
     for _ in 0..2 {
         pass(&api, &ctx).await;
     }
-    edit(&api, TRIAL, |pod| pod["metadata"]["ownerReferences"] = json!([]));
+    edit(&api, PREFLIGHT_POD, |pod| pod["metadata"]["ownerReferences"] = json!([]));
     assert_eq!(stalled(&pass(&api, &ctx).await), None);
-    assert_eq!(api.get(TRIAL).unwrap()["metadata"]["ownerReferences"][0]["name"], "demo");
+    assert_eq!(api.get(PREFLIGHT_POD).unwrap()["metadata"]["ownerReferences"][0]["name"], "demo");
 }
 
 #[tokio::test]
@@ -100,10 +102,10 @@ async fn only_broker_keeps_running_while_no_node_has_its_next_requests() {
         for _ in 0..2 {
             pass(&api, &ctx).await;
         }
-        let trial = api.get(TRIAL).unwrap();
+        let trial = api.get(PREFLIGHT_POD).unwrap();
         assert_eq!(trial["spec"]["containers"][0]["resources"]["requests"]["cpu"], increase);
         assert_eq!(sets(&api.writes()), [""; 0]);
-        edit(&api, TRIAL, |pod| pod["status"] = status);
+        edit(&api, PREFLIGHT_POD, |pod| pod["status"] = status);
         pass(&api, &ctx).await
     };
     for typo in [json!({"requests": {"cpu": "500"}}), json!({"limits": {"cpu": "500"}})] {

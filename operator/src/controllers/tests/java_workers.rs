@@ -8,7 +8,7 @@ use super::connectors::api_with_worker;
 use super::worker_rollouts::{Workers, ready};
 use super::*;
 
-const TRIAL: &str = "/api/v1/namespaces/shop/pods/x-connect-plugins";
+const PREFLIGHT_POD: &str = "/api/v1/namespaces/shop/pods/x-connect-plugins";
 
 fn plugins(file: &str) -> Value {
     json!([{"name": "a", "url": format!("https://plugins.test/{file}"), "sha256": "0".repeat(64)}])
@@ -17,7 +17,9 @@ fn plugins(file: &str) -> Value {
 fn end_trial(api: &FakeApi, container: &str, exit_code: i32, message: &str) {
     let list = if container == "check" { "containerStatuses" } else { "initContainerStatuses" };
     let state = json!({"terminated": {"exitCode": exit_code, "message": message}});
-    edit(api, TRIAL, |pod| pod["status"] = json!({list: [{"name": container, "state": state}]}));
+    edit(api, PREFLIGHT_POD, |pod| {
+        pod["status"] = json!({list: [{"name": container, "state": state}]})
+    });
 }
 
 async fn start(mode: &str, mut spec: Value) -> Workers {
@@ -28,7 +30,7 @@ async fn start(mode: &str, mut spec: Value) -> Workers {
     workers.pass::<Connect>().await;
     workers.observe("a", "a");
     workers.pass::<Connect>().await;
-    assert_eq!(workers.api.get(TRIAL), None);
+    assert_eq!(workers.api.get(PREFLIGHT_POD), None);
     workers
 }
 
@@ -66,7 +68,7 @@ async fn failing_plugins_are_reported_and_reach_no_worker() {
                 stalled(&workers.edit::<Connect>("plugins", plugins(container)).await),
                 None
             );
-            let trial = api.get(TRIAL).unwrap().to_string();
+            let trial = api.get(PREFLIGHT_POD).unwrap().to_string();
             assert!(!trial.contains("secretName") && !trial.contains("vltava.dev/connect"));
             end_trial(api, container, 1, cause);
             let connect = workers.pass::<Connect>().await;
@@ -74,7 +76,7 @@ async fn failing_plugins_are_reported_and_reach_no_worker() {
             assert_eq!(workers.spec(), before);
         }
 
-        edit(api, TRIAL, |pod| {
+        edit(api, PREFLIGHT_POD, |pod| {
             pod["metadata"]["creationTimestamp"] = json!("2020-01-01T00:00:00Z");
         });
         workers.pass::<Connect>().await;
@@ -89,7 +91,7 @@ async fn failing_plugins_are_reported_and_reach_no_worker() {
 async fn rejected_trial_blocks_the_plugins_unless_it_is_skipped() {
     let workers = start("disabled", json!({})).await;
     let before = workers.spec();
-    workers.api.reject(&[TRIAL.to_owned()]);
+    workers.api.reject(&[PREFLIGHT_POD.to_owned()]);
     let connect = workers.edit::<Connect>("plugins", plugins("a.jar")).await;
     assert!(ready_message(&connect).contains("exceeded quota"), "{connect}");
     assert_eq!(workers.spec(), before);
@@ -180,7 +182,7 @@ async fn renewal_restarts_each_reachable_worker_behind_a_stuck_edit_once() {
         Vec::from_iter(workers.api.writes().into_iter().filter(|it| it.starts_with("DELETE")))
     };
     workers.api.writes();
-    for path in ["1", "2"].map(|ordinal| TRIAL.replace("plugins", ordinal)) {
+    for path in ["1", "2"].map(|ordinal| PREFLIGHT_POD.replace("plugins", ordinal)) {
         let mut pod = workers.api.get(&path).unwrap();
         assert_eq!(deletions().await, [format!("DELETE {path}")]);
         pod["metadata"]["creationTimestamp"] = json!("2999-01-01T00:00:00Z");

@@ -61,7 +61,7 @@ pub(crate) fn expects_removed_brokers(archive: &ArchiveConfig, set: &StatefulSet
 pub(crate) fn added_feature(desired: &Desired, live: &Live, id: i32) -> Option<&'static str> {
     let image = container(live.set(&names::broker(&desired.name, id))?)?.image.as_ref()?;
     let broker = desired.brokers.iter().find(|broker| broker.id == id)?;
-    (desired.archive.is_used() && *image == broker.image.name)
+    (desired.archive.uses_object_store() && *image == broker.image.name)
         .then_some("spec.archive or spec.bootstrap.recovery")
 }
 

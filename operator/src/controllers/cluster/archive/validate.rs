@@ -34,7 +34,7 @@ pub(crate) struct ArchiveConfig {
 
 impl ArchiveConfig {
     /// Returns whether the nodes use an object store.
-    pub(crate) fn is_used(&self) -> bool {
+    pub(crate) fn uses_object_store(&self) -> bool {
         !self.config.is_empty()
     }
 }
@@ -62,7 +62,7 @@ pub(crate) fn validate(
     })
 }
 
-/// Rejects a directory that each pod would have for itself, and that would be lost with it.
+/// Rejects a pod-local directory, which is lost with the pod.
 fn check_directories(settings: &BrokerSettings, pools: &Pools) -> Result<(), Health> {
     for (key, path) in [(URL, "spec.archive"), (RECOVERY_URL, "spec.bootstrap.recovery.source")] {
         let Some(directory) = settings.directory(key) else { continue };

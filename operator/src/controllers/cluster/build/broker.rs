@@ -150,7 +150,7 @@ fn args(desired: &Desired, broker: &Broker) -> Vec<String> {
 
 fn resources(desired: &Desired, broker: &Broker) -> ResourceRequirements {
     // The archive needs memory for uploads and for its read cache.
-    let memory = if desired.archive.is_used() { "512Mi" } else { "256Mi" };
+    let memory = if desired.archive.uses_object_store() { "512Mi" } else { "256Mi" };
     workload::resources(settings(desired, broker).resources.as_ref(), ["100m", memory], "1Gi")
 }
 

@@ -44,8 +44,8 @@ fn keeps_connect_placement_unless_overridden() {
     existing.spec.pod = serde_json::from_value(json!({"nodeSelector": {"pool": "a"}})).unwrap();
     assert_eq!(connect_to_write(&with_workers("u", 1), Some(&existing)), None);
     let workers = json!({"clusterRef": {"name": "demo"}, "replicas": 1, "pod": {}});
-    let anywhere = connector("out", "u", json!({"workers": workers}));
-    assert_eq!(connect_to_write(&anywhere, Some(&existing)), Some(new_connect()));
+    let without_placement = connector("out", "u", json!({"workers": workers}));
+    assert_eq!(connect_to_write(&without_placement, Some(&existing)), Some(new_connect()));
 }
 
 #[test]
@@ -60,13 +60,13 @@ fn only_its_owner_uses_or_changes_a_connect() {
     let mut unowned = new_connect();
     unowned.metadata.owner_references = None;
     unowned.metadata.labels = None;
-    let guest = connector("in", "v", json!({"connectRef": {"name": "out-workers"}}));
+    let non_owner = connector("in", "v", json!({"connectRef": {"name": "out-workers"}}));
     for (object, connect, reason) in [
         (with_workers("u", 1), new_connect(), None),
         (with_workers("u", 2), unowned.clone(), Some(Reason::Conflict)),
         (with_workers("later", 2), new_connect(), Some(Reason::ConnectNotReady)),
-        (guest.clone(), new_connect(), Some(Reason::Conflict)),
-        (guest, unowned, None),
+        (non_owner.clone(), new_connect(), Some(Reason::Conflict)),
+        (non_owner, unowned, None),
     ] {
         assert_eq!(ownership_conflict(&object, &connect).map(|health| health.reason()), reason);
         assert_eq!(connect_to_write(&object, Some(&connect)), None);
@@ -85,10 +85,10 @@ fn connector_reflects_current_status_of_its_connect() {
         unready_health(&with_workers("u", 1), &connect)
     };
     let stalled = || Health::stalled(Reason::ClusterNotFound, "no Cluster");
-    let repeated = Health::stalled(Reason::ConnectNotReady, "Connect out-workers: no Cluster");
-    assert_eq!(message(stalled(), 2), Some(repeated));
+    let propagated = Health::stalled(Reason::ConnectNotReady, "Connect out-workers: no Cluster");
+    assert_eq!(message(stalled(), 2), Some(propagated));
     assert_eq!(message(Health::ready("1 worker serves"), 2), None);
-    for earlier in [stalled(), Health::ready("1 worker serves")] {
-        assert!(matches!(message(earlier, 1), Some(Health::Reconciling(..))));
+    for stale in [stalled(), Health::ready("1 worker serves")] {
+        assert!(matches!(message(stale, 1), Some(Health::Reconciling(..))));
     }
 }
