@@ -142,7 +142,7 @@ async fn topic_creation_waits_for_a_starting_broker() {
     // Some requests arrive after the controller is elected, but before the broker is unfenced.
     let send_after = async |millis| {
         tokio::time::sleep(Duration::from_millis(millis)).await;
-        Conn::to(addrs[0]).await.call(&request, 7).await
+        Conn::connect(addrs[0]).await.call(&request, 7).await
     };
     for response in futures_util::future::join_all((0..100).step_by(2).map(send_after)).await {
         assert_eq!(ErrorCode(response.topics[0].error_code), ErrorCode::NONE, "{response:?}");

@@ -42,7 +42,7 @@ async fn with_timeout(test: impl Future<Output = ()>) {
 }
 
 async fn connect(broker: &BrokerHandle) -> Conn {
-    Conn::to(broker.listener_addr("OUTSIDE").unwrap()).await
+    Conn::connect(broker.listener_addr("OUTSIDE").unwrap()).await
 }
 
 fn handshake(mechanism: &str) -> SaslHandshakeRequest {
@@ -166,7 +166,7 @@ async fn first_request_after_authentication_is_attributed_to_user() {
         let ops = vec![OpData { key: "producer_byte_rate".into(), value: 1.0, remove: false }];
         let entries = vec![EntryData { entity, ops }];
         let request = AlterClientQuotasRequest { entries, validate_only: false };
-        let set = Conn::to(broker.addr()).await.call(1, &request).await;
+        let set = Conn::connect(broker.addr()).await.call(1, &request).await;
         assert_eq!(set.entries[0].error_code, 0);
         let produce = produce_request("t", 1, batch(&[&"x".repeat(3000)]));
         let mut alice = plain(&broker, "alice", "a-pw").await;

@@ -75,7 +75,7 @@ async fn producer_ids_are_unique_across_brokers() {
     let cluster = Cluster::start(3).await;
     let mut ids = BTreeSet::new();
     for addr in &cluster.addrs {
-        let mut conn = crate::wire::Conn::to(*addr).await;
+        let mut conn = crate::wire::Conn::connect(*addr).await;
         for _ in 0..3 {
             assert!(ids.insert(crate::idempotence::producer_id(&mut conn).await));
         }

@@ -27,7 +27,7 @@ pub(crate) struct Topic {
 }
 
 pub(crate) async fn connect(cluster: &Cluster, id: usize) -> Conn {
-    Conn::to(cluster.addrs[id]).await
+    Conn::connect(cluster.addrs[id]).await
 }
 
 /// Creates a topic and waits until all brokers know it.

@@ -35,7 +35,7 @@ async fn compacted_topic_retains_latest_record_per_key() {
     let dir = tempfile::tempdir().unwrap();
     let config = || config(dir.path()).with("log.cleaner.backoff.ms", "10");
     let broker = Broker::start(config()).await.unwrap();
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     let configs = [("cleanup.policy", "compact"), ("segment.bytes", "1048576")];
     conn.create(TOPIC, &configs).await;
     for number in 0..RECORDS {
@@ -57,10 +57,10 @@ async fn compacted_topic_retains_latest_record_per_key() {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
     };
-    tokio::time::timeout(Duration::from_secs(60), compacted).await.expect("it is never compacted");
+    tokio::time::timeout(Duration::from_secs(60), compacted).await.expect("compaction timed out");
     broker.shutdown().await.unwrap();
 
     let broker = Broker::start(config()).await.unwrap();
-    assert_eq!(read(&mut Conn::to(broker.addr()).await).await.0, expected);
+    assert_eq!(read(&mut Conn::connect(broker.addr()).await).await.0, expected);
     broker.shutdown().await.unwrap();
 }

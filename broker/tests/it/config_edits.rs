@@ -58,7 +58,7 @@ async fn describe(conn: &mut Conn, (resource_type, name): Resource<'_>, key: &st
 async fn edits_are_described_in_canonical_form_and_survive_a_restart() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     conn.create("t", &[]).await;
     for (resource, key, op, value, described) in [
         (TOPIC, "compression.type", SET, " lz4 ", "lz4"),
@@ -86,7 +86,10 @@ async fn edits_are_described_in_canonical_form_and_survive_a_restart() {
     }
     broker.shutdown().await.unwrap();
     let broker = start(dir.path()).await;
-    assert_eq!(describe(&mut Conn::to(broker.addr()).await, SUBSCRIPTION, "metrics").await, "b");
+    assert_eq!(
+        describe(&mut Conn::connect(broker.addr()).await, SUBSCRIPTION, "metrics").await,
+        "b"
+    );
 }
 
 struct Levels(Mutex<BTreeMap<String, String>>);
@@ -109,7 +112,7 @@ async fn every_node_changes_its_log_levels_without_forwarding() {
     broker::loggers::register(&LEVELS);
     let cluster = Cluster::start(3).await;
     for (id, addr) in cluster.addrs.iter().enumerate() {
-        let (mut conn, id) = (Conn::to(*addr).await, id.to_string());
+        let (mut conn, id) = (Conn::connect(*addr).await, id.to_string());
         for (op, value, error, level) in [
             (SET, "DEBUG", ErrorCode::NONE, "DEBUG"),
             (SET, "LOUD", ErrorCode::INVALID_CONFIG, "DEBUG"),

@@ -74,7 +74,7 @@ async fn round_trip(conn: &mut wire::Conn, topic: &str, text: &str) -> Bytes {
 async fn applies_topic_compression_level() {
     let dir = tempfile::tempdir().unwrap();
     let handle = wire::start(dir.path()).await;
-    let mut conn = wire::Conn::to(handle.addr()).await;
+    let mut conn = wire::Conn::connect(handle.addr()).await;
     let text: String = (0..3_000).map(|i| format!("{} of {} words; ", i % 97, i % 89)).collect();
     for (codec, fast, small) in [("gzip", "1", "9"), ("zstd", "-50", "19")] {
         let mut sizes = Vec::new();
@@ -95,7 +95,7 @@ async fn limits_response_size() {
     let dir = tempfile::tempdir().unwrap();
     let config = wire::config(dir.path()).with("fetch.max.bytes", "1024");
     let handle = broker::Broker::start(config).await.unwrap();
-    let mut conn = wire::Conn::to(handle.addr()).await;
+    let mut conn = wire::Conn::connect(handle.addr()).await;
     conn.create(wire::TOPIC, &[]).await;
     for _ in 0..10 {
         conn.produce(wire::TOPIC, wire::batch(&["x".repeat(300).as_str()])).await;

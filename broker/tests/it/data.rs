@@ -15,7 +15,7 @@ use crate::wire::*;
 async fn responds_to_pipelined_requests_in_order() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     conn.create(TOPIC, &[]).await;
     let mut ids = Vec::new();
     for i in 0..300 {
@@ -38,7 +38,7 @@ async fn responds_to_pipelined_requests_in_order() {
 async fn large_reads_from_log_file_are_complete() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     conn.create(TOPIC, &[("segment.bytes", "1048576")]).await;
     let values: Vec<String> = (0..40).map(|i| format!("{i} {}", "x".repeat(100_000))).collect();
     for value in &values {
@@ -52,7 +52,7 @@ async fn large_reads_from_log_file_are_complete() {
 async fn returns_first_batch_even_above_limits() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     conn.create(TOPIC, &[]).await;
     conn.produce(TOPIC, batch(&[&"x".repeat(50_000)])).await;
     conn.produce(TOPIC, batch(&["y"])).await;
@@ -67,7 +67,7 @@ async fn returns_first_batch_even_above_limits() {
 async fn log_append_time_uses_broker_clock() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     conn.create(TOPIC, &[("message.timestamp.type", "LogAppendTime")]).await;
     let produced = conn.produce(TOPIC, batch(&["a", "b"])).await;
     assert!(produced.log_append_time_ms > 1_000_000);
@@ -79,7 +79,7 @@ async fn log_append_time_uses_broker_clock() {
 async fn applies_topic_compression() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     conn.create(TOPIC, &[("compression.type", "zstd")]).await;
     conn.produce(TOPIC, batch(&["a", "b"])).await;
     let data = conn.fetch(TOPIC, 0).await;
@@ -93,7 +93,7 @@ async fn applies_topic_compression() {
 async fn rejects_invalid_batches_with_specific_errors() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     conn.create(TOPIC, &[("max.message.bytes", "1000")]).await;
     conn.create("compacted", &[("cleanup.policy", "compact")]).await;
     let large = conn.produce(TOPIC, batch(&[&"x".repeat(2_000)])).await;
@@ -115,7 +115,7 @@ async fn rejects_invalid_batches_with_specific_errors() {
 async fn deleted_records_stay_deleted() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     conn.create(TOPIC, &[]).await;
     conn.produce(TOPIC, batch(&["a", "b", "c"])).await;
     for (offset, expected_code, expected_low) in
@@ -136,7 +136,7 @@ async fn deleted_records_stay_deleted() {
     broker.shutdown().await.unwrap();
 
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     assert_eq!(conn.offset(TOPIC, -2).await.offset, 2);
     assert_eq!(conn.values(TOPIC, 2).await, ["c"]);
 }
@@ -147,7 +147,7 @@ async fn returns_leader_epoch_end_offsets() {
     let mut epochs = Vec::new();
     for round in 0..2 {
         let broker = start(dir.path()).await;
-        let mut conn = Conn::to(broker.addr()).await;
+        let mut conn = Conn::connect(broker.addr()).await;
         if round == 0 {
             conn.create(TOPIC, &[]).await;
         }
@@ -174,7 +174,7 @@ async fn flush_before_ack_can_be_disabled() {
     let dir = tempfile::tempdir().unwrap();
     let config = config(dir.path()).with("log.flush.before.ack", "false");
     let broker = Broker::start(config).await.unwrap();
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     conn.create(TOPIC, &[]).await;
     for acks in [1, -1] {
         conn.call(9, &produce_request(TOPIC, acks, batch(&["a"]))).await;

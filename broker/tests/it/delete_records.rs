@@ -14,7 +14,7 @@ use crate::test_cluster::Cluster;
 async fn leader(cluster: &Cluster, through: usize) -> usize {
     let request = MetadataRequest { topics: None, ..Default::default() };
     loop {
-        let response = Conn::to(cluster.addrs[through]).await.call(&request, 12).await;
+        let response = Conn::connect(cluster.addrs[through]).await.call(&request, 12).await;
         let partition = response.topics.first().and_then(|topic| topic.partitions.first());
         if let Some(leader) = partition.and_then(|p| usize::try_from(p.leader_id).ok()) {
             return leader;
@@ -33,7 +33,7 @@ async fn delete(
     let partitions = vec![DeleteRecordsPartition { partition_index: 0, offset }];
     let topics = vec![DeleteRecordsTopic { name: "t".into(), partitions }];
     let request = DeleteRecordsRequest { topics, timeout_ms };
-    let response = Conn::to(cluster.addrs[broker]).await.call(&request, 2).await;
+    let response = Conn::connect(cluster.addrs[broker]).await.call(&request, 2).await;
     let partition = &response.topics[0].partitions[0];
     (ErrorCode(partition.error_code), partition.low_watermark)
 }
@@ -45,7 +45,7 @@ async fn start(cluster: &Cluster, broker: usize) -> i64 {
         ListOffsetsPartition { partition_index: 0, current_leader_epoch: -1, timestamp: -2 };
     let topics = vec![ListOffsetsTopic { name: "t".into(), partitions: vec![partition] }];
     let request = ListOffsetsRequest { replica_id: -1, topics, ..Default::default() };
-    let response = Conn::to(cluster.addrs[broker]).await.call(&request, 7).await;
+    let response = Conn::connect(cluster.addrs[broker]).await.call(&request, 7).await;
     response.topics[0].partitions[0].offset
 }
 
@@ -55,7 +55,7 @@ async fn acknowledged_deletion_survives_leader_change() {
     create(&cluster.client(), "t", 1).await;
     let first = leader(&cluster, 0).await;
     for i in 0..10 {
-        let code = Conn::to(cluster.addrs[first]).await.produce("t", 0, &format!("{i}")).await;
+        let code = Conn::connect(cluster.addrs[first]).await.produce("t", 0, &format!("{i}")).await;
         assert_eq!(code, ErrorCode::NONE);
     }
     assert_eq!(delete(&cluster, first, 4, 30_000).await, (ErrorCode::NONE, 4));

@@ -84,7 +84,7 @@ impl Cluster {
         };
         let request =
             CreateTopicsRequest { topics: vec![topic], timeout_ms: 10_000, ..Default::default() };
-        let response = Conn::to(self.addrs[0]).await.call(&request, 7).await;
+        let response = Conn::connect(self.addrs[0]).await.call(&request, 7).await;
         assert_eq!(ErrorCode(response.topics[0].error_code), ErrorCode::NONE);
     }
 
@@ -95,7 +95,7 @@ impl Cluster {
             response_partition_limit: 10,
             ..Default::default()
         };
-        let mut response = Conn::to(self.addrs[id]).await.call(&request, 0).await;
+        let mut response = Conn::connect(self.addrs[id]).await.call(&request, 0).await;
         if response.topics[0].partitions.is_empty() {
             return Roles::default();
         }
@@ -125,7 +125,7 @@ impl Cluster {
     async fn produce(&self, topic: &str) -> ErrorCode {
         let started = Instant::now();
         loop {
-            let code = Conn::to(self.addrs[1]).await.produce(topic, 0, "v").await;
+            let code = Conn::connect(self.addrs[1]).await.produce(topic, 0, "v").await;
             let is_late =
                 [ErrorCode::UNKNOWN_TOPIC_OR_PARTITION, ErrorCode::NOT_LEADER_OR_FOLLOWER];
             if !is_late.contains(&code) || started.elapsed() > TIMEOUT {
@@ -148,7 +148,7 @@ impl Cluster {
         let partitions = vec![ListOffsetsPartition { timestamp: LATEST, ..Default::default() }];
         let topics = vec![ListOffsetsTopic { name: "t".into(), partitions }];
         let request = ListOffsetsRequest { replica_id: -1, topics, ..Default::default() };
-        let response = Conn::to(self.addrs[1]).await.call(&request, 6).await;
+        let response = Conn::connect(self.addrs[1]).await.call(&request, 6).await;
         assert_eq!(response.topics[0].partitions[0].offset, RECORDS);
     }
 
@@ -209,7 +209,7 @@ async fn records_acked_after_lowering_min_isr_survive_leader_loss() {
     };
     let request =
         IncrementalAlterConfigsRequest { resources: vec![resource], validate_only: false };
-    let response = Conn::to(cluster.addrs[0]).await.call(&request, 1).await;
+    let response = Conn::connect(cluster.addrs[0]).await.call(&request, 1).await;
     assert_eq!(response.responses[0].error_code, 0, "{response:?}");
     cluster.wait_for_roles((1, vec![1], vec![])).await;
     cluster.acknowledge_all().await;
@@ -229,7 +229,7 @@ async fn unregistered_broker_does_not_lead_with_empty_disk() {
     cluster.wait_for_roles((1, vec![1], vec![2])).await;
     let unregister = async |id: i32| {
         let request = UnregisterBrokerRequest { broker_id: id };
-        ErrorCode(Conn::to(cluster.addrs[0]).await.call(&request, 0).await.error_code)
+        ErrorCode(Conn::connect(cluster.addrs[0]).await.call(&request, 0).await.error_code)
     };
     assert_eq!(unregister(2).await, ErrorCode::NONE);
     assert_eq!(unregister(1).await, ErrorCode::INVALID_REQUEST, "no other replica has all records");

@@ -10,7 +10,7 @@ async fn bad_frame_closes_only_its_connection() {
     let dir = tempfile::tempdir().unwrap();
     let config = config(dir.path()).with("socket.request.max.bytes", "100000");
     let broker = Broker::start(config).await.unwrap();
-    let mut good = Conn::to(broker.addr()).await;
+    let mut good = Conn::connect(broker.addr()).await;
     good.create(TOPIC, &[]).await;
     let frames: [&[u8]; 7] = [
         b"\xff\xff\xff\xff",
@@ -24,13 +24,13 @@ async fn bad_frame_closes_only_its_connection() {
         b"\0\0\0\x0e\0\x03\0\x01\0\0\0\x01\xff\xff\x7f\xff\xff\xff",
     ];
     for frame in frames {
-        let mut bad = Conn::to(broker.addr()).await;
+        let mut bad = Conn::connect(broker.addr()).await;
         bad.write(frame).await;
         assert!(bad.frame().await.is_none(), "{frame:?} is not answered");
         good.call(0, &ApiVersionsRequest::default()).await;
     }
     // A partial frame must not block other connections.
-    let mut slow = Conn::to(broker.addr()).await;
+    let mut slow = Conn::connect(broker.addr()).await;
     slow.write(b"\0\0\x10\0\0\x03").await;
     assert_eq!(good.produce(TOPIC, batch(&["a"])).await.error_code, 0);
 }
@@ -48,18 +48,18 @@ async fn random_bytes_never_stop_the_broker() {
             random ^= random << 17;
             body.push(random as u8);
         }
-        let mut conn = Conn::to(broker.addr()).await;
+        let mut conn = Conn::connect(broker.addr()).await;
         conn.write(&(body.len() as u32).to_be_bytes()).await;
         conn.write(&body).await;
     }
-    Conn::to(broker.addr()).await.call(0, &ApiVersionsRequest::default()).await;
+    Conn::connect(broker.addr()).await.call(0, &ApiVersionsRequest::default()).await;
 }
 
 #[tokio::test]
 async fn acks_0_has_no_response_and_disconnects_on_error() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     conn.create(TOPIC, &[]).await;
     conn.send(9, &produce_request(TOPIC, 0, batch(&["a"]))).await;
     let produced = conn.produce(TOPIC, batch(&["b"])).await;
@@ -67,7 +67,7 @@ async fn acks_0_has_no_response_and_disconnects_on_error() {
     conn.send(9, &produce_request("missing", 0, batch(&["a"]))).await;
     assert!(conn.frame().await.is_none());
 
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     let response = conn.call(9, &produce_request(TOPIC, 2, batch(&["a"]))).await;
     let code = response.responses[0].partition_responses[0].error_code;
     assert_eq!(code, ErrorCode::INVALID_REQUIRED_ACKS.0);

@@ -21,7 +21,7 @@ pub(crate) async fn producer_id(conn: &mut Conn) -> i64 {
 async fn deduplicates_retried_batch_across_restart() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     conn.create(TOPIC, &[]).await;
     let id = producer_id(&mut conn).await;
     let first = from_producer(id, 0, 0, &["a", "b"]);
@@ -34,7 +34,7 @@ async fn deduplicates_retried_batch_across_restart() {
     broker.shutdown().await.unwrap();
 
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     let response = conn.produce(TOPIC, second).await;
     assert_eq!((response.error_code, response.base_offset), (0, 2));
     assert_eq!(conn.values(TOPIC, 0).await, ["a", "b", "c"]);
@@ -45,8 +45,8 @@ async fn deduplicates_retried_batch_across_restart() {
 async fn stores_the_records_of_a_producer_that_is_redirected_from_another_cluster() {
     let (old_dir, new_dir) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
     let (old, new) = tokio::join!(start(old_dir.path()), start(new_dir.path()));
-    let redirected = producer_id(&mut Conn::to(old.addr()).await).await;
-    let mut conn = Conn::to(new.addr()).await;
+    let redirected = producer_id(&mut Conn::connect(old.addr()).await).await;
+    let mut conn = Conn::connect(new.addr()).await;
     conn.create(TOPIC, &[]).await;
     let local = producer_id(&mut conn).await;
     // Kafka's first producer has the id 0.
@@ -60,7 +60,7 @@ async fn stores_the_records_of_a_producer_that_is_redirected_from_another_cluste
 async fn rejects_sequence_gaps_and_stale_epochs() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     conn.create(TOPIC, &[]).await;
     conn.produce(TOPIC, from_producer(7, 3, 0, &["a"])).await;
     for (epoch, sequence, expected) in [
@@ -80,7 +80,7 @@ async fn rejects_sequence_gaps_and_stale_epochs() {
 async fn second_batch_does_not_overtake_rejected_first_batch() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     let first = from_producer(7, 0, 0, &["a"]);
     let second = from_producer(7, 0, 1, &["b"]);
     let error = ErrorCode(conn.produce(TOPIC, first.clone()).await.error_code);

@@ -286,7 +286,7 @@ async fn frozen_topic_accepts_only_barriers() {
 async fn import_at_leader(cluster: &Cluster, former: Option<usize>, batches: &[Bytes]) -> usize {
     loop {
         for id in (0..3).filter(|id| Some(*id) != former) {
-            match import(&mut Conn::to(cluster.addrs[id]).await, "t", batches).await {
+            match import(&mut Conn::connect(cluster.addrs[id]).await, "t", batches).await {
                 ErrorCode::NONE => return id,
                 code => assert!(code.is_retriable(), "{code:?}"),
             }
@@ -304,7 +304,7 @@ async fn follower_continues_the_import_after_the_leader_crashes() {
     cluster.kill(first).await;
     let second =
         import_at_leader(&cluster, Some(first), &records(LARGE_GAP + 1, &[LARGE_GAP + 7])).await;
-    let retry = import(&mut Conn::to(cluster.addrs[second]).await, "t", &acknowledged).await;
+    let retry = import(&mut Conn::connect(cluster.addrs[second]).await, "t", &acknowledged).await;
     assert_eq!(retry, ErrorCode::OFFSET_OUT_OF_RANGE);
 
     // The crashed broker must recover and catch up for the next write to have two replicas.

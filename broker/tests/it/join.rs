@@ -39,22 +39,29 @@ fn config(dir: &TempDir, addrs: &[SocketAddr], id: usize) -> BrokerConfig {
 
 async fn start(config: BrokerConfig) -> BrokerHandle {
     let broker = Broker::start(config).await.unwrap();
-    tokio::time::timeout(TIMEOUT, broker.ready()).await.expect("it is never ready").unwrap();
+    tokio::time::timeout(TIMEOUT, broker.ready())
+        .await
+        .expect("timed out waiting for readiness")
+        .unwrap();
     broker
 }
 
 async fn quorum(bootstrap: SocketAddr) -> Quorum {
     let partitions = vec![PartitionData { partition_index: 0 }];
     let topics = vec![TopicData { topic_name: "__cluster_metadata".into(), partitions }];
-    let response = Conn::to(bootstrap).await.call(&DescribeQuorumRequest { topics }, 2).await;
+    let response = Conn::connect(bootstrap).await.call(&DescribeQuorumRequest { topics }, 2).await;
     response.topics[0].partitions[0].clone()
 }
 
-async fn retry_until(description: &str, mut call: impl AsyncFnMut() -> i16, done: ErrorCode) {
+async fn retry_until(
+    description: &str,
+    mut call: impl AsyncFnMut() -> i16,
+    already_applied: ErrorCode,
+) {
     let started = Instant::now();
     loop {
         let code = ErrorCode(call().await);
-        if code == ErrorCode::NONE || code == done {
+        if code == ErrorCode::NONE || code == already_applied {
             return;
         }
         assert!(started.elapsed() < TIMEOUT, "{description}: {code:?}");
@@ -66,7 +73,7 @@ async fn replace_voter(addrs: &[SocketAddr]) {
     let before = quorum(addrs[0]).await;
     let all = before.current_voters.iter().chain(&before.observers);
     let dirs: Vec<(i32, Uuid)> = all.map(|r| (r.replica_id, r.replica_directory_id)).collect();
-    let dir = |id: i32| dirs.iter().find(|(item, _)| *item == id).unwrap().1;
+    let dir = |id: i32| dirs.iter().find(|(replica_id, _)| *replica_id == id).unwrap().1;
     let (add, remove) = (
         AddRaftVoterRequest {
             voter_id: 1,
@@ -76,9 +83,9 @@ async fn replace_voter(addrs: &[SocketAddr]) {
         },
         RemoveRaftVoterRequest { cluster_id: None, voter_id: 0, voter_directory_id: dir(0) },
     );
-    let call = async || Conn::to(addrs[1]).await.call(&add, 0).await.error_code;
+    let call = async || Conn::connect(addrs[1]).await.call(&add, 0).await.error_code;
     retry_until("add", call, ErrorCode::DUPLICATE_VOTER).await;
-    let call = async || Conn::to(addrs[1]).await.call(&remove, 0).await.error_code;
+    let call = async || Conn::connect(addrs[1]).await.call(&remove, 0).await.error_code;
     retry_until("remove", call, ErrorCode::VOTER_NOT_FOUND).await;
 }
 
@@ -94,12 +101,13 @@ async fn initial_voter_rejoins_grown_cluster_with_empty_disk() {
     first.abort().await;
 
     // The node joins whether or not it is configured to, because the others respond.
-    for found in ["false", "true"] {
+    for may_bootstrap in ["false", "true"] {
         let empty = TempDir::new().unwrap();
-        let config = config(&empty, &addrs, 0).with("controller.quorum.found.enable", found);
+        let config =
+            config(&empty, &addrs, 0).with("controller.quorum.found.enable", may_bootstrap);
         let first = start(config).await;
-        let seen = quorum(addrs[0]).await;
-        assert_eq!((seen.leader_id, seen.current_voters.len()), (1, 1), "{seen:?}");
+        let state = quorum(addrs[0]).await;
+        assert_eq!((state.leader_id, state.current_voters.len()), (1, 1), "{state:?}");
         let client = Client::new(ClientConfig::new(&addrs[0].to_string()));
         let topics = client.admin().describe_topics(&["kept".to_owned()]).await.unwrap();
         assert_eq!(topics[0].partitions.len(), 1, "{topics:?}");
@@ -115,22 +123,24 @@ async fn removes_voter_that_never_started() {
     let dirs = [0; 3].map(|_| TempDir::new().unwrap());
     let voters = (0..).zip(&addrs).map(|(id, addr): (i32, _)| format!("{id}@{addr}"));
     let voters = voters.collect::<Vec<_>>().join(",");
-    let item = |id: usize| config(&dirs[id], &addrs, id).with("controller.quorum.voters", &voters);
-    let (first, second, third) = tokio::join!(start(item(0)), start(item(1)), start(item(2)));
+    let node_config =
+        |id: usize| config(&dirs[id], &addrs, id).with("controller.quorum.voters", &voters);
+    let (first, second, third) =
+        tokio::join!(start(node_config(0)), start(node_config(1)), start(node_config(2)));
     let remove = |voter_id| RemoveRaftVoterRequest {
         cluster_id: None,
         voter_id,
         voter_directory_id: Uuid::ZERO,
     };
-    let known = Conn::to(addrs[0]).await.call(&remove(1), 0).await;
-    assert_eq!(ErrorCode(known.error_code), ErrorCode::INVALID_REQUEST, "{known:?}");
-    for (id, left) in [(4, 4), (3, 3)] {
+    let response = Conn::connect(addrs[0]).await.call(&remove(1), 0).await;
+    assert_eq!(ErrorCode(response.error_code), ErrorCode::INVALID_REQUEST, "{response:?}");
+    for (id, remaining_voters) in [(4, 4), (3, 3)] {
         let before = quorum(addrs[0]).await.current_voters;
         let missing = before.iter().find(|voter| voter.replica_id == id).unwrap();
         assert_eq!(missing.replica_directory_id, Uuid::ZERO, "{before:?}");
-        let call = async || Conn::to(addrs[0]).await.call(&remove(id), 0).await.error_code;
+        let call = async || Conn::connect(addrs[0]).await.call(&remove(id), 0).await.error_code;
         retry_until("remove", call, ErrorCode::VOTER_NOT_FOUND).await;
-        assert_eq!(quorum(addrs[0]).await.current_voters.len(), left);
+        assert_eq!(quorum(addrs[0]).await.current_voters.len(), remaining_voters);
     }
     for broker in [first, second, third] {
         broker.abort().await;
@@ -139,16 +149,17 @@ async fn removes_voter_that_never_started() {
 
 /// Creates a metadata snapshot in a stopped broker's directory.
 fn compact(dir: &TempDir, voters: &VoterSet) {
-    let at = dir.path().join("__cluster_metadata");
-    let (mut log, image, _) = MetadataLog::open_with(Arc::new(OsDisk), &at, 1).unwrap();
-    assert!(log.compact_committed(&image, Some(voters), 0).unwrap(), "there is nothing in the log");
+    let metadata_dir = dir.path().join("__cluster_metadata");
+    let (mut log, image, _) = MetadataLog::open_with(Arc::new(OsDisk), &metadata_dir, 1).unwrap();
+    assert!(log.compact_committed(&image, Some(voters), 0).unwrap(), "the metadata log is empty");
 }
 
 async fn wait_for_topic(topic: &str, bootstrap: SocketAddr) {
     let name = Some(Str::copy(topic));
     let topics = Some(vec![MetadataRequestTopic { name, ..Default::default() }]);
     let request = MetadataRequest { topics, ..Default::default() };
-    let call = async || Conn::to(bootstrap).await.call(&request, 12).await.topics[0].error_code;
+    let call =
+        async || Conn::connect(bootstrap).await.call(&request, 12).await.topics[0].error_code;
     retry_until("metadata", call, ErrorCode::NONE).await;
 }
 
@@ -160,20 +171,20 @@ async fn rediscovers_leader_after_address_change() {
         let addrs = reserve_addresses(3);
         let dirs = [0; 2].map(|_| TempDir::new().unwrap());
         let servers = addrs[2].to_string();
-        let item = |id| {
+        let node_config = |id| {
             config(&dirs[id], &addrs, id).with("controller.quorum.bootstrap.servers", &servers)
         };
-        let first = start(item(0)).await;
-        let mut second = start(item(1)).await;
+        let first = start(node_config(0)).await;
+        let mut second = start(node_config(1)).await;
         let voter = quorum(addrs[0]).await.current_voters[0].clone();
         let voter = Voter { id: voter.replica_id, directory_id: voter.replica_directory_id };
         first.abort().await;
         if with_snapshot {
             second.abort().await;
             compact(&dirs[1], &VoterSet::new([voter]));
-            second = Broker::start(item(1)).await.unwrap();
+            second = Broker::start(node_config(1)).await.unwrap();
         }
-        let first = start(BrokerConfig { listen: addrs[2], ..item(0) }).await;
+        let first = start(BrokerConfig { listen: addrs[2], ..node_config(0) }).await;
         create(&Client::new(ClientConfig::new(&servers)), "after", 1).await;
         wait_for_topic("after", addrs[1]).await;
         first.abort().await;
@@ -204,10 +215,11 @@ async fn directory_with_records_is_not_treated_as_empty() {
 #[tokio::test]
 async fn join_without_peers_gives_actionable_error() {
     let dir = TempDir::new().unwrap();
-    let mut alone = BrokerConfig::local(dir.path()).with("controller.quorum.found.enable", "false");
-    let unnamed = Broker::start(alone.clone()).await.unwrap_err();
-    assert!(matches!(unnamed, StartError::ClusterId(_)), "{unnamed}");
-    alone.cluster_id = Some("grown".to_owned());
-    let rejected = Broker::start(alone).await.unwrap_err();
+    let mut without_peers =
+        BrokerConfig::local(dir.path()).with("controller.quorum.found.enable", "false");
+    let missing_id_error = Broker::start(without_peers.clone()).await.unwrap_err();
+    assert!(matches!(missing_id_error, StartError::ClusterId(_)), "{missing_id_error}");
+    without_peers.cluster_id = Some("grown".to_owned());
+    let rejected = Broker::start(without_peers).await.unwrap_err();
     assert!(rejected.to_string().contains("controller.quorum.bootstrap.servers"), "{rejected}");
 }

@@ -57,7 +57,7 @@ async fn commit(brokers: &[SocketAddr], group: &str, partition_index: i32, commi
     let request = OffsetCommitRequest { group_id, topics: vec![topic], ..Default::default() };
     let mut brokers = brokers.iter().cycle();
     until(0, async || {
-        let mut conn = Conn::to(*brokers.next().unwrap()).await;
+        let mut conn = Conn::connect(*brokers.next().unwrap()).await;
         conn.call(3, &find).await;
         conn.call(8, &request).await.topics[0].partitions[0].error_code
     })
@@ -97,7 +97,7 @@ impl Single {
             .with("transaction.partition.verification.enable", "false");
         config.admin_listen = Some((Ipv4Addr::LOCALHOST, 0).into());
         let broker = Broker::start(config).await.unwrap();
-        let mut conn = Conn::to(broker.addr()).await;
+        let mut conn = Conn::connect(broker.addr()).await;
         conn.create(TOPIC, topic_configs).await;
         Self { broker, conn, _dir: dir }
     }

@@ -51,13 +51,13 @@ async fn start(dirs: &[TempDir]) -> Vec<BrokerHandle> {
 }
 
 async fn call<R: Request>(addr: SocketAddr, version: i16, request: &R) -> R::Response {
-    let mut conn = Conn::to(addr).await;
+    let mut conn = Conn::connect(addr).await;
     let id = conn.send(version, request).await;
     conn.receive::<R>(version, id).await
 }
 
 async fn is_rejected<R: Request>(addr: SocketAddr, version: i16, request: &R) -> bool {
-    let mut conn = Conn::to(addr).await;
+    let mut conn = Conn::connect(addr).await;
     conn.send(version, request).await;
     conn.frame().await.is_none()
 }

@@ -42,7 +42,7 @@ async fn create_unreplicated(broker: &BrokerHandle) {
     };
     let request =
         CreateTopicsRequest { topics: vec![topic], timeout_ms: 10_000, ..Default::default() };
-    let response = Conn::to(broker.addr()).await.call(&request, 7).await;
+    let response = Conn::connect(broker.addr()).await.call(&request, 7).await;
     assert_eq!(ErrorCode(response.topics[0].error_code), ErrorCode::NONE);
 }
 
@@ -107,7 +107,7 @@ async fn replicas_are_spread_and_survive_restart() {
     let root = TempDir::new().unwrap();
     let broker = start(root.path()).await;
     create_unreplicated(&broker).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     for partition in 0..PARTITIONS {
         assert_eq!(conn.produce("t", partition, &partition.to_string()).await, ErrorCode::NONE);
     }
@@ -123,7 +123,7 @@ async fn replicas_are_spread_and_survive_restart() {
     broker.abort().await;
     let mut broker = start(root.path()).await;
     for _ in 0..2 {
-        let mut conn = Conn::to(broker.addr()).await;
+        let mut conn = Conn::connect(broker.addr()).await;
         let after = describe(&mut conn).await;
         for (before, after) in before.iter().zip(&after) {
             assert_eq!(partitions(before), partitions(after));
@@ -143,7 +143,7 @@ async fn replicas_stay_offline_while_directory_is_missing() {
     let root = TempDir::new().unwrap();
     let broker = start(root.path()).await;
     create_unreplicated(&broker).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     for partition in 0..PARTITIONS {
         assert_eq!(conn.produce("t", partition, "x").await, ErrorCode::NONE);
     }
@@ -152,7 +152,7 @@ async fn replicas_stay_offline_while_directory_is_missing() {
     let (disk, unmounted) = (root.path().join("b"), root.path().join("unmounted"));
     std::fs::rename(&disk, &unmounted).unwrap();
     let broker = start(root.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     let described = describe(&mut conn).await;
     let codes: Vec<_> = described.iter().map(|directory| ErrorCode(directory.error_code)).collect();
     assert_eq!(codes, [ErrorCode::NONE, ErrorCode::KAFKA_STORAGE_ERROR]);
@@ -166,7 +166,7 @@ async fn replicas_stay_offline_while_directory_is_missing() {
     assert!(!disk.exists(), "it would be filled instead of the disk");
     std::fs::rename(&unmounted, &disk).unwrap();
     let broker = start(root.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     for partition in 0..PARTITIONS {
         assert_eq!(value(&mut conn, partition).await, Ok("x".to_owned()));
     }
@@ -185,7 +185,7 @@ async fn directory_snapshot_does_not_replace_original() {
     let dirs = [&first, &snapshot, &original].map(|path| path.display().to_string());
     let is_rejected = async || {
         let config = wire::config(&first).with("log.dirs", &dirs.join(","));
-        let error = Broker::start(config).await.expect_err("it starts").to_string();
+        let error = Broker::start(config).await.expect_err("startup must fail").to_string();
         assert!(error.starts_with(&format!("{} has the id of", dirs[1])), "{error}");
     };
     is_rejected().await;
@@ -207,7 +207,7 @@ async fn replicas_move_to_another_directory_and_back() {
     let root = TempDir::new().unwrap();
     let broker = start(root.path()).await;
     create_unreplicated(&broker).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     assert_eq!(conn.produce("t", 0, "moved").await, ErrorCode::NONE);
     let directories = describe(&mut conn).await;
     for version in AlterReplicaLogDirsRequest::VERSIONS {
@@ -257,7 +257,7 @@ async fn interrupted_move_completes_after_restart() {
     let limit = "replica.alter.log.dirs.io.max.bytes.per.second";
     let broker = Broker::start(config(root.path()).with(limit, "100000")).await.unwrap();
     create_unreplicated(&broker).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     let large = "x".repeat(700_000);
     for _ in 0..RECORDS {
         assert_eq!(conn.produce("t", 0, &large).await, ErrorCode::NONE);
@@ -271,7 +271,7 @@ async fn interrupted_move_completes_after_restart() {
     broker.abort().await;
 
     let broker = start(root.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     assert!(wait_until_in(&mut conn, to, false).await > (RECORDS * large.len()) as i64);
     assert_eq!(value(&mut conn, 0).await, Ok(large));
     broker.abort().await;
@@ -309,7 +309,7 @@ async fn failed_directory_takes_only_its_replicas_offline() {
     // New leaders acknowledge writes to the partitions that this broker led.
     write(&writing, "t", written..written + 100).await;
     assert_has_records(&cluster, written + 100).await;
-    let mut conn = Conn::to(cluster.addrs[0]).await;
+    let mut conn = Conn::connect(cluster.addrs[0]).await;
     let described = describe(&mut conn).await;
     let codes: Vec<_> = described.iter().map(|directory| ErrorCode(directory.error_code)).collect();
     assert_eq!(codes, [ErrorCode::NONE, ErrorCode::KAFKA_STORAGE_ERROR]);

@@ -40,7 +40,7 @@ async fn heartbeats(controller: &BrokerHandle) -> u64 {
 async fn produce(addr: SocketAddr, value: &str) {
     let started = Instant::now();
     loop {
-        let code = Conn::to(addr).await.produce("t", 0, value).await;
+        let code = Conn::connect(addr).await.produce("t", 0, value).await;
         if code == ErrorCode::NONE {
             return;
         }

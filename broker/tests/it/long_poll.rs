@@ -13,8 +13,8 @@ const TIMEOUT: Duration = Duration::from_millis(LONG_MS as u64 / 2);
 async fn record_wakes_waiting_fetch() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut producer = Conn::to(broker.addr()).await;
-    let mut consumer = Conn::to(broker.addr()).await;
+    let mut producer = Conn::connect(broker.addr()).await;
+    let mut consumer = Conn::connect(broker.addr()).await;
     producer.create(TOPIC, &[]).await;
     let id = consumer.send(12, &fetch_request(TOPIC, 0, LONG_MS)).await;
     producer.produce(TOPIC, batch(&["a"])).await;
@@ -26,8 +26,8 @@ async fn record_wakes_waiting_fetch() {
 async fn fetch_waits_for_min_bytes_across_partitions() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut producer = Conn::to(broker.addr()).await;
-    let mut consumer = Conn::to(broker.addr()).await;
+    let mut producer = Conn::connect(broker.addr()).await;
+    let mut consumer = Conn::connect(broker.addr()).await;
     producer.create("a", &[]).await;
     producer.create("b", &[]).await;
     let mut request = fetch_request("a", 0, LONG_MS);
@@ -47,7 +47,7 @@ async fn fetch_waits_for_min_bytes_across_partitions() {
 async fn fetch_does_not_wait_when_response_is_full() {
     let dir = tempfile::tempdir().unwrap();
     let mut broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     conn.create(TOPIC, &[]).await;
     let batch = batch(&[&"x".repeat(10_000)]);
     for _ in 0..5 {
@@ -65,7 +65,7 @@ async fn fetch_does_not_wait_when_response_is_full() {
         if !restart {
             broker.shutdown().await.unwrap();
             broker = start(dir.path()).await;
-            conn = Conn::to(broker.addr()).await;
+            conn = Conn::connect(broker.addr()).await;
         }
     }
 }
@@ -74,7 +74,7 @@ async fn fetch_does_not_wait_when_response_is_full() {
 async fn fetch_returns_only_after_max_wait() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     conn.create(TOPIC, &[]).await;
     let before = Instant::now();
     let response = conn.call(12, &fetch_request(TOPIC, 0, 50)).await;
@@ -87,7 +87,7 @@ async fn fetch_returns_only_after_max_wait() {
 async fn error_ends_long_poll() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     conn.create(TOPIC, &[]).await;
     for (topic, offset, expected) in [
         (TOPIC, 1, ErrorCode::OFFSET_OUT_OF_RANGE),
@@ -110,7 +110,7 @@ async fn error_ends_long_poll() {
 async fn shutdown_does_not_wait_for_long_polls() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     conn.create(TOPIC, &[]).await;
     conn.send(12, &fetch_request(TOPIC, 0, LONG_MS)).await;
     broker.shutdown().await.unwrap();

@@ -83,7 +83,7 @@ async fn exports_latency_and_bounded_traffic() {
     let mut config = wire::config(dir.path()).with("metrics.max.topics", "1");
     config.admin_listen = Some((Ipv4Addr::LOCALHOST, 0).into());
     let broker = Broker::start(config).await.unwrap();
-    let mut conn = wire::Conn::to(broker.addr()).await;
+    let mut conn = wire::Conn::connect(broker.addr()).await;
     let records = batch(&["a", "b"]);
     let bytes = records.len() as f64;
     for (topic, acks) in [("a", 0), ("b", 1), ("c", -1)] {
@@ -111,7 +111,7 @@ async fn exports_latency_and_bounded_traffic() {
     expect(&broker, r#"topic_bytes_in_total{topic="b"}"#, &[0.0]).await;
 
     let no_names = ["metrics.max.topics", "metrics.max.principals"].map(|key| (key, 0, Some("0")));
-    alter(&mut Conn::to(broker.addr()).await, BROKER_RESOURCE, "", &no_names).await;
+    alter(&mut Conn::connect(broker.addr()).await, BROKER_RESOURCE, "", &no_names).await;
     until(false, async || {
         let (_, text) = http(broker.admin_addr().unwrap(), "GET", "/metrics").await;
         text.contains("ANONYMOUS") || text.contains(r#"topic="b""#)
@@ -149,7 +149,8 @@ async fn reports_an_expired_certificate() {
     config.properties.extend(Authority::new("ours").expired("broker").inline());
     config.admin_listen = Some((Ipv4Addr::LOCALHOST, 0).into());
     let broker = Broker::start(config).await.unwrap();
-    expect_finding(&mut Conn::to(broker.addr()).await, Cause::CertificateExpiring, "SSL").await;
+    expect_finding(&mut Conn::connect(broker.addr()).await, Cause::CertificateExpiring, "SSL")
+        .await;
     expect(&broker, r#"problems{cause="certificate_expiring",broker="0"}"#, &[1.0]).await;
     expect(&broker, "certificate_expiry_timestamp_seconds", &[978_307_200.0]).await;
 }
@@ -171,7 +172,7 @@ async fn measures_a_failover_and_a_lost_quorum() {
     ] {
         expect_positive(&cluster, series).await;
     }
-    let mut conn = Conn::to(cluster.addrs[1]).await;
+    let mut conn = Conn::connect(cluster.addrs[1]).await;
     let minimum = [("min.insync.replicas", 0, Some("3"))];
     until(ErrorCode::NONE, async || alter(&mut conn, TOPIC_RESOURCE, TOPIC, &minimum).await.0)
         .await;
@@ -183,12 +184,12 @@ async fn measures_a_failover_and_a_lost_quorum() {
     until(3.0, async || sum(&cluster, "has_controller").await).await;
 
     let request = protocol::messages::MetadataRequest::default();
-    let controller = Conn::to(cluster.addrs[1]).await.call(&request, 12).await.controller_id;
+    let controller = Conn::connect(cluster.addrs[1]).await.call(&request, 12).await.controller_id;
     let survivor = usize::try_from(controller).unwrap_or(1);
     for id in (0..3).filter(|id| *id != survivor) {
         cluster.kill(id).await;
     }
-    let mut conn = Conn::to(cluster.addrs[survivor]).await;
+    let mut conn = Conn::connect(cluster.addrs[survivor]).await;
     until(false, async || {
         report::<Status>(&mut conn, survivor, "status").await.unwrap().unwrap().has_controller
     })

@@ -72,7 +72,7 @@ async fn groups_wait_for_brokers_that_have_not_started() {
 
 async fn finds_coordinator_once_all_brokers_start() {
     let mut cluster = Cluster::start_some(3, 2).await;
-    let mut conn = Conn::to(cluster.addrs[0]).await;
+    let mut conn = Conn::connect(cluster.addrs[0]).await;
     let rejected = coordinator(&mut conn).await;
     assert_eq!(ErrorCode(rejected.error_code), ErrorCode::COORDINATOR_NOT_AVAILABLE);
     let message = rejected.error_message.unwrap();
@@ -111,14 +111,14 @@ async fn serves_offsets_when_isr_is_below_minimum() {
 
 async fn reads_from_one_of_two_replicas() {
     let mut cluster = Cluster::start(3).await;
-    let mut conn = Conn::to(cluster.addrs[0]).await;
+    let mut conn = Conn::connect(cluster.addrs[0]).await;
     // Commits require both replicas, so losing one blocks them.
     create(&mut conn, TOPIC, 2).await;
     for topic in ["t", "u"] {
         create(&mut conn, topic, 3).await;
     }
     let first = coordinator(&mut conn).await.node_id as usize;
-    let mut conn = Conn::to(cluster.addrs[first]).await;
+    let mut conn = Conn::connect(cluster.addrs[first]).await;
     for (topic, offset) in [("t", 7), ("u", 8)] {
         while commit_code(&mut conn, &commit("g", None, topic, offset), 9).await != ErrorCode::NONE
         {
@@ -126,7 +126,7 @@ async fn reads_from_one_of_two_replicas() {
         }
     }
     cluster.kill(first).await;
-    let mut survivor = Conn::to(cluster.addrs[(first + 1) % 3]).await;
+    let mut survivor = Conn::connect(cluster.addrs[(first + 1) % 3]).await;
     let second = loop {
         let found = coordinator(&mut survivor).await;
         match ErrorCode(found.error_code) {
@@ -134,7 +134,7 @@ async fn reads_from_one_of_two_replicas() {
             _ => tokio::time::sleep(Duration::from_millis(20)).await,
         }
     };
-    let mut conn = Conn::to(cluster.addrs[second]).await;
+    let mut conn = Conn::connect(cluster.addrs[second]).await;
     while fetch(&mut conn, "t").await != Ok(7) {
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
@@ -147,7 +147,7 @@ async fn reads_from_one_of_two_replicas() {
         tokio::time::sleep(Duration::from_millis(20)).await;
         let found = coordinator(&mut survivor).await.node_id;
         if let Ok(found) = usize::try_from(found) {
-            conn = Conn::to(cluster.addrs[found]).await;
+            conn = Conn::connect(cluster.addrs[found]).await;
         }
     }
     assert_eq!((fetch(&mut conn, "t").await, fetch(&mut conn, "u").await), (Ok(9), Ok(8)));

@@ -28,7 +28,7 @@ async fn restart_preserves_state() {
         let broker = start(dir.path()).await;
         let id = cluster_id.get_or_insert_with(|| broker.cluster_id().to_owned());
         assert_eq!(broker.cluster_id(), id);
-        let mut conn = Conn::to(broker.addr()).await;
+        let mut conn = Conn::connect(broker.addr()).await;
         if round == 0 {
             conn.create(TOPIC, &[]).await;
         }
@@ -44,7 +44,7 @@ async fn restart_preserves_state() {
 async fn acknowledged_records_survive_kill() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     conn.create(TOPIC, &[("segment.bytes", "1048576")]).await;
     for round in 0..4 {
         for i in 0..50 {
@@ -64,7 +64,7 @@ async fn acknowledged_records_survive_kill() {
         file.write_all_at(&[7; 300], file.metadata().unwrap().len()).unwrap();
 
         let restarted = start(killed.path()).await;
-        let mut conn = Conn::to(restarted.addr()).await;
+        let mut conn = Conn::connect(restarted.addr()).await;
         let values = conn.values(TOPIC, 0).await;
         assert_eq!(values.len(), (round + 1) * 50);
         assert!(values.iter().enumerate().all(|(i, v)| v.starts_with(&format!("{i} "))));
@@ -77,7 +77,7 @@ async fn acknowledged_records_survive_kill() {
 async fn corrupt_segment_takes_only_its_partition_offline() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     conn.create("bad", &[]).await;
     conn.create("good", &[]).await;
     for topic in ["bad", "good"] {
@@ -91,7 +91,7 @@ async fn corrupt_segment_takes_only_its_partition_offline() {
     file.write_all_at(&[99; 40], 100).unwrap();
 
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     assert_eq!(conn.fetch("bad", 0).await.error_code, ErrorCode::KAFKA_STORAGE_ERROR.0);
     let rejected = conn.produce("bad", batch(&["x"])).await;
     assert_eq!(rejected.error_code, ErrorCode::KAFKA_STORAGE_ERROR.0);
@@ -104,7 +104,7 @@ async fn recreated_topic_is_empty() {
     use protocol::messages::DeleteTopicsRequest;
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     for _ in 0..3 {
         conn.create(TOPIC, &[]).await;
         assert_eq!(conn.produce(TOPIC, batch(&["a"])).await.base_offset, 0);

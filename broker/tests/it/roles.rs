@@ -85,7 +85,7 @@ impl Cluster {
         let partitions = vec![PartitionData { partition_index: 0 }];
         let topics = vec![TopicData { topic_name: "__cluster_metadata".into(), partitions }];
         let request = DescribeQuorumRequest { topics };
-        Conn::to(self.addrs[through]).await.call(&request, 2).await
+        Conn::connect(self.addrs[through]).await.call(&request, 2).await
     }
 }
 
@@ -121,7 +121,7 @@ async fn dedicated_controllers_lead_only_the_quorum() {
     }
     // Java clients send admin requests only to this node.
     let request = MetadataRequest { topics: None, ..Default::default() };
-    let response = Conn::to(cluster.addrs[4]).await.call(&request, 12).await;
+    let response = Conn::connect(cluster.addrs[4]).await.call(&request, 12).await;
     assert_eq!(response.controller_id, BROKERS[1]);
     let described = client.admin().describe_topics(&["t".to_owned()]).await.unwrap();
     let leaders = described[0].partitions.iter().map(|partition| partition.leader);
@@ -145,7 +145,7 @@ async fn dedicated_controllers_lead_only_the_quorum() {
 #[tokio::test(flavor = "multi_thread")]
 async fn controller_serves_admin_tool_requests() {
     let cluster = Cluster::start().await;
-    let mut conn = Conn::to(cluster.addrs[1]).await;
+    let mut conn = Conn::connect(cluster.addrs[1]).await;
     let request = ApiVersionsRequest {
         client_software_name: "test".into(),
         client_software_version: "1".into(),
@@ -174,7 +174,7 @@ async fn controller_serves_admin_tool_requests() {
 #[tokio::test(flavor = "multi_thread")]
 async fn groups_are_served_by_fewer_brokers_than_there_are_controllers() {
     let cluster = Cluster::start_with(1).await;
-    let mut conn = Conn::to(cluster.addrs[3]).await;
+    let mut conn = Conn::connect(cluster.addrs[3]).await;
     let request = FindCoordinatorRequest { key: "g".into(), ..Default::default() };
     let found = conn.call(&request, 3).await;
     assert_eq!(ErrorCode(found.error_code), ErrorCode::NONE, "{found:?}");

@@ -195,12 +195,12 @@ async fn coordinator(cluster: &Cluster) -> (usize, Conn) {
     let mut id = 0;
     until(Ok(()), async || {
         id = running.next().unwrap();
-        let mut conn = Conn::to(cluster.addrs[id]).await;
+        let mut conn = Conn::connect(cluster.addrs[id]).await;
         conn.call(&find, 3).await;
         offsets(&mut conn, None).await.map(drop)
     })
     .await;
-    (id, Conn::to(cluster.addrs[id]).await)
+    (id, Conn::connect(cluster.addrs[id]).await)
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -221,7 +221,7 @@ async fn members_and_offsets_survive_the_loss_of_the_coordinator() {
     let (_, mut conn) = coordinator(&cluster).await;
     until(epoch, async || heartbeat(&mut conn, "t", epoch).await.member_epoch).await;
     for other in (0..3).filter(|other| *other != id) {
-        let mut conn = Conn::to(cluster.addrs[other]).await;
+        let mut conn = Conn::connect(cluster.addrs[other]).await;
         until(Ok(vec![(0, 0)]), async || offsets(&mut conn, Some("t")).await).await;
     }
     cluster.end().await;

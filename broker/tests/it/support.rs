@@ -74,7 +74,7 @@ impl TestBroker {
     }
 
     pub(crate) async fn connect(&self) -> Conn {
-        Conn::to(self.handle().addr()).await
+        Conn::connect(self.handle().addr()).await
     }
 
     /// Sets a property, effective from the next start.
@@ -110,11 +110,11 @@ pub(crate) struct Conn {
 }
 
 impl Conn {
-    pub(crate) async fn to(addr: SocketAddr) -> Self {
-        Self::try_to(addr).await.unwrap()
+    pub(crate) async fn connect(addr: SocketAddr) -> Self {
+        Self::try_connect(addr).await.unwrap()
     }
 
-    pub(crate) async fn try_to(addr: SocketAddr) -> io::Result<Self> {
+    pub(crate) async fn try_connect(addr: SocketAddr) -> io::Result<Self> {
         Ok(Self { stream: TcpStream::connect(addr).await?, next: 0 })
     }
 

@@ -27,7 +27,7 @@ const RECORDS: usize = 60;
 const MAX_BURST: u64 = RATE + 2 * RECORD as u64;
 
 async fn conn(cluster: &Cluster) -> Conn {
-    Conn::to(cluster.addrs[0]).await
+    Conn::connect(cluster.addrs[0]).await
 }
 
 /// Creates a single-partition topic on `brokers` and writes some records.

@@ -41,7 +41,7 @@ fn secured(mut config: BrokerConfig, authority: &Authority) -> BrokerConfig {
 }
 
 async fn serves_plain_text(addr: SocketAddr) -> bool {
-    let mut conn = Conn::to(addr).await;
+    let mut conn = Conn::connect(addr).await;
     conn.send(12, &MetadataRequest::default()).await;
     conn.frame().await.is_some()
 }

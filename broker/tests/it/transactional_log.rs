@@ -80,8 +80,8 @@ async fn producers(conn: &mut Conn) -> Vec<ProducerState> {
 async fn read_committed_waits_for_transaction_end() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
-    let mut consumer = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
+    let mut consumer = Conn::connect(broker.addr()).await;
     conn.create(TOPIC, &[]).await;
     conn.produce(TOPIC, batch(&["before"])).await;
     assert_eq!(produce(&mut conn, transactional(7, 0, 0, &["a", "b"])).await, (ErrorCode::NONE, 1));
@@ -107,7 +107,7 @@ async fn read_committed_waits_for_transaction_end() {
 async fn reports_aborted_transactions_after_restart() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     conn.create(TOPIC, &[]).await;
     for (id, is_commit) in [(7, false), (8, true), (9, false)] {
         produce(&mut conn, transactional(id, 0, 0, &["x"])).await;
@@ -120,7 +120,7 @@ async fn reports_aborted_transactions_after_restart() {
     broker.shutdown().await.unwrap();
 
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     let data = fetch(&mut conn, 0).await;
     assert_eq!((data.high_watermark, data.last_stable_offset), (7, 6));
     // The records are dated 1970, so the first marker rolls a segment, where this fetch ends.
@@ -135,9 +135,9 @@ async fn reports_aborted_transactions_after_restart() {
 async fn marker_on_abandoned_connection_does_not_end_next_transaction() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut producer = Conn::to(broker.addr()).await;
-    let mut abandoned = Conn::to(broker.addr()).await;
-    let mut current = Conn::to(broker.addr()).await;
+    let mut producer = Conn::connect(broker.addr()).await;
+    let mut abandoned = Conn::connect(broker.addr()).await;
+    let mut current = Conn::connect(broker.addr()).await;
     (abandoned.client_id, current.client_id) = ("broker-2", "broker-2");
     producer.create(TOPIC, &[]).await;
     for (sequence, coordinator) in [(0, &mut abandoned), (1, &mut current)] {
@@ -157,7 +157,7 @@ async fn marker_on_abandoned_connection_does_not_end_next_transaction() {
 async fn late_markers_and_producers_are_fenced() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     conn.create(TOPIC, &[]).await;
     produce(&mut conn, transactional(7, 4, 0, &["a"])).await;
     let with = |epoch, coordinator_epoch, transaction_version| WritableTxnMarker {

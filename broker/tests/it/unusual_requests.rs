@@ -10,7 +10,7 @@ use crate::wire::{Conn, batch, fetch_request, produce_request, start};
 async fn produce_timeout_does_not_cover_the_local_flush() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     conn.create("t", &[]).await;
     for timeout_ms in [-1, 0, 1] {
         let request = ProduceRequest { timeout_ms, ..produce_request("t", -1, batch(&["a"])) };
@@ -22,7 +22,7 @@ async fn produce_timeout_does_not_cover_the_local_flush() {
 async fn session_epoch_decides_whether_a_fetch_is_full() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     for (session_id, session_epoch, error) in [
         (-1, -1, ErrorCode::NONE),
         (7, 0, ErrorCode::NONE),
@@ -37,7 +37,7 @@ async fn session_epoch_decides_whether_a_fetch_is_full() {
 async fn lower_share_version_is_skipped_only_in_a_release_upgrade() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     let release = [("share.version", 1), ("kraft.version", 1), ("metadata.version", 30)].map(
         |(name, max_version_level)| FeatureUpdateKey {
             feature: name.into(),

@@ -11,7 +11,7 @@ use crate::wire::*;
 async fn every_version_of_produce_and_fetch_carries_records() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     conn.create(TOPIC, &[]).await;
     let topic_id = topic_id(&mut conn).await;
     let mut offset = 0;
@@ -55,7 +55,7 @@ async fn topic_id(conn: &mut Conn) -> protocol::Uuid {
 async fn every_version_of_metadata_describes_and_creates() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     for version in MetadataRequest::VERSIONS {
         let names = [format!("made-by-use-{version}"), "not a name".to_owned()];
         let topics = names
@@ -92,7 +92,7 @@ async fn every_version_of_metadata_describes_and_creates() {
 async fn unknown_api_versions_version_gets_v0_response() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     // Length 13, key 18, version 99, correlation id 7, null client id, arbitrary body.
     conn.write(b"\0\0\0\x0d\0\x12\0\x63\0\0\0\x07\xff\xff\0\0\0").await;
     let frame = conn.frame().await.unwrap();
@@ -117,7 +117,7 @@ async fn unknown_api_versions_version_gets_v0_response() {
 async fn every_version_of_list_offsets_finds_by_position_and_timestamp() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path()).await;
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     conn.create(TOPIC, &[]).await;
     conn.produce(TOPIC, batch(&["a", "b", "c"])).await;
     for version in ListOffsetsRequest::VERSIONS {

@@ -39,7 +39,7 @@ pub(crate) struct Conn {
 }
 
 impl Conn {
-    pub(crate) async fn to(addr: SocketAddr) -> Self {
+    pub(crate) async fn connect(addr: SocketAddr) -> Self {
         let stream = TcpStream::connect(addr).await.expect("connect");
         Self { stream, correlation_id: 0, client_id: "test" }
     }

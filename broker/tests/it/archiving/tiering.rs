@@ -207,7 +207,7 @@ async fn corrupt_chunk_is_an_error_that_names_it() {
     content[7] ^= 1;
     std::fs::write(&chunk, content).unwrap();
 
-    let mut conn = crate::wire::Conn::to(cluster.addrs[0]).await;
+    let mut conn = crate::wire::Conn::connect(cluster.addrs[0]).await;
     let failed = async || {
         Some(conn.fetch("t", 0).await).filter(|it| it.error_code != 0 || !it.records.is_empty())
     };
@@ -234,7 +234,7 @@ async fn tiering_needs_an_archive_and_consent_to_be_turned_off() {
     create(&client, "t", &TIERED).await.unwrap();
     write(&client, "t", 0..5, now_ms() - 60_000).await;
     offloaded(&cluster, "t").await;
-    set_share_version(&mut Conn::to(cluster.addrs[0]).await, 0).await;
+    set_share_version(&mut Conn::connect(cluster.addrs[0]).await, 0).await;
     let version = |expected: &str| {
         let text = std::fs::read_to_string(cluster.data_dir(0).join("meta.properties")).unwrap();
         text.lines().any(|line| line == expected).then_some(())

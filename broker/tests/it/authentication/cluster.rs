@@ -45,7 +45,7 @@ impl Nodes {
 
 /// Returns `None` if the node disconnects, as it does until it has caught up.
 async fn authenticate(broker: &BrokerHandle, user: &str) -> Option<Conn> {
-    let mut conn = Conn::to(broker.addr()).await;
+    let mut conn = Conn::connect(broker.addr()).await;
     assert_eq!(conn.call(1, &handshake("SCRAM-SHA-256")).await.error_code, 0);
     let mut client = ClientExchange::scram(Hash::Sha256, user, "pw", false, "nonce");
     let mut last = SaslAuthenticateResponse::default();

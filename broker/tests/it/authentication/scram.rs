@@ -67,7 +67,7 @@ async fn rejects_password_as_dynamic_config() {
         let config = config(dir.path());
         assert!(!format!("{config:?}").contains("a-pw"));
         let broker = Broker::start(config).await.unwrap();
-        let mut conn = Conn::to(broker.addr()).await;
+        let mut conn = Conn::connect(broker.addr()).await;
         for name in
             ["sasl.jaas.config", "ssl.key.password", "listener.name.outside.ssl.key.password"]
         {

@@ -53,7 +53,7 @@ async fn token_authenticates_until_expired() {
         let mut worker = connect(&broker).await;
         let last = authenticate(&mut worker, &token.token_id).await;
         assert!(last.error_code == 0 && last.session_lifetime_ms > 0, "{last:?}");
-        for conn in [&mut worker, &mut Conn::to(broker.addr()).await] {
+        for conn in [&mut worker, &mut Conn::connect(broker.addr()).await] {
             let code = ErrorCode(conn.call(3, &token_request()).await.error_code);
             assert_eq!(code, ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
         }
@@ -108,7 +108,7 @@ async fn serves_versions_without_requester() {
             assert_eq!((token.error_code, &*token.token_requester_principal_name), (0, requester));
             let all = alice.call(version, &DescribeDelegationTokenRequest { owners: None }).await;
             assert_eq!(&*all.tokens[0].token_requester_principal_name, requester);
-            let rejected = Conn::to(broker.addr()).await.call(version, &request).await;
+            let rejected = Conn::connect(broker.addr()).await.call(version, &request).await;
             let code = ErrorCode(rejected.error_code);
             assert_eq!(code, ErrorCode::DELEGATION_TOKEN_REQUEST_NOT_ALLOWED);
         }

@@ -60,7 +60,7 @@ async fn controller_authorizes_original_principal_and_address() {
         let client = client::Client::new(client::ClientConfig::new(&addrs[1].to_string()));
         client.admin().create_acls(&[Acl { host: "127.0.0.9".to_owned(), ..acl }]).await.unwrap();
 
-        let mut conn = Conn::to(addrs[0]).await;
+        let mut conn = Conn::connect(addrs[0]).await;
         let (none, denied) = (ErrorCode::NONE, ErrorCode::TOPIC_AUTHORIZATION_FAILED);
         assert_eq!(create_as_alice(&mut conn, "a", &[127, 0, 0, 8]).await, [denied, none]);
         assert_eq!(create_as_alice(&mut conn, "b", &[127, 0, 0, 9]).await, [denied, none]);

@@ -50,7 +50,7 @@ async fn produce_and_fetch_serve_only_authorized_topics() {
     with_timeout(async {
         let mut broker = start().await;
         restrict(&mut broker, &[allow(Read, Topic, "mine"), allow(Write, Topic, "mine")]).await;
-        let mut conn = wire::Conn::to(([127, 0, 0, 1], broker.port()).into()).await;
+        let mut conn = wire::Conn::connect(([127, 0, 0, 1], broker.port()).into()).await;
         let mut produce = produce_request("hidden", -1, batch(&["a"]));
         produce.topic_data.extend(produce_request("mine", -1, batch(&["b"])).topic_data);
         let topics = conn.call(9, &produce).await.responses;

@@ -41,7 +41,7 @@ async fn work(
     member_id: &str,
     progress: &RefCell<Progress>,
 ) -> Option<()> {
-    let mut worker = queue.worker_on(Conn::try_to(addr).await.ok()?, member_id);
+    let mut worker = queue.worker_on(Conn::try_connect(addr).await.ok()?, member_id);
     worker.request.max_records = 3;
     worker.request.max_wait_ms = 200;
     let mut acknowledgements = Vec::new();
@@ -129,7 +129,7 @@ async fn queue_on(cluster: &Cluster, partitions: i32, replicas: &[i32]) -> Queue
     }];
     let addr = cluster.addrs[replicas[0] as usize];
     let request = CreateTopicsRequest { topics, ..Default::default() };
-    assert_eq!(Conn::to(addr).await.call(&request, 7).await.topics[0].error_code, 0);
+    assert_eq!(Conn::connect(addr).await.call(&request, 7).await.topics[0].error_code, 0);
     let queue = Queue::open(addr, "t").await;
     let offsets = Vec::from_iter((0..partitions).map(|index| (TopicPartition::new("t", index), 0)));
     eventually("the group is created", async || {

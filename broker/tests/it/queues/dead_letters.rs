@@ -13,7 +13,7 @@ pub(super) const COPY: &str = "errors.deadletterqueue.copy.record.enable";
 pub(super) const ENABLED: (&str, &str) = ("errors.deadletterqueue.group.enable", "true");
 
 async fn dead_letters(addr: SocketAddr, count: usize) -> Vec<Record> {
-    let mut conn = Conn::to(addr).await;
+    let mut conn = Conn::connect(addr).await;
     eventually("the dead letters arrive", async || {
         Some(decode(&conn.fetch("dlq.t", 0).await.records)).filter(|it| it.len() >= count)
     })
@@ -88,5 +88,5 @@ async fn a_topic_without_the_prefix_receives_nothing() {
     worker.receive().await;
     worker.acknowledge(0, 0, &[REJECT]).await.unwrap();
     await_metric(&broker, "dead_letter_errors_total", 1).await;
-    assert_eq!(Conn::to(queue.addr).await.offset("payments", -1).await.offset, 0);
+    assert_eq!(Conn::connect(queue.addr).await.offset("payments", -1).await.offset, 0);
 }

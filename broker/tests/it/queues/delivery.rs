@@ -21,7 +21,7 @@ async fn acknowledgements_survive_pruning_and_a_restart() {
     assert_eq!(worker.acknowledge(0, 0, &[RENEW]).await, Err(ErrorCode::INVALID_REQUEST));
     worker.acknowledge(0, 3, &[ACCEPT, RELEASE, REJECT, ACCEPT]).await.unwrap();
     assert_eq!(worker.acknowledge(3, 4, &[ACCEPT]).await, Err(ErrorCode::INVALID_RECORD_STATE));
-    let mut conn = wire::Conn::to(queue.addr).await;
+    let mut conn = wire::Conn::connect(queue.addr).await;
     eventually("only a snapshot remains", async || {
         let start = conn.offset("__share_group_state", -2).await.offset;
         (conn.offset("__share_group_state", -1).await.offset == start + 1).then_some(())

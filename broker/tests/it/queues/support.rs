@@ -56,7 +56,7 @@ impl Queue {
     pub(crate) async fn open(addr: SocketAddr, topic: &str) -> Self {
         let topic_id = eventually("the topic exists", async || {
             let request = MetadataRequest { topics: None, ..Default::default() };
-            let topics = Conn::to(addr).await.call(&request, 12).await.topics;
+            let topics = Conn::connect(addr).await.call(&request, 12).await.topics;
             Some(topics.iter().find(|it| it.name.as_deref() == Some(topic))?.topic_id)
         });
         Self { addr, topic_id: topic_id.await }
@@ -75,9 +75,9 @@ impl Queue {
         let topics = vec![InitializeStateData { topic_id: self.topic_id, partitions }];
         let request = InitializeShareGroupStateRequest { group_id: GROUP.into(), topics };
         eventually("the state is initialized", async || {
-            let found = Conn::to(self.addr).await.call(&find, 6).await.coordinators.remove(0);
+            let found = Conn::connect(self.addr).await.call(&find, 6).await.coordinators.remove(0);
             let addr = SocketAddr::new(self.addr.ip(), found.port.try_into().ok()?);
-            let response = Conn::to(addr).await.call(&request, 0).await;
+            let response = Conn::connect(addr).await.call(&request, 0).await;
             (response.results[0].partitions[0].error_code == 0).then_some(())
         })
         .await;
@@ -91,12 +91,12 @@ impl Queue {
     /// Writes one batch to `t`.
     pub(crate) async fn produce(&self, values: &[&str]) {
         let response =
-            Conn::to(self.addr).await.call(&produce_request("t", -1, batch(values)), 9).await;
+            Conn::connect(self.addr).await.call(&produce_request("t", -1, batch(values)), 9).await;
         assert_eq!(response.responses[0].partition_responses[0].error_code, 0);
     }
 
     pub(crate) async fn worker(&self, member_id: &str) -> Worker {
-        self.worker_on(Conn::to(self.addr).await, member_id)
+        self.worker_on(Conn::connect(self.addr).await, member_id)
     }
 
     pub(super) fn worker_on(&self, conn: Conn, member_id: &str) -> Worker {

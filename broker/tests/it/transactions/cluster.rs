@@ -26,11 +26,11 @@ struct Brokers {
 
 impl Brokers {
     async fn connect(&self, broker: i32) -> Conn {
-        Conn::to(self.cluster.addrs[broker as usize]).await
+        Conn::connect(self.cluster.addrs[broker as usize]).await
     }
 
     async fn connect_any(&self) -> Conn {
-        Conn::to(self.cluster.addrs[self.contact]).await
+        Conn::connect(self.cluster.addrs[self.contact]).await
     }
 
     /// Returns the coordinator of transactional id `a`.
@@ -113,7 +113,7 @@ impl Brokers {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn transaction_completes_after_coordinator_is_killed() {
-    tokio::time::timeout(TIMEOUT, completes_on_all_partitions()).await.expect("it does not end");
+    tokio::time::timeout(TIMEOUT, completes_on_all_partitions()).await.expect("timed out");
 }
 
 async fn completes_on_all_partitions() {
@@ -154,7 +154,7 @@ async fn init_producer_id_is_retriable_without_controller() {
     for broker in [1, 2] {
         cluster.kill(broker).await;
     }
-    let mut conn = Conn::to(cluster.addrs[0]).await;
+    let mut conn = Conn::connect(cluster.addrs[0]).await;
     let request = InitProducerIdRequest { transactional_id: None, ..init_request("", (-1, -1)) };
     let response = conn.call(&request, 5).await;
     assert_eq!(ErrorCode(response.error_code), ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);

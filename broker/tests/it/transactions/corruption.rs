@@ -20,7 +20,7 @@ const LATEST: i64 = -1;
 async fn start(dir: &std::path::Path) -> (BrokerHandle, Conn) {
     let config = config(dir).with("offsets.topic.num.partitions", "1");
     let broker = Broker::start(config).await.unwrap();
-    let conn = Conn::to(broker.addr()).await;
+    let conn = Conn::connect(broker.addr()).await;
     (broker, conn)
 }
 
