@@ -81,7 +81,8 @@ fn place(volume: &str) -> Result<(String, String)> {
     let object: Value = serde_json::from_str(&text)?;
     let spec = &object["spec"];
     let dir = [&spec["hostPath"]["path"], &spec["local"]["path"]].into_iter();
-    let dir = dir.filter_map(Value::as_str).next().context("no folder of a node")?;
+    let dir =
+        dir.filter_map(Value::as_str).next().context("the volume has no node-local directory")?;
     let terms = &spec["nodeAffinity"]["required"]["nodeSelectorTerms"][0]["matchExpressions"];
     let node = terms[0]["values"][0].as_str().context("a volume without a node")?;
     Ok((node.to_owned(), dir.to_owned()))

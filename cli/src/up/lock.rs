@@ -79,7 +79,7 @@ mod tests {
 
     #[test]
     fn error_names_lock_holder() {
-        let dir = tempfile::tempdir().expect("a folder");
+        let dir = tempfile::tempdir().expect("create a temporary directory");
         let inside = dir.path().join("data");
         let first = Lock::acquire(&inside).expect("free");
         let error = Lock::acquire(&inside).expect_err("held").to_string();
@@ -95,10 +95,10 @@ mod tests {
 
     #[test]
     fn error_names_conflicting_file() {
-        let dir = tempfile::tempdir().expect("a folder");
+        let dir = tempfile::tempdir().expect("create a temporary directory");
         let path = dir.path().join("data");
-        std::fs::write(&path, "").expect("written");
-        let error = Lock::acquire(&path).expect_err("no folder").to_string();
+        std::fs::write(&path, "").expect("write the file");
+        let error = Lock::acquire(&path).expect_err("the path is not a directory").to_string();
         assert!(error.contains("--data-dir"), "{error}");
     }
 }

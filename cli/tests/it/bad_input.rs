@@ -81,11 +81,11 @@ fn connectors_keep_running_after_invalid_settings_edit() {
 
 #[test]
 fn fails_fast_on_missing_path_or_flag() {
-    let output = vltava(&["up", "-f", "no-such-folder", "--ephemeral"]);
+    let output = vltava(&["up", "-f", "no-such-dir", "--ephemeral"]);
     assert_eq!(output.status.code(), Some(1));
     assert_eq!(
         String::from_utf8_lossy(&output.stderr),
-        "error: cannot read no-such-folder: No such file or directory\n"
+        "error: cannot read no-such-dir: No such file or directory\n"
     );
     assert_eq!(vltava(&["up", "--once"]).status.code(), Some(2));
 }

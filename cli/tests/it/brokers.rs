@@ -21,7 +21,7 @@ fn brokers_recover_lost_directories_from_replicas() {
 
     // Lose each in turn, which proves that recovered brokers have all data and vote.
     for lost in ["data/broker", "data/broker-1", "data/broker-2"] {
-        std::fs::remove_dir_all(example.path(lost)).expect("removed");
+        std::fs::remove_dir_all(example.path(lost)).expect("remove the directory");
         let up = start();
         let kafka = up.kafka();
         let args = ["consume", "lines", "--from-beginning", "--exit", "-b", &kafka];
@@ -48,7 +48,7 @@ fn topics_and_groups_are_described_while_a_partition_has_no_leader() {
     run(&up, "consume single --group readers --from-beginning --max 20", "");
     up.signal(Signal::INT);
     assert!(up.end().0.success());
-    std::fs::remove_dir_all(example.path("data/broker-1")).expect("removed");
+    std::fs::remove_dir_all(example.path("data/broker-1")).expect("remove the directory");
 
     let up = start();
     let topic = run(&up, "topic describe single", "");

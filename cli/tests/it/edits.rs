@@ -145,7 +145,7 @@ fn removed_objects_stop_and_topics_are_retained() {
     let kafka = up.kafka();
     up.wait_for("all 7 objects ready");
     for name in ["app.yaml", "sink.yaml", "source.yaml", "topics.yaml"] {
-        std::fs::remove_file(example.path(name)).expect("removed");
+        std::fs::remove_file(example.path(name)).expect("remove the file");
     }
     for object in
         ["StreamsApp/word-count", "Connector/write-counts", "Connector/read-lines", "Topic/lines"]
@@ -160,7 +160,7 @@ fn removed_objects_stop_and_topics_are_retained() {
 fn deletes_topic_with_its_object_when_enabled() {
     let example = Example::copy("wordcount");
     let (data, topics) = (example.data(), example.path("topics"));
-    std::fs::create_dir(&topics).expect("made");
+    std::fs::create_dir(&topics).expect("create the directory");
     let topic = |name: &str| {
         format!(
             "apiVersion: vltava.dev/v1alpha1\nkind: Topic\nmetadata: {{name: {name}}}\nspec: {{clusterRef: {{name: demo}}, deletionPolicy: delete}}\n"
@@ -184,7 +184,7 @@ fn deletes_topic_with_its_object_when_enabled() {
 
     let up = Up::start(["-f", &dir, "--data-dir", &data]);
     up.wait_for("all 1 object ready");
-    std::fs::remove_file(topics.join("scratch.yaml")).expect("removed");
+    std::fs::remove_file(topics.join("scratch.yaml")).expect("remove the file");
     up.wait_for("topic scratch is deleted if it is still missing after 20 s");
     up.wait_for("Topic/scratch removed");
     let left = listed(&up);
@@ -194,7 +194,7 @@ fn deletes_topic_with_its_object_when_enabled() {
 #[test]
 fn retains_topic_redeclared_during_restart() {
     let example = Example::copy("wordcount");
-    std::fs::create_dir(example.path("given")).expect("made");
+    std::fs::create_dir(example.path("given")).expect("create the directory");
     let text = "apiVersion: vltava.dev/v1alpha1\nkind: Cluster\nmetadata: {name: demo}\nspec:\n  config: {num.partitions: \"2\"}\n---\napiVersion: vltava.dev/v1alpha1\nkind: Topic\nmetadata: {name: scratch}\nspec: {clusterRef: {name: demo}, deletionPolicy: delete}\n";
     example.write("given/all.yaml", text);
     let dir = example.path("given").display().to_string();
@@ -204,7 +204,7 @@ fn retains_topic_redeclared_during_restart() {
     succeed(&["produce", "scratch", "-b", &kafka], "kept\n");
 
     // Removing the Cluster triggers a restart, and removing the Topic schedules its deletion.
-    std::fs::remove_file(example.path("given/all.yaml")).expect("removed");
+    std::fs::remove_file(example.path("given/all.yaml")).expect("remove the file");
     let connect = up.wait_for("http://");
     let connect = connect.split("http://").nth(1).and_then(|rest| rest.split(' ').next());
     let connect = connect.expect("an address");

@@ -29,7 +29,7 @@ async fn get(url: &str) -> Value {
         .get(url)
         .send()
         .await
-        .expect("an answer")
+        .expect("an HTTP response")
         .json()
         .await
         .expect("JSON")
@@ -38,7 +38,7 @@ async fn get(url: &str) -> Value {
 async fn put(url: &str, level: &str) -> (u16, String) {
     let request =
         transport::http::plain().build().unwrap().put(url).json(&json!({ "level": level }));
-    let response = request.send().await.expect("an answer");
+    let response = request.send().await.expect("an HTTP response");
     (response.status().as_u16(), response.text().await.expect("text"))
 }
 

@@ -24,7 +24,7 @@ impl Clusters {
             let data = dir.path().join(name).display().to_string();
             let up = Up::start(["--brokers", brokers, "--data-dir", &data]);
             let properties = format!("bootstrap.servers={}\n", up.kafka());
-            std::fs::write(format!("{data}.properties"), properties).expect("written");
+            std::fs::write(format!("{data}.properties"), properties).expect("write the file");
             up
         };
         let (source, target) = (start("kafka", source_brokers), start("vltava", "1"));
@@ -125,8 +125,8 @@ fn copy_serves_metrics() {
             .write_all(b"GET /metrics HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n")?;
         stream.read_to_string(&mut text)
     });
-    copy.kill().expect("it runs");
-    copy.wait().expect("it ends");
+    copy.kill().expect("kill the process");
+    copy.wait().expect("wait for the process");
     assert!(is_ready && scraped.is_ok(), "{first}: {scraped:?}");
     for sample in ["ready 1", "source_offsets 2", "remaining_offsets{topic=\"orders\"} 0"] {
         assert!(text.contains(&format!("vltava_migrate_{sample}\n")), "{text}");

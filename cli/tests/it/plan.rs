@@ -6,7 +6,7 @@ use crate::process::{Up, succeed, vltava};
 fn reports_changes_in_output_and_exit_code_without_applying() {
     let up = Up::start(["--ephemeral"]);
     let kafka = up.kafka();
-    let dir = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("create a temporary directory");
     let file = dir.path().join("topics.yaml");
     let plan = |spec: &str| {
         let text = format!(
@@ -37,6 +37,6 @@ fn reports_changes_in_output_and_exit_code_without_applying() {
     let (code, output) = plan("  partitions: 3\n  replicas: 3\n");
     assert_eq!(code, Some(4), "{output}");
     assert!(output.contains("topics.yaml:7: 3 replicas need as many brokers"), "{output}");
-    let unreachable = vltava(&["plan", "-f", "no-such-folder", "-b", &kafka]);
+    let unreachable = vltava(&["plan", "-f", "no-such-dir", "-b", &kafka]);
     assert_eq!(unreachable.status.code(), Some(1));
 }

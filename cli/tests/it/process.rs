@@ -84,13 +84,13 @@ impl Up {
     pub(crate) fn signal(&self, signal: rustix::process::Signal) {
         let pid = i32::try_from(self.child.id()).expect("a process id");
         let pid = rustix::process::Pid::from_raw(pid).expect("not zero");
-        rustix::process::kill_process(pid, signal).expect("it runs");
+        rustix::process::kill_process(pid, signal).expect("signal the process");
     }
 
     /// Sends SIGKILL.
     pub(crate) fn kill(mut self) {
-        self.child.kill().expect("it runs");
-        self.child.wait().expect("it ends");
+        self.child.kill().expect("kill the process");
+        self.child.wait().expect("wait for the process");
     }
 
     /// Waits for the process to exit.
@@ -131,7 +131,7 @@ pub(crate) fn vltava_with(args: &[&str], input: &str) -> Output {
     let writer = std::thread::spawn(move || {
         let _ = stdin.write_all(text.as_bytes());
     });
-    let output = child.wait_with_output().expect("it ends");
+    let output = child.wait_with_output().expect("wait for the process");
     writer.join().expect("no panic");
     output
 }
@@ -155,7 +155,7 @@ pub(crate) struct Example {
 
 impl Example {
     pub(crate) fn copy(name: &str) -> Self {
-        let dir = tempfile::tempdir().expect("a folder");
+        let dir = tempfile::tempdir().expect("create a temporary directory");
         let from = Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples").join(name);
         for entry in std::fs::read_dir(from).expect("an example") {
             let path = entry.expect("an entry").path();
@@ -192,7 +192,7 @@ impl Example {
     }
 
     pub(crate) fn write(&self, name: &str, text: &str) {
-        std::fs::write(self.path(name), text).expect("written");
+        std::fs::write(self.path(name), text).expect("write the file");
     }
 
     pub(crate) fn append(&self, name: &str, text: &str) {

@@ -43,10 +43,11 @@ fn does_not_reread_directory_passed_by_another_path() {
 #[test]
 fn does_not_reread_a_moved_or_copied_project() {
     let example = Example::copy("wordcount");
-    std::fs::create_dir(example.path("first")).expect("made");
+    std::fs::create_dir(example.path("first")).expect("create the directory");
     for name in ["app.yaml", "cluster.yaml", "sink.yaml", "source.yaml", "topics.yaml", "lines.txt"]
     {
-        std::fs::rename(example.path(name), example.path("first").join(name)).expect("moved");
+        std::fs::rename(example.path(name), example.path("first").join(name))
+            .expect("rename the path");
     }
     let run = |dir: &str| {
         let dir = example.path(dir).display().to_string();
@@ -54,7 +55,7 @@ fn does_not_reread_a_moved_or_copied_project() {
         Up::start(["-f", &dir, "--data-dir", &data, "--once"]).end()
     };
     assert!(run("first").0.success());
-    std::fs::rename(example.path("first"), example.path("second")).expect("moved");
+    std::fs::rename(example.path("first"), example.path("second")).expect("rename the path");
     let (status, stderr) = run("second");
     assert!(status.success(), "{stderr}");
     assert!(!example.path("first").exists(), "the sink kept writing to the old directory");
@@ -100,7 +101,7 @@ fn connector_runs_until_removed_from_passed_files() {
     assert!(line.contains("curl -X DELETE http://127.0.0.1:"), "{line}");
     stop(up);
 
-    std::fs::remove_file(example.path("source.yaml")).expect("removed");
+    std::fs::remove_file(example.path("source.yaml")).expect("remove the file");
     let up = Up::start(args);
     up.wait_for("Connector/read-lines removed");
     up.wait_for("all 6 objects ready");
@@ -163,7 +164,7 @@ fn reports_port_conflict_once() {
 
 #[test]
 fn ephemeral_data_is_private_and_deleted_on_exit() {
-    let home = tempfile::tempdir().expect("a folder");
+    let home = tempfile::tempdir().expect("create a temporary directory");
     let up = {
         let mut command = std::process::Command::new(env!("CARGO_BIN_EXE_vltava"));
         command.env("TMPDIR", home.path()).args([

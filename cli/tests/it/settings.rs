@@ -35,7 +35,7 @@ fn stop(up: Up) {
 fn keeps_last_working_settings_after_error() {
     let example = Example::copy("wordcount");
     let (data, dir) = (example.data(), example.path("pipeline"));
-    std::fs::create_dir(&dir).expect("made");
+    std::fs::create_dir(&dir).expect("create the directory");
     let args = ["-f", dir.to_str().expect("text"), "--data-dir", &data];
     let start = |broker: &str, worker: &str, stderr: &str| {
         example.write("pipeline/cluster.yaml", &cluster(broker));
@@ -61,7 +61,7 @@ fn keeps_last_working_settings_after_error() {
     stop(up);
 
     // Simulate a release that did not persist the settings.
-    std::fs::remove_file(example.path("data/settings.json")).expect("removed");
+    std::fs::remove_file(example.path("data/settings.json")).expect("remove the file");
     let output = vltava(&[&["up", "--kafka-port", "0", "--connect-port", "0"], &args[..]].concat());
     assert_eq!(output.status.code(), Some(1));
     let stderr = String::from_utf8_lossy(&output.stderr);

@@ -133,7 +133,7 @@ fn errors_are_one_sentence() {
 
 #[test]
 fn files_are_appended_and_read() {
-    let dir = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("create a temporary directory");
     let path = dir.path().join("new/lines.txt").display().to_string();
     succeed(&["file", "append", &path], "one\n");
     succeed(&["file", "append", &path], "two\n");

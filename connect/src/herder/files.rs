@@ -98,9 +98,9 @@ mod tests {
         for inside in ["a.txt", "a/b.txt", "./a.txt", "a..txt"] {
             assert!(check(inside), "{inside}");
         }
-        for folder in [&real, &link] {
-            assert!(check(&folder.join("a.txt").display().to_string()));
-            let sibling = format!("{}2/a.txt", folder.display());
+        for base_dir in [&real, &link] {
+            assert!(check(&base_dir.join("a.txt").display().to_string()));
+            let sibling = format!("{}2/a.txt", base_dir.display());
             assert!(!check(&sibling), "{sibling}");
         }
         for outside in ["../a.txt", "a/../../b.txt", "/etc/passwd", " /etc/passwd", "${env:FILE}"] {

@@ -30,7 +30,7 @@ async fn reprocesses_input_and_discards_local_state() {
         cluster.create(&[("lines", 2), ("word-counts", 1), ("app-2-counts-changelog", 1)]).await;
         let (dir, topology, lines) = (tempfile::tempdir().unwrap(), word_count(), ["a b", "b"]);
         let plan = async || Reset::plan(&cluster.admin, "app", &[&topology]).await;
-        plan().await.unwrap().carry_out(&cluster.admin).await.expect("it has never run");
+        plan().await.unwrap().carry_out(&cluster.admin).await.expect("reset an application that never ran");
 
         let worker = cluster.worker("app", &topology, dir.path()).await;
         cluster.produce_lines(&lines).await;

@@ -93,7 +93,7 @@ impl Certified {
     /// Writes or overwrites `keystore.pem` and `truststore.pem` in `dir`, and returns properties
     /// that refer to them.
     pub fn files(&self, dir: &Path) -> Properties {
-        std::fs::create_dir_all(dir).expect("a folder");
+        std::fs::create_dir_all(dir).expect("create the directory");
         let write = |name: &str, text: &str| {
             let (new, path) = (dir.join("new.pem"), dir.join(name));
             std::fs::write(&new, text).and_then(|()| std::fs::rename(&new, &path)).expect("a file");

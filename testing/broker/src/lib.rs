@@ -42,7 +42,7 @@ pub struct TestBroker {
 impl TestBroker {
     /// Starts a broker with `configs` in addition to the test defaults.
     pub async fn start(configs: &[(&str, &str)]) -> Self {
-        let data = TempDir::new().expect("a temporary folder");
+        let data = TempDir::new().expect("create a temporary directory");
         let local = BrokerConfig::local(data.path());
         let mut config = QUICK.iter().chain(configs).fold(local, |all, (k, v)| all.with(k, v));
         let handle = Broker::start(config.clone()).await.expect("the broker starts");

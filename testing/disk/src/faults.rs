@@ -19,7 +19,7 @@ impl SimDisk {
         self.state.lock().dir_sync_fails_after = Some(count);
     }
 
-    /// Takes back [`SimDisk::fail_dir_sync_after`]: folders can be synced again.
+    /// Takes back [`SimDisk::fail_dir_sync_after`]: directories can be synced again.
     pub fn cancel_dir_sync_failure(&self) {
         self.state.lock().dir_sync_fails_after = None;
     }

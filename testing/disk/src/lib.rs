@@ -42,7 +42,7 @@ impl SimDisk {
     /// If a disk operation fails.
     pub fn make_durable(&self, dir: &Path) -> Result<(), DiskError> {
         self.create_dir(dir)?;
-        dir.ancestors().try_for_each(|folder| self.sync_dir(folder))
+        dir.ancestors().try_for_each(|ancestor| self.sync_dir(ancestor))
     }
 
     /// Bytes of all files.

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 /// A directory or a file's inode.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Entry {
-    Folder,
+    Directory,
     File(u64),
 }
 
@@ -30,7 +30,7 @@ enum Change {
 
 impl Change {
     /// Returns the directory whose sync makes the change durable.
-    fn folder(&self) -> Option<&Path> {
+    fn parent_dir(&self) -> Option<&Path> {
         match self {
             Self::Add(path, _) | Self::Remove(path) | Self::Rename(_, path) => path.parent(),
         }
@@ -83,7 +83,7 @@ impl Names {
     }
 
     pub(super) fn has_parent(&self, path: &Path) -> bool {
-        path.parent().is_some_and(|parent| self.current.get(parent) == Some(&Entry::Folder))
+        path.parent().is_some_and(|parent| self.current.get(parent) == Some(&Entry::Directory))
     }
 
     pub(super) fn exists(&self, path: &Path) -> bool {
@@ -118,15 +118,15 @@ impl Names {
 
     pub(super) fn create_dir(&mut self, dir: &Path) {
         let ancestors: Vec<_> = dir.ancestors().collect();
-        for folder in ancestors.into_iter().rev() {
-            if !self.exists(folder) {
-                self.change(Change::Add(folder.to_owned(), Entry::Folder));
+        for ancestor in ancestors.into_iter().rev() {
+            if !self.exists(ancestor) {
+                self.change(Change::Add(ancestor.to_owned(), Entry::Directory));
             }
         }
     }
 
     pub(super) fn list(&self, dir: &Path) -> Option<Vec<String>> {
-        (self.current.get(dir) == Some(&Entry::Folder)).then(|| {
+        (self.current.get(dir) == Some(&Entry::Directory)).then(|| {
             let after = self.current.range::<Path, _>((Bound::Excluded(dir), Bound::Unbounded));
             let descendants = after.map(|(name, _)| name).take_while(|name| name.starts_with(dir));
             let inside = descendants.filter(|name| name.parent() == Some(dir));
@@ -139,12 +139,12 @@ impl Names {
     /// Makes changes in `dir` durable. In other directories, only changes that had to precede a
     /// removal or rename become durable.
     pub(super) fn sync(&mut self, dir: &Path) {
-        let last = self.pending.iter().rposition(|change| change.folder() == Some(dir));
+        let last = self.pending.iter().rposition(|change| change.parent_dir() == Some(dir));
         let Some(last) = last else { return };
         let changed = |change: &Change| !matches!(change, Change::Add(..));
         let ordered = self.pending[..=last].iter().rposition(changed).map_or(0, |at| at + 1);
         self.keep(ordered);
-        let is_here = |change: &mut Change| change.folder().is_none_or(|folder| folder == dir);
+        let is_here = |change: &mut Change| change.parent_dir().is_none_or(|parent| parent == dir);
         for change in self.pending.extract_if(..last + 1 - ordered, is_here) {
             change.apply(&mut self.durable);
         }
@@ -157,7 +157,7 @@ impl Names {
         self.pending.clear();
         let mut names = std::mem::take(&mut self.durable);
         while let Some((name, entry)) = names.pop_first() {
-            if name.parent().is_none_or(|folder| self.durable.contains_key(folder)) {
+            if name.parent().is_none_or(|parent| self.durable.contains_key(parent)) {
                 self.durable.insert(name, entry);
             }
         }
@@ -176,7 +176,7 @@ impl Names {
         entries
             .filter_map(|entry| match entry {
                 Entry::File(inode) => Some(*inode),
-                Entry::Folder => None,
+                Entry::Directory => None,
             })
             .collect()
     }

@@ -51,7 +51,7 @@ fn synced_directory_may_be_lost_with_its_parent() {
         assert_eq!(content(&disk, "/d/new/file").as_deref(), expected, "seed {seed}");
         lost += usize::from(expected.is_none());
     }
-    assert!((5..45).contains(&lost), "{lost} of 50 folders were lost");
+    assert!((5..45).contains(&lost), "{lost} of 50 directories were lost");
 }
 
 #[test]

@@ -45,9 +45,9 @@ impl Node {
         (assignment, eligible): (Assignment, &[i32]),
         now_ms: i64,
     ) {
-        self.disk.make_durable(Path::new("/data")).expect("the folder is made");
+        self.disk.make_durable(Path::new("/data")).expect("sync the data directory");
         let disk: Arc<dyn Disk> = Arc::new(BoundedDisk::new(Arc::new(self.disk.clone()), 2));
-        let dir = LogDir::open(disk, Path::new("/data")).expect("the folder opens");
+        let dir = LogDir::open(disk, Path::new("/data")).expect("open the log directory");
         let config =
             LogConfig { segment_bytes: 600, index_interval_bytes: 100, ..LogConfig::default() };
         let (log, _) = dir.open_log(TOPIC, 0, TOPIC_ID, config, now_ms).expect("the log opens");
@@ -82,7 +82,9 @@ impl Running {
         let slice = match self.replica.read_all(&range).expect("the offset is in range") {
             Read::Empty => return Bytes::new(),
             Read::Memory(slice) => slice,
-            Read::Cold(cold) => cold.run(false).expect("the log is read").expect("it may block"),
+            Read::Cold(cold) => {
+                cold.run(false).expect("the log is read").expect("a blocking read completes")
+            }
         };
         let mut out = BytesMut::new();
         for piece in &slice.segments {

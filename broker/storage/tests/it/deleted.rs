@@ -76,11 +76,11 @@ fn removes_checkpoint_entries_before_directories() {
         log.note_high_watermark(10);
         Folder { topic: "t".into(), partition, topic_id: Some("id".into()) }
     };
-    let folders: Vec<_> = (0..4).map(partition_dir).collect();
+    let partition_dirs: Vec<_> = (0..4).map(partition_dir).collect();
     logs.checkpoint().unwrap();
     logs.checkpoint_high_watermarks().unwrap();
-    assert!(logs.remove_logs(&folders[..2]).is_empty());
-    assert!(logs.put_all_aside(&folders[2..3]).is_empty());
+    assert!(logs.remove_logs(&partition_dirs[..2]).is_empty());
+    assert!(logs.put_all_aside(&partition_dirs[2..3]).is_empty());
     for name in checkpoints {
         let path = dir.path().join(format!("{name}-checkpoint"));
         let content = std::fs::read_to_string(path).unwrap();

@@ -52,7 +52,7 @@ fn first_record_syncs_each_file_once() {
     assert_eq!(taken(), [&format!("t-1/{segment}"), "t-1", "t-1/partition.metadata"]);
     let mut third = open(&logs, 2, LogConfig::default());
     flush_a_record(&mut third);
-    assert_eq!(taken().last().unwrap(), "", "its folder is new");
+    assert_eq!(taken().last().unwrap(), "", "its directory is new");
 }
 
 /// Two concurrent flushes of a new log.

@@ -73,9 +73,9 @@ fn records_topic_as_applied_once_it_matches_spec() {
 
 #[test]
 fn topic_applied_by_earlier_release_stays_managed() {
-    let dir = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("create a temporary directory");
     let recorded = r#"[{"kind":"Topic","name":"lines","file":"/pipeline.yaml"}]"#;
-    std::fs::write(dir.path().join("applied.json"), recorded).expect("written");
+    std::fs::write(dir.path().join("applied.json"), recorded).expect("write the file");
     let mut inventory = Inventory::load(dir.path()).expect("read");
     let reset = ["configure topic lines: cleanup.policy back to its default"];
     for _ in 0..2 {

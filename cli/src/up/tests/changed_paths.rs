@@ -13,10 +13,10 @@ struct EarlierRun {
 
 impl EarlierRun {
     fn new(file: &str) -> Self {
-        let dir = tempfile::tempdir().expect("a folder");
-        std::fs::create_dir_all(dir.path().join("pipeline/more")).expect("made");
+        let dir = tempfile::tempdir().expect("create a temporary directory");
+        std::fs::create_dir_all(dir.path().join("pipeline/more")).expect("create the directory");
         let file = dir.path().join("pipeline").join(file);
-        std::fs::write(&file, "").expect("written");
+        std::fs::write(&file, "").expect("write the file");
         let mut inventory = Inventory::default();
         let applied = Applied { file, ..Applied::default() };
         inventory.record(ObjectKey::new(Kind::Connector, "in"), applied);
@@ -65,11 +65,12 @@ fn directory_does_not_cover_files_it_skips() {
 fn deletes_connector_removed_from_passed_files() {
     let removed = (vec!["remove connector in".to_owned()], vec![]);
     let mut run = EarlierRun::new("p.yaml");
-    std::os::unix::fs::symlink("pipeline", run.dir.path().join("link")).expect("linked");
+    std::os::unix::fs::symlink("pipeline", run.dir.path().join("link"))
+        .expect("create the symlink");
     for same in ["pipeline", "pipeline/p.yaml", "pipeline/more/..", "link", "link/p.yaml"] {
         assert_eq!(run.next(&[same]), removed, "{same}");
     }
-    std::fs::remove_file(run.dir.path().join("pipeline/p.yaml")).expect("removed");
+    std::fs::remove_file(run.dir.path().join("pipeline/p.yaml")).expect("remove the file");
     for same in ["pipeline", "link"] {
         assert_eq!(run.next(&[same]), removed, "{same}, and the file is gone");
     }
@@ -78,8 +79,9 @@ fn deletes_connector_removed_from_passed_files() {
 #[test]
 fn keeps_connector_with_invalid_file_under_any_path() {
     let mut run = EarlierRun::new("p.yaml");
-    std::os::unix::fs::symlink("pipeline", run.dir.path().join("link")).expect("linked");
-    std::fs::write(run.dir.path().join("pipeline/p.yaml"), "kind: [").expect("written");
+    std::os::unix::fs::symlink("pipeline", run.dir.path().join("link"))
+        .expect("create the symlink");
+    std::fs::write(run.dir.path().join("pipeline/p.yaml"), "kind: [").expect("write the file");
     for same in ["pipeline", "pipeline/more/..", "link"] {
         assert!(run.next(&[same]).0.is_empty(), "{same}");
     }
@@ -90,8 +92,9 @@ fn keeps_connector_with_invalid_file_under_any_path() {
 fn keeps_connector_while_symlink_directory_is_unreadable() {
     let mut run = EarlierRun::new("p.yaml");
     let dir = run.dir.path().join("pipeline");
-    std::fs::rename(dir.join("p.yaml"), run.dir.path().join("shared.yaml")).expect("moved");
-    std::os::unix::fs::symlink("../shared.yaml", dir.join("p.yaml")).expect("linked");
+    std::fs::rename(dir.join("p.yaml"), run.dir.path().join("shared.yaml"))
+        .expect("rename the path");
+    std::os::unix::fs::symlink("../shared.yaml", dir.join("p.yaml")).expect("create the symlink");
     let mut desired = Desired { roots: vec![dir.clone()], ..Desired::default() };
     assert_eq!(run.plan(&desired).0, ["remove connector in"], "its object is gone");
     desired.unreadable.insert(dir);

@@ -12,8 +12,8 @@ struct Files {
 
 impl Files {
     fn new() -> Self {
-        let dir = tempfile::tempdir().expect("a folder");
-        std::fs::write(dir.path().join("lines.txt"), "one\n").expect("written");
+        let dir = tempfile::tempdir().expect("create a temporary directory");
+        std::fs::write(dir.path().join("lines.txt"), "one\n").expect("write the file");
         Self { dir }
     }
 
@@ -155,8 +155,8 @@ fn rejects_invalid_connectors() {
 #[test]
 fn equivalent_paths_refer_to_same_file() {
     let files = Files::new();
-    std::fs::create_dir(files.dir.path().join("more")).expect("made");
-    std::fs::write(files.dir.path().join("more/lines.txt"), "other\n").expect("written");
+    std::fs::create_dir(files.dir.path().join("more")).expect("create the directory");
+    std::fs::write(files.dir.path().join("more/lines.txt"), "other\n").expect("write the file");
     let planned = |written: &str, stored: &str| {
         let config = format!("    file: {written}\n    topic: lines\n");
         let desired = files.desired(&connector("read", "FileStreamSource", "", &config));

@@ -4,7 +4,7 @@ use super::*;
 
 #[test]
 fn applied_objects_survive_restart() {
-    let dir = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("create a temporary directory");
     let mut inventory = Inventory::load(dir.path()).expect("nothing yet");
     let applied = Applied {
         file: "a.yaml".into(),
@@ -25,8 +25,8 @@ fn applied_objects_survive_restart() {
 
 #[test]
 fn corrupt_file_is_an_error() {
-    let dir = tempfile::tempdir().expect("a folder");
-    std::fs::write(dir.path().join("applied.json"), "{").expect("written");
+    let dir = tempfile::tempdir().expect("create a temporary directory");
+    std::fs::write(dir.path().join("applied.json"), "{").expect("write the file");
     let error = Inventory::load(dir.path()).expect_err("spoilt").to_string();
     assert!(error.starts_with("cannot read ") && error.contains("applied.json"), "{error}");
 }

@@ -102,10 +102,10 @@ fn port_conflict_is_ignored_without_registry() {
 
 /// Returns the registry record as the next run would load it.
 fn last_registry() -> Option<LastRegistry> {
-    let dir = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("create a temporary directory");
     let running = Running { registry: running(), ..Running::default() };
     let mut settings = Inventory::default().settings;
-    settings.update(dir.path(), &local(&registry("")), &running).expect("written");
+    settings.update(dir.path(), &local(&registry("")), &running).expect("update the settings");
     Inventory::load(dir.path()).expect("read").settings.registry
 }
 
@@ -174,7 +174,8 @@ fn rejects_foreign_server_at_last_address_unless_registry_starts() {
     let other = TcpListener::bind("127.0.0.1:0").expect("a port");
     let (address, config) = (other.local_addr().expect("its address"), Default::default());
     let state = RegistryState::Running { name: "demo".into(), config, address };
-    let last = LastRegistry::next(None, &local(&registry("")), &state).expect("it has run");
+    let last =
+        LastRegistry::next(None, &local(&registry("")), &state).expect("the registry has run");
     assert!(last.check_address(&local(&registry(""))).is_ok());
     for desired in [local(&registry("listeners: sideways")), Desired::default()] {
         assert!(last.check_address(&desired).unwrap_err().to_string().contains("pipeline.yaml"));

@@ -6,10 +6,10 @@ use crate::up::relocation::{Relocation, relocation};
 
 #[test]
 fn detects_source_moved_with_data_directory() {
-    let home = tempfile::tempdir().expect("a folder");
+    let home = tempfile::tempdir().expect("create a temporary directory");
     let home = home.path().canonicalize().expect("a path");
     for dir in ["new/pipeline", "new/data", "there", "data"] {
-        std::fs::create_dir_all(home.join(dir)).expect("made");
+        std::fs::create_dir_all(home.join(dir)).expect("create the directory");
     }
     let is_moved = |old: &str, new: &str, data: &str| {
         let config = "    file: lines.txt\n    topic: lines\n";
@@ -32,10 +32,10 @@ fn detects_source_moved_with_data_directory() {
 
 #[test]
 fn source_resumes_after_manifest_directory_is_renamed() {
-    let home = tempfile::tempdir().expect("a folder");
+    let home = tempfile::tempdir().expect("create a temporary directory");
     let home = home.path().canonicalize().expect("a path");
     for dir in ["input", "pipelines", "data"] {
-        std::fs::create_dir(home.join(dir)).expect("made");
+        std::fs::create_dir(home.join(dir)).expect("create the directory");
     }
     let config = "    file: ../input/lines.txt\n    topic: lines\n";
     let content: Content = Ok(connector("read", "FileStreamSource", "", config).into());

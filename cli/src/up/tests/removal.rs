@@ -152,7 +152,7 @@ fn keeps_topic_declared_by_other_object_in_unread_file() {
 
 #[test]
 fn keeps_topic_whose_file_moved_to_subdirectory() {
-    let dir = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("create a temporary directory");
     let file = dir.path().join("topics.yaml");
     let mut inventory = Inventory::default();
     let delete_topic = Some("lines".into());
@@ -164,8 +164,8 @@ fn keeps_topic_whose_file_moved_to_subdirectory() {
         inventory.missing().contains(&ObjectKey::new(Kind::Topic, "lines"))
     };
     assert!(missing(&mut inventory));
-    std::fs::create_dir(dir.path().join("more")).expect("made");
+    std::fs::create_dir(dir.path().join("more")).expect("create the directory");
     assert!(missing(&mut inventory));
-    std::fs::write(dir.path().join("more/topics.yaml"), "").expect("written");
+    std::fs::write(dir.path().join("more/topics.yaml"), "").expect("write the file");
     assert!(!missing(&mut inventory));
 }

@@ -78,10 +78,13 @@ fn new_broker_settings_restart_the_platform() {
 
 #[test]
 fn keeps_settings_during_grace_period() {
-    let dir = tempfile::tempdir().expect("a folder");
+    let dir = tempfile::tempdir().expect("create a temporary directory");
     let running = Running { broker: config(&[("num.partitions", "3")]), ..Running::default() };
     let mut inventory = Inventory::default();
-    inventory.settings.update(dir.path(), &load_cluster(CLUSTER), &running).expect("written");
+    inventory
+        .settings
+        .update(dir.path(), &load_cluster(CLUSTER), &running)
+        .expect("update the settings");
     let start = Instant::now();
     let mut after = |seconds: u64, text: &str| {
         let desired = load_cluster(text);

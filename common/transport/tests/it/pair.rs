@@ -10,7 +10,7 @@ use transport::{ClientSecurity, ConnectError, Properties};
 use crate::certificates::with;
 
 pub(crate) async fn with_timeout<T>(future: impl Future<Output = T>) -> T {
-    tokio::time::timeout(Duration::from_secs(60), future).await.expect("it ends")
+    tokio::time::timeout(Duration::from_secs(60), future).await.expect("timed out")
 }
 
 pub(crate) async fn sockets() -> (TcpStream, TcpStream) {

@@ -22,9 +22,9 @@ fn distributed(lines: &str) -> Result<WorkerFile, String> {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("w");
     std::fs::write(&path, format!("{lines}\n{GROUP}")).unwrap();
-    let folder = format!("{}/", dir.path().display());
+    let dir_prefix = format!("{}/", dir.path().display());
     WorkerFile::distributed(&path, Plugins::builtin())
-        .map_err(|error| error.to_string().replace(&folder, ""))
+        .map_err(|error| error.to_string().replace(&dir_prefix, ""))
 }
 
 #[test]

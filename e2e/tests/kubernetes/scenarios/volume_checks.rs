@@ -16,7 +16,7 @@ pub(super) fn replace_volume(
     claim.wait_for_replacement(&uid)?;
     scenario.brokers.wait_until_ready(3)?;
     let now = admin.data_dir(id)?;
-    ensure!(dir != now, "broker {id} still has the data folder {dir}");
+    ensure!(dir != now, "broker {id} still has the data directory {dir}");
     ensure!(before == admin.placement()?, "replicas are elsewhere than before: {before:?}");
     let left = admin.get(&format!("/safety/replicas?brokers={id}"))?;
     let replicas = before.share(id);

@@ -51,7 +51,7 @@ pub(crate) struct Platform {
 }
 
 pub(crate) async fn with_timeout<T>(work: impl Future<Output = T>) -> T {
-    tokio::time::timeout(LIMIT, work).await.expect("it takes too long")
+    tokio::time::timeout(LIMIT, work).await.expect("timed out")
 }
 
 pub(crate) fn json(text: &str) -> Value {

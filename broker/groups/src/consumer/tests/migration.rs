@@ -33,7 +33,8 @@ fn upgrades_and_downgrades_online() {
     assert_eq!(joined.generation, new.member_epoch);
     assert_eq!(partitions(&world.classic_sync("old", joined.generation, &[])), kept);
     assert_eq!(world.classic_heartbeat("old", joined.generation), ErrorCode::NONE);
-    let rest = assigned(&world.request(heartbeat("new", new.member_epoch))).expect("the other one");
+    let rest = assigned(&world.request(heartbeat("new", new.member_epoch)))
+        .expect("the remaining partition is assigned");
     assert_eq!(rest.into_values().flatten().collect::<Vec<_>>(), [1 - kept[0]]);
     assert_eq!(world.group().unwrap().state(), ConsumerState::Stable);
     let group = world.coordinator.describe_consumers(&GROUP.into());
@@ -150,7 +151,8 @@ fn partition_is_not_reassigned_before_revocation() {
     assert_eq!(world.classic_heartbeat("old", 1), ErrorCode::REBALANCE_IN_PROGRESS);
     let joined = world.classic_join("old", "", &[0]);
     assert_eq!(partitions(&world.classic_sync("old", joined.generation, &[])), [0]);
-    let rest = assigned(&world.request(heartbeat("new", new.member_epoch))).expect("the other one");
+    let rest = assigned(&world.request(heartbeat("new", new.member_epoch)))
+        .expect("the remaining partition is assigned");
     assert_eq!(rest.into_values().flatten().collect::<Vec<_>>(), [1]);
 }
 

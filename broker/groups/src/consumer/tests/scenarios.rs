@@ -26,13 +26,15 @@ impl World {
         assert_eq!(all, world.parts("t", &[0, 1, 2, 3]));
         let response = world.request(join("b", &["t"]));
         assert_eq!((response.member_epoch, assigned(&response)), (2, Some(Partitions::new())));
-        let kept = assigned(&world.request(heartbeat("a", 1))).expect("it must give back two");
+        let kept =
+            assigned(&world.request(heartbeat("a", 1))).expect("two partitions must be revoked");
         assert_eq!(kept.values().next().unwrap().len(), 2);
         let waits = world.request(heartbeat("b", 2));
         assert_eq!(assigned(&waits), None, "a may still read everything");
         let response = world.request(has("a", 1, &kept));
         assert_eq!((response.member_epoch, assigned(&response)), (2, None));
-        let rest = assigned(&world.request(heartbeat("b", 2))).expect("the others");
+        let rest = assigned(&world.request(heartbeat("b", 2)))
+            .expect("the remaining partitions are assigned");
         assert_eq!(rest.values().next().unwrap().len(), 2);
         assert_eq!(world.state(), ConsumerState::Stable);
         world

@@ -245,7 +245,7 @@ impl World {
     ) -> ConsumerGroupHeartbeatResponse {
         let request = self.send(request);
         self.commit_log();
-        self.response(request).expect("an answer")
+        self.response(request).expect("the coordinator responds")
     }
 
     pub(crate) fn error(&mut self, request: ConsumerGroupHeartbeatRequest) -> ErrorCode {

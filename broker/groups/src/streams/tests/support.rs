@@ -63,7 +63,7 @@ impl World {
         let request = self.send_streams(request);
         self.commit_log();
         self.check_streams_log();
-        self.streams_response(request).expect("an answer")
+        self.streams_response(request).expect("the coordinator responds")
     }
 
     /// Like [`World::exchange`], but expects success.

@@ -138,7 +138,7 @@ fn unclean_shutdown_removes_eligibility() {
     world.silence(&[1, 2]);
     world.silence(&[0, 1, 2]);
     world.rejoin(1, epochs[1] - 1, 2);
-    assert_eq!(world.roles("t"), (-1, vec![], vec![0]), "its folder is an old copy");
+    assert_eq!(world.roles("t"), (-1, vec![], vec![0]), "its directory is a stale copy");
     world.rejoin(0, epochs[0], 1);
     assert_eq!(world.roles("t").0, 0);
 }

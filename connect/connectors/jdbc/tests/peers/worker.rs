@@ -12,7 +12,7 @@ use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
 
 pub(crate) async fn with_timeout<T>(call: impl Future<Output = T>) -> T {
-    tokio::time::timeout(PATIENCE, call).await.expect("it does not end")
+    tokio::time::timeout(PATIENCE, call).await.expect("timed out")
 }
 
 pub(crate) fn context() -> ConnectorContext {

@@ -40,7 +40,7 @@ fn sole_copy_unregistered_by_older_version_leads_again() {
         let image = world.controller.image().with(&[gone]).unwrap();
         world.controller.advance(Arc::new(image));
         world.rejoin(1, remembers, 1);
-        assert_eq!(world.roles("t").0, leader, "its folder remembers {remembers}");
+        assert_eq!(world.roles("t").0, leader, "its directory remembers {remembers}");
     }
 }
 

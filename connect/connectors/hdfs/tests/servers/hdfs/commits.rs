@@ -20,7 +20,7 @@ fn open(topic: &str) -> Result<Task> {
 #[test]
 fn completes_commit_interrupted_between_renames() -> Result<()> {
     let (dir, mut killed) = (TopicDir::new(&SHARED, "killed"), open("killed")?);
-    dir.write("land=b", "a file in the place of the second folder");
+    dir.write("land=b", "a file in the place of the second directory");
     killed.put_orders(0..8)?;
     assert_eq!(killed.commit()?, 0);
     assert!(killed.put_orders(8..9).unwrap_err().is_retriable());
