@@ -95,10 +95,10 @@ impl Commit {
             |sequence| spans.iter().any(|(since, until)| (*since..=*until).contains(&sequence));
         tails.retain(|tail| tail.key.sequence().is_some_and(is_used));
 
-        let backups = self.backups.into_iter().filter_map(|(name, requested_ms)| {
+        let backups = self.backups.iter().filter_map(|(name, &requested_ms)| {
             let new = (is_complete && requested_ms <= self.started_ms).then_some(id);
-            let point = previous.backup(&name, requested_ms).or(new)?;
-            Some((name, point))
+            let point = previous.backup(name, requested_ms).or(new)?;
+            Some((name.clone(), point))
         });
         // The oldest point protects the chunks of a restored topic only once it has that topic.
         let mut restore_sources = previous.restore_sources.clone();
@@ -114,6 +114,7 @@ impl Commit {
             last_complete: if is_complete { Some(id) } else { previous.last_complete },
             oldest,
             backups: backups.collect(),
+            backup_requests: self.backups,
             restore_sources,
             brokers: self.brokers,
             metadata: self.metadata,

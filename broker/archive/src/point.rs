@@ -23,6 +23,9 @@ pub struct Point {
     /// All points from this one are retained.
     pub oldest: PointId,
     pub backups: BTreeMap<String, PointId>,
+    /// The Unix time of each backup's request, which distinguishes backups of the same name.
+    #[serde(default)]
+    pub backup_requests: BTreeMap<String, i64>,
     /// The points that restores have used, each with the last point that a restore was running at.
     pub restore_sources: BTreeMap<u64, u64>,
     /// The number of registered brokers.
@@ -86,7 +89,8 @@ impl Point {
 
     /// Returns the point of a backup, unless it belongs to an earlier backup of the same name.
     pub fn backup(&self, name: &str, requested_ms: i64) -> Option<PointId> {
-        self.backups.get(name).copied().filter(|point| point.time_ms >= requested_ms)
+        let is_same = self.backup_requests.get(name).is_none_or(|ms| *ms == requested_ms);
+        self.backups.get(name).copied().filter(|_| is_same)
     }
 
     /// Returns the retained points before [`Point::oldest`].

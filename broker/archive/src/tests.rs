@@ -294,3 +294,16 @@ fn mistyped_url_is_not_a_directory() {
     assert!(!opens("s3:/bucket/prefix") && !opens("s3:bucket"));
     assert!(opens("backups/09:30"));
 }
+
+#[test]
+fn recreated_backup_gets_a_new_point_although_points_are_dated_in_the_future() {
+    let commit = |previous: &Point, time_ms: i64| {
+        let backups = [("latest".to_owned(), time_ms)].into();
+        Commit { time_ms, started_ms: time_ms, backups, ..Commit::default() }.apply_to(previous)
+    };
+    let first = commit(&Point::default(), 1_000_000);
+    assert_eq!(first.backup("latest", 1_000_000), Some(first.id));
+    assert_eq!(first.backup("latest", 10), None);
+    let second = commit(&first, 10);
+    assert_eq!(second.backup("latest", 10), Some(second.id));
+}

@@ -42,7 +42,7 @@ pub(super) struct LogState {
 impl LogState {
     pub(super) fn action(&self, entry: &Entry) -> Action {
         let is_due = self.unchunked_bytes >= self.chunk_bytes / MIN_CHUNK_SHARE
-            || self.now_ms.saturating_sub(entry.chunked_ms) >= self.chunk_ms
+            || self.unchunked_age_ms(entry) >= self.chunk_ms
             || self.closed_end > Some(entry.chunks_end);
         let appends = is_due && self.stable > entry.chunks_end;
         let read_from = if appends { entry.chunks_end } else { entry.end };
@@ -63,9 +63,14 @@ impl LogState {
     /// could then keep a deleted key.
     pub(super) fn may_expire_tombstones(&self, entry: &Entry) -> bool {
         planted!(ExpiredTombstonesIgnored, return false);
+        let age_ms = self.unchunked_age_ms(entry);
+        self.tombstone_ms.is_some_and(|limit| age_ms > limit - MAX_AGE_ERROR_MS)
+    }
+
+    /// Returns the age of the records after the chunks, which is unbounded if the clock was set back.
+    fn unchunked_age_ms(&self, entry: &Entry) -> i64 {
         let age_ms = self.now_ms.saturating_sub(entry.chunked_ms);
-        let is_unknown = age_ms < -MAX_CLOCK_SKEW_MS;
-        self.tombstone_ms.is_some_and(|limit| is_unknown || age_ms > limit - MAX_AGE_ERROR_MS)
+        if age_ms < -MAX_CLOCK_SKEW_MS { i64::MAX } else { age_ms }
     }
 
     fn has_garbage(&self, entry: &Entry) -> bool {
@@ -97,6 +102,7 @@ mod tests {
             (LogState { unchunked_bytes: 100, ..quiet }, Action::Append),
             (LogState { unchunked_bytes: 100, stable: 10, ..quiet }, Action::Keep),
             (LogState { now_ms: 1_400, ..quiet }, Action::Append),
+            (LogState { now_ms: -MAX_CLOCK_SKEW_MS, ..quiet }, Action::Append),
             (LogState { closed_end: Some(10), ..quiet }, Action::Keep),
             (LogState { closed_end: Some(11), ..quiet }, Action::Append),
             (LogState { compacted_to: 20, ..compacted }, Action::Keep),

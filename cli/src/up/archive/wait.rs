@@ -64,7 +64,8 @@ pub(crate) async fn for_recovery(
 /// Waits for a complete restore point that has everything written so far.
 pub(crate) async fn for_restore_point(admin: &Admin, env: &Environment) -> Result<(), WaitError> {
     let mut covering = CoveringPoint::after(Timestamp::now().as_millisecond());
-    until(admin, env, |status| match status.newest_point.filter(|point| covering.is(*point)) {
+    let mut is_covering = |point: &PointId| covering.is(*point, Timestamp::now().as_millisecond());
+    until(admin, env, |status| match status.newest_point.filter(&mut is_covering) {
         Some(point) => Poll::Done(format!("archived: the restore point is {}", time_of(point))),
         None => Poll::Waiting {
             progress: "waiting for a restore point".to_owned(),
@@ -86,9 +87,10 @@ impl CoveringPoint {
         Self { time_ms, first_later: None }
     }
 
-    fn is(&mut self, point: PointId) -> bool {
-        point.time_ms > self.time_ms
-            && point.sequence > *self.first_later.get_or_insert(point.sequence)
+    fn is(&mut self, point: PointId, now_ms: i64) -> bool {
+        // A point that is dated in the future may have been taken at any time.
+        let later = point.sequence + u64::from(point.time_ms > now_ms);
+        point.time_ms > self.time_ms && point.sequence > *self.first_later.get_or_insert(later)
     }
 }
 
@@ -136,7 +138,15 @@ mod tests {
     fn point_that_may_have_begun_earlier_is_not_enough() {
         let mut covering = CoveringPoint::after(100);
         let points = [(4, 100), (5, 101), (5, 101), (6, 102)];
-        let found = points.map(|(sequence, time_ms)| covering.is(PointId { sequence, time_ms }));
+        let found =
+            points.map(|(sequence, time_ms)| covering.is(PointId { sequence, time_ms }, 102));
         assert_eq!(found, [false, false, false, true]);
+    }
+
+    #[test]
+    fn point_dated_in_the_future_may_be_old() {
+        let mut covering = CoveringPoint::after(100);
+        let found = [4, 5, 6].map(|sequence| covering.is(PointId { sequence, time_ms: 900 }, 101));
+        assert_eq!(found, [false, false, true]);
     }
 }
