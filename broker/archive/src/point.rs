@@ -89,8 +89,10 @@ impl Point {
 
     /// Returns the point of a backup, unless it belongs to an earlier backup of the same name.
     pub fn backup(&self, name: &str, requested_ms: i64) -> Option<PointId> {
-        let is_same = self.backup_requests.get(name).is_none_or(|ms| *ms == requested_ms);
-        self.backups.get(name).copied().filter(|_| is_same)
+        self.backups.get(name).copied().filter(|point| match self.backup_requests.get(name) {
+            Some(recorded_ms) => *recorded_ms == requested_ms,
+            None => point.time_ms >= requested_ms,
+        })
     }
 
     /// Returns the retained points before [`Point::oldest`].

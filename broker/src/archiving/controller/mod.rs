@@ -187,6 +187,9 @@ impl<'a> Term<'a> {
             }
         }
         if !edits.is_empty() {
+            // A taken backup that the status lacks would count as lost, and could be replaced.
+            let backups = self.status(&image).backups;
+            self.archiver.status.lock().backups = backups;
             cluster.controller.submit(EditArchiveRows(edits)).await?;
         }
         Ok(())

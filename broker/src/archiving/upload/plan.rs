@@ -42,7 +42,7 @@ pub(super) struct LogState {
 impl LogState {
     pub(super) fn action(&self, entry: &Entry) -> Action {
         let is_due = self.unchunked_bytes >= self.chunk_bytes / MIN_CHUNK_SHARE
-            || self.unchunked_age_ms(entry) >= self.chunk_ms
+            || self.elapsed_ms(entry.chunked_ms) >= self.chunk_ms
             || self.closed_end > Some(entry.chunks_end);
         let appends = is_due && self.stable > entry.chunks_end;
         let read_from = if appends { entry.chunks_end } else { entry.end };
@@ -63,18 +63,18 @@ impl LogState {
     /// could then keep a deleted key.
     pub(super) fn may_expire_tombstones(&self, entry: &Entry) -> bool {
         planted!(ExpiredTombstonesIgnored, return false);
-        let age_ms = self.unchunked_age_ms(entry);
+        let age_ms = self.elapsed_ms(entry.chunked_ms);
         self.tombstone_ms.is_some_and(|limit| age_ms > limit - MAX_AGE_ERROR_MS)
     }
 
-    /// Returns the age of the records after the chunks, which is unbounded if the clock was set back.
-    fn unchunked_age_ms(&self, entry: &Entry) -> i64 {
-        let age_ms = self.now_ms.saturating_sub(entry.chunked_ms);
-        if age_ms < -MAX_CLOCK_SKEW_MS { i64::MAX } else { age_ms }
+    /// Returns the time since `since_ms`, which is unbounded if the clock was set back.
+    fn elapsed_ms(&self, since_ms: i64) -> i64 {
+        let elapsed_ms = self.now_ms.saturating_sub(since_ms);
+        if elapsed_ms < -MAX_CLOCK_SKEW_MS { i64::MAX } else { elapsed_ms }
     }
 
     fn has_garbage(&self, entry: &Entry) -> bool {
-        let is_old = self.now_ms.saturating_sub(entry.rewritten_ms) > MAX_REWRITE_AGE_MS;
+        let is_old = self.elapsed_ms(entry.rewritten_ms) > MAX_REWRITE_AGE_MS;
         let limit =
             if is_old { self.log_bytes } else { 2 * self.log_bytes + self.chunk_bytes / 32 };
         entry.chunks.bytes() > limit

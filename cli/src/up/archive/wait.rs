@@ -79,18 +79,20 @@ pub(crate) async fn for_restore_point(admin: &Admin, env: &Environment) -> Resul
 /// for its records, so the first point with a later time may lack some, but its successor cannot.
 struct CoveringPoint {
     time_ms: i64,
+    first_seen: Option<u64>,
     first_later: Option<u64>,
 }
 
 impl CoveringPoint {
     fn after(time_ms: i64) -> Self {
-        Self { time_ms, first_later: None }
+        Self { time_ms, first_seen: None, first_later: None }
     }
 
     fn is(&mut self, point: PointId, now_ms: i64) -> bool {
+        let is_new = point.sequence > *self.first_seen.get_or_insert(point.sequence);
         // A point that is dated in the future may have been taken at any time.
-        let later = point.sequence + u64::from(point.time_ms > now_ms);
-        point.time_ms > self.time_ms && point.sequence > *self.first_later.get_or_insert(later)
+        let is_later = point.time_ms > self.time_ms && (is_new || point.time_ms <= now_ms);
+        is_later && point.sequence > *self.first_later.get_or_insert(point.sequence)
     }
 }
 
@@ -146,7 +148,7 @@ mod tests {
     #[test]
     fn point_dated_in_the_future_may_be_old() {
         let mut covering = CoveringPoint::after(100);
-        let found = [4, 5, 6].map(|sequence| covering.is(PointId { sequence, time_ms: 900 }, 101));
+        let found = [4, 6, 7].map(|sequence| covering.is(PointId { sequence, time_ms: 900 }, 101));
         assert_eq!(found, [false, false, true]);
     }
 }
