@@ -8,6 +8,8 @@ use std::path::{Path, PathBuf};
 use archive_api::store::{KeyFilter, Store, StoreError, StoreResult};
 use bytes::Bytes;
 
+use crate::Key;
+
 #[derive(Debug)]
 pub struct DirectoryStore {
     root: PathBuf,
@@ -34,16 +36,48 @@ impl DirectoryStore {
             })
         })
     }
+
+    /// Durably writes a temporary file, and lets `publish` give it its name.
+    ///
+    /// Requires the archive's owner object. Without it, the root may be an empty mount point, whose
+    /// files disappear when the volume returns.
+    fn write(
+        &self,
+        key: &str,
+        parts: Vec<Bytes>,
+        publish: fn(&Path, &Path) -> io::Result<()>,
+    ) -> StoreResult<'static, ()> {
+        let owner = self.root.join(Key::owner().path());
+        self.run(key, move |path| {
+            let check_mounted = || match path == owner || owner.try_exists()? {
+                true => Ok(()),
+                false => Err(io::Error::other("the archive has no owner; is its volume mounted?")),
+            };
+            check_mounted()?;
+            let directory = path.parent().unwrap_or(Path::new("."));
+            create_directory(directory)?;
+            let temporary = path.with_added_extension(format!("{:016x}.tmp", fastrand::u64(..)));
+            let written = File::create_new(&temporary).and_then(|mut file| {
+                parts.iter().try_for_each(|part| file.write_all(part))?;
+                file.sync_all()?;
+                // If the volume has returned since the file was created, `publish` fails instead.
+                check_mounted()?;
+                publish(&temporary, path)
+            });
+            written.and(remove(&temporary))?;
+            File::open(directory)?.sync_all()
+        })
+    }
 }
 
 impl Store for DirectoryStore {
     fn put<'a>(&'a self, key: &'a str, parts: Vec<Bytes>) -> StoreResult<'a, ()> {
-        self.run(key, move |path| write(path, &parts, |from, to| fs::rename(from, to)))
+        self.write(key, parts, |from, to| fs::rename(from, to))
     }
 
     fn create<'a>(&'a self, key: &'a str, content: Bytes) -> StoreResult<'a, ()> {
         // Unlike a rename, a link fails if its name exists.
-        self.run(key, move |path| write(path, &[content], |from, to| fs::hard_link(from, to)))
+        self.write(key, vec![content], |from, to| fs::hard_link(from, to))
     }
 
     fn get<'a>(&'a self, key: &'a str, range: Option<Range<u64>>) -> StoreResult<'a, Bytes> {
@@ -82,24 +116,6 @@ impl Store for DirectoryStore {
     fn delete<'a>(&'a self, key: &'a str) -> StoreResult<'a, ()> {
         self.run(key, remove)
     }
-}
-
-/// Durably writes a temporary file, and lets `publish` give it its name.
-fn write(
-    path: &Path,
-    parts: &[Bytes],
-    publish: fn(&Path, &Path) -> io::Result<()>,
-) -> io::Result<()> {
-    let directory = path.parent().unwrap_or(Path::new("."));
-    create_directory(directory)?;
-    let temporary = path.with_added_extension(format!("{:016x}.tmp", fastrand::u64(..)));
-    let written = File::create_new(&temporary).and_then(|mut file| {
-        parts.iter().try_for_each(|part| file.write_all(part))?;
-        file.sync_all()?;
-        publish(&temporary, path)
-    });
-    written.and(remove(&temporary))?;
-    File::open(directory)?.sync_all()
 }
 
 /// Durably creates a directory and its parents.

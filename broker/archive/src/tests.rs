@@ -33,9 +33,10 @@ fn run(offset: i64) -> Run {
 }
 
 impl Archive {
-    fn new() -> Self {
+    async fn new() -> Self {
         let dir = TempDir::new().unwrap();
         let bucket = Bucket::new("store", Arc::new(DirectoryStore::new(dir.path())));
+        bucket.claim("a", "cluster").await.unwrap();
         let (newest, entry, tails, backups) = Default::default();
         Self { bucket, dir, newest, entry, tails, backups }
     }
@@ -109,7 +110,7 @@ impl Archive {
 #[tokio::test]
 async fn sweeps_keep_every_retained_point_and_leave_no_orphan() {
     for seed in 0..4 {
-        let (mut archive, mut random) = (Archive::new(), fastrand::Rng::with_seed(seed));
+        let (mut archive, mut random) = (Archive::new().await, fastrand::Rng::with_seed(seed));
         let mut expected = BTreeMap::new();
         for _ in 0..40 {
             let sequence = archive.sequence();
@@ -153,7 +154,7 @@ async fn sweeps_keep_every_retained_point_and_leave_no_orphan() {
 
 #[tokio::test]
 async fn selects_the_last_complete_point_before_a_time() {
-    let mut archive = Archive::new();
+    let mut archive = Archive::new().await;
     for problem in [Some("behind"), None, None, Some("behind"), None, Some("behind")] {
         archive.commit(problem, 1_000).await;
     }
@@ -175,7 +176,7 @@ async fn selects_the_last_complete_point_before_a_time() {
 
 #[tokio::test]
 async fn deposed_controller_cannot_commit_even_an_expired_number() {
-    let mut archive = Archive::new();
+    let mut archive = Archive::new().await;
     archive.commit(None, 0).await;
     let first = archive.newest.clone();
     assert_eq!(archive.bucket.commit(&first).await, Err(ArchiveError::Superseded { sequence: 1 }));
@@ -188,7 +189,7 @@ async fn deposed_controller_cannot_commit_even_an_expired_number() {
 
 #[tokio::test]
 async fn any_damaged_object_is_named() {
-    let mut archive = Archive::new();
+    let mut archive = Archive::new().await;
     archive.add_chunk(3).await;
     archive.add_tail().await;
     archive.commit(None, 0).await;
@@ -215,7 +216,7 @@ async fn any_damaged_object_is_named() {
 
 #[tokio::test]
 async fn unclean_election_shortens_a_chunk() {
-    let mut archive = Archive::new();
+    let mut archive = Archive::new().await;
     archive.add_chunk(6).await;
     archive.add_tail().await;
     let leader = [EPOCHS[0], EpochStart { epoch: 1, start_offset: 4 }];
@@ -229,8 +230,7 @@ async fn unclean_election_shortens_a_chunk() {
 
 #[tokio::test]
 async fn only_the_first_claim_owns_an_archive() {
-    let archive = Archive::new();
-    assert_eq!(archive.bucket.claim("a", "cluster").await, Ok(()));
+    let archive = Archive::new().await;
     assert_eq!(archive.bucket.claim("a", "cluster").await, Ok(()));
     let other = archive.bucket.claim("b", "cluster").await;
     assert!(matches!(other, Err(ArchiveError::OtherOwner { .. })), "{other:?}");
@@ -238,7 +238,7 @@ async fn only_the_first_claim_owns_an_archive() {
 
 #[tokio::test]
 async fn empty_entry_restarts_after_an_unclean_election() {
-    let Archive { bucket, mut entry, dir: _dir, .. } = Archive::new();
+    let Archive { bucket, mut entry, dir: _dir, .. } = Archive::new().await;
     entry.advance_start(&bucket, 1, 100).await.unwrap();
     let epochs = |start_offset| [EPOCHS[0], EpochStart { epoch: 1, start_offset }];
     assert!(!entry.truncate_to_match(&bucket, 1, &epochs(100), 120).await.unwrap());
@@ -248,7 +248,7 @@ async fn empty_entry_restarts_after_an_unclean_election() {
 
 #[tokio::test]
 async fn damaged_tail_fails_only_the_partitions_that_need_it() {
-    let mut archive = Archive::new();
+    let mut archive = Archive::new().await;
     archive.add_tail().await;
     // Another partition's tail of the same point, which was not uploaded.
     let mut other = TailBuilder::default();
@@ -260,7 +260,7 @@ async fn damaged_tail_fails_only_the_partitions_that_need_it() {
 
 #[tokio::test]
 async fn default_point_never_omits_records_of_a_deleted_topic() {
-    let mut archive = Archive::new();
+    let mut archive = Archive::new().await;
     for _ in 0..3 {
         archive.commit(None, 1_000).await;
     }
@@ -306,4 +306,16 @@ fn recreated_backup_gets_a_new_point_although_points_are_dated_in_the_future() {
     assert_eq!(first.backup("latest", 10), None);
     let second = commit(&first, 10);
     assert_eq!(second.backup("latest", 10), Some(second.id));
+}
+
+#[tokio::test]
+async fn nothing_is_written_into_an_empty_mount_point() {
+    let Archive { bucket, dir, .. } = Archive::new().await;
+    std::fs::remove_dir_all(dir.path()).unwrap();
+    std::fs::create_dir(dir.path()).unwrap();
+    let error = bucket.put(&Key::unique(1, Kind::Chunk), Vec::new()).await.unwrap_err();
+    assert!(error.is_transient(), "{error}");
+    let point = Commit::default().apply_to(&Point::default());
+    assert!(bucket.commit(&point).await.is_err());
+    assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 0);
 }

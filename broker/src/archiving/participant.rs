@@ -166,8 +166,8 @@ impl Archiver {
         let confirmed: Vec<_> = confirmed.collect();
         planted!(DeposedLeaderCut, mut confirmed => confirmed.extend(cuts.into_values()));
         let report = upload::run(self, bucket, &previous, time_ms, started_at, confirmed).await;
-        // The objects may have gone into the empty mount point of a volume. A failure discards the
-        // uploads, so the check has a second attempt.
+        // The objects may have gone into another volume or bucket. A failure discards the uploads, so
+        // the check has a second attempt.
         let checked = match bucket.check_owner(&archive_id).await {
             Err(error) if error.is_transient() => bucket.check_owner(&archive_id).await,
             checked => checked,

@@ -151,8 +151,10 @@ impl Uploader<'_> {
             upload.entry.rewrite = Some(Rewrite { log_version, chunks });
             pause = Some(self.archiver.settings.upload_timeout() * 2);
         }
-        // If the store fails, compaction must continue to free disk space.
-        upload.partition.set_compaction_pause(pause.filter(|_| written.is_ok()));
+        // If the store fails, compaction must continue to free disk space. A read fails if compaction
+        // has replaced its segment, which would recur without a pause.
+        let can_finish = matches!(written, Ok(()) | Err(UploadError::Read(_)));
+        upload.partition.set_compaction_pause(pause.filter(|_| can_finish));
         written
     }
 
