@@ -158,10 +158,14 @@ fn status(connector: &Declared<ConnectorSpec>, current: &ActualConnector) -> Sta
         if failure.starts_with(TRYING_AGAIN) {
             return Status::reconciling(failure.clone());
         }
-        let message = format!(
-            "{failure}; correct the configuration, or restart it through Connect's REST API once the cause is gone"
-        );
-        return Status::stalled(connector.reject(&[], message));
+        let lacks_class =
+            failure.contains("ClassNotFoundException") || failure.contains("NoClassDefFoundError");
+        let remedy = if lacks_class {
+            "check that the Connect's spec.plugins includes the plugin's dependencies, and that the plugin supports this Kafka version"
+        } else {
+            "correct the configuration, or fix the cause and restart it through Connect's REST API"
+        };
+        return Status::stalled(connector.reject(&[], format!("{failure}; {remedy}")));
     }
     let running = current.tasks.iter().filter(|state| *state == "RUNNING").count();
     match connector.spec.state {

@@ -78,15 +78,20 @@ fn connectors_wait_for_their_topics_and_get_absolute_paths() {
     assert!(done.actions.is_empty());
     assert!(done.statuses[&ObjectKey::new(Kind::Connector, "read")].is_ready());
 
-    let failed = ActualConnector {
-        tasks: vec!["FAILED".into()],
-        failure: Some("task 0: disk on fire".into()),
-        ..running
-    };
-    actual.connectors.insert("read".into(), failed);
-    let stalled = plan(&desired, &actual, &Inventory::default(), &Running::default());
-    let detail = &stalled.statuses[&ObjectKey::new(Kind::Connector, "read")].detail;
-    assert!(detail.contains("p.yaml:10: task 0: disk on fire; correct"), "{detail}");
+    for (failure, remedy) in [
+        ("task 0: disk on fire", "correct the configuration"),
+        ("task 0: java.lang.ClassNotFoundException: a.B", "check that the Connect's spec.plugins"),
+    ] {
+        let failed = ActualConnector {
+            tasks: vec!["FAILED".into()],
+            failure: Some(failure.into()),
+            ..running.clone()
+        };
+        actual.connectors.insert("read".into(), failed);
+        let stalled = plan(&desired, &actual, &Inventory::default(), &Running::default());
+        let detail = &stalled.statuses[&ObjectKey::new(Kind::Connector, "read")].detail;
+        assert!(detail.contains(&format!("p.yaml:10: {failure}; {remedy}")), "{detail}");
+    }
 }
 
 #[test]
