@@ -43,8 +43,7 @@ impl Bucket {
         &self.url
     }
 
-    /// Claims an empty archive, or confirms an earlier claim. Also tests every permission, and that
-    /// the store supports conditional writes.
+    /// Claims an empty archive, or confirms an earlier claim. Also runs [`Bucket::probe`].
     ///
     /// # Errors
     /// If the archive has another owner, or the store is unsuitable.
@@ -61,7 +60,15 @@ impl Bucket {
             }
             checked => checked?,
         }
-        let probe = Key::unique(0, Kind::Probe);
+        self.probe().await
+    }
+
+    /// Tests that the store permits writes and deletions, and supports conditional writes.
+    ///
+    /// # Errors
+    /// If it does not.
+    pub async fn probe(&self) -> Result<(), ArchiveError> {
+        let (probe, url) = (Key::unique(0, Kind::Probe), self.url.to_string());
         self.put(&probe, Vec::new()).await?;
         let has_overwritten = self.create(&probe, Bytes::new()).await?;
         self.delete(&probe).await?;

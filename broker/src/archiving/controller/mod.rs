@@ -209,21 +209,25 @@ impl<'a> Term<'a> {
                 .submit(EditArchiveRows(vec![rows::set(&image, IDENTITY_KEY, &new)]))
                 .await?;
         };
+        let url = bucket.url().to_owned();
         // An empty location may be a mount point without its volume, so nothing is written there.
-        if let Some(last_url) = &identity.url
-            && !bucket.has_reached(self.newest.id.sequence).await?
-        {
-            let url = bucket.url().to_owned();
-            if *last_url == url {
-                return Err(ControllerError::Disappeared(url));
+        let exists = identity.url.is_some() && bucket.has_reached(self.newest.id.sequence).await?;
+        match &identity.url {
+            _ if exists => {
+                bucket.check_owner(&identity.archive_id).await?;
+                bucket.probe().await?;
             }
-            if cluster.image().topics().iter().any(|topic| topic.is_tiered()) {
+            Some(last_url) if *last_url == url => return Err(ControllerError::Disappeared(url)),
+            Some(_) if cluster.image().topics().iter().any(|topic| topic.is_tiered()) => {
                 return Err(ControllerError::Emptied(url));
             }
+            _ => bucket.claim(&identity.archive_id, &cluster.id).await?,
         }
-        bucket.claim(&identity.archive_id, &cluster.id).await?;
         if let Some(point) = bucket.newest_after(self.newest.id.sequence).await? {
             self.newest = Arc::new(point);
+        }
+        if exists && self.newest.id.sequence == 0 {
+            return Err(ControllerError::Disappeared(url));
         }
         Ok(identity.archive_id)
     }

@@ -153,7 +153,11 @@ impl Uploader<'_> {
         }
         // If the store fails, compaction must continue to free disk space. A read fails if compaction
         // has replaced its segment, which would recur without a pause.
-        let can_finish = matches!(written, Ok(()) | Err(UploadError::Read(_)));
+        let can_finish = match written {
+            Ok(()) => true,
+            Err(UploadError::Read(_)) => upload.partition.log_version() != source.log.version,
+            Err(_) => false,
+        };
         upload.partition.set_compaction_pause(pause.filter(|_| can_finish));
         written
     }
