@@ -188,8 +188,8 @@ mod tests {
             (Evidence::Reported(reported(None)), ["Unknown", "NoRestorePoint"]),
             (Evidence::Reported(reported(Some(820))), ["True", "RestorePointRecent"]),
             (Evidence::Reported(reported(Some(819))), ["False", "RestorePointOld"]),
-            (Evidence::Reported(reported(Some(1120))), ["True", "RestorePointRecent"]),
-            (Evidence::Reported(reported(Some(1121))), ["Unknown", "ClockSkew"]),
+            (Evidence::Reported(reported(Some(1119))), ["True", "RestorePointRecent"]),
+            (Evidence::Reported(reported(Some(1120))), ["Unknown", "ClockSkew"]),
             (Evidence::Reported(failing), ["False", "ArchiveFailing"]),
         ] {
             let mut cluster = cluster();
