@@ -86,7 +86,7 @@ fn errors_name_the_problem_without_record_data() {
     for (config, message) in [
         (
             &[(BODY, "return {...value, count: 128}")][..],
-            "`result.count` must be a value that int8",
+            "`result.count` must be a value exactly representable as int8",
         ),
         (&[(BODY, "return {...value, id: null}")], "`result.id`"),
         (&[(BODY, "return {...value, day: value.at}")], "`result.day`"),

@@ -135,7 +135,9 @@ fn reference_lists_every_metric() -> Result<()> {
 /// Returns the string literals that look like a name and precede a description.
 fn metric_names(source: &str) -> Vec<String> {
     let code = source.split("#[cfg(test)]").next().unwrap_or_default().replace("\\\"", "");
-    let literals = code.split('"').skip(1).step_by(2);
+    let parts: Vec<_> = code.split('"').collect();
+    let literals = parts.chunks_exact(2).filter(|pair| !pair[0].ends_with("label("));
+    let literals = literals.map(|pair| pair[1]);
     let literals: Vec<_> =
         literals.filter(|text| !["", "counter", "gauge"].contains(text)).collect();
     let is_name = |text: &str| text.chars().all(|c| c.is_ascii_lowercase() || c == '_');
