@@ -67,7 +67,7 @@ async fn only_broker_keeps_running_until_its_next_image_has_run() {
         assert_eq!(api.get(PREFLIGHT_POD).unwrap()["spec"]["containers"][0]["image"], image);
         assert_eq!(sets(&api.writes()), [""; 0]);
         edit(&api, PREFLIGHT_POD, |pod| {
-            pod["status"] = json!({"containerStatuses": [{"state": state}]})
+            pod["status"] = json!({"containerStatuses": [{"state": state}]});
         });
         pass(&api, &ctx).await
     };

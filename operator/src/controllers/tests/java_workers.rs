@@ -18,7 +18,7 @@ fn end_trial(api: &FakeApi, container: &str, exit_code: i32, message: &str) {
     let list = if container == "check" { "containerStatuses" } else { "initContainerStatuses" };
     let state = json!({"terminated": {"exitCode": exit_code, "message": message}});
     edit(api, PREFLIGHT_POD, |pod| {
-        pod["status"] = json!({list: [{"name": container, "state": state}]})
+        pod["status"] = json!({list: [{"name": container, "state": state}]});
     });
 }
 
