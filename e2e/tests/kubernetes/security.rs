@@ -97,11 +97,14 @@ fn edit(namespace: &Namespace, what: &str, spec: Value) -> Result<()> {
     let (begun, brokers) = (Instant::now(), Brokers::of(namespace, NAME));
     let (before, patch) = (brokers.pods()?, json!({"spec": spec}).to_string());
     namespace.kubectl(&["patch", "cluster", NAME, "--type=merge", "--patch", &patch], "")?;
-    wait::until(what, DEADLINE, || {
-        let now = brokers.pods()?;
-        ensure!(!now.iter().any(|pod| before.contains(pod)), "{:?}", brokers.ready_condition()?);
-        Ok(())
-    })?;
+    // Each restart has its own deadline, because the operator is slow while it logs at trace level.
+    for max_old in (0..before.len()).rev() {
+        wait::until(what, DEADLINE, || {
+            let old = brokers.pods()?.iter().filter(|pod| before.contains(pod)).count();
+            ensure!(old <= max_old, "{:?}", brokers.ready_condition()?);
+            Ok(())
+        })?;
+    }
     brokers.wait_until_ready(3)?;
     eprintln!("{what}: {:.1} s", begun.elapsed().as_secs_f64());
     Ok(())
