@@ -1,4 +1,4 @@
-//! `doctest = false` saves a rustdoc run, but must not hide a doctest.
+//! `test = false` and `doctest = false` save build time, but must not hide a test.
 
 use std::fs;
 use std::path::{Path, PathBuf};
@@ -33,14 +33,33 @@ fn has_doctest(source: &str) -> bool {
     })
 }
 
-fn files_with_doctests(path: &Path, found: &mut Vec<PathBuf>) -> Result<()> {
+fn has_unit_test(source: &str) -> bool {
+    source.contains("#[test]") || source.contains("#[tokio::test")
+}
+
+fn find_sources(path: &Path, matches: fn(&str) -> bool, found: &mut Vec<PathBuf>) -> Result<()> {
     if path.is_dir() {
         for entry in fs::read_dir(path)? {
-            files_with_doctests(&entry?.path(), found)?;
+            find_sources(&entry?.path(), matches, found)?;
         }
-    } else if path.extension() == Some("rs".as_ref()) && has_doctest(&fs::read_to_string(path)?) {
+    } else if path.extension() == Some("rs".as_ref()) && matches(&fs::read_to_string(path)?) {
         found.push(path.to_owned());
     }
+    Ok(())
+}
+
+/// Fails if a library has a test although its manifest disables `setting`.
+fn check_libraries(setting: &str, has_test: fn(&str) -> bool) -> Result<()> {
+    let mut skipped = Vec::new();
+    for package in metadata()?["packages"].as_array().context("no packages")? {
+        for target in package["targets"].as_array().context("no targets")? {
+            if target["kind"][0] == "lib" && target[setting] == false {
+                let root = Path::new(target["src_path"].as_str().context("no source")?);
+                find_sources(root.parent().context("no directory")?, has_test, &mut skipped)?;
+            }
+        }
+    }
+    ensure!(skipped.is_empty(), "remove `{setting} = false` from the crates of {skipped:#?}");
     Ok(())
 }
 
@@ -58,15 +77,10 @@ fn recognizes_doctests() {
 
 #[test]
 fn libraries_with_doctests_run_them() -> Result<()> {
-    let mut skipped = Vec::new();
-    for package in metadata()?["packages"].as_array().context("no packages")? {
-        for target in package["targets"].as_array().context("no targets")? {
-            if target["kind"][0] == "lib" && target["doctest"] == false {
-                let root = Path::new(target["src_path"].as_str().context("no source")?);
-                files_with_doctests(root.parent().context("no directory")?, &mut skipped)?;
-            }
-        }
-    }
-    ensure!(skipped.is_empty(), "remove `doctest = false` from the crates of {skipped:#?}");
-    Ok(())
+    check_libraries("doctest", has_doctest)
+}
+
+#[test]
+fn libraries_with_unit_tests_run_them() -> Result<()> {
+    check_libraries("test", has_unit_test)
 }
