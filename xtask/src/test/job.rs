@@ -58,9 +58,7 @@ impl Job {
         if let Some(log) = &self.log {
             print!("{}", String::from_utf8_lossy(&std::fs::read(log)?));
         }
-        Ok(outcome.unwrap_or_else(|_| {
-            Outcome::Omitted(format!("stopped at the time limit, after {} s", timeout.as_secs()))
-        }))
+        Ok(outcome.unwrap_or(Outcome::TimedOut(timeout)))
     }
 }
 
@@ -85,12 +83,12 @@ mod tests {
     }
 
     #[test]
-    fn a_timeout_kills_the_job_and_its_children() -> Result<()> {
+    fn a_timeout_fails_the_job_and_kills_its_children() -> Result<()> {
         let (mut reader, writer) = std::io::pipe()?;
         let script = "echo started; (sleep 60; echo survived) & wait";
         let job = Job::spawn(guarded().args(["sh", "-c", script]).stdout(writer), None)?;
         reader.read_exact(&mut [0; "started\n".len()])?;
-        assert!(matches!(job.wait(Duration::ZERO)?, Outcome::Omitted(_)));
+        assert!(job.wait(Duration::ZERO)?.is_failure());
         assert_eq!(std::io::read_to_string(reader)?, "");
         Ok(())
     }

@@ -29,7 +29,7 @@ use crate::kubernetes::{Session, Set};
 use crate::packages;
 
 const CLUSTER: &str = "vltava-test";
-/// The time by which an optional stage may exceed the budget before it is stopped.
+/// The time by which an optional stage may exceed the budget before it fails.
 const MAX_OVERRUN: Duration = Duration::from_mins(15);
 
 #[derive(Debug, Default, clap::Args)]
@@ -170,7 +170,7 @@ fn run_optional(
     {
         let job = Job::foreground(xtask, &["test", "--only", &stage.to_string()])?;
         let outcome = job.wait(remaining() + MAX_OVERRUN)?;
-        if stage.uses_kind() && matches!(outcome, Outcome::Omitted(_)) {
+        if stage.uses_kind() && matches!(outcome, Outcome::TimedOut(_)) {
             Cluster::new(CLUSTER)?.down()?;
         }
         report.insert(stage, outcome);

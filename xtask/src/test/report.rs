@@ -10,6 +10,7 @@ use super::Stage;
 pub(super) enum Outcome {
     Passed(Duration),
     Failed(Duration),
+    TimedOut(Duration),
     /// Running the stage would tell nothing new, for this reason.
     Skipped(&'static str),
     /// The change affects the stage, but there was no time for it.
@@ -22,7 +23,7 @@ impl Outcome {
     }
 
     pub(super) fn is_failure(&self) -> bool {
-        matches!(self, Self::Failed(_))
+        matches!(self, Self::Failed(_) | Self::TimedOut(_))
     }
 }
 
@@ -31,6 +32,7 @@ impl fmt::Display for Outcome {
         match self {
             Self::Passed(time) => write!(f, "passed  {:>5} s", time.as_secs()),
             Self::Failed(time) => write!(f, "FAILED  {:>5} s", time.as_secs()),
+            Self::TimedOut(time) => write!(f, "FAILED  {:>5} s: timed out", time.as_secs()),
             Self::Skipped(reason) => write!(f, "skipped: {reason}"),
             Self::Omitted(reason) => write!(f, "OMITTED: {reason}"),
         }
