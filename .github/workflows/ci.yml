@@ -13,44 +13,31 @@ permissions:
 
 jobs:
   test:
-    runs-on: ubuntu-24.04
-    timeout-minutes: 360
-    container:
-      image: rust:1.95-bookworm
-      # The tests create network namespaces and start a Docker daemon for kind, whose data cannot
-      # be on the container's overlay file system.
-      options: --privileged --init --volume /mnt/vltava:/cache
-    env:
-      VLTAVA_CACHE: /cache
-      CARGO_TARGET_DIR: /cache/target
-      CARGO_INCREMENTAL: "0"
-      # The nightly run and releases run every stage. A change runs what fits in the time budget.
-      RUN_ALL: ${{ github.event_name == 'schedule' || github.ref_type == 'tag' }}
-    steps:
-      - uses: actions/checkout@v4
-        with:
-          fetch-depth: 0 # the API check reads the previous release
-          persist-credentials: false
-      - uses: actions/setup-go@v5
-        with:
-          go-version: stable
-          cache: false
-      - uses: mamba-org/setup-micromamba@v2
-        with:
-          micromamba-binary-path: /usr/local/bin/micromamba
-          init-shell: none
-      - run: git config --global --add safe.directory "$PWD"
-      - run: .ci/run --since "$BASE"
-        if: env.RUN_ALL != 'true'
-        env:
-          BASE: ${{ github.event.pull_request.base.sha || github.event.before }}
-      - run: cargo xtask test --all
-        if: env.RUN_ALL == 'true'
-      - run: cargo xtask connectors
-        if: env.RUN_ALL == 'true'
-      - run: cargo xtask dist --quick
-      - run: cargo xtask drill && cargo xtask drill --soak 30
-        if: github.event_name == 'schedule'
+    if: github.event_name != 'schedule' && github.ref_type != 'tag'
+    uses: ./.github/workflows/suite.yml
+    with:
+      command: >-
+        .ci/run --since ${{ github.event.pull_request.base.sha || github.event.before }}
+        && cargo xtask dist --quick
+
+  # Together, these suites exceed the time limit of one job.
+  all:
+    if: github.event_name == 'schedule' || github.ref_type == 'tag'
+    strategy:
+      fail-fast: false
+      matrix:
+        command:
+          - cargo xtask test --all --skip rollouts && cargo xtask dist --quick
+          - cargo xtask test --only rollouts
+          - cargo xtask connectors
+          - cargo xtask drill && cargo xtask drill --soak 30
+          - cargo xtask faults
+          - cargo xtask kubernetes
+          - cargo xtask registry
+          - cargo xtask sim --bugs --first 0
+    uses: ./.github/workflows/suite.yml
+    with:
+      command: ${{ matrix.command }}
 
   simulation:
     if: github.event_name == 'schedule'

@@ -1,5 +1,5 @@
 //! `cargo xtask kubernetes`: runs failure scenarios on a three-node Kubernetes cluster and reports
-//! the impact on clients. `cargo xtask test` includes the short set.
+//! the impact on clients. `cargo xtask test --all` includes the short set.
 
 use std::ffi::OsString;
 use std::path::PathBuf;
@@ -33,18 +33,19 @@ pub(crate) struct Args {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Set {
-    /// The scenarios that `cargo xtask test` runs
+    /// The scenarios that `cargo xtask test --all` runs
     Short,
     /// All scenarios, at full length
     Long,
 }
 
 /// Modules containing the load tests and the tests exclusive to the long set.
-const SCENARIOS: [&str; 12] = [
+const SCENARIOS: [&str; 13] = [
     "archive::",
     "event_time::",
     "java::",
     "lake::",
+    "many_topics::",
     "node_drain::",
     "rest_proxy::",
     "restore::",
