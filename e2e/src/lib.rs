@@ -1,6 +1,6 @@
 //! Support for end-to-end tests, which run the `vltava` binary as users do.
 //!
-//! Each directory in `tests` is a suite that `cargo xtask test` runs with the binary and the
+//! Each directory in `tests` is a suite that `cargo xtask test --all` runs with the binary and the
 //! servers that it needs. Plain `cargo test` does not select them. `cluster` has the scripts that
 //! create a kind cluster.
 //!

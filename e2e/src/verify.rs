@@ -141,7 +141,7 @@ fn permissions(login: Login) -> Value {
 
 fn pod(name: &str, node: Option<&str>) -> Result<Value> {
     let image = std::env::var("VLTAVA_IMAGE")
-        .context("VLTAVA_IMAGE names no image: run `cargo xtask test`")?;
+        .context("VLTAVA_IMAGE names no image: run `cargo xtask test --all`")?;
     let args = format!("verify {TOPIC} --seconds {SECONDS} --rate {RATE} --create-partitions 6");
     Ok(json!({
         "apiVersion": "v1",

@@ -38,7 +38,7 @@ pub(crate) struct Args {
     skip: Vec<String>,
 }
 
-/// Runs the subset included in `cargo xtask test`.
+/// Runs the subset included in `cargo xtask test --all`.
 pub(crate) fn run_quick() -> Result<()> {
     test(
         Build::Test,

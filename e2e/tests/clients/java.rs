@@ -20,7 +20,7 @@ impl Java {
 
     pub(crate) fn from_variable(name: &str) -> Result<Self> {
         let classpath = std::env::var(name)
-            .with_context(|| format!("{name} names no jars: run `cargo xtask test`"))?;
+            .with_context(|| format!("{name} names no jars: run `cargo xtask test --all`"))?;
         Ok(Self { classpath })
     }
 

@@ -98,7 +98,7 @@ fn await_replicas(cluster: &Cluster) -> Result<()> {
 
 fn start_workers(cluster: &Cluster) -> Result<Server> {
     let classpath = std::env::var("KAFKA_CLASSPATH")
-        .context("KAFKA_CLASSPATH names no jars: run `cargo xtask test`")?;
+        .context("KAFKA_CLASSPATH names no jars: run `cargo xtask test --all`")?;
     let mut java = Command::new("java");
     java.args(["-XX:TieredStopAtLevel=1", "-XX:+UseSerialGC", "-Xmx256m", "-cp", &classpath]);
     java.args([WORKERS, &cluster.bootstrap()]).args(GROUPS);

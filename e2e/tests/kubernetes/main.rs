@@ -1,5 +1,5 @@
-//! Tests of the operator and examples on a real cluster. `cargo xtask test` creates the cluster,
-//! loads `$VLTAVA_IMAGE` and runs them sequentially.
+//! Tests of the operator and examples on a real cluster. `cargo xtask test --all` creates the
+//! cluster, loads `$VLTAVA_IMAGE` and runs them sequentially.
 
 mod archive;
 mod connect_workers;

@@ -44,7 +44,7 @@ fn install_as_documented() -> Result<()> {
 /// `helm upgrade --install`, which waits until the operator is ready.
 fn install(more: &[&str]) -> Result<()> {
     let image = std::env::var("VLTAVA_IMAGE")
-        .context("VLTAVA_IMAGE names no image: run `cargo xtask test`")?;
+        .context("VLTAVA_IMAGE names no image: run `cargo xtask test --all`")?;
     let (repository_of_image, tag) = image.rsplit_once(':').context("the image has no tag")?;
     let mut command = Command::new("helm");
     command.args(["upgrade", "--install", "vltava"]).arg(repository("charts/vltava"));

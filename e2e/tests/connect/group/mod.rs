@@ -71,7 +71,7 @@ impl Group {
 
     fn kafka_worker(&self) -> Result<Worker> {
         let classpath = std::env::var("CONNECT_CLASSPATH")
-            .context("CONNECT_CLASSPATH names no jars: run `cargo xtask test`")?;
+            .context("CONNECT_CLASSPATH names no jars: run `cargo xtask test --all`")?;
         let (rest, broker) = (vltava::free_address()?, self.broker);
         let file = self.dir.path().join("worker.properties");
         let own = format!(
