@@ -110,6 +110,7 @@ impl Session {
             self.environment.push(("VLTAVA", binary.into()));
         }
         if listed.lines().any(|test| test.starts_with("java::")) {
+            peers::python::ensure_venv()?;
             let classpath = peers::kafka::install_connect()?.classpath();
             self.environment.push(("CONNECT_CLASSPATH", classpath.into()));
         }

@@ -34,15 +34,20 @@ pub(crate) fn install_serializers() -> Result<PathBuf> {
     environment("serializers", &format!("{LIBRDKAFKA_VERSION}-{AVRO_VERSION}"), &packages)
 }
 
+/// Installs the modules for `python3 -m venv`, which Debian packages separately from Python.
+pub(crate) fn ensure_venv() -> Result<()> {
+    if output(command("python3").args(["-c", "import ensurepip, venv"])).is_err() {
+        packages::install(&["python3-venv"])?;
+    }
+    Ok(())
+}
+
 /// Creates a virtual environment, cached by version.
 fn environment(name: &str, version: &str, packages: &[String]) -> Result<PathBuf> {
     let root = workspace::cache_dir()?.join("peers").join(format!("{name}-{version}"));
     let python = root.join("bin/python");
     if !root.join("ready").is_file() {
-        // Debian packages `ensurepip` separately from Python.
-        if output(command("python3").args(["-c", "import ensurepip, venv"])).is_err() {
-            packages::install(&["python3-venv"])?;
-        }
+        ensure_venv()?;
         run(command("python3").args(["-m", "venv"]).arg(&root))?;
         run(command(&python).args(["-m", "pip", "install", "--quiet"]).args(packages))?;
         std::fs::write(root.join("ready"), packages.join("\n"))?;
