@@ -1,15 +1,15 @@
 //! `vltava app`: embedded tests, type checking and reset.
 
-use crate::process::{Example, Up, succeed, vltava};
+use crate::process::{Example, Process, run_ok, vltava};
 
 #[test]
 fn the_examples_pass_their_own_tests() {
     for name in ["wordcount", "users-per-region"] {
         let example = Example::copy(name);
         let path = example.path("app.yaml").display().to_string();
-        let report = succeed(&["app", "test", &path], "");
+        let report = run_ok(&["app", "test", &path], "");
         assert!(report.contains("2 passed, 0 failed"), "{report}");
-        succeed(&["app", "check", example.dir()], "");
+        run_ok(&["app", "check", example.dir()], "");
     }
 }
 
@@ -62,7 +62,7 @@ fn reports_unknown_operation_with_step_and_line() {
 #[test]
 fn graph_shows_topics_and_stores() {
     let example = Example::copy("wordcount");
-    let svg = succeed(&["app", "graph", &example.path("app.yaml").display().to_string()], "");
+    let svg = run_ok(&["app", "graph", &example.path("app.yaml").display().to_string()], "");
     assert!(svg.starts_with("<svg ") && svg.ends_with("</svg>\n"), "{svg}");
     assert!(svg.contains(">word-counts</text>") && svg.contains(">store counts</text>"), "{svg}");
 }
@@ -71,7 +71,7 @@ fn graph_shows_topics_and_stores() {
 fn app_without_pipelines_requires_image() {
     let example = Example::copy("custom-app");
     let (app, path) = (example.read("app.yaml"), example.path("app.yaml").display().to_string());
-    let stderr = succeed(&["app", "check", example.dir()], "");
+    let stderr = run_ok(&["app", "check", example.dir()], "");
     assert_eq!(stderr, "anagrams: not checked, its topology is in its image\n");
     let rejection = |command| String::from_utf8(vltava(&["app", command, &path]).stderr).unwrap();
     assert!(rejection("graph").contains("is in its image"));
@@ -87,9 +87,9 @@ fn app_without_pipelines_requires_image() {
 fn reset_rejects_running_app_and_dry_run_deletes_nothing() {
     let example = Example::copy("wordcount");
     example.write("lines.txt", "quicksilver\n");
-    let up = Up::start(["-f", example.dir(), "--ephemeral"]);
+    let up = Process::up(["-f", example.dir(), "--ephemeral"]);
     example.wait_for_line(&up, "counts.txt", "quicksilver\t1");
-    let (kafka, path) = (up.kafka(), example.path("app.yaml").display().to_string());
+    let (kafka, path) = (up.bootstrap(), example.path("app.yaml").display().to_string());
     let output = vltava(&["app", "reset", &path, "-b", &kafka]);
     let stderr = String::from_utf8_lossy(&output.stderr);
     assert!(output.status.code() == Some(1) && stderr.contains("still has members"), "{stderr}");
@@ -97,10 +97,10 @@ fn reset_rejects_running_app_and_dry_run_deletes_nothing() {
     // An app without workers whose id is a prefix of the other's.
     let other = example.path("other.txt").display().to_string();
     example.write("other.txt", &example.read("app.yaml").replace("name: word-count", "name: word"));
-    succeed(&["topic", "create", "word-counts-changelog", "-b", &kafka], "");
-    let listed = succeed(&["app", "reset", &other, "--dry-run", "-b", &kafka], "");
+    run_ok(&["topic", "create", "word-counts-changelog", "-b", &kafka], "");
+    let listed = run_ok(&["app", "reset", &other, "--dry-run", "-b", &kafka], "");
     assert!(listed.starts_with("delete word-counts-changelog\nread lines from"), "{listed}");
-    let done = succeed(&["app", "reset", &other, "-b", &kafka], "");
+    let done = run_ok(&["app", "reset", &other, "-b", &kafka], "");
     assert_eq!(done, listed.replace("dry run, nothing is changed", "reset"));
     let has = |topic| vltava(&["topic", "describe", topic, "-b", &kafka]).status.success();
     example.wait_until(&up, "deletion", |_| !has("word-counts-changelog"));

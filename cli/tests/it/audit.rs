@@ -10,7 +10,7 @@ use protocol::messages::*;
 use serde_json::{Value, json};
 use tempfile::TempDir;
 
-use crate::process::{TIMEOUT, Up};
+use crate::process::{Process, TIMEOUT};
 
 const SECRET: &str = "hunter2";
 /// The password of `pat` in a [`ProtectedBroker`].
@@ -18,7 +18,7 @@ const PASSWORD: &str = "p\"a:t";
 
 /// A process with JSON logs at the default level.
 struct Server {
-    process: Up,
+    process: Process,
     address: String,
     _dir: TempDir,
 }
@@ -33,7 +33,7 @@ impl Server {
         std::fs::write(dir.path().join("properties"), lines.join("\n")).unwrap();
         let mut command = Command::new(env!("CARGO_BIN_EXE_vltava"));
         command.current_dir(&dir).args(line.split(' ')).args(["properties", "--log-format=json"]);
-        let process = Up::spawn(command);
+        let process = Process::spawn(command);
         let line: Value = serde_json::from_str(&process.wait_for(" serves\"")).unwrap();
         let address = line["rest"].as_str().or(line["address"].as_str()).unwrap().to_owned();
         Self { process, address, _dir: dir }
@@ -69,7 +69,7 @@ impl Server {
     async fn send_until_success(&self, authority: &Authority, request: &str, body: &Value) {
         let deadline = Instant::now() + TIMEOUT;
         while !self.send(authority, PASSWORD, request, body).await.status().is_success() {
-            assert!(Instant::now() < deadline, "{request}: {}", self.process.all());
+            assert!(Instant::now() < deadline, "{request}: {}", self.process.stderr());
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
     }
@@ -77,7 +77,7 @@ impl Server {
     /// Waits for the text of the last line, and returns the main fields of all audit lines.
     fn audit_log(&self, last: &str) -> Vec<String> {
         self.process.wait_for(last);
-        let log = self.process.all();
+        let log = self.process.stderr();
         assert!(!log.contains(SECRET), "{log}");
         let fields = [
             "message",
@@ -215,8 +215,8 @@ async fn cluster_without_authorizer_logs_forwarded_changes_once_and_escapes_name
     let mut command = Command::new("env");
     command.args(["RUST_LOG=audit=info", env!("CARGO_BIN_EXE_vltava"), "up", "--ephemeral"]);
     command.args(["--brokers=3", "--kafka-port=0", "--connect-port=0"]);
-    let up = Up::spawn(command);
-    let kafka = up.kafka();
+    let up = Process::spawn(command);
+    let kafka = up.bootstrap();
     let admin = admin(&kafka, &Properties::new());
     for broker in 0..3 {
         let request = set_config(2, "a\" outcome=\"success\nforged", "retention.ms", "1");
@@ -224,7 +224,7 @@ async fn cluster_without_authorizer_logs_forwarded_changes_once_and_escapes_name
     }
     admin.create_topics(vec![NewTopic::new("last")]).await.unwrap();
     up.wait_for("Topic:last");
-    let log = up.all();
+    let log = up.stderr();
     // A change of the controller adds an attempt with an unknown outcome.
     let changes = log.lines().filter(|it| it.contains("audit: change") && !it.contains("unknown"));
     let count = |text| changes.clone().filter(|it| it.contains(text)).count();

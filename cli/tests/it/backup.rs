@@ -10,7 +10,7 @@ use serde_json::Value;
 use tempfile::TempDir;
 use tokio::runtime::Runtime;
 
-use crate::process::{Up, succeed, vltava};
+use crate::process::{Process, run_ok, vltava};
 
 /// A broker with an archive, and the topic `orders` with the records `a` and `b`.
 struct Cluster {
@@ -45,25 +45,25 @@ impl Cluster {
     }
 
     fn run(&self, line: &str) -> String {
-        succeed(&words(&self.complete(line)), "")
+        run_ok(&words(&self.complete(line)), "")
     }
 
     fn json(&self, line: &str) -> Value {
         serde_json::from_str(&self.run(&format!("{line} -o json"))).unwrap()
     }
 
-    fn fail(&self, line: &str, expected: &str) -> String {
-        fail(&self.complete(line), 1, expected)
+    fn run_err(&self, line: &str, expected: &str) -> String {
+        run_err(&self.complete(line), 1, expected)
     }
 
-    fn spawn(&self, line: &str) -> Up {
+    fn spawn(&self, line: &str) -> Process {
         let mut command = Command::new(env!("CARGO_BIN_EXE_vltava"));
         command.args(words(&self.complete(line)));
-        Up::spawn(command)
+        Process::spawn(command)
     }
 
     fn produce(&self, records: &str) {
-        succeed(&words(&self.complete("produce orders")), records);
+        run_ok(&words(&self.complete("produce orders")), records);
     }
 
     fn records(&self, topic: &str) -> String {
@@ -91,7 +91,7 @@ fn words(line: &str) -> Vec<&str> {
 }
 
 /// Asserts the exit code and a part of the error, and returns all output.
-fn fail(line: &str, code: i32, expected: &str) -> String {
+fn run_err(line: &str, code: i32, expected: &str) -> String {
     let output = vltava(&words(line));
     let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
     assert!(output.status.code() == Some(code) && text.contains(expected), "{line}: {text}");
@@ -107,8 +107,8 @@ fn named<'a>(list: &'a Value, name: &str) -> &'a Value {
 fn creates_lists_verifies_and_deletes_a_backup() {
     let cluster = Cluster::start();
     let created = cluster.json("backup create first");
-    cluster.fail("backup create first", "already exists");
-    cluster.fail("backup create a/b", "cannot create backup 'a/b'");
+    cluster.run_err("backup create first", "already exists");
+    cluster.run_err("backup create a/b", "cannot create backup 'a/b'");
 
     let listing = cluster.json("backup list");
     assert_eq!(named(&listing["backups"], "first")["point"]["time"], created["point"]["time"]);
@@ -121,12 +121,12 @@ fn creates_lists_verifies_and_deletes_a_backup() {
     let verified = cluster.json("backup verify --backup first --topic orders");
     assert_eq!(verified["point"]["sequence"], created["point"]["sequence"]);
     assert_eq!(verified["verified_partitions"], 1);
-    cluster.fail("backup verify --topic ordres", "has no topic 'ordres'");
-    cluster.fail("backup verify --backup frist", "no backup named");
-    cluster.fail("backup verify --time 2001-01-01T00:00Z", "that old");
+    cluster.run_err("backup verify --topic ordres", "has no topic 'ordres'");
+    cluster.run_err("backup verify --backup frist", "no backup named");
+    cluster.run_err("backup verify --time 2001-01-01T00:00Z", "that old");
 
     cluster.run("backup delete first");
-    cluster.fail("backup delete first", "no backup named 'first'");
+    cluster.run_err("backup delete first", "no backup named 'first'");
     let again = cluster.json("backup create first");
     assert!(again["point"]["sequence"].as_u64() > created["point"]["sequence"].as_u64());
 }
@@ -144,7 +144,7 @@ fn restores_a_topic_to_a_time_and_after_its_deletion() {
     assert_eq!(restored["point"]["sequence"], early["point"]["sequence"]);
     assert_eq!(cluster.records("old"), "a\nb\n");
     assert!(cluster.run("topic describe old").contains("retention.ms"));
-    cluster.fail("backup restore --topic orders", "orders");
+    cluster.run_err("backup restore --topic orders", "orders");
 
     cluster.run("topic delete orders");
     cluster.run("backup create without");
@@ -154,7 +154,7 @@ fn restores_a_topic_to_a_time_and_after_its_deletion() {
     assert_eq!(cluster.records("orders"), "a\nb\nc\n");
 
     let generated = restored["name"].as_str().unwrap();
-    cluster.fail(&format!("backup restore --name {generated}"), "no restore named");
+    cluster.run_err(&format!("backup restore --name {generated}"), "no restore named");
 }
 
 #[test]
@@ -165,10 +165,10 @@ fn a_named_restore_is_kept_until_it_is_deleted() {
         cluster.run("backup restore --name drill --topic orders=copy");
     }
     cluster.run("backup restore --name drill");
-    cluster.fail("backup restore --name drill --topic orders=other", "cannot start restore");
+    cluster.run_err("backup restore --name drill --topic orders=other", "cannot start restore");
     cluster.run("backup delete --restore drill");
     assert_eq!(cluster.records("copy"), "a\nb\n");
-    cluster.fail("backup restore --name drill --topic ordres", "restore 'drill' has failed");
+    cluster.run_err("backup restore --name drill --topic ordres", "restore 'drill' has failed");
 }
 
 #[test]
@@ -178,7 +178,7 @@ fn waits_through_a_store_outage_and_a_broker_restart() {
     cluster.set_store_available(false);
     let restore = cluster.spawn("backup restore --topic orders=copy --backup first");
     restore.wait_for("Started restore");
-    cluster.fail("backup create second --timeout 1", "--timeout has expired");
+    cluster.run_err("backup create second --timeout 1", "--timeout has expired");
     let create = cluster.spawn("backup create second");
     create.wait_for("Waiting for");
 
@@ -186,7 +186,7 @@ fn waits_through_a_store_outage_and_a_broker_restart() {
     cluster.set_store_available(true);
     cluster.runtime.block_on(cluster.broker.restart());
     for command in [restore, create] {
-        let (status, log) = command.end();
+        let (status, log) = command.wait();
         assert!(status.success(), "{log}");
     }
     assert_eq!(cluster.records("copy"), "a\nb\n");
@@ -206,13 +206,13 @@ fn verify_names_every_missing_and_corrupt_object() {
         content[0] ^= 1;
         fs::write(path, content).unwrap();
     }
-    let text = cluster.fail("backup verify", "is corrupt");
+    let text = cluster.run_err("backup verify", "is corrupt");
     assert!(text.contains(&format!("{}/data/", cluster.url)), "{text}");
 
     for path in cluster.objects(&["chunk", "tail", "metadata"]) {
         fs::remove_file(path).unwrap();
     }
-    let text = cluster.fail("backup verify", ".metadata is missing");
+    let text = cluster.run_err("backup verify", ".metadata is missing");
     assert!(text.matches(" is missing").count() > 1 && text.contains("orders-0"), "{text}");
 }
 
@@ -221,10 +221,10 @@ fn an_empty_or_mistyped_location_is_an_error() {
     let dir = TempDir::new().unwrap();
     let path = dir.path().display();
     for command in ["backup list", "backup verify"] {
-        fail(&format!("{command} --url {path}"), 1, "has no restore point");
-        fail(&format!("{command} --url {path}/typo"), 1, "has no restore point");
-        fail(&format!("{command} --url s4://bucket"), 1, "expected a directory");
-        fail(&format!("{command} --url="), 2, "--url");
+        run_err(&format!("{command} --url {path}"), 1, "has no restore point");
+        run_err(&format!("{command} --url {path}/typo"), 1, "has no restore point");
+        run_err(&format!("{command} --url s4://bucket"), 1, "expected a directory");
+        run_err(&format!("{command} --url="), 2, "--url");
     }
     assert_eq!(fs::read_dir(&dir).unwrap().count(), 0);
 }
@@ -232,7 +232,7 @@ fn an_empty_or_mistyped_location_is_an_error() {
 #[test]
 fn cloud_urls_need_the_feature_and_no_credentials() {
     let expected = if cfg!(feature = "objects") { "must not have a user" } else { "`objects`" };
-    let text = fail("backup list --url s3://id:hunter2@bucket", 1, expected);
+    let text = run_err("backup list --url s3://id:hunter2@bucket", 1, expected);
     assert!(!text.contains("hunter2"), "{text}");
 }
 
@@ -248,6 +248,6 @@ fn rejects_invalid_flags_and_a_cluster_without_an_archive() {
         ("restore --name a --backup b", 1, "need --topic"),
         ("create first", 1, "set archive.url"),
     ] {
-        fail(&format!("backup {flags} -b {}", broker.bootstrap()), code, expected);
+        run_err(&format!("backup {flags} -b {}", broker.bootstrap()), code, expected);
     }
 }

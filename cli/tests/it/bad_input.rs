@@ -1,7 +1,7 @@
 //! Invalid objects are reported with file, line and a hint. Other objects keep running.
 
 use crate::examples::{count_words, last_counts};
-use crate::process::{Example, Up, vltava};
+use crate::process::{Example, Process, vltava};
 
 const TOPIC: &str = "apiVersion: vltava.dev/v1alpha1\nkind: Topic\nmetadata: {name: NAME}\nspec:\n  clusterRef: {name: demo}\n";
 
@@ -16,7 +16,7 @@ fn valid_objects_run_and_exit_code_reports_errors() {
         bad("no-type", "  partitions: two")
     );
     example.write("bad.yaml", &text);
-    let (status, stderr) = Up::start(["-f", example.dir(), "--ephemeral", "--once"]).end();
+    let (status, stderr) = Process::up(["-f", example.dir(), "--ephemeral", "--once"]).wait();
     assert_eq!(status.code(), Some(1), "{stderr}");
     let file = example.path("bad.yaml").display().to_string();
     for expected in [
@@ -38,10 +38,10 @@ fn partitions_cannot_be_reduced() {
     let example = Example::copy("wordcount");
     let topics = example.read("topics.yaml");
     example.write("topics.yaml", &topics.replacen("partitions: 1", "partitions: 3", 1));
-    let args = ["-f", example.dir(), "--data-dir", &example.data(), "--once"];
-    assert!(Up::start(args).end().0.success());
+    let args = ["-f", example.dir(), "--data-dir", &example.data_dir(), "--once"];
+    assert!(Process::up(args).wait().0.success());
     example.write("topics.yaml", &topics);
-    let (status, stderr) = Up::start(args).end();
+    let (status, stderr) = Process::up(args).wait();
     assert_eq!(status.code(), Some(1), "{stderr}");
     let expected = format!(
         "error: {}:9: topic 'lines' has 3 partitions and Kafka cannot remove any; set \
@@ -59,7 +59,7 @@ fn platform_runs_without_invalid_broker_settings() {
         "cluster.yaml",
         &cluster.replacen("spec:\n", "spec:\n  config:\n    num.partitions: none\n", 1),
     );
-    let (status, stderr) = Up::start(["-f", example.dir(), "--ephemeral", "--once"]).end();
+    let (status, stderr) = Process::up(["-f", example.dir(), "--ephemeral", "--once"]).wait();
     assert_eq!(status.code(), Some(1), "{stderr}");
     assert!(stderr.contains("cluster.yaml:9: ") && stderr.contains("num.partitions"), "{stderr}");
     assert_eq!(last_counts(&example.read("counts.txt")), count_words(&example.read("lines.txt")));
@@ -69,7 +69,7 @@ fn platform_runs_without_invalid_broker_settings() {
 fn connectors_keep_running_after_invalid_settings_edit() {
     let example = Example::copy("wordcount");
     let cluster = example.read("cluster.yaml");
-    let up = Up::start(["-f", example.dir(), "--ephemeral"]);
+    let up = Process::up(["-f", example.dir(), "--ephemeral"]);
     up.wait_for("all 7 objects ready");
     let invalid = "spec:\n  config:\n    num.partitions: none\n";
     example.write("cluster.yaml", &cluster.replacen("spec:\n", invalid, 1));

@@ -7,7 +7,7 @@ use std::sync::mpsc;
 
 use serde_json::Value;
 
-use crate::process::{Example, TIMEOUT, Up, succeed, vltava};
+use crate::process::{Example, Process, TIMEOUT, run_ok, vltava};
 
 const COMPOSE_FILE: &str = include_str!("../../../examples/compose/compose.yaml");
 const READY: &str = "Kafka Server started";
@@ -18,18 +18,18 @@ fn free_addresses<const N: usize>() -> [String; N] {
 }
 
 /// Runs the image's default command with only the variables in `lines`.
-fn start(dir: &Path, lines: &str, flags: &[&str]) -> Up {
+fn start(dir: &Path, lines: &str, flags: &[&str]) -> Process {
     let mut command = Command::new(env!("CARGO_BIN_EXE_vltava"));
     command.args(["broker", "--from-env"]).args(flags).env_clear().env("KAFKA_LOG_DIRS", dir);
     command.envs(lines.lines().filter_map(|line| line.trim().split_once('=')));
-    Up::spawn(command)
+    Process::spawn(command)
 }
 
 fn assert_group_reads_a_record(topic: &str, connection: &[&str]) {
     let run = |line: &str, input: &str| {
         let mut args: Vec<&str> = line.split(' ').collect();
         args.extend_from_slice(connection);
-        succeed(&args, input)
+        run_ok(&args, input)
     };
     run(&format!("topic create {topic}"), "");
     run(&format!("produce {topic}"), "one\n");
@@ -81,9 +81,9 @@ fn the_compose_example_serves_both_networks_and_is_in_the_manual() {
     let dir = tempfile::tempdir().unwrap();
     let broker = start(dir.path(), &lines.join("\n"), &[]);
     broker.wait_for(READY);
-    succeed(&strings(&service["healthcheck"]["test"])[2..], "");
+    run_ok(&strings(&service["healthcheck"]["test"])[2..], "");
     assert_group_reads_a_record("from-host", &["-b", &host]);
-    assert!(!broker.all().contains("not used"), "{}", broker.all());
+    assert!(!broker.stderr().contains("not used"), "{}", broker.stderr());
 }
 
 #[test]
@@ -107,7 +107,7 @@ fn a_dedicated_controller_and_a_broker_form_a_cluster_without_an_id() {
     let _controller = node(1, "controller", format!("CONTROLLER://{controller}"));
     broker.wait_for(READY);
     assert_group_reads_a_record("orders", &["-b", &kafka]);
-    let log = broker.all();
+    let log = broker.stderr();
     assert!(log.contains("not used: KAFKA_HEAP_OPTS") && !log.contains("Xmx77m"), "{log}");
 }
 
@@ -162,7 +162,7 @@ fn without_the_flag_variables_are_only_logged() {
     let mut command = Command::new(env!("CARGO_BIN_EXE_vltava"));
     command.args(["broker", "--listen", "127.0.0.1:0", "--data-dir"]).arg(dir.path());
     command.env_clear().env("KAFKA_NUM_PARTITIONS", "invalid");
-    let broker = Up::spawn(command);
+    let broker = Process::spawn(command);
     broker.wait_for("not used without --from-env: KAFKA_NUM_PARTITIONS");
     broker.wait_for("the broker serves");
 }
@@ -172,7 +172,7 @@ fn up_does_not_depend_on_its_advertised_address() {
     let example = Example::copy("wordcount");
     let [unreachable] = free_addresses();
     let args = ["--ephemeral", "--once", "-f", example.dir(), "--advertise", &unreachable];
-    let (status, log) = Up::start(args).end();
+    let (status, log) = Process::up(args).wait();
     assert!(status.success() && log.contains(&format!("Kafka {unreachable} ")), "{log}");
 }
 
@@ -185,9 +185,9 @@ fn the_platform_example_serves_both_networks_and_protects_its_console() {
     let file: Value = serde_saphyr::from_str(&text).unwrap();
     let mut args = strings(&file["services"]["vltava"]["command"]).split_off(1);
     args.extend(["--ephemeral", "--console-port", "0"]);
-    let up = Up::start(args);
-    assert!(up.kafka().starts_with("localhost:"), "{}", up.all());
-    assert_group_reads_a_record("from-host", &["-b", &up.kafka()]);
+    let up = Process::up(args);
+    assert!(up.bootstrap().starts_with("localhost:"), "{}", up.stderr());
+    assert_group_reads_a_record("from-host", &["-b", &up.bootstrap()]);
     assert_group_reads_a_record("from-container", &["-b", &docker]);
 
     let line = up.wait_for("access token ");

@@ -1,10 +1,10 @@
 //! `vltava convert`, with the configs and classes of the real broker and worker.
 
-use crate::process::vltava_with;
+use crate::process::vltava_with_stdin;
 
 /// Returns the exit code, the resources and the report.
 fn convert(input: &str) -> (Option<i32>, String, String) {
-    let output = vltava_with(&["convert", "-f", "-"], input);
+    let output = vltava_with_stdin(&["convert", "-f", "-"], input);
     let text = |bytes| String::from_utf8(bytes).expect("text");
     (output.status.code(), text(output.stdout), text(output.stderr))
 }

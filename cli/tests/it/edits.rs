@@ -2,13 +2,13 @@
 
 use rustix::process::Signal;
 
-use crate::process::{Example, Up, succeed};
+use crate::process::{Example, Process, run_ok};
 
 #[test]
 fn processes_appended_lines_and_manifest_edits() {
     let example = Example::copy("wordcount");
-    let up = Up::start(["-f", example.dir(), "--ephemeral"]);
-    let kafka = up.kafka();
+    let up = Process::up(["-f", example.dir(), "--ephemeral"]);
+    let kafka = up.bootstrap();
     up.wait_for("all 7 objects ready");
 
     example.append("lines.txt", "quicksilver\n");
@@ -34,11 +34,11 @@ fn processes_appended_lines_and_manifest_edits() {
     example.write("extra.yaml", &extra.replace("partitions: 1", "partitions: 2"));
     up.wait_for("grow topic extra to 2 partitions");
     up.wait_for("Topic/extra Ready: 0 records, 2 partitions");
-    let described = succeed(&["topic", "describe", "extra", "-b", &kafka], "");
+    let described = run_ok(&["topic", "describe", "extra", "-b", &kafka], "");
     assert!(described.lines().any(|line| line.starts_with("1 ")), "{described}");
 
     // Another version of the app.
-    let before = up.lines();
+    let before = up.line_count();
     let app = example.read("app.yaml");
     example.write("app.yaml", &app.replace("where: value != ''", "where: value.size() > 3"));
     up.wait_for_from(before, "StreamsApp/word-count Reconciling: start app word-count");
@@ -53,10 +53,10 @@ fn processes_appended_lines_and_manifest_edits() {
 fn reports_rereading_of_edited_file() {
     let example = Example::copy("wordcount");
     example.write("lines.txt", "one\ntow\n");
-    let up = Up::start(["-f", example.dir(), "--ephemeral"]);
+    let up = Process::up(["-f", example.dir(), "--ephemeral"]);
     up.wait_for("all 7 objects ready");
     example.wait_for_line(&up, "counts.txt", "tow\t1");
-    let before = up.lines();
+    let before = up.line_count();
     example.write("lines.txt", "one\ntwo\n");
     let (_, line) = up.wait_for_from(before, "Connector/read-lines Ready: ");
     assert!(line.contains("read from its start"), "{line}");
@@ -65,7 +65,7 @@ fn reports_rereading_of_edited_file() {
 #[test]
 fn invalid_edit_is_rejected_and_pipeline_keeps_running() {
     let example = Example::copy("wordcount");
-    let up = Up::start(["-f", example.dir(), "--ephemeral"]);
+    let up = Process::up(["-f", example.dir(), "--ephemeral"]);
     up.wait_for("all 7 objects ready");
     let app = example.read("app.yaml");
     let line =
@@ -76,7 +76,7 @@ fn invalid_edit_is_rejected_and_pipeline_keeps_running() {
     example.append("lines.txt", "quicksilver\n");
     example.wait_for_line(&up, "counts.txt", "quicksilver\t1");
 
-    let before = up.lines();
+    let before = up.line_count();
     example.write("app.yaml", &app);
     up.wait_for_from(before, "StreamsApp/word-count Ready");
 }
@@ -85,7 +85,7 @@ fn invalid_edit_is_rejected_and_pipeline_keeps_running() {
 fn rejects_state_incompatible_edit_until_step_is_renamed() {
     let example = Example::copy("wordcount");
     example.write("lines.txt", "quicksilver\n");
-    let up = Up::start(["-f", example.dir(), "--ephemeral"]);
+    let up = Process::up(["-f", example.dir(), "--ephemeral"]);
     example.wait_for_line(&up, "counts.txt", "quicksilver\t1");
     let app = example.read("app.yaml");
     let line = 1 + app.lines().position(|line| line.contains("name: counts")).expect("the step");
@@ -99,7 +99,7 @@ fn rejects_state_incompatible_edit_until_step_is_renamed() {
     example.append("lines.txt", "quicksilver\n");
     example.wait_for_line(&up, "counts.txt", "quicksilver\t2");
 
-    let before = up.lines();
+    let before = up.line_count();
     example.write("app.yaml", &halves.replace("name: counts", "name: halves"));
     up.wait_for_from(before, "StreamsApp/word-count: the store `counts` is no longer used");
     up.wait_for_from(before, "StreamsApp/word-count: the store `halves` begins empty");
@@ -110,13 +110,13 @@ fn rejects_state_incompatible_edit_until_step_is_renamed() {
 fn rejects_edit_between_runs_until_it_is_undone() {
     let example = Example::copy("wordcount");
     example.write("lines.txt", "quicksilver\n");
-    let data = example.data();
-    assert!(Up::start(["-f", example.dir(), "--data-dir", &data, "--once"]).end().0.success());
+    let data = example.data_dir();
+    assert!(Process::up(["-f", example.dir(), "--data-dir", &data, "--once"]).wait().0.success());
     let app = example.read("app.yaml");
     let halves = "aggregate: {init: '0.0', add: agg + 0.5}\n        - {name: whole, mapValues: {value: int(value)}}";
     example.write("app.yaml", &app.replace("count: {}", halves));
     example.append("lines.txt", "quicksilver\n");
-    let up = Up::start(["-f", example.dir(), "--data-dir", &data]);
+    let up = Process::up(["-f", example.dir(), "--data-dir", &data]);
     up.wait_for("could not read the store `counts`: its value was long");
     example.write("app.yaml", &app);
     example.wait_for_line(&up, "counts.txt", "quicksilver\t2");
@@ -126,7 +126,7 @@ fn rejects_edit_between_runs_until_it_is_undone() {
 fn rejects_join_with_mismatched_partitions_and_keeps_app_running() {
     let example = Example::copy("wordcount");
     example.write("lines.txt", "quicksilver\n");
-    let up = Up::start(["-f", example.dir(), "--ephemeral"]);
+    let up = Process::up(["-f", example.dir(), "--ephemeral"]);
     example.wait_for_line(&up, "counts.txt", "quicksilver\t1");
     let join = "  tables: [{name: names, topic: names}]\n  pipelines:\n    - {name: named, from: lines, to: {topic: word-counts, value: long}, steps: [{name: j, join: {with: names, value: size(right)}}]}\n";
     let topic = "apiVersion: vltava.dev/v1alpha1\nkind: Topic\nmetadata: {name: names}\nspec: {clusterRef: {name: demo}, partitions: 2}\n---\n";
@@ -141,8 +141,8 @@ fn rejects_join_with_mismatched_partitions_and_keeps_app_running() {
 #[test]
 fn removed_objects_stop_and_topics_are_retained() {
     let example = Example::copy("wordcount");
-    let up = Up::start(["-f", example.dir(), "--ephemeral"]);
-    let kafka = up.kafka();
+    let up = Process::up(["-f", example.dir(), "--ephemeral"]);
+    let kafka = up.bootstrap();
     up.wait_for("all 7 objects ready");
     for name in ["app.yaml", "sink.yaml", "source.yaml", "topics.yaml"] {
         std::fs::remove_file(example.path(name)).expect("remove the file");
@@ -152,14 +152,14 @@ fn removed_objects_stop_and_topics_are_retained() {
     {
         up.wait_for(&format!("{object} removed"));
     }
-    let topics = succeed(&["topic", "list", "-b", &kafka], "");
+    let topics = run_ok(&["topic", "list", "-b", &kafka], "");
     assert!(topics.contains("word-counts") && topics.contains("lines"), "{topics}");
 }
 
 #[test]
 fn deletes_topic_with_its_object_when_enabled() {
     let example = Example::copy("wordcount");
-    let (data, topics) = (example.data(), example.path("topics"));
+    let (data, topics) = (example.data_dir(), example.path("topics"));
     std::fs::create_dir(&topics).expect("create the directory");
     let topic = |name: &str| {
         format!(
@@ -168,21 +168,21 @@ fn deletes_topic_with_its_object_when_enabled() {
     };
     example.write("topics/scratch.yaml", &topic("scratch"));
     example.write("other.yaml", &topic("other"));
-    let listed = |up: &Up| succeed(&["topic", "list", "-b", &up.kafka()], "");
+    let listed = |up: &Process| run_ok(&["topic", "list", "-b", &up.bootstrap()], "");
     let (dir, other) = (topics.display().to_string(), example.path("other.yaml"));
-    let up = Up::start(["-f", &dir, "--data-dir", &data]);
+    let up = Process::up(["-f", &dir, "--data-dir", &data]);
     up.wait_for("all 1 object ready");
     up.signal(Signal::INT);
-    assert!(up.end().0.success());
+    assert!(up.wait().0.success());
 
     // Running with other files does not delete it.
-    let up = Up::start(["-f", &other.display().to_string(), "--data-dir", &data]);
+    let up = Process::up(["-f", &other.display().to_string(), "--data-dir", &data]);
     up.wait_for("all 1 object ready");
     assert!(listed(&up).contains("scratch"));
     up.signal(Signal::INT);
-    assert!(up.end().0.success());
+    assert!(up.wait().0.success());
 
-    let up = Up::start(["-f", &dir, "--data-dir", &data]);
+    let up = Process::up(["-f", &dir, "--data-dir", &data]);
     up.wait_for("all 1 object ready");
     std::fs::remove_file(topics.join("scratch.yaml")).expect("remove the file");
     up.wait_for("topic scratch is deleted if it is still missing after 20 s");
@@ -198,10 +198,10 @@ fn retains_topic_redeclared_during_restart() {
     let text = "apiVersion: vltava.dev/v1alpha1\nkind: Cluster\nmetadata: {name: demo}\nspec:\n  config: {num.partitions: \"2\"}\n---\napiVersion: vltava.dev/v1alpha1\nkind: Topic\nmetadata: {name: scratch}\nspec: {clusterRef: {name: demo}, deletionPolicy: delete}\n";
     example.write("given/all.yaml", text);
     let dir = example.path("given").display().to_string();
-    let up = Up::start(["-f", &dir, "--data-dir", &example.data()]);
+    let up = Process::up(["-f", &dir, "--data-dir", &example.data_dir()]);
     up.wait_for("all 2 objects ready");
-    let kafka = up.kafka();
-    succeed(&["produce", "scratch", "-b", &kafka], "kept\n");
+    let kafka = up.bootstrap();
+    run_ok(&["produce", "scratch", "-b", &kafka], "kept\n");
 
     // Removing the Cluster triggers a restart, and removing the Topic schedules its deletion.
     std::fs::remove_file(example.path("given/all.yaml")).expect("remove the file");
@@ -209,9 +209,9 @@ fn retains_topic_redeclared_during_restart() {
     let connect = connect.split("http://").nth(1).and_then(|rest| rest.split(' ').next());
     let connect = connect.expect("an address");
     example.wait_until(&up, "restart", |_| std::net::TcpStream::connect(connect).is_err());
-    let before = up.lines();
+    let before = up.line_count();
     example.write("given/all.yaml", text);
     up.wait_for_from(before, "all 2 objects ready");
     let args = ["consume", "scratch", "--from-beginning", "--exit", "-b", &kafka];
-    assert_eq!(succeed(&args, ""), "kept\n");
+    assert_eq!(run_ok(&args, ""), "kept\n");
 }

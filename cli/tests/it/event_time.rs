@@ -1,6 +1,6 @@
 //! Event time in `vltava up`: watermarks, the end of input and the final counts.
 
-use crate::process::{Example, Up};
+use crate::process::{Example, Process};
 
 /// Replaces the app of the word count example. Each line is a timestamp.
 const APP: &str = "apiVersion: vltava.dev/v1alpha1
@@ -27,13 +27,13 @@ fn once_emits_open_windows_and_reports_counts() {
     let example = Example::copy("wordcount");
     example.write("app.yaml", APP);
     example.write("lines.txt", &(0..5_000).map(|ms| format!("{ms}\n")).collect::<String>());
-    let args = ["-f", example.dir(), "--data-dir", &example.data(), "--once", "--query-port=0"];
-    let (_, stderr) = Up::start(args).end();
+    let args = ["-f", example.dir(), "--data-dir", &example.data_dir(), "--once", "--query-port=0"];
+    let (_, stderr) = Process::up(args).wait();
     assert!(stderr.contains("5,000 records read, 20 written, 0 late, 0 failed"), "{stderr}");
     assert_eq!(example.read("counts.txt").matches("\t250\n").count(), 20);
 
     example.append("lines.txt", "7\n4999\nnoon\n");
-    let (_, stderr) = Up::start(args).end();
+    let (_, stderr) = Process::up(args).wait();
     assert!(stderr.contains("3 records read, 1 written, 1 late, 1 failed"), "{stderr}");
     assert!(example.read("counts.txt").ends_with("4000\t251\n"));
 }
@@ -50,16 +50,16 @@ fn once_reports_lost_input_and_wrong_unit() {
         example.write("app.yaml", APP);
         example.write("lines.txt", lines);
         let args = ["-f", example.dir(), "--ephemeral", "--once", "--query-port=0"];
-        let (status, stderr) = Up::start(args).end();
+        let (status, stderr) = Process::up(args).wait();
         assert!(status.code() == Some(code) && stderr.contains(message), "{status}: {stderr}");
     }
 }
 
 #[test]
 fn ephemeral_run_does_not_promise_to_resume() {
-    let up = Up::start(["--ephemeral"]);
-    up.kafka();
+    let up = Process::up(["--ephemeral"]);
+    up.bootstrap();
     up.signal(rustix::process::Signal::INT);
-    let (_, stderr) = up.end();
+    let (_, stderr) = up.wait();
     assert!(stderr.contains("stopped; the temporary data is deleted"), "{stderr}");
 }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use crate::process::{Example, Up};
+use crate::process::{Example, Process};
 
 /// Counts words as `tr`, `sort` and `uniq -c` would.
 pub(crate) fn count_words(text: &str) -> BTreeMap<String, u64> {
@@ -29,8 +29,8 @@ pub(crate) fn last_counts(text: &str) -> BTreeMap<String, u64> {
 #[test]
 fn wordcount_counts_every_word_once() {
     let example = Example::copy("wordcount");
-    let up = Up::start(["-f", example.dir(), "--data-dir", &example.data(), "--once"]);
-    let (status, stderr) = up.end();
+    let up = Process::up(["-f", example.dir(), "--data-dir", &example.data_dir(), "--once"]);
+    let (status, stderr) = up.wait();
     assert!(status.success(), "{stderr}");
     assert!(stderr.contains("written, 0 late, 0 failed"), "{stderr}");
     assert_eq!(last_counts(&example.read("counts.txt")), count_words(&example.read("lines.txt")));
@@ -39,15 +39,15 @@ fn wordcount_counts_every_word_once() {
 #[test]
 fn second_run_processes_only_appended_lines() {
     let example = Example::copy("wordcount");
-    let args = ["-f", example.dir(), "--data-dir", &example.data(), "--once"];
-    assert!(Up::start(args).end().0.success());
+    let args = ["-f", example.dir(), "--data-dir", &example.data_dir(), "--once"];
+    assert!(Process::up(args).wait().0.success());
     let first = example.read("counts.txt");
 
-    assert!(Up::start(args).end().0.success());
+    assert!(Process::up(args).wait().0.success());
     assert_eq!(example.read("counts.txt"), first, "nothing is counted twice");
 
     example.append("lines.txt", "the zugvogel and the zugvogel\n");
-    assert!(Up::start(args).end().0.success());
+    assert!(Process::up(args).wait().0.success());
     let counts = last_counts(&example.read("counts.txt"));
     assert_eq!(counts, count_words(&example.read("lines.txt")));
     assert_eq!(counts["zugvogel"], 2);
@@ -56,8 +56,8 @@ fn second_run_processes_only_appended_lines() {
 #[test]
 fn users_per_region_follows_moves() {
     let example = Example::copy("users-per-region");
-    let up = Up::start(["-f", example.dir(), "--ephemeral", "--once"]);
-    let (status, stderr) = up.end();
+    let up = Process::up(["-f", example.dir(), "--ephemeral", "--once"]);
+    let (status, stderr) = up.wait();
     assert!(status.success(), "{stderr}");
 
     let mut region_of = BTreeMap::new();
@@ -77,9 +77,9 @@ fn users_per_region_follows_moves() {
 #[test]
 fn topic_status_does_not_count_transaction_markers() {
     let example = Example::copy("wordcount");
-    let args = ["-f", example.dir(), "--data-dir", &example.data(), "--once"];
-    assert!(Up::start(args).end().0.success());
-    let (_, output) = Up::start(args).end();
+    let args = ["-f", example.dir(), "--data-dir", &example.data_dir(), "--once"];
+    assert!(Process::up(args).wait().0.success());
+    let (_, output) = Process::up(args).wait();
     let expected =
         format!("Topic/word-counts Ready: {} records", example.read("counts.txt").lines().count());
     assert!(output.replace(',', "").contains(&expected), "{expected}: {output}");

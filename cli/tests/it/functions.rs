@@ -2,20 +2,20 @@
 
 use std::process::Command;
 
-use crate::process::{Example, Up, succeed, vltava};
+use crate::process::{Example, Process, run_ok, vltava};
 
 const GUIDE: &str = include_str!("../../../docs/guides/process/functions.md");
 
 /// Returns whether the pipeline succeeded, and its log.
 fn run_once(example: &Example) -> (bool, String) {
-    let (status, log) = Up::start(["-f", example.dir(), "--ephemeral", "--once"]).end();
+    let (status, log) = Process::up(["-f", example.dir(), "--ephemeral", "--once"]).wait();
     (status.success(), log)
 }
 
 #[test]
 fn the_example_splits_valid_payments() {
     let example = Example::copy("payments");
-    assert!(succeed(&["app", "test", example.dir()], "").contains("2 passed, 0 failed"));
+    assert!(run_ok(&["app", "test", example.dir()], "").contains("2 passed, 0 failed"));
     let (is_ok, log) = run_once(&example);
     assert!(is_ok, "{log}");
     let results = example.read("results.txt");
@@ -60,11 +60,11 @@ fn a_worker_does_not_log_the_cause_of_a_failed_record() {
         "app.yaml",
         &app.read("app.yaml").replace("const compact", "throw new Error(iban); const compact"),
     );
-    let up = Up::start(["-f", example.dir(), "--ephemeral"]);
+    let up = Process::up(["-f", example.dir(), "--ephemeral"]);
     let mut command = Command::new(env!("CARGO_BIN_EXE_vltava"));
-    command.args(["streams", "--bootstrap", &up.kafka()]);
-    command.args(["--state-dir", &app.data(), "--app"]).arg(app.path("app.yaml"));
-    let worker = Up::spawn(command);
+    command.args(["streams", "--bootstrap", &up.bootstrap()]);
+    command.args(["--state-dir", &app.data_dir(), "--app"]).arg(app.path("app.yaml"));
+    let worker = Process::spawn(command);
     worker.wait_for("a record cannot be processed");
-    assert!(!worker.all().contains("WEST"), "{}", worker.all());
+    assert!(!worker.stderr().contains("WEST"), "{}", worker.stderr());
 }

@@ -16,8 +16,8 @@ mod support;
 mod transactions;
 
 #[cfg(feature = "tools")]
-use crate::process::Up;
-use crate::process::{succeed, vltava};
+use crate::process::Process;
+use crate::process::{run_ok, vltava};
 
 fn failure(line: &str) -> String {
     let output = vltava(&line.split(' ').collect::<Vec<_>>());
@@ -34,8 +34,8 @@ fn links_are_idempotent_and_never_replace_a_file() {
     assert!(failure(&links.join(" ")).contains("kafka-acls.sh already exists"));
     assert_eq!(dir.path().read_dir().unwrap().count(), 1);
     std::fs::remove_file(&script).unwrap();
-    succeed(&links, "");
-    succeed(&links, "");
+    run_ok(&links, "");
+    run_ok(&links, "");
     assert!(script.is_file() && dir.path().join("kubectl-vltava").is_file());
 }
 
@@ -49,9 +49,9 @@ fn missing_feature_is_reported_with_the_build_command() {
 #[cfg(feature = "tools")]
 #[test]
 fn accepts_spellings_that_kafka_has_removed() {
-    let up = Up::start(["--ephemeral"]);
+    let up = Process::up(["--ephemeral"]);
     let run = |line: &str, input| {
-        succeed(&line.replace("BROKER", &up.kafka()).split(' ').collect::<Vec<_>>(), input)
+        run_ok(&line.replace("BROKER", &up.bootstrap()).split(' ').collect::<Vec<_>>(), input)
     };
     run("kafka-console-producer.sh --broker-list BROKER --topic old", "a\n");
     assert_eq!(run("kafka-get-offsets --broker-list BROKER --topic old", ""), "old:0:1\n");
@@ -63,7 +63,7 @@ fn accepts_spellings_that_kafka_has_removed() {
 #[cfg(feature = "tools")]
 #[test]
 fn rejects_options_that_would_have_no_effect() {
-    let up = Up::start(["--ephemeral"]);
+    let up = Process::up(["--ephemeral"]);
     for (line, named) in [
         ("kafka-topics --list --zookeeper z", "--zookeeper is not supported"),
         ("kafka-console-producer --topic t --socket-buffer-size=1", "--socket-buffer-size is not"),
@@ -73,7 +73,7 @@ fn rejects_options_that_would_have_no_effect() {
         ("kafka-acls --remove --force --topic t --operation Read", "--allow-principal"),
         ("kafka-acls --remove --force --topic t --deny-host 192.0.2.1", "--deny-principal"),
     ] {
-        let error = failure(&format!("{line} --bootstrap-server {}", up.kafka()));
+        let error = failure(&format!("{line} --bootstrap-server {}", up.bootstrap()));
         assert!(error.contains(named), "{line}: {error}");
     }
 }
@@ -81,16 +81,16 @@ fn rejects_options_that_would_have_no_effect() {
 #[cfg(feature = "tools")]
 #[test]
 fn read_committed_exits_at_an_open_transaction() {
-    let up = Up::start(["--ephemeral"]);
-    let kafka = up.kafka();
-    succeed(&["produce", "t", "-b", &kafka], "committed\n");
+    let up = Process::up(["--ephemeral"]);
+    let kafka = up.bootstrap();
+    run_ok(&["produce", "t", "-b", &kafka], "committed\n");
     let mut producer = std::process::Command::new(env!("CARGO_BIN_EXE_vltava"));
     let line = "kafka-producer-perf-test --topic t --payload-monotonic --num-records 2 \
                 --throughput 0.001 --transactional-id open --bootstrap-server";
     producer.args(line.split(' ')).arg(&kafka);
-    let producer = Up::spawn(producer);
+    let producer = Process::spawn(producer);
     let consume = |args: &[&str]| {
-        succeed(&[&["consume", "t", "-b", &kafka, "--from-beginning"], args].concat(), "")
+        run_ok(&[&["consume", "t", "-b", &kafka, "--from-beginning"], args].concat(), "")
     };
     assert_eq!(consume(&["--max", "2"]), "committed\n0\n");
     assert_eq!(consume(&["--exit", "--isolation-level", "read_committed"]), "committed\n");
@@ -105,9 +105,9 @@ fn console_consumer_commits_when_terminated() {
 
     use rustix::process::{Pid, Signal, kill_process};
 
-    let up = Up::start(["--ephemeral"]);
-    let kafka = up.kafka();
-    succeed(&["produce", "t", "-b", &kafka], "first\n");
+    let up = Process::up(["--ephemeral"]);
+    let kafka = up.bootstrap();
+    run_ok(&["produce", "t", "-b", &kafka], "first\n");
     let line = format!(
         "kafka-console-consumer --bootstrap-server {kafka} --topic t --group g --from-beginning \
          --timeout-ms 120000 --command-property group.protocol=consumer"
@@ -121,17 +121,17 @@ fn console_consumer_commits_when_terminated() {
     kill_process(Pid::from_child(&consumer), Signal::TERM).unwrap();
     assert_eq!(consumer.wait().unwrap().code(), Some(143));
     assert_eq!(printed.unwrap().unwrap(), "first");
-    succeed(&["produce", "t", "-b", &kafka], "second\n");
+    run_ok(&["produce", "t", "-b", &kafka], "second\n");
     let resume = ["consume", "t", "-b", &kafka, "-g", "g", "--from-beginning", "-n", "1"];
-    assert_eq!(succeed(&resume, ""), "second\n");
+    assert_eq!(run_ok(&resume, ""), "second\n");
 }
 
 #[cfg(feature = "tools")]
 #[test]
 fn clears_throttles_despite_a_deleted_topic_or_an_offline_broker() {
-    let up = Up::start(["--ephemeral"]);
-    let kafka = up.kafka();
-    succeed(&["produce", "t", "-b", &kafka], "a\n");
+    let up = Process::up(["--ephemeral"]);
+    let kafka = up.bootstrap();
+    run_ok(&["produce", "t", "-b", &kafka], "a\n");
     let file = tempfile::NamedTempFile::new().unwrap();
     let reassign = |action: &str, topic: &str, broker: i32| {
         let plan = serde_json::json!({"partitions": [
@@ -153,8 +153,8 @@ fn clears_throttles_despite_a_deleted_topic_or_an_offline_broker() {
 #[cfg(feature = "tools")]
 #[test]
 fn warns_about_unknown_reader_and_formatter_properties() {
-    let up = Up::start(["--ephemeral"]);
-    let kafka = up.kafka();
+    let up = Process::up(["--ephemeral"]);
+    let kafka = up.bootstrap();
     for tool in ["kafka-console-producer", "kafka-console-consumer --max-messages 0"] {
         let line = format!("{tool} --bootstrap-server {kafka} --topic t --property acks=all");
         let output = vltava(&line.split(' ').collect::<Vec<_>>());
@@ -190,7 +190,7 @@ fn authenticates_with_a_jaas_file_and_denies_a_padded_principal() {
         command.current_dir(&dir).args(line.split(' '));
         command
     };
-    let broker = Up::spawn(command("broker --data-dir data --config server"));
+    let broker = Process::spawn(command("broker --data-dir data --config server"));
     let ready = broker.wait_for("the broker serves");
     let address = ready.split(' ').find_map(|word| word.strip_prefix("address=")).unwrap();
     let run = |user: &str, line: &str| {

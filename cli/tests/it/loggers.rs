@@ -5,10 +5,10 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use crate::process::{TIMEOUT, Up};
+use crate::process::{Process, TIMEOUT};
 
 /// Starts `vltava connect` and returns it with its REST address.
-fn worker(kafka: &str) -> (Up, String) {
+fn worker(kafka: &str) -> (Process, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_vltava"));
     command.args(["connect", "--bootstrap", kafka, "--rest-listen", "127.0.0.1:0"]);
     // Avoid the group of the worker in `up`.
@@ -16,7 +16,7 @@ fn worker(kafka: &str) -> (Up, String) {
     for topic in ["config", "offset", "status"] {
         command.args(["--set", &format!("{topic}.storage.topic=others-{topic}")]);
     }
-    let worker = Up::spawn(command);
+    let worker = Process::spawn(command);
     let line = worker.wait_for("the Connect worker serves");
     let address = line.rsplit_once("rest=").expect("an address").1.trim();
     (worker, format!("http://{address}/admin/loggers"))
@@ -44,8 +44,8 @@ async fn put(url: &str, level: &str) -> (u16, String) {
 
 #[tokio::test]
 async fn levels_are_shown_and_changed_in_one_worker_or_in_all() {
-    let broker = Up::start(["--ephemeral"]);
-    let (first, loggers) = worker(&broker.kafka());
+    let broker = Process::up(["--ephemeral"]);
+    let (first, loggers) = worker(&broker.bootstrap());
     let one = format!("{loggers}/connect::rest::loggers");
     assert_eq!(get(&loggers).await["root"], json!({ "level": "INFO", "last_modified": null }));
     assert_eq!(get(&loggers).await["vltava::commands::connect"]["level"], "INFO");
@@ -57,13 +57,13 @@ async fn levels_are_shown_and_changed_in_one_worker_or_in_all() {
     assert_eq!(put(&format!("{loggers}/unheard"), "DEBUG").await.0, 200);
     assert_eq!(put(&one, "info").await, (200, changed));
     first.wait_for(r#"name="connect::rest::loggers" level="INFO""#);
-    assert!(!first.all().contains(r#"name="unheard""#), "{}", first.all());
+    assert!(!first.stderr().contains(r#"name="unheard""#), "{}", first.stderr());
     assert_eq!(put(&one, "loud").await.0, 404);
 
-    let (second, _) = worker(&broker.kafka());
+    let (second, _) = worker(&broker.bootstrap());
     let deadline = Instant::now() + TIMEOUT;
-    while !second.all().contains(r#"name="connect::herder""#) {
-        assert!(Instant::now() < deadline, "{}", second.all());
+    while !second.stderr().contains(r#"name="connect::herder""#) {
+        assert!(Instant::now() < deadline, "{}", second.stderr());
         let all = format!("{loggers}/connect::herder?scope=cluster");
         let (status, response) = put(&all, "debug").await;
         // Before the first worker has read its topics, it answers 503.

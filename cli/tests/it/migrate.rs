@@ -6,13 +6,13 @@ use std::process::{Command, Stdio};
 
 use tempfile::TempDir;
 
-use crate::process::{Up, succeed};
+use crate::process::{Process, run_ok};
 
 const PAGE: &str = include_str!("../../../docs/guides/migrate/from-kafka.md");
 
 struct Clusters {
-    source: Up,
-    target: Up,
+    source: Process,
+    target: Process,
     dir: TempDir,
 }
 
@@ -22,8 +22,8 @@ impl Clusters {
         let dir = tempfile::tempdir().expect("a directory");
         let start = |name: &str, brokers: &str| {
             let data = dir.path().join(name).display().to_string();
-            let up = Up::start(["--brokers", brokers, "--data-dir", &data]);
-            let properties = format!("bootstrap.servers={}\n", up.kafka());
+            let up = Process::up(["--brokers", brokers, "--data-dir", &data]);
+            let properties = format!("bootstrap.servers={}\n", up.bootstrap());
             std::fs::write(format!("{data}.properties"), properties).expect("write the file");
             up
         };
@@ -55,9 +55,9 @@ impl Clusters {
     }
 }
 
-fn run(cluster: &Up, line: &str, input: &str) -> String {
-    let line = format!("{line} -b {}", cluster.kafka());
-    succeed(&Vec::from_iter(line.split(' ')), input)
+fn run(cluster: &Process, line: &str, input: &str) -> String {
+    let line = format!("{line} -b {}", cluster.bootstrap());
+    run_ok(&Vec::from_iter(line.split(' ')), input)
 }
 
 fn has_row(output: &str, cells: &[&str]) -> bool {

@@ -1,11 +1,11 @@
 //! `vltava plan` against a running platform.
 
-use crate::process::{Up, succeed, vltava};
+use crate::process::{Process, run_ok, vltava};
 
 #[test]
 fn reports_changes_in_output_and_exit_code_without_applying() {
-    let up = Up::start(["--ephemeral"]);
-    let kafka = up.kafka();
+    let up = Process::up(["--ephemeral"]);
+    let kafka = up.bootstrap();
     let dir = tempfile::tempdir().expect("create a temporary directory");
     let file = dir.path().join("topics.yaml");
     let plan = |spec: &str| {
@@ -21,17 +21,17 @@ fn reports_changes_in_output_and_exit_code_without_applying() {
     let (code, output) = plan("  partitions: 3\n");
     assert_eq!(code, Some(3), "{output}");
     assert!(output.starts_with("+ Topic/lines\n    partitions: 3\n"), "{output}");
-    let topics = succeed(&["topic", "list", "-b", &kafka], "");
+    let topics = run_ok(&["topic", "list", "-b", &kafka], "");
     assert!(!topics.contains("lines"), "{topics}");
 
-    succeed(&["topic", "create", "lines", "-p", "3", "-b", &kafka], "");
+    run_ok(&["topic", "create", "lines", "-p", "3", "-b", &kafka], "");
     let (code, output) = plan("  partitions: 3\n");
     assert_eq!((code, output.contains("1 unchanged")), (Some(0), true), "{output}");
 
     let (code, output) = plan("  partitions: 4\n  config: {retention.ms: 1000}\n");
     assert_eq!(code, Some(3), "{output}");
     assert!(output.contains("partitions: 3 -> 4"), "{output}");
-    let described = succeed(&["topic", "describe", "lines", "-b", &kafka], "");
+    let described = run_ok(&["topic", "describe", "lines", "-b", &kafka], "");
     assert!(!described.contains("retention.ms"), "{described}");
 
     let (code, output) = plan("  partitions: 3\n  replicas: 3\n");

@@ -9,15 +9,15 @@ use std::time::{Duration, Instant};
 /// Timeout that only a hung test reaches.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(120);
 
-/// A running `vltava up`.
-pub(crate) struct Up {
+/// A running `vltava` command.
+pub(crate) struct Process {
     child: Child,
     stderr_lines: Arc<(Mutex<Vec<String>>, Condvar)>,
 }
 
-impl Up {
+impl Process {
     /// Starts `vltava up` on free ports.
-    pub(crate) fn start<S: AsRef<std::ffi::OsStr>>(args: impl IntoIterator<Item = S>) -> Self {
+    pub(crate) fn up<S: AsRef<std::ffi::OsStr>>(args: impl IntoIterator<Item = S>) -> Self {
         let mut command = Command::new(env!("CARGO_BIN_EXE_vltava"));
         command.args(["up", "--kafka-port", "0", "--connect-port", "0"]).args(args);
         Self::spawn(command)
@@ -53,7 +53,7 @@ impl Up {
                 return (number, line.clone());
             }
             let remaining = deadline.saturating_duration_since(Instant::now());
-            assert!(!remaining.is_zero(), "never said '{text}', but:\n{}", lines.join("\n"));
+            assert!(!remaining.is_zero(), "no '{text}' in stderr:\n{}", lines.join("\n"));
             lines = self
                 .stderr_lines
                 .1
@@ -68,15 +68,15 @@ impl Up {
     }
 
     /// Returns the number of output lines so far.
-    pub(crate) fn lines(&self) -> usize {
+    pub(crate) fn line_count(&self) -> usize {
         self.stderr_lines.0.lock().expect("no panic while locked").len()
     }
 
-    pub(crate) fn all(&self) -> String {
+    pub(crate) fn stderr(&self) -> String {
         self.stderr_lines.0.lock().expect("no panic while locked").join("\n")
     }
 
-    pub(crate) fn kafka(&self) -> String {
+    pub(crate) fn bootstrap(&self) -> String {
         let line = self.wait_for("Kafka ");
         line.split_whitespace().nth(1).expect("an address").to_owned()
     }
@@ -94,22 +94,22 @@ impl Up {
     }
 
     /// Waits for the process to exit.
-    pub(crate) fn end(mut self) -> (ExitStatus, String) {
+    pub(crate) fn wait(mut self) -> (ExitStatus, String) {
         let deadline = Instant::now() + TIMEOUT;
         let status = loop {
-            if let Some(status) = self.child.try_wait().expect("a child of ours") {
+            if let Some(status) = self.child.try_wait().expect("poll the process") {
                 break status;
             }
-            assert!(Instant::now() < deadline, "does not end:\n{}", self.all());
+            assert!(Instant::now() < deadline, "the process did not exit:\n{}", self.stderr());
             std::thread::sleep(Duration::from_millis(20));
         };
         // The reading thread may be a line behind.
         std::thread::sleep(Duration::from_millis(50));
-        (status, self.all())
+        (status, self.stderr())
     }
 }
 
-impl Drop for Up {
+impl Drop for Process {
     fn drop(&mut self) {
         let _ = self.child.kill();
         let _ = self.child.wait();
@@ -117,7 +117,7 @@ impl Drop for Up {
 }
 
 /// Runs `vltava` to completion with `input`.
-pub(crate) fn vltava_with(args: &[&str], input: &str) -> Output {
+pub(crate) fn vltava_with_stdin(args: &[&str], input: &str) -> Output {
     let mut child = Command::new(env!("CARGO_BIN_EXE_vltava"))
         .args(args)
         .env_remove("RUST_LOG")
@@ -138,12 +138,12 @@ pub(crate) fn vltava_with(args: &[&str], input: &str) -> Output {
 
 /// Runs `vltava` to completion.
 pub(crate) fn vltava(args: &[&str]) -> Output {
-    vltava_with(args, "")
+    vltava_with_stdin(args, "")
 }
 
 /// Runs a command, asserts success and returns its standard output.
-pub(crate) fn succeed(args: &[&str], input: &str) -> String {
-    let output = vltava_with(args, input);
+pub(crate) fn run_ok(args: &[&str], input: &str) -> String {
+    let output = vltava_with_stdin(args, input);
     assert!(output.status.success(), "{args:?}: {}", String::from_utf8_lossy(&output.stderr));
     String::from_utf8(output.stdout).expect("text")
 }
@@ -179,7 +179,7 @@ impl Example {
         self.dir.path().to_str().expect("text")
     }
 
-    pub(crate) fn data(&self) -> String {
+    pub(crate) fn data_dir(&self) -> String {
         self.path("data").display().to_string()
     }
 
@@ -202,15 +202,20 @@ impl Example {
     }
 
     /// Waits until the file holds a line.
-    pub(crate) fn wait_for_line(&self, up: &Up, name: &str, line: &str) {
+    pub(crate) fn wait_for_line(&self, up: &Process, name: &str, line: &str) {
         let condition = |example: &Self| example.read(name).lines().any(|found| found == line);
         self.wait_until(up, &format!("line '{line}' in {name}"), condition);
     }
 
-    pub(crate) fn wait_until(&self, up: &Up, description: &str, condition: impl Fn(&Self) -> bool) {
+    pub(crate) fn wait_until(
+        &self,
+        up: &Process,
+        description: &str,
+        condition: impl Fn(&Self) -> bool,
+    ) {
         let deadline = Instant::now() + TIMEOUT;
         while !condition(self) {
-            assert!(Instant::now() < deadline, "no {description}; said:\n{}", up.all());
+            assert!(Instant::now() < deadline, "no {description}; stderr:\n{}", up.stderr());
             std::thread::sleep(Duration::from_millis(20));
         }
     }

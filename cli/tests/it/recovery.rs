@@ -3,7 +3,7 @@
 use std::fs;
 
 use crate::examples::{count_words, last_counts};
-use crate::process::{Example, Up, succeed};
+use crate::process::{Example, Process, run_ok};
 
 const ARCHIVE: &str = "archive: {url: first, interval: 1s}";
 const RECOVERY: &str =
@@ -24,21 +24,21 @@ fn object(kind: &str, spec: &str) -> String {
 }
 
 fn run_once(example: &Example) -> String {
-    let up = Up::start(["-f", example.dir(), "--data-dir", &example.data(), "--once"]);
-    let (status, output) = up.end();
+    let up = Process::up(["-f", example.dir(), "--data-dir", &example.data_dir(), "--once"]);
+    let (status, output) = up.wait();
     assert!(status.success(), "{output}");
     output
 }
 
-fn start(example: &Example) -> Up {
-    let up = Up::start(["-f", example.dir(), "--data-dir", &example.data(), "--no-console"]);
+fn start(example: &Example) -> Process {
+    let up = Process::up(["-f", example.dir(), "--data-dir", &example.data_dir(), "--no-console"]);
     up.wait_for("objects ready");
     up
 }
 
-fn consume(up: &Up, topic: &str) -> String {
-    let bootstrap = format!("--bootstrap={}", up.kafka());
-    succeed(&["consume", topic, "--from-beginning", "--exit", &bootstrap], "")
+fn consume(up: &Process, topic: &str) -> String {
+    let bootstrap = format!("--bootstrap={}", up.bootstrap());
+    run_ok(&["consume", topic, "--from-beginning", "--exit", &bootstrap], "")
 }
 
 #[test]
@@ -48,7 +48,7 @@ fn recovered_pipeline_resumes_where_the_lost_one_stopped() {
     assert!(run_once(&example).contains("archived: the restore point is"));
     let written = example.read("counts.txt");
 
-    fs::remove_dir_all(example.data()).unwrap();
+    fs::remove_dir_all(example.data_dir()).unwrap();
     set_cluster(&example, RECOVERY);
     assert!(run_once(&example).contains("recovery: restored to"));
     assert_eq!(example.read("counts.txt"), written, "nothing is read, counted or written again");
@@ -82,10 +82,11 @@ fn wrong_source_fails_and_can_be_corrected() {
     let example = Example::copy("wordcount");
     set_cluster(&example, ARCHIVE);
     run_once(&example);
-    fs::remove_dir_all(example.data()).unwrap();
+    fs::remove_dir_all(example.data_dir()).unwrap();
 
     set_cluster(&example, &RECOVERY.replace("first", "frist"));
-    let (status, output) = Up::start(["-f", example.dir(), "--data-dir", &example.data()]).end();
+    let (status, output) =
+        Process::up(["-f", example.dir(), "--data-dir", &example.data_dir()]).wait();
     assert!(!status.success() && output.contains("the recovery failed"), "{output}");
     set_cluster(&example, RECOVERY);
     assert!(run_once(&example).contains("recovery: restored to"));

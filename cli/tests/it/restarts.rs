@@ -6,22 +6,22 @@ use std::os::unix::fs::MetadataExt;
 use rustix::process::Signal;
 
 use crate::examples::{count_words, last_counts};
-use crate::process::{Example, Up, vltava};
+use crate::process::{Example, Process, vltava};
 
 #[test]
 fn signals_stop_cleanly_and_next_start_resumes() {
     let example = Example::copy("wordcount");
-    let args = ["-f", example.dir(), "--data-dir", &example.data()];
+    let args = ["-f", example.dir(), "--data-dir", &example.data_dir()];
     for signal in [Signal::INT, Signal::TERM] {
-        let up = Up::start(args);
+        let up = Process::up(args);
         up.wait_for("all 7 objects ready");
         up.signal(signal);
-        let (status, stderr) = up.end();
+        let (status, stderr) = up.wait();
         assert_eq!(status.code(), Some(0), "{stderr}");
         assert!(stderr.contains("stopped; the next start resumes from here"), "{stderr}");
         example.append("lines.txt", "one more line for the next start\n");
     }
-    let (status, stderr) = Up::start(args.iter().copied().chain(["--once"])).end();
+    let (status, stderr) = Process::up(args.iter().copied().chain(["--once"])).wait();
     assert!(status.success(), "{stderr}");
     assert_eq!(last_counts(&example.read("counts.txt")), count_words(&example.read("lines.txt")));
 }
@@ -33,7 +33,7 @@ fn does_not_reread_directory_passed_by_another_path() {
     let other = example.path("..").join(name).display().to_string();
     for dir in [example.dir(), &other] {
         let (status, stderr) =
-            Up::start(["-f", dir, "--data-dir", &example.data(), "--once"]).end();
+            Process::up(["-f", dir, "--data-dir", &example.data_dir(), "--once"]).wait();
         assert!(status.success(), "{stderr}");
         let expected = count_words(&example.read("lines.txt"));
         assert_eq!(last_counts(&example.read("counts.txt")), expected, "{dir}");
@@ -52,7 +52,7 @@ fn does_not_reread_a_moved_or_copied_project() {
     let run = |dir: &str| {
         let dir = example.path(dir).display().to_string();
         let data = format!("{dir}/data");
-        Up::start(["-f", &dir, "--data-dir", &data, "--once"]).end()
+        Process::up(["-f", &dir, "--data-dir", &data, "--once"]).wait()
     };
     assert!(run("first").0.success());
     std::fs::rename(example.path("first"), example.path("second")).expect("rename the path");
@@ -85,27 +85,27 @@ fn does_not_reread_a_moved_or_copied_project() {
 #[test]
 fn connector_runs_until_removed_from_passed_files() {
     let example = Example::copy("wordcount");
-    let data = example.data();
+    let data = example.data_dir();
     let args = ["-f", example.dir(), "--data-dir", &data];
-    let stop = |up: Up| {
+    let stop = |up: Process| {
         up.signal(Signal::INT);
-        let (status, stderr) = up.end();
+        let (status, stderr) = up.wait();
         assert!(status.success(), "{stderr}");
     };
-    let up = Up::start(args);
+    let up = Process::up(args);
     up.wait_for("all 7 objects ready");
     stop(up);
 
-    let up = Up::start(["--data-dir", &data]);
+    let up = Process::up(["--data-dir", &data]);
     let line = up.wait_for("connector read-lines keeps running");
     assert!(line.contains("curl -X DELETE http://127.0.0.1:"), "{line}");
     stop(up);
 
     std::fs::remove_file(example.path("source.yaml")).expect("remove the file");
-    let up = Up::start(args);
+    let up = Process::up(args);
     up.wait_for("Connector/read-lines removed");
     up.wait_for("all 6 objects ready");
-    assert!(!up.all().contains("keeps running as"), "{}", up.all());
+    assert!(!up.stderr().contains("keeps running as"), "{}", up.stderr());
     stop(up);
 }
 
@@ -113,16 +113,16 @@ fn connector_runs_until_removed_from_passed_files() {
 fn recovers_all_records_after_kill() {
     let example = Example::copy("wordcount");
     let text = example.read("lines.txt");
-    let args = ["-f", example.dir(), "--data-dir", &example.data()];
+    let args = ["-f", example.dir(), "--data-dir", &example.data_dir()];
     for _ in 0..3 {
         let before = example.read("counts.txt").len();
-        let up = Up::start(args);
+        let up = Process::up(args);
         // Wait for some output so that the kill interrupts processing.
         example.wait_until(&up, "more counts", |example| example.read("counts.txt").len() > before);
         up.kill();
         example.append("lines.txt", &text);
     }
-    let (status, stderr) = Up::start(args.iter().copied().chain(["--once"])).end();
+    let (status, stderr) = Process::up(args.iter().copied().chain(["--once"])).wait();
     assert!(status.success(), "{stderr}");
     // Lines whose offsets were not committed yet are written again, and counted again.
     let (found, lines) = (last_counts(&example.read("counts.txt")), example.read("lines.txt"));
@@ -136,13 +136,21 @@ fn recovers_all_records_after_kill() {
 #[test]
 fn rejects_second_instance() {
     let example = Example::copy("wordcount");
-    let up = Up::start(["--data-dir", &example.data()]);
-    up.kafka();
-    let output =
-        vltava(&["up", "--data-dir", &example.data(), "--kafka-port", "0", "--connect-port", "0"]);
+    let up = Process::up(["--data-dir", &example.data_dir()]);
+    up.bootstrap();
+    let output = vltava(&[
+        "up",
+        "--data-dir",
+        &example.data_dir(),
+        "--kafka-port",
+        "0",
+        "--connect-port",
+        "0",
+    ]);
     assert_eq!(output.status.code(), Some(1));
     let stderr = String::from_utf8_lossy(&output.stderr);
-    let expected = format!("error: {} is in use by another vltava up (process ", example.data());
+    let expected =
+        format!("error: {} is in use by another vltava up (process ", example.data_dir());
     assert!(stderr.starts_with(&expected), "{stderr}");
     assert_eq!(stderr.lines().count(), 1, "{stderr}");
 }
@@ -175,13 +183,13 @@ fn ephemeral_data_is_private_and_deleted_on_exit() {
             "--connect-port",
             "0",
         ]);
-        Up::spawn(command)
+        Process::spawn(command)
     };
-    up.kafka();
+    up.bootstrap();
     let entries = std::fs::read_dir(home.path()).expect("listed");
     let shared_bits = entries.map(|entry| entry.unwrap().metadata().unwrap().mode() & 0o077);
     assert_eq!(shared_bits.collect::<Vec<_>>(), [0]);
     up.signal(Signal::TERM);
-    assert!(up.end().0.success());
+    assert!(up.wait().0.success());
     assert_eq!(std::fs::read_dir(home.path()).expect("listed").count(), 0);
 }

@@ -3,7 +3,7 @@
 use rustix::process::Signal;
 
 use crate::examples::{count_words, last_counts};
-use crate::process::{Example, Up, succeed, vltava};
+use crate::process::{Example, Process, run_ok, vltava};
 
 const HEAD: &str = "apiVersion: vltava.dev/v1alpha1\nmetadata: {name: demo}\n";
 
@@ -18,29 +18,29 @@ fn connect(partitions: &str) -> String {
 }
 
 /// Returns the partition count that the broker gives a new topic.
-fn partitions(up: &Up, topic: &str) -> String {
-    let kafka = up.kafka();
-    succeed(&["topic", "create", topic, "-b", &kafka], "");
-    let topics = succeed(&["topic", "list", "-b", &kafka], "");
+fn partitions(up: &Process, topic: &str) -> String {
+    let kafka = up.bootstrap();
+    run_ok(&["topic", "create", topic, "-b", &kafka], "");
+    let topics = run_ok(&["topic", "list", "-b", &kafka], "");
     let row = topics.lines().find(|line| line.starts_with(topic)).expect("the topic");
     row.split_whitespace().nth(1).expect("a number").to_owned()
 }
 
-fn stop(up: Up) {
+fn stop(up: Process) {
     up.signal(Signal::INT);
-    assert!(up.end().0.success());
+    assert!(up.wait().0.success());
 }
 
 #[test]
 fn keeps_last_working_settings_after_error() {
     let example = Example::copy("wordcount");
-    let (data, dir) = (example.data(), example.path("pipeline"));
+    let (data, dir) = (example.data_dir(), example.path("pipeline"));
     std::fs::create_dir(&dir).expect("create the directory");
     let args = ["-f", dir.to_str().expect("text"), "--data-dir", &data];
     let start = |broker: &str, worker: &str, stderr: &str| {
         example.write("pipeline/cluster.yaml", &cluster(broker));
         example.write("pipeline/connect.yaml", &connect(worker));
-        let up = Up::start(args);
+        let up = Process::up(args);
         up.wait_for(stderr);
         up
     };
@@ -55,7 +55,7 @@ fn keeps_last_working_settings_after_error() {
     stop(up);
 
     // Neither does a start without the files.
-    let up = Up::start(["--data-dir", &data]);
+    let up = Process::up(["--data-dir", &data]);
     up.wait_for("pipeline/cluster.yaml stay as they were");
     assert_eq!(partitions(&up, "third"), "3");
     stop(up);
@@ -80,7 +80,7 @@ fn connectors_wait_for_the_settings_of_the_first_connect() {
         let cluster = example.read("cluster.yaml");
         let run = |invalid: &str| {
             example.write("cluster.yaml", &format!("{}\n{config}{invalid}", cluster.trim_end()));
-            Up::start(["-f", example.dir(), "--data-dir", &example.data(), "--once"]).end()
+            Process::up(["-f", example.dir(), "--data-dir", &example.data_dir(), "--once"]).wait()
         };
         for _ in 0..2 {
             let (status, stderr) = run(invalid);

@@ -1,12 +1,12 @@
 //! The everyday tools against a running platform.
 
-use crate::process::{Up, succeed, vltava};
+use crate::process::{Process, run_ok, vltava};
 
 #[test]
 fn topics_records_and_groups() {
-    let up = Up::start(["--ephemeral"]);
-    let kafka = up.kafka();
-    let run = |args: &[&str], input: &str| succeed(&[args, &["-b", &kafka]].concat(), input);
+    let up = Process::up(["--ephemeral"]);
+    let kafka = up.bootstrap();
+    let run = |args: &[&str], input: &str| run_ok(&[args, &["-b", &kafka]].concat(), input);
 
     assert_eq!(
         run(&["topic", "create", "visits", "-p", "2", "--config", "retention.ms=60000"], ""),
@@ -101,8 +101,8 @@ fn sorted(text: &str) -> Vec<String> {
 
 #[test]
 fn errors_are_one_sentence() {
-    let up = Up::start(["--ephemeral"]);
-    let kafka = up.kafka();
+    let up = Process::up(["--ephemeral"]);
+    let kafka = up.bootstrap();
     for (args, begins) in [
         (
             vec!["consume", "nowhere"],
@@ -135,9 +135,9 @@ fn errors_are_one_sentence() {
 fn files_are_appended_and_read() {
     let dir = tempfile::tempdir().expect("create a temporary directory");
     let path = dir.path().join("new/lines.txt").display().to_string();
-    succeed(&["file", "append", &path], "one\n");
-    succeed(&["file", "append", &path], "two\n");
-    assert_eq!(succeed(&["file", "cat", &path], ""), "one\ntwo\n");
+    run_ok(&["file", "append", &path], "one\n");
+    run_ok(&["file", "append", &path], "two\n");
+    assert_eq!(run_ok(&["file", "cat", &path], ""), "one\ntwo\n");
     let missing = vltava(&["file", "cat", "missing.txt"]);
     assert_eq!(missing.status.code(), Some(1));
     assert!(
@@ -151,20 +151,20 @@ fn help_and_completions() {
         "up", "broker", "connect", "streams", "operator", "topic", "produce", "consume", "group",
         "app", "file", "registry",
     ] {
-        let help = succeed(&[command, "--help"], "");
+        let help = run_ok(&[command, "--help"], "");
         assert!(help.contains("Usage: vltava") && help.contains("Examples:"), "{command}: {help}");
     }
     for shell in ["bash", "zsh", "fish"] {
-        assert!(succeed(&["completions", shell], "").contains("vltava"));
+        assert!(run_ok(&["completions", shell], "").contains("vltava"));
     }
     assert_eq!(vltava(&["no-such-command"]).status.code(), Some(2));
 }
 
 #[test]
 fn bootstrap_address_defaults_to_that_of_command_config() {
-    let up = Up::start(["--ephemeral"]);
-    let (kafka, config) = (up.kafka(), "--command-config=/dev/stdin");
-    succeed(&["topic", "create", "visits", config], &format!("bootstrap.servers={kafka}"));
-    let topics = succeed(&["topic", "list", config, "-b", &kafka], "bootstrap.servers=");
+    let up = Process::up(["--ephemeral"]);
+    let (kafka, config) = (up.bootstrap(), "--command-config=/dev/stdin");
+    run_ok(&["topic", "create", "visits", config], &format!("bootstrap.servers={kafka}"));
+    let topics = run_ok(&["topic", "list", config, "-b", &kafka], "bootstrap.servers=");
     assert!(topics.contains("visits"), "{topics}");
 }

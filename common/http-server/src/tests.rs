@@ -18,7 +18,7 @@ const NEVER: Duration = Duration::from_secs(3_600);
 const PARTIAL_HEADER: &str = "GET / HTTP/1.1\r\nHost:";
 const PARTIAL_BODY: &str = "POST /length HTTP/1.1\r\nHost: x\r\nContent-Length: 10\r\n\r\n12345";
 
-async fn port(connections: usize, request_timeout: Duration) -> (SocketAddr, DropGuard) {
+async fn start_server(connections: usize, request_timeout: Duration) -> (SocketAddr, DropGuard) {
     let listener = TcpListener::bind((Ipv4Addr::LOCALHOST, 0)).await.unwrap();
     let address = listener.local_addr().unwrap();
     let router = Router::new()
@@ -54,7 +54,7 @@ async fn assert_served(address: SocketAddr) {
 #[tokio::test]
 async fn serves_new_request_when_full_of_partial_requests() {
     for partial in [PARTIAL_HEADER, PARTIAL_BODY] {
-        let (address, _running) = port(2, NEVER).await;
+        let (address, _running) = start_server(2, NEVER).await;
         let mut stalled = Vec::new();
         for _ in 0..20 {
             stalled.push(send(address, partial).await);
@@ -86,14 +86,14 @@ async fn stalled_handshake_does_not_block_other_clients() {
 
 #[tokio::test]
 async fn evicts_idle_connection() {
-    let (address, _running) = port(1, NEVER).await;
-    let _kept = send(address, "GET / HTTP/1.1\r\nHost: x\r\n\r\n").await;
+    let (address, _running) = start_server(1, NEVER).await;
+    let _idle = send(address, "GET / HTTP/1.1\r\nHost: x\r\n\r\n").await;
     assert_served(address).await;
 }
 
 #[tokio::test]
 async fn finishes_response_before_eviction() {
-    let (address, _running) = port(1, NEVER).await;
+    let (address, _running) = start_server(1, NEVER).await;
     let request = "GET /large HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n";
     let large = send(address, request).await;
     large.readable().await.unwrap();
@@ -105,7 +105,7 @@ async fn finishes_response_before_eviction() {
 
 #[tokio::test]
 async fn evicts_client_that_stops_reading() {
-    let (address, _running) = port(1, Duration::from_millis(50)).await;
+    let (address, _running) = start_server(1, Duration::from_millis(50)).await;
     let large = send(address, "GET /large HTTP/1.1\r\nHost: x\r\n\r\n").await;
     large.readable().await.unwrap();
     assert_served(address).await;
@@ -117,18 +117,18 @@ async fn partial_requests_do_not_block_shutdown() {
     let address = listener.local_addr().unwrap();
     let shutdown = CancellationToken::new();
     let limits = Limits { connections: 2, request_timeout: NEVER };
-    let served = tokio::spawn(serve(listener, Router::new(), limits, shutdown.clone()));
+    let server = tokio::spawn(serve(listener, Router::new(), limits, shutdown.clone()));
     let _stalled = send(address, PARTIAL_HEADER).await;
-    // The port accepts in order: the first one is open when the second one is answered.
+    // Connections are accepted in order, so a response on the second means the first is open.
     read_to_end(send(address, "GET / HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n").await)
         .await;
     shutdown.cancel();
-    served.await.unwrap();
+    server.await.unwrap();
 }
 
 #[tokio::test]
 async fn incomplete_request_times_out() {
-    let (address, _running) = port(10, Duration::from_millis(50)).await;
+    let (address, _running) = start_server(10, Duration::from_millis(50)).await;
     assert_eq!(read_to_end(send(address, PARTIAL_HEADER).await).await, "");
     let response = read_to_end(send(address, PARTIAL_BODY).await).await;
     assert!(response.starts_with("HTTP/1.1 400"), "{response}");
@@ -139,13 +139,13 @@ async fn incomplete_request_times_out() {
 
 #[tokio::test]
 async fn does_not_evict_request_in_progress() {
-    let (address, _running) = port(2, NEVER).await;
+    let (address, _running) = start_server(2, NEVER).await;
     let mut slow = send(address, "GET /slow HTTP/1.1\r\nHost: x\r\n\r\n").await;
     for _ in 0..5 {
         assert_served(address).await;
         drop(send(address, PARTIAL_HEADER).await);
     }
-    let error = slow.try_read(&mut [0]).expect_err("neither an answer nor an end");
+    let error = slow.try_read(&mut [0]).expect_err("expected no response or EOF");
     assert_eq!(error.kind(), std::io::ErrorKind::WouldBlock);
     slow.shutdown().await.unwrap();
 }

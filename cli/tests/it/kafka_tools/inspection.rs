@@ -5,8 +5,8 @@ use std::net::TcpListener;
 use protocol::records::{BatchBuilder, Compression};
 use serde_json::{Value, json};
 
-use super::support::{fail, run, start_broker};
-use crate::process::succeed;
+use super::support::{run, run_err, start_broker};
+use crate::process::run_ok;
 
 #[test]
 fn describes_api_versions_and_log_directories() {
@@ -17,7 +17,7 @@ fn describes_api_versions_and_log_directories() {
     assert!(versions.starts_with(&start) && versions.ends_with("\n)\n"), "{versions}");
 
     for topic in ["listed", "other"] {
-        succeed(&["produce", topic, "-b", &broker], "a\n");
+        run_ok(&["produce", topic, "-b", &broker], "a\n");
     }
     let output = run(&broker, "kafka-log-dirs --describe --topic-list listed, --broker-list 0");
     let report: Value = serde_json::from_str(output.lines().nth(2).unwrap()).unwrap();
@@ -28,7 +28,7 @@ fn describes_api_versions_and_log_directories() {
         *partitions,
         json!([{"partition": "listed-0", "size": size, "offsetLag": 0, "isFuture": false}])
     );
-    let error = fail(&broker, "kafka-log-dirs --describe --broker-list 0,7");
+    let error = run_err(&broker, "kafka-log-dirs --describe --broker-list 0,7");
     assert!(error.contains("offline brokers: 7"), "{error}");
 }
 
@@ -37,7 +37,7 @@ fn health_check_fails_if_the_port_is_open_but_no_broker_responds() {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = listener.local_addr().unwrap().to_string();
     std::thread::spawn(move || listener.incoming().for_each(drop));
-    assert!(fail(&address, "kafka-broker-api-versions").contains(&address));
+    assert!(run_err(&address, "kafka-broker-api-versions").contains(&address));
 }
 
 #[test]
@@ -52,7 +52,7 @@ fn dumps_the_records_before_a_torn_batch() {
     std::fs::write(&segment, [&batch[..], &batch[..65]].concat()).unwrap();
 
     let files = segment.to_str().unwrap();
-    let output = succeed(&["kafka-dump-log", "--print-data-log", "--files", files], "");
+    let output = run_ok(&["kafka-dump-log", "--print-data-log", "--files", files], "");
     let lines: Vec<_> = output.lines().collect();
     assert!(lines[2].starts_with("baseOffset: 5 lastOffset: 6 count: 2 "), "{output}");
     assert!(lines[2].ends_with("isvalid: true"), "{output}");

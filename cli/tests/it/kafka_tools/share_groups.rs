@@ -1,7 +1,7 @@
 //! The tools for share groups.
 
-use super::support::{fail, rows, run, start_broker};
-use crate::process::succeed;
+use super::support::{rows, run, run_err, start_broker};
+use crate::process::run_ok;
 
 #[test]
 fn consumes_describes_and_resets_a_queue() {
@@ -12,7 +12,7 @@ fn consumes_describes_and_resets_a_queue() {
         "share.coordinator.state.topic.min.isr=1",
     ];
     let (_server, broker) = start_broker(dir.path(), &settings);
-    succeed(&["produce", "jobs", "-b", &broker], "a\nb\nc\n");
+    run_ok(&["produce", "jobs", "-b", &broker], "a\nb\nc\n");
     let tool = |options: &str| run(&broker, &format!("kafka-share-groups {options}"));
     let reset = "--reset-offsets --topic jobs --to-earliest --execute --group";
     assert_eq!(rows(&tool(&format!("{reset} workers"))), [["workers", "jobs", "0", "0"]]);
@@ -26,9 +26,9 @@ fn consumes_describes_and_resets_a_queue() {
         "Delivery:2\ta\nDelivery:1\tb\n"
     );
     let numbers = "--value-deserializer org.apache.kafka.common.serialization.LongDeserializer";
-    assert!(fail(&broker, &format!("{consume} {numbers}")).contains("jobs-0 at offset 2"));
+    assert!(run_err(&broker, &format!("{consume} {numbers}")).contains("jobs-0 at offset 2"));
     assert_eq!(rows(&tool("--describe --all-groups")), [["workers", "jobs", "0", "2", "1"]]);
-    let described = succeed(&["group", "describe", "workers", "-b", &broker], "");
+    let described = run_ok(&["group", "describe", "workers", "-b", &broker], "");
     assert_eq!(rows(&described)[1], ["jobs", "0", "2", "3", "1"]);
     assert_eq!(rows(&run(&broker, "kafka-groups --list --share")), [["workers", "Share", "share"]]);
 

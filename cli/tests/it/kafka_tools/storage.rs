@@ -4,8 +4,8 @@ use std::fs;
 use std::path::{Path, PathBuf};
 
 use super::failure;
-use super::support::{fail, rows, run, start_server};
-use crate::process::{succeed, vltava};
+use super::support::{rows, run, run_err, start_server};
+use crate::process::{run_ok, vltava};
 
 const SCRAM: &str = "org.apache.kafka.common.security.scram.ScramLoginModule required";
 
@@ -31,7 +31,7 @@ fn server_properties(dir: &Path) -> PathBuf {
 }
 
 fn succeed_line(line: &str) -> String {
-    succeed(&line.split(' ').collect::<Vec<_>>(), "")
+    run_ok(&line.split(' ').collect::<Vec<_>>(), "")
 }
 
 #[test]
@@ -72,7 +72,7 @@ fn formatted_node_starts_with_its_cluster_id_and_users_and_issues_tokens() {
     let renew = format!("{tool} --renew --renew-time-period -1 --hmac {}", token[1]);
     assert!(run(&broker, &renew).contains("Completed renew operation"));
     run(&broker, &format!("{tool} --expire --expiry-time-period -1 --hmac {}", token[1]));
-    assert!(fail(&broker, &renew).contains("cannot renew the token"));
+    assert!(run_err(&broker, &renew).contains("cannot renew the token"));
 }
 
 #[test]

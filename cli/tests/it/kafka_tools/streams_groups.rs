@@ -7,8 +7,8 @@ use client::{
 };
 use protocol::messages::streams_group_heartbeat_request::{Subtopology, TopicInfo, Topology};
 
-use super::support::{fail, rows, run, start_broker};
-use crate::process::{TIMEOUT, succeed};
+use super::support::{rows, run, run_err, start_broker};
+use crate::process::{TIMEOUT, run_ok};
 
 /// Joins the group `app`, and commits the first record of the topic `in`.
 async fn join(broker: &str) -> Consumer {
@@ -40,7 +40,7 @@ async fn describes_a_group_and_changes_it_only_when_it_is_empty() {
     let dir = tempfile::tempdir().unwrap();
     let (_server, broker) =
         start_broker(dir.path(), &["group.streams.initial.rebalance.delay.ms=0"]);
-    succeed(&["produce", "in", "-b", &broker], "a\nb\nc\n");
+    run_ok(&["produce", "in", "-b", &broker], "a\nb\nc\n");
     run(&broker, "kafka-topics --create --topic app-store-changelog");
     let consumer = join(&broker).await;
     let tool = |options: &str| run(&broker, &format!("kafka-streams-groups {options}"));
@@ -55,7 +55,8 @@ async fn describes_a_group_and_changes_it_only_when_it_is_empty() {
 
     consumer.close().await;
     assert_eq!(rows(&tool("--list --state empty")), [["app", "Empty"]]);
-    let error = fail(&broker, &format!("kafka-streams-groups {reset} --delete-internal-topic in"));
+    let error =
+        run_err(&broker, &format!("kafka-streams-groups {reset} --delete-internal-topic in"));
     assert!(error.contains("not an internal topic"), "{error}");
     tool(reset);
     let export = "--reset-offsets --group app --input-topic in --to-current --dry-run --export";

@@ -3,26 +3,26 @@
 use std::path::Path;
 use std::process::Command;
 
-use crate::process::{Up, succeed, vltava};
+use crate::process::{Process, run_ok, vltava};
 
 /// Runs a tool against `broker`, and returns its standard output.
 pub(super) fn run(broker: &str, line: &str) -> String {
-    succeed(&words(broker, line), "")
+    run_ok(&build_args(broker, line), "")
 }
 
 /// Runs a tool that must exit with 1, and returns its standard output and standard error.
-pub(super) fn fail(broker: &str, line: &str) -> String {
-    let output = vltava(&words(broker, line));
+pub(super) fn run_err(broker: &str, line: &str) -> String {
+    let output = vltava(&build_args(broker, line));
     assert_eq!(output.status.code(), Some(1), "{line}: {output:?}");
     String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
 }
 
 /// Puts the address first, since some tools do not accept it after their subcommand.
-pub(super) fn words<'a>(broker: &'a str, line: &'a str) -> Vec<&'a str> {
-    let mut words: Vec<_> = line.split_whitespace().collect();
-    words.insert(1, "--bootstrap-server");
-    words.insert(2, broker);
-    words
+pub(super) fn build_args<'a>(broker: &'a str, line: &'a str) -> Vec<&'a str> {
+    let mut args: Vec<_> = line.split_whitespace().collect();
+    args.insert(1, "--bootstrap-server");
+    args.insert(2, broker);
+    args
 }
 
 /// Returns the cells of a table's rows, without its header.
@@ -31,19 +31,19 @@ pub(super) fn rows(table: &str) -> Vec<Vec<&str>> {
     lines.map(|line| line.split_whitespace().collect()).collect()
 }
 
-/// Runs `kafka-server-start` until it serves, and returns it with its address.
-pub(super) fn start_server(config: &Path, overrides: &[&str]) -> (Up, String) {
+/// Runs `kafka-server-start` until it is ready, and returns it with its address.
+pub(super) fn start_server(config: &Path, overrides: &[&str]) -> (Process, String) {
     let mut command = Command::new(env!("CARGO_BIN_EXE_vltava"));
     command.arg("kafka-server-start").arg(config);
     command.args(overrides.iter().flat_map(|pair| ["--override", *pair]));
-    let server = Up::spawn(command);
+    let server = Process::spawn(command);
     let ready = server.wait_for("the broker serves");
     let address = ready.split(' ').find_map(|word| word.strip_prefix("address=")).unwrap();
     (server, address.to_owned())
 }
 
 /// Starts a single node in `dir`, with additional settings.
-pub(super) fn start_broker(dir: &Path, overrides: &[&str]) -> (Up, String) {
+pub(super) fn start_broker(dir: &Path, overrides: &[&str]) -> (Process, String) {
     let config = dir.join("server.properties");
     let settings = format!(
         "node.id=0

@@ -8,8 +8,8 @@ use protocol::messages::ProduceRequest;
 use protocol::messages::produce_request::{PartitionProduceData, TopicProduceData};
 use protocol::records::{BatchBuilder, Compression};
 
-use super::support::{fail, rows, run, start_broker};
-use crate::process::{TIMEOUT, succeed};
+use super::support::{rows, run, run_err, start_broker};
+use crate::process::{TIMEOUT, run_ok};
 
 const FIND_HANGING: &str = "kafka-transactions find-hanging --broker-id 0";
 const ABORT: &str = "kafka-transactions abort --topic t --partition 0";
@@ -18,7 +18,7 @@ const ABORT: &str = "kafka-transactions abort --topic t --partition 0";
 async fn open_transaction_is_listed_and_can_be_terminated() {
     let dir = tempfile::tempdir().unwrap();
     let (_server, broker) = start_broker(dir.path(), &[]);
-    succeed(&["produce", "t", "-b", &broker], "first\n");
+    run_ok(&["produce", "t", "-b", &broker], "first\n");
     let client = Client::new(ClientConfig::new(&broker));
     let producer =
         TransactionalProducer::new(&client, ProducerConfig::default(), TransactionConfig::new("a"));
@@ -40,14 +40,14 @@ async fn open_transaction_is_listed_and_can_be_terminated() {
     assert!(rows(&producers).iter().any(|row| row[5] == "1"), "{producers}");
     // It is old, but its coordinator will end it.
     assert!(rows(&run(&broker, FIND_HANGING)).is_empty());
-    let error = fail(&broker, &format!("{ABORT} --start-offset 1"));
+    let error = run_err(&broker, &format!("{ABORT} --start-offset 1"));
     assert!(error.contains("is not hanging"), "{error}");
 
     run(&broker, "kafka-transactions forceTerminateTransaction --transactionalId a");
     assert!(producer.commit_transaction().await.is_err());
-    let error = fail(&broker, "kafka-transactions describe --transactional-id missing");
+    let error = run_err(&broker, "kafka-transactions describe --transactional-id missing");
     assert!(error.contains("TRANSACTIONAL_ID_NOT_FOUND"), "{error}");
-    let error = fail(&broker, "kafka-transactions describe-producers --topic t --partition 9");
+    let error = run_err(&broker, "kafka-transactions describe-producers --topic t --partition 9");
     assert!(error.contains("UNKNOWN_TOPIC_OR_PARTITION"), "{error}");
 }
 
@@ -88,14 +88,14 @@ async fn aborting_a_hanging_transaction_unblocks_consumers() {
     let dir = tempfile::tempdir().unwrap();
     let (_server, broker) =
         start_broker(dir.path(), &["transaction.partition.verification.enable=false"]);
-    succeed(&["produce", "t", "-b", &broker], "before\n");
+    run_ok(&["produce", "t", "-b", &broker], "before\n");
     leave_hanging(&broker, 4242).await;
-    succeed(&["produce", "t", "-b", &broker], "after\n");
+    run_ok(&["produce", "t", "-b", &broker], "after\n");
     let consume = || {
         let line = format!(
             "consume t -b {broker} --from-beginning --exit --isolation-level read_committed"
         );
-        succeed(&line.split(' ').collect::<Vec<_>>(), "")
+        run_ok(&line.split(' ').collect::<Vec<_>>(), "")
     };
     assert_eq!(consume(), "before\n");
     let found = run(&broker, FIND_HANGING);
@@ -107,7 +107,7 @@ async fn aborting_a_hanging_transaction_unblocks_consumers() {
         ("--producer-id 4242 --producer-epoch 1 --coordinator-epoch -1", "other epochs"),
         ("--producer-id 4242 --producer-epoch 0 --coordinator-epoch 9", "other epochs"),
     ] {
-        let error = fail(&broker, &format!("{ABORT} {options}"));
+        let error = run_err(&broker, &format!("{ABORT} {options}"));
         assert!(error.contains(reason), "{options}: {error}");
     }
     run(&broker, &format!("{ABORT} --start-offset 1"));

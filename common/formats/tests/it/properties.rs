@@ -11,11 +11,11 @@ use fastrand::Rng;
 use proptest::prelude::*;
 use proptest::test_runner::RngSeed;
 
-use crate::random::Random;
+use crate::random::Generator;
 use crate::support::{plain, read, write, write_as};
 
-fn sample(seed: u64, flat: bool) -> (Schema, Value) {
-    let mut random = Random { rng: Rng::with_seed(seed), flat };
+fn sample(seed: u64, for_protobuf: bool) -> (Schema, Value) {
+    let mut random = Generator { rng: Rng::with_seed(seed), for_protobuf };
     let schema = random.structure(3).build();
     let value = random.value(&schema);
     (schema, value)

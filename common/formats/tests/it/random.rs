@@ -5,27 +5,28 @@ use fastrand::Rng;
 
 use crate::support::record;
 
-pub(crate) struct Random {
+pub(crate) struct Generator {
     pub(crate) rng: Rng,
     /// Restricts output to what Protobuf supports: no directly nested lists, null lists or null
     /// items.
-    pub(crate) flat: bool,
+    pub(crate) for_protobuf: bool,
 }
 
-impl Random {
+impl Generator {
     pub(crate) fn structure(&mut self, depth: u32) -> SchemaBuilder {
         let mut builder = SchemaBuilder::structure();
         if self.rng.bool() {
             builder = builder.name(format!("space{}.Name{}", self.rng.u8(..2), self.rng.u64(..)));
         }
-        (0..self.rng.u8(1..6))
-            .fold(builder, |all, at| all.field(format!("f{at}"), self.schema(depth, false)))
+        (0..self.rng.u8(1..6)).fold(builder, |builder, index| {
+            builder.field(format!("f{index}"), self.schema(depth, false))
+        })
     }
 
     fn schema(&mut self, depth: u32, in_list: bool) -> Schema {
         use Type::{Boolean, Bytes, Float32, Float64, Int8, Int16, Int32, Int64, String};
         let primitives = [Int8, Int16, Int32, Int64, Float32, Float64, Boolean, String, Bytes];
-        let restricted = self.flat && in_list;
+        let restricted = self.for_protobuf && in_list;
         let kinds = if depth == 0 {
             13
         } else if restricted {
@@ -46,7 +47,7 @@ impl Random {
             17 => SchemaBuilder::map(Schema::string(), self.schema(depth - 1, true)),
             _ => SchemaBuilder::map(self.schema(0, true), self.schema(depth - 1, true)),
         };
-        let may_be_null = !(restricted || (self.flat && kind >= 15));
+        let may_be_null = !(restricted || (self.for_protobuf && kind >= 15));
         if may_be_null && self.rng.bool() { builder.optional().build() } else { builder.build() }
     }
 
@@ -72,8 +73,8 @@ impl Random {
             Type::Bytes => Value::Bytes(number.to_be_bytes()[count.len()..].to_vec().into()),
             Type::Array => Value::Array(count.map(|_| self.value(item())).collect()),
             Type::Map => {
-                let keys = schema.key_schema().unwrap();
-                Value::Map(count.map(|_| (self.value(keys), self.value(item()))).collect())
+                let key_schema = schema.key_schema().unwrap();
+                Value::Map(count.map(|_| (self.value(key_schema), self.value(item()))).collect())
             }
             Type::Struct => {
                 let values: Vec<_> =

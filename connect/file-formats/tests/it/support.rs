@@ -6,7 +6,7 @@ use connect_api::{Schema, SchemaAndValue, Struct, Type, Value};
 use connect_file_formats::{FileError, FileFormat, Next};
 use fastrand::Rng;
 
-use crate::random::Random;
+use crate::random::Generator;
 
 /// The formats with a schema, each with the key and a value of its codec.
 pub(crate) const CODECS: [(&str, &str, &str); 9] = [
@@ -42,7 +42,7 @@ pub(crate) fn text(text: &str) -> SchemaAndValue {
 
 /// Generates values of a random struct. Decimals are minimally encoded, as Parquet returns them.
 pub(crate) fn random_values(seed: u64, count: usize) -> Vec<SchemaAndValue> {
-    let mut random = Random { rng: Rng::with_seed(seed), flat: false };
+    let mut random = Generator { rng: Rng::with_seed(seed), for_protobuf: false };
     let schema = loop {
         let schema = random.structure(3).build();
         if !has_optional_keys(&schema) {
