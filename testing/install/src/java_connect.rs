@@ -6,7 +6,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result};
 
-use crate::{conda, locked_dir, maven, maven_project, recreate_dir, run};
+use crate::{conda, locked_dir, maven, maven_project, pip, run};
 
 const MONGODB_VERSION: &str = "8.3.7";
 const MONGODB_CONNECTOR_VERSION: &str = "2.0.1";
@@ -59,18 +59,7 @@ pub fn iceberg_connector() -> Result<PathBuf> {
 
 /// Returns a Python interpreter with PyMongo and PyIceberg.
 pub fn python() -> Result<PathBuf> {
-    let (root, _lock) = locked_dir("java-connect-python")?;
-    let python = root.join("bin/python");
-    let ready = root.join("ready");
-    let packages = PYTHON_PACKAGES.join("\n");
-    if !fs::read_to_string(&ready).is_ok_and(|installed| installed == packages) {
-        recreate_dir(&root)?;
-        run(Command::new("python3").args(["-m", "venv"]).arg(&root))?;
-        let install = ["-m", "pip", "install", "--quiet", "--no-compile"];
-        run(Command::new(&python).args(install).args(PYTHON_PACKAGES))?;
-        fs::write(ready, packages)?;
-    }
-    Ok(python)
+    pip("java-connect-python", &PYTHON_PACKAGES)
 }
 
 /// Makes `dir` a `KAFKA_HOME` with the JAR files of `$CONNECT_CLASSPATH`.

@@ -1,4 +1,4 @@
-//! Installs and caches third-party test dependencies from Maven Central, conda-forge and npm.
+//! Installs and caches third-party test dependencies from Maven Central, conda-forge, PyPI and npm.
 
 pub mod java_connect;
 
@@ -109,6 +109,21 @@ pub fn conda(package: &str, version: &str) -> Result<PathBuf> {
         fs::write(ready, "")?;
     }
     Ok(prefix.join("bin"))
+}
+
+/// Installs Python packages in a virtual environment, and returns its interpreter.
+pub fn pip(name: &str, packages: &[&str]) -> Result<PathBuf> {
+    let (root, _lock) = locked_dir(name)?;
+    let (python, ready) = (root.join("bin/python"), root.join("ready"));
+    let requirements = packages.join("\n");
+    if !fs::read_to_string(&ready).is_ok_and(|installed| installed == requirements) {
+        recreate_dir(&root)?;
+        run(Command::new("python3").args(["-m", "venv"]).arg(&root))?;
+        let install = ["-m", "pip", "install", "--quiet", "--no-compile"];
+        run(Command::new(&python).args(install).args(packages))?;
+        fs::write(ready, requirements)?;
+    }
+    Ok(python)
 }
 
 /// Installs an npm package without running its scripts, and returns its binary directory.

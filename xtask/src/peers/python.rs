@@ -6,8 +6,7 @@ use std::path::PathBuf;
 use anyhow::Result;
 
 use crate::packages;
-use crate::process::{command, output, run};
-use crate::workspace;
+use crate::process::{command, output};
 
 const VERSION: &str = "3.0.12";
 const LIBRDKAFKA_VERSION: &str = "2.16.1";
@@ -15,23 +14,22 @@ const AVRO_VERSION: &str = "1.12.2";
 
 /// Installs kafka-python and returns the interpreter path.
 pub(crate) fn install() -> Result<PathBuf> {
-    environment("kafka-python", VERSION, &[format!("kafka-python[lz4,snappy,zstd]=={VERSION}")])
+    environment("kafka-python", VERSION, &[&format!("kafka-python[lz4,snappy,zstd]=={VERSION}")])
 }
 
 /// Installs confluent-kafka, which bundles librdkafka, and returns the interpreter path.
 pub(crate) fn install_librdkafka() -> Result<PathBuf> {
     let package = format!("confluent-kafka=={LIBRDKAFKA_VERSION}");
-    environment("confluent-kafka", LIBRDKAFKA_VERSION, &[package])
+    environment("confluent-kafka", LIBRDKAFKA_VERSION, &[&package])
 }
 
 /// Installs confluent-kafka's schema registry serializers and Apache Avro, and returns the
 /// interpreter path.
 pub(crate) fn install_serializers() -> Result<PathBuf> {
-    let packages = [
-        format!("confluent-kafka[avro,json,protobuf,schemaregistry]=={LIBRDKAFKA_VERSION}"),
-        format!("avro=={AVRO_VERSION}"),
-    ];
-    environment("serializers", &format!("{LIBRDKAFKA_VERSION}-{AVRO_VERSION}"), &packages)
+    let client =
+        format!("confluent-kafka[avro,json,protobuf,schemaregistry]=={LIBRDKAFKA_VERSION}");
+    let avro = format!("avro=={AVRO_VERSION}");
+    environment("serializers", &format!("{LIBRDKAFKA_VERSION}-{AVRO_VERSION}"), &[&client, &avro])
 }
 
 /// Installs the modules for `python3 -m venv`, which Debian packages separately from Python.
@@ -43,14 +41,7 @@ pub(crate) fn ensure_venv() -> Result<()> {
 }
 
 /// Creates a virtual environment, cached by version.
-fn environment(name: &str, version: &str, packages: &[String]) -> Result<PathBuf> {
-    let root = workspace::cache_dir()?.join("peers").join(format!("{name}-{version}"));
-    let python = root.join("bin/python");
-    if !root.join("ready").is_file() {
-        ensure_venv()?;
-        run(command("python3").args(["-m", "venv"]).arg(&root))?;
-        run(command(&python).args(["-m", "pip", "install", "--quiet"]).args(packages))?;
-        std::fs::write(root.join("ready"), packages.join("\n"))?;
-    }
-    Ok(python)
+fn environment(name: &str, version: &str, packages: &[&str]) -> Result<PathBuf> {
+    ensure_venv()?;
+    test_install::pip(&format!("{name}-{version}"), packages)
 }
