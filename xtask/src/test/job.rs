@@ -88,7 +88,9 @@ mod tests {
         let script = "echo started; (sleep 60; echo survived) & wait";
         let job = Job::spawn(guarded().args(["sh", "-c", script]).stdout(writer), None)?;
         reader.read_exact(&mut [0; "started\n".len()])?;
-        assert!(job.wait(Duration::ZERO)?.is_failure());
+        let outcome = job.wait(Duration::ZERO)?;
+        assert!(matches!(outcome, Outcome::TimedOut(_)), "{outcome:?}");
+        assert!(outcome.is_failure());
         assert_eq!(std::io::read_to_string(reader)?, "");
         Ok(())
     }
