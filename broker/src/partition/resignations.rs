@@ -1,7 +1,5 @@
 //! Withdrawals: the broker proposes an ISR without itself for logs that are lost or unreadable.
 //!
-//! Handling of lost logs.
-//!
 //! A partition directory that was deleted manually, as advised for a corrupt log, must not return
 //! as an empty leader, or the followers would truncate to it. The replica first withdraws
 //! ([`Partitions::pending_resignations`]), even if out of sync, so that unclean elections know it is empty.
@@ -77,6 +75,9 @@ impl Partitions {
     ) -> bool {
         let id = self.node_id;
         let counts = match slot {
+            // The broker is about to exit, and the log may open after the restart. Withdrawing would
+            // mark it as empty, although it could be the last copy.
+            Slot::Offline if self.directories().first().has_failed() => false,
             Slot::Offline => is_leader_or_candidate(partition, id),
             Slot::Online(online) if self.is_closed(online) => {
                 is_leader_or_candidate(partition, id) && isr_suffices_without(online, partition, id)

@@ -135,6 +135,31 @@ fn leader_resigns_after_read_failure_if_another_replica_can_lead() {
 }
 
 #[test]
+fn replica_that_fails_to_open_resigns_unless_the_broker_exits() {
+    let mut both = MetadataImage::clone(&image(Uuid([1; 16]), &[NODE, 2]));
+    let other = BrokerRecord { broker_id: 2, broker_epoch: 1, ..BrokerRecord::default() };
+    both.apply(&MetadataRecord::RegisterBroker(other)).unwrap();
+    let both = Arc::new(both);
+    for is_fatal in [false, true] {
+        let dir = tempfile::tempdir().unwrap();
+        let faults = Arc::default();
+        let (hosted, _) = flaky_partitions(dir.path(), &faults);
+        hosted.apply(&both);
+        append(&hosted.get("t", 0).unwrap(), "x");
+        // Without a clean shutdown, opening the log reads and syncs it.
+        drop(hosted);
+
+        let (hosted, failed) = flaky_partitions(dir.path(), &faults);
+        let fault = if is_fatal { &faults.late_write } else { &faults.reads };
+        fault.store(true, Ordering::SeqCst);
+        hosted.apply(&both);
+        assert_eq!(hosted.get("t", 0).err(), Some(ErrorCode::KAFKA_STORAGE_ERROR));
+        assert_eq!(failed.borrow().is_some(), is_fatal);
+        assert_eq!(hosted.pending_resignations(&both).is_empty(), is_fatal);
+    }
+}
+
+#[test]
 fn handles_leader_epochs_changing_faster_than_flushes() {
     let dir = tempfile::tempdir().unwrap();
     let (hosted, failed) = flaky_partitions(dir.path(), &Arc::default());

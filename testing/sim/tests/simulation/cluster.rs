@@ -56,6 +56,12 @@ fn checks_allow_for_delayed_metadata_commits() {
     }
 }
 
+/// One of two replicas loses its disk, and the other fails a sync while it opens its log.
+#[test]
+fn last_copy_leads_after_a_failed_sync() {
+    run(Scenario::Disks, 9_400_018, None, false).unwrap_or_else(|violation| panic!("{violation}"));
+}
+
 #[test]
 fn detects_planted_bugs() {
     let common = detections().into_iter().filter(|detection| !detection.is_rare);
