@@ -42,7 +42,7 @@ pub(in crate::cluster) struct Contents {
     /// Every batch that was ever committed, by base offset and leader epoch. Each has the leader epoch
     /// of its predecessor, if that is known.
     versions: BTreeMap<(i64, i32), (Rc<Parsed>, Option<i32>)>,
-    /// Whether repeated unclean elections may have lost offsets that only the archive had.
+    /// Whether unclean elections may have left gaps at offsets that only the archive had.
     pub(in crate::cluster) may_have_gaps: bool,
     /// The committed offsets at which an uncleanly elected leader already had other records.
     pub(super) replaced: Range<i64>,

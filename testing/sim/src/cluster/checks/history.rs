@@ -54,6 +54,8 @@ pub(in crate::cluster) struct History {
     /// The records of a compacted partition.
     pub(in crate::cluster) keyed: Keyed,
     pub(in crate::cluster) contents: Contents,
+    /// The highest start offset of any restore point.
+    archived_start: i64,
     /// The highest offset that the chunks of any restore point have reached.
     pub(super) archived_end: i64,
     /// The log start offset at the restore point, if the partition is restored.
@@ -79,6 +81,19 @@ impl History {
         self.end = entry.end;
         self.archived_end = entry.chunks_end;
         self.restored_start = Some(entry.start);
+    }
+
+    /// Records the partition's entry in a new restore point.
+    pub(super) fn record_point(&mut self, entry: &Entry, first_batch: Option<&BatchHeader>) {
+        // An outdated leader may start at offsets that it has offloaded, and that retention has since
+        // removed from the archive.
+        let is_expired_gap = |header: &BatchHeader| {
+            header.record_count == 0 && header.next_offset() <= self.archived_start
+        };
+        self.contents.may_have_gaps |=
+            self.unclean_epoch > 0 && first_batch.is_some_and(is_expired_gap);
+        self.archived_start = self.archived_start.max(entry.start);
+        self.archived_end = self.archived_end.max(entry.chunks_end);
     }
 
     /// Returns the highest valid high watermark of a follower.

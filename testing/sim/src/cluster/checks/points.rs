@@ -167,7 +167,7 @@ pub(in crate::cluster) fn check_written(world: &World, key: &str) {
         let name = format!("{}-{} at point {sequence}", topic.name, key.1);
         trace!("{name}: {}..{}..{}", entry.start, entry.chunks_end, entry.end);
         let history = checker.history(*key);
-        history.archived_end = history.archived_end.max(entry.chunks_end);
+        history.record_point(entry, batches.first().map(|batch| batch.header()));
         assert!(entry.end <= history.highest_end(), "{name} ends at uncommitted {}", entry.end);
         if is_compacted(&topic.name) {
             let is_complete = point.partial_reason.is_none() && !topic.is_restoring;
