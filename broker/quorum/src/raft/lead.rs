@@ -349,7 +349,9 @@ impl Raft {
             return self.answer(from.id, id, answer);
         }
         self.record_progress(from, offset);
-        // A new fetch replaces the sender's parked one.
+        // This fetch replaces the sender's parked one, but may be a delayed one from a closed
+        // connection. Without a response, the parked one would block the current connection.
+        self.complete_parked(|replica| replica == from);
         let wait = u64::from(max_wait_ms).min(self.timing.fetch_max_wait_ms);
         let until = self.now + wait;
         let max_bytes = (max_bytes as usize).min(MAX_FETCH_BYTES);
@@ -407,13 +409,13 @@ impl Raft {
         }
     }
 
-    /// Completes the parked fetches of `voters` immediately, so that live ones fetch again.
-    pub(super) fn complete_parked(&mut self, voters: &VoterSet) {
+    /// Completes the parked fetches of the selected replicas now, so that live ones fetch again.
+    pub(super) fn complete_parked(&mut self, is_selected: impl Fn(Voter) -> bool) {
         let now = self.now;
         if let Some(leadership) = self.leadership_mut() {
             let parked = leadership.parked.iter_mut();
             parked
-                .filter(|(replica, _)| voters.contains(**replica))
+                .filter(|(replica, _)| is_selected(**replica))
                 .for_each(|(_, fetch)| fetch.until = now);
             self.wake_parked();
         }

@@ -81,7 +81,7 @@ impl Raft {
             leadership.change = Some(PendingChange { change, present, until });
         }
         self.try_change();
-        self.complete_parked(&next);
+        self.complete_parked(|replica| next.contains(replica));
         Ok(())
     }
 

@@ -123,6 +123,22 @@ fn parks_fetch_until_data_or_timeout() {
 }
 
 #[test]
+fn responds_to_a_parked_fetch_that_another_replaces() {
+    let mut replica = TestReplica::active(&[0, 1, 2]);
+    assert_eq!(replica.fetched(2), None);
+    assert_eq!(replica.fetched(1), None);
+    let replaced = replica.requested;
+    replica.effects.clear();
+
+    assert_eq!(replica.fetched(1), None);
+    let effects = replica.effects.as_slice();
+    assert!(
+        matches!(effects, [Effect::Response { to: 1, id, .. }] if *id == replaced),
+        "{effects:?}"
+    );
+}
+
+#[test]
 fn resignation_ranks_successors_and_completes_fetches() {
     let mut replica = TestReplica::active(&[0, 1, 2, 3]);
     append(&mut replica);
