@@ -10,6 +10,8 @@
 //! # Invariants
 //! - A snapshot holds only committed records, which are never truncated.
 //! - Frame offsets are contiguous, and epochs never decrease.
+//! - A snapshot always has a log, which starts at or before its offset. Each file is removed only
+//!   after its replacement is durable.
 
 mod compact;
 mod frame;
@@ -87,7 +89,8 @@ pub struct MetadataLog {
 pub enum LogError {
     #[error("metadata log: {0}")]
     Disk(#[from] DiskError),
-    /// A frame before the tail is corrupt. Continuing would lose acknowledged changes.
+    /// A file is missing, or a frame before the tail is corrupt. Continuing would lose acknowledged
+    /// changes.
     #[error(
         "metadata log {} is damaged at byte {at} ({why}): {REJOIN}",
         path.display()

@@ -67,19 +67,21 @@ pub(super) fn open(
         snapshot_id = SnapshotId { offset, epoch: read.epoch };
         (image, voters) = (read.image, read.voters);
     }
-    // A log may begin before the snapshot (for followers that are behind), never after it.
-    let before = |offset: &u64| *offset <= snapshot_id.offset;
-    let base = names.iter().filter_map(|name| offset_of(name, ".log")).filter(before).max();
+    let base = names.iter().filter_map(|name| offset_of(name, ".log")).max();
+    check_no_file_missing(dir, newest, base)?;
     let content = match base {
         None => None,
         Some(base) => read_log(&*disk, dir, base, &mut recovery)?.matching_snapshot(snapshot_id),
     };
     let base_offset = base.filter(|_| content.is_some()).unwrap_or(snapshot_id.offset);
-    remove_leftovers(&*disk, dir, &names, base_offset, snapshot_id.offset)?;
+    remove_leftovers(&*disk, dir, &names, base.unwrap_or(0), snapshot_id.offset)?;
     let content = match content {
         Some(content) => content,
         None => Content::empty(create_log(&*disk, dir, base_offset)?, base_offset),
     };
+    if let Some(replaced) = base.filter(|base| *base != base_offset) {
+        disk.remove(&dir.join(log_name(replaced)))?;
+    }
     let mut recent = RecentFrames::default();
     for frame in &content.tail {
         recent.push(frame.clone(), u64::MAX);
@@ -107,6 +109,23 @@ pub(super) fn open(
 
 pub(super) fn offset_of(name: &str, suffix: &str) -> Option<u64> {
     name.strip_suffix(suffix)?.parse().ok()
+}
+
+/// Checks the offsets of the newest snapshot and the newest log against each other.
+fn check_no_file_missing(
+    dir: &Path,
+    snapshot_offset: Option<u64>,
+    base_offset: Option<u64>,
+) -> Result<(), LogError> {
+    let (name, missing) = match (snapshot_offset, base_offset) {
+        (Some(offset), None) => (snapshot::name(offset), "the .log file after it"),
+        (_, Some(offset)) if offset > snapshot_offset.unwrap_or(0) => {
+            (log_name(offset), "the .snapshot file before it")
+        }
+        _ => return Ok(()),
+    };
+    let why = format!("{missing} is missing; if it was moved, moving it back is enough");
+    Err(LogError::Corrupt { path: dir.join(name), at: 0, why })
 }
 
 /// Removes superseded and temporary files.

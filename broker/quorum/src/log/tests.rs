@@ -169,6 +169,74 @@ fn open_fails_on_corrupt_snapshot() {
     }
 }
 
+/// Checks that a compacted log does not open without the file, and is complete once it is back.
+fn assert_file_is_required(name: &str) {
+    let (dir, backup) = (TempDir::new().unwrap(), TempDir::new().unwrap());
+    let image = written(&dir, 2);
+    let (mut log, ..) = open(&dir, 1);
+    assert!(log.compact_committed(&image, None, 400).unwrap());
+    log.append(&[&topic(3)]).unwrap();
+
+    fs::rename(dir.path().join(name), backup.path().join(name)).unwrap();
+    let error = MetadataLog::open(Arc::new(OsDisk), dir.path()).unwrap_err();
+    assert!(error.to_string().contains("is missing"), "{error}");
+
+    fs::rename(backup.path().join(name), dir.path().join(name)).unwrap();
+    assert_eq!(open(&dir, u64::MAX).1, image.with(&topic(3)).unwrap());
+}
+
+#[test]
+fn open_fails_on_missing_snapshot() {
+    assert_file_is_required(&snapshot::name(6));
+}
+
+#[test]
+fn open_fails_on_missing_log() {
+    assert_file_is_required(&log_name(3));
+}
+
+#[test]
+fn open_fails_on_outdated_snapshot() {
+    let dir = TempDir::new().unwrap();
+    let image = written(&dir, 2);
+    open(&dir, 1).0.compact_if_large(&image).unwrap();
+    fs::rename(dir.path().join(log_name(6)), dir.path().join(log_name(9))).unwrap();
+    let error = MetadataLog::open(Arc::new(OsDisk), dir.path()).unwrap_err();
+    assert!(error.to_string().contains(".snapshot file before it is missing"), "{error}");
+}
+
+/// The power fails at every step of the installation. Then every step of the recovery is
+/// interrupted by a kill, or by another power failure.
+#[test]
+fn opens_after_repeated_crashes_while_installing_snapshot() {
+    let open = |disk: &sim_disk::SimDisk| {
+        MetadataLog::open_replica(Arc::new(disk.clone()), Path::new("/metadata"), u64::MAX)
+    };
+    let image = MetadataImage::default().with(&[topic(1), topic(2)].concat()).unwrap();
+    let bytes = snapshot::encode(&image, 1, None).unwrap();
+    for install_calls in 0.. {
+        let disk = sim_disk::SimDisk::new(1);
+        let mut log = open(&disk).unwrap().log;
+        log.append(&[&topic(1)]).unwrap();
+        disk.stop_after_calls(disk.calls() + install_calls);
+        if log.install(SnapshotId { offset: 6, epoch: 1 }, &bytes).is_ok() {
+            break;
+        }
+        for recovery_calls in 0.. {
+            let disk = disk.copy(recovery_calls);
+            disk.stop_after_calls(disk.calls() + recovery_calls);
+            if open(&disk).is_ok() {
+                break;
+            }
+            disk.kill();
+            for disk in [disk.copy(recovery_calls), disk] {
+                let recovered = open(&disk).unwrap();
+                assert!(recovered.image == image || recovered.tail == frames(&[0]));
+            }
+        }
+    }
+}
+
 #[test]
 fn append_is_retriable_after_full_disk() {
     let disk = sim_disk::SimDisk::new(1);
