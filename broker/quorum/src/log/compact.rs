@@ -41,7 +41,7 @@ impl MetadataLog {
         let offset = image.offset();
         if self.poisoned
             || !self.buffer.is_empty()
-            || self.end < limit.saturating_add(keep_bytes).max(self.no_space_until)
+            || self.end < limit.saturating_add(keep_bytes).max(self.compaction_retry_bytes)
             || offset <= self.snapshot.offset
         {
             return Ok(false);
@@ -99,12 +99,12 @@ impl MetadataLog {
     fn write_if_space(&mut self, name: &str, content: &[u8]) -> Result<bool, LogError> {
         match self.disk.write_file_atomically(&self.dir.join(name), content) {
             Ok(()) => {
-                self.no_space_until = 0;
+                self.compaction_retry_bytes = 0;
                 Ok(true)
             }
             Err(error) if error.is_transient() && !self.is_log_replaced(name) => {
                 tracing::warn!("the metadata log is not compacted yet: {error}");
-                self.no_space_until = self.end + self.end / RETRY_GROWTH_DIVISOR;
+                self.compaction_retry_bytes = self.end + self.end / RETRY_GROWTH_DIVISOR;
                 self.disk.remove(&self.dir.join(format!("{name}.tmp")))?;
                 Ok(false)
             }

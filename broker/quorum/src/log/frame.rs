@@ -59,7 +59,7 @@ pub(super) fn json(payload: &[u8]) -> &[u8] {
 }
 
 /// Returns the frame's position in its write, or `None` if an older version wrote it.
-pub(super) fn place(payload: &[u8]) -> Option<WritePosition> {
+pub(super) fn write_position(payload: &[u8]) -> Option<WritePosition> {
     let last = *payload.last()?;
     [WritePosition::Begins, WritePosition::Continues].into_iter().find(|place| place.byte() == last)
 }
@@ -76,7 +76,7 @@ pub(super) enum Decoded<'a> {
     },
     End,
     /// An incomplete or corrupt frame.
-    Broken(&'static str),
+    Invalid(&'static str),
 }
 
 pub(super) fn encode(
@@ -127,7 +127,7 @@ pub(super) fn decode(bytes: &[u8]) -> Decoded<'_> {
         return Decoded::End;
     }
     match parts(bytes) {
-        Err(reason) => Decoded::Broken(reason),
+        Err(reason) => Decoded::Invalid(reason),
         Ok((first_offset, epoch, payload, len)) => {
             Decoded::Frame { first_offset, epoch, payload, len }
         }
@@ -180,7 +180,7 @@ pub(super) fn tail(rest: &[u8]) -> Tail {
         at += found;
         match decode(&rest[at..]) {
             Decoded::Frame { payload, len, .. } => {
-                match place(payload) {
+                match write_position(payload) {
                     Some(WritePosition::Begins) => return Tail::Damaged,
                     Some(WritePosition::Continues) => {}
                     None => tail = Tail::Ambiguous,
@@ -230,10 +230,10 @@ mod tests {
         for bit in 0..bytes.len() * 8 {
             let mut damaged = bytes.clone();
             damaged[bit / 8] ^= 1 << (bit % 8);
-            assert!(matches!(decode(&damaged), Decoded::Broken(_)), "bit {bit}");
+            assert!(matches!(decode(&damaged), Decoded::Invalid(_)), "bit {bit}");
         }
         for len in 1..bytes.len() {
-            assert!(matches!(decode(&bytes[..len]), Decoded::Broken(_)), "{len} bytes");
+            assert!(matches!(decode(&bytes[..len]), Decoded::Invalid(_)), "{len} bytes");
         }
         assert_eq!(decode(&[]), Decoded::End);
     }

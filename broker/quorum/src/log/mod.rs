@@ -79,7 +79,7 @@ pub struct MetadataLog {
     snapshot_bytes: u64,
     compact_from_bytes: u64,
     /// The log size at which to retry a compaction that hit a full disk.
-    no_space_until: u64,
+    compaction_retry_bytes: u64,
     /// Set after a failed sync. The file's state is unknown, so all appends fail.
     poisoned: bool,
 }
@@ -382,7 +382,7 @@ impl MetadataLog {
                     frames.push(Frame::parse(first_offset, epoch, payload).map_err(corrupt)?);
                     at += len;
                 }
-                frame::Decoded::Broken(reason) => return Err(corrupt(reason.to_owned())),
+                frame::Decoded::Invalid(reason) => return Err(corrupt(reason.to_owned())),
                 frame::Decoded::End => break,
             }
         }

@@ -63,48 +63,48 @@ pub(super) fn open(
         let path = dir.join(snapshot::name(offset));
         let bytes = disk.read_file(&path)?.unwrap_or_default();
         snapshot_bytes = bytes.len() as u64;
-        let read = snapshot::decode(&path, &bytes)?;
-        snapshot_id = SnapshotId { offset, epoch: read.epoch };
-        (image, voters) = (read.image, read.voters);
+        let decoded = snapshot::decode(&path, &bytes)?;
+        snapshot_id = SnapshotId { offset, epoch: decoded.epoch };
+        (image, voters) = (decoded.image, decoded.voters);
     }
     let base = names.iter().filter_map(|name| offset_of(name, ".log")).max();
     check_no_file_missing(dir, newest, base)?;
-    let content = match base {
+    let recovered = match base {
         None => None,
         Some(base) => read_log(&*disk, dir, base, &mut recovery)?.matching_snapshot(snapshot_id),
     };
-    let base_offset = base.filter(|_| content.is_some()).unwrap_or(snapshot_id.offset);
+    let base_offset = base.filter(|_| recovered.is_some()).unwrap_or(snapshot_id.offset);
     remove_leftovers(&*disk, dir, &names, base.unwrap_or(0), snapshot_id.offset)?;
-    let content = match content {
-        Some(content) => content,
-        None => Content::empty(create_log(&*disk, dir, base_offset)?, base_offset),
+    let recovered = match recovered {
+        Some(recovered) => recovered,
+        None => RecoveredLog::empty(create_log(&*disk, dir, base_offset)?, base_offset),
     };
     if let Some(replaced) = base.filter(|base| *base != base_offset) {
         disk.remove(&dir.join(log_name(replaced)))?;
     }
     let mut recent = RecentFrames::default();
-    for frame in &content.tail {
+    for frame in &recovered.tail {
         recent.push(frame.clone(), u64::MAX);
     }
-    recovery.replayed_records = content.next_offset - snapshot_id.offset;
+    recovery.replayed_records = recovered.next_offset - snapshot_id.offset;
     let log = MetadataLog {
-        file: content.file,
-        end: content.end,
+        file: recovered.file,
+        end: recovered.end,
         buffer: Vec::new(),
-        marks: content.marks,
+        marks: recovered.marks,
         recent,
-        durable_offset: content.next_offset,
-        next_offset: content.next_offset,
+        durable_offset: recovered.next_offset,
+        next_offset: recovered.next_offset,
         base_offset,
         snapshot: snapshot_id,
         snapshot_bytes,
         compact_from_bytes,
-        no_space_until: 0,
+        compaction_retry_bytes: 0,
         poisoned: false,
         dir: dir.to_owned(),
         disk,
     };
-    Ok(Opened { log, image, voters, tail: content.tail, recovery })
+    Ok(Opened { log, image, voters, tail: recovered.tail, recovery })
 }
 
 pub(super) fn offset_of(name: &str, suffix: &str) -> Option<u64> {
@@ -147,16 +147,16 @@ fn remove_leftovers(
     Ok(())
 }
 
-struct Content {
+struct RecoveredLog {
     file: Arc<dyn DiskFile>,
     end: u64,
     marks: VecDeque<Mark>,
-    /// The frames. [`Content::matching_snapshot`] keeps only those after the snapshot.
+    /// The frames. [`RecoveredLog::matching_snapshot`] keeps only those after the snapshot.
     tail: Vec<Frame>,
     next_offset: u64,
 }
 
-impl Content {
+impl RecoveredLog {
     fn empty(file: Arc<dyn DiskFile>, next_offset: u64) -> Self {
         Self { file, end: 0, marks: VecDeque::new(), tail: Vec::new(), next_offset }
     }
@@ -182,23 +182,23 @@ fn read_log(
     dir: &Path,
     base_offset: u64,
     recovery: &mut Recovery,
-) -> Result<Content, LogError> {
+) -> Result<RecoveredLog, LogError> {
     let path = dir.join(log_name(base_offset));
     let file = disk.open(&path, OpenMode::Write)?;
     let bytes = disk.read_file(&path)?.unwrap_or_default();
     let corrupt =
         |at: usize, why: String| LogError::Corrupt { path: path.clone(), at: at as u64, why };
-    let mut content = Content::empty(file, base_offset);
+    let mut recovered = RecoveredLog::empty(file, base_offset);
     let (mut at, mut epoch, mut last_write) = (0, 0, 0);
     loop {
         let rest = bytes.get(at..).unwrap_or_default();
         match frame::decode(rest) {
             frame::Decoded::End => break,
-            frame::Decoded::Broken(why) => match frame::tail(rest) {
+            frame::Decoded::Invalid(why) => match frame::tail(rest) {
                 Tail::Torn => {
                     // The append that a crash interrupted; it was never acknowledged.
                     recovery.truncated_bytes = rest.len() as u64;
-                    content.file.truncate(at as u64)?;
+                    recovered.file.truncate(at as u64)?;
                     break;
                 }
                 Tail::Ambiguous => {
@@ -207,31 +207,31 @@ fn read_log(
                 Tail::Damaged => return Err(corrupt(at, why.to_owned())),
             },
             frame::Decoded::Frame { first_offset, epoch: frame_epoch, payload, len } => {
-                if first_offset != content.next_offset || frame_epoch < epoch {
-                    let expected = content.next_offset;
+                if first_offset != recovered.next_offset || frame_epoch < epoch {
+                    let expected = recovered.next_offset;
                     let why = format!(
                         "found record {first_offset} of epoch {frame_epoch}, expected {expected}"
                     );
                     return Err(corrupt(at, why));
                 }
                 epoch = frame_epoch;
-                let read = Frame::parse(first_offset, epoch, Bytes::copy_from_slice(payload))
+                let parsed = Frame::parse(first_offset, epoch, Bytes::copy_from_slice(payload))
                     .map_err(|why| corrupt(at, why))?;
-                content.marks.push_back(Mark { first_offset, epoch, at: at as u64 });
-                content.next_offset = read.end_offset();
-                content.tail.push(read);
+                recovered.marks.push_back(Mark { first_offset, epoch, at: at as u64 });
+                recovered.next_offset = parsed.end_offset();
+                recovered.tail.push(parsed);
                 // Earlier versions did not mark write boundaries, so all their trailing frames may
                 // be one write.
-                if frame::place(payload) == Some(WritePosition::Begins) {
+                if frame::write_position(payload) == Some(WritePosition::Begins) {
                     last_write = at;
                 }
                 at += len;
             }
         }
     }
-    content.end = at as u64;
-    make_durable(&*content.file, last_write, bytes.get(last_write..at).unwrap_or_default())?;
-    Ok(content)
+    recovered.end = at as u64;
+    make_durable(&*recovered.file, last_write, bytes.get(last_write..at).unwrap_or_default())?;
+    Ok(recovered)
 }
 
 /// Returns advice for an administrator, who may know whether the write was interrupted.

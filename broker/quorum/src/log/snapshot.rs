@@ -69,7 +69,7 @@ pub(super) fn decode(path: &Path, bytes: &[u8]) -> Result<Snapshot, LogError> {
             Ok(payload)
         }
         frame::Decoded::End => Err(corrupt(*at, "the snapshot is incomplete".to_owned())),
-        frame::Decoded::Broken(why) => Err(corrupt(*at, why.to_owned())),
+        frame::Decoded::Invalid(why) => Err(corrupt(*at, why.to_owned())),
     };
     let payload = next(&mut at)?;
     let head: Head = serde_json::from_slice(payload).map_err(|e| corrupt(0, e.to_string()))?;

@@ -34,7 +34,7 @@ pub(crate) fn get_all(mut bytes: &[u8]) -> Result<Vec<Frame>, WireError> {
     loop {
         match frame::decode(bytes) {
             frame::Decoded::End => return Ok(frames),
-            frame::Decoded::Broken(reason) => return Err(WireError::Corrupt(reason)),
+            frame::Decoded::Invalid(reason) => return Err(WireError::Corrupt(reason)),
             frame::Decoded::Frame { first_offset, epoch, payload, len } => {
                 if payload.len() > MAX_FRAME_BYTES || frames.len() >= MAX_FRAMES {
                     return Err(WireError::TooLarge);
