@@ -118,13 +118,13 @@ fn check_no_file_missing(
     base_offset: Option<u64>,
 ) -> Result<(), LogError> {
     let (name, missing) = match (snapshot_offset, base_offset) {
-        (Some(offset), None) => (snapshot::name(offset), "the .log file after it"),
+        (Some(offset), None) => (snapshot::name(offset), "its .log file"),
         (_, Some(offset)) if offset > snapshot_offset.unwrap_or(0) => {
-            (log_name(offset), "the .snapshot file before it")
+            (log_name(offset), "its .snapshot file")
         }
         _ => return Ok(()),
     };
-    let why = format!("{missing} is missing; if it was moved, moving it back is enough");
+    let why = format!("{missing} is missing; if it was moved, copying it back is enough");
     Err(LogError::Corrupt { path: dir.join(name), at: 0, why })
 }
 

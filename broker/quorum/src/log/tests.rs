@@ -202,7 +202,7 @@ fn open_fails_on_outdated_snapshot() {
     open(&dir, 1).0.compact_if_large(&image).unwrap();
     fs::rename(dir.path().join(log_name(6)), dir.path().join(log_name(9))).unwrap();
     let error = MetadataLog::open(Arc::new(OsDisk), dir.path()).unwrap_err();
-    assert!(error.to_string().contains(".snapshot file before it is missing"), "{error}");
+    assert!(error.to_string().contains(".snapshot file is missing"), "{error}");
 }
 
 /// The power fails at every step of the installation. Then every step of the recovery is
@@ -223,7 +223,7 @@ fn opens_after_repeated_crashes_while_installing_snapshot() {
             break;
         }
         for recovery_calls in 0.. {
-            let disk = disk.copy(recovery_calls);
+            let disk = disk.copy(install_calls);
             disk.stop_after_calls(disk.calls() + recovery_calls);
             if open(&disk).is_ok() {
                 break;
@@ -232,6 +232,8 @@ fn opens_after_repeated_crashes_while_installing_snapshot() {
             for disk in [disk.copy(recovery_calls), disk] {
                 let recovered = open(&disk).unwrap();
                 assert!(recovered.image == image || recovered.tail == frames(&[0]));
+                let names = disk.list(Path::new("/metadata")).unwrap();
+                assert_eq!(names.iter().filter(|name| name.ends_with(".log")).count(), 1);
             }
         }
     }
