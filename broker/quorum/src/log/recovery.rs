@@ -80,7 +80,13 @@ pub(super) fn open(
         None => RecoveredLog::empty(create_log(&*disk, dir, base_offset)?, base_offset),
     };
     if let Some(replaced) = base.filter(|base| *base != base_offset) {
-        disk.remove(&dir.join(log_name(replaced)))?;
+        let path = dir.join(log_name(replaced));
+        tracing::warn!(
+            path = %path.display(),
+            "removing a metadata log that does not match its snapshot; unless the node stopped \
+             while it installed that snapshot, it has lost the later metadata"
+        );
+        disk.remove(&path)?;
     }
     let mut recent = RecentFrames::default();
     for frame in &recovered.tail {
