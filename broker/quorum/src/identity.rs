@@ -21,10 +21,10 @@ pub const METADATA_DIR: &str = "__cluster_metadata";
 
 /// Recovery advice for unusable metadata. An emptied or restored directory must not keep its id, or
 /// it would be mistaken for the replica that acknowledged the lost data.
-pub(crate) const REJOIN: &str = "if the quorum has a leader without this node, rejoin the node: give it an empty data \
- directory, or move meta.properties and __cluster_metadata out of this one (both, so that it gets a \
- new directory id), and start it with --join-only; if it was a voter, remove that voter and add the \
- new one. Restore a backup only if no other node has the metadata, and then restore the whole directory";
+pub(crate) const REJOIN: &str = "rejoin the node, but only if the quorum has a leader without it. Move meta.properties \
+ and __cluster_metadata out of its data directory (both, so that it gets a new directory id), and \
+ start it with --join-only and --cluster-id. If it was a voter, remove that voter and add the new \
+ one. Restore a backup only if no other node has the metadata, and then restore the whole directory";
 
 /// The identity of a data directory.
 #[derive(Debug, Clone, PartialEq, Eq)]
