@@ -48,10 +48,15 @@ fn cluster_invariants_hold() {
 }
 
 /// The first seed commits an unclean election together with the fencing of that leader. The second
-/// ends its faults while fencing records are uncommitted.
+/// ends its faults while fencing records are uncommitted. The third commits a replica's return to
+/// the ISR together with its election.
 #[test]
 fn checks_allow_for_delayed_metadata_commits() {
-    for (scenario, seed) in [(Scenario::Kills, 7_000_204), (Scenario::Clocks, 7_000_354)] {
+    for (scenario, seed) in [
+        (Scenario::Kills, 7_000_204),
+        (Scenario::Clocks, 7_000_354),
+        (Scenario::AnyLeader, 9_700_125),
+    ] {
         run(scenario, seed, None, false).unwrap_or_else(|violation| panic!("{violation}"));
     }
 }

@@ -1,9 +1,11 @@
 //! Checks committed metadata: it has one history, and only complete replicas are eligible to lead.
 
+use std::slice;
 use std::sync::Arc;
 
 use quorum::MetadataImage;
 use quorum::image::PartitionImage;
+use quorum::log::{Frame, MetadataLog};
 use quorum::node::QuorumNode;
 
 use super::{Checker, tiers};
@@ -42,18 +44,73 @@ pub(super) fn check(world: &World, node: &QuorumNode, image: &Arc<MetadataImage>
             let Some(before) = before else { continue };
             let has_shrunk = partition.isr.len() < before.isr.len();
             assert!(!has_shrunk || world.phase.get() != Phase::Calm, "the ISR of {name} shrinks");
-            let Some((leader, epoch)) = elected_leader(before, partition) else { continue };
-            if may_be_unclean && !candidates(before).any(|id| id as i32 == leader) {
-                world.count("unclean elections");
-                checker.history(key).unclean_elections.push(epoch);
-                let is_empty = |id: &i32| before.emptied_replicas.contains(id);
-                let is_automatic = world.plan.scenario == Scenario::AnyLeader && !world.is_healed();
-                assert!(
-                    !is_automatic || !is_empty(&leader) || before.replicas.iter().all(is_empty),
-                    "{leader} is elected for {name} with an empty log, although others have one"
-                );
-            }
         }
+    }
+    if world.plan.unclean {
+        replay(node.log(), &previous, image, |before, after| {
+            check_unclean_elections(world, checker, before, after);
+        });
+    }
+}
+
+/// Calls `check` with the images before and after each record from `first` to `last`.
+///
+/// A node publishes the records that commit together as one image. Comparing only those would
+/// mistake a replica that joins the ISR and is then elected for an unclean leader.
+///
+/// If a node restarted from a snapshot that it had not published, its log may lack the records.
+/// `check` then receives `first` and `last`.
+fn replay(
+    log: &MetadataLog,
+    first: &MetadataImage,
+    last: &MetadataImage,
+    mut check: impl FnMut(&MetadataImage, &MetadataImage),
+) {
+    let frames = log.frames(first.offset(), usize::MAX).expect("the metadata log is readable");
+    if frames.is_empty() {
+        return check(first, last);
+    }
+    let committed = frames.iter().take_while(|frame| frame.end_offset() <= last.offset());
+    let mut before = first.clone();
+    for record in committed.flat_map(Frame::records) {
+        trace!("metadata record {} is {record:?}", before.offset());
+        let after = before.with(slice::from_ref(record)).expect("a committed record is valid");
+        check(&before, &after);
+        before = after;
+    }
+}
+
+/// Records the unclean elections between two images. An automatic one must prefer a replica with
+/// a log.
+fn check_unclean_elections(
+    world: &World,
+    checker: &mut Checker,
+    before: &MetadataImage,
+    after: &MetadataImage,
+) {
+    let Some(topic) = after.topic(DATA_TOPIC) else { return };
+    let is_automatic = world.plan.scenario == Scenario::AnyLeader;
+    for (index, new) in topic.iter() {
+        let old = before.topic_by_id(&topic.id).and_then(|old| old.partition(index));
+        let Some(old) = old else { continue };
+        let Some((leader, epoch)) = elected_leader(old, new) else { continue };
+        // A manual unclean election needs a partition without a leader. A leader that hands over
+        // can add its successor to the ISR in the same record.
+        let is_handover =
+            !is_automatic && old.leader >= 0 && new.partition_epoch == old.partition_epoch + 1;
+        if is_handover || candidates(old).any(|id| id as i32 == leader) {
+            continue;
+        }
+        world.count("unclean elections");
+        checker.history((topic.id, index)).unclean_elections.push(epoch);
+        let is_empty = |id: &i32| old.emptied_replicas.contains(id);
+        assert!(
+            !is_automatic
+                || world.is_healed()
+                || !is_empty(&leader)
+                || old.replicas.iter().all(is_empty),
+            "{leader} is elected for {DATA_TOPIC}-{index} with an empty log, although others have one"
+        );
     }
 }
 
@@ -62,7 +119,7 @@ fn elected_leader(before: &PartitionImage, after: &PartitionImage) -> Option<(i3
     if after.leader >= 0 {
         return (after.leader != before.leader).then_some((after.leader, after.leader_epoch));
     }
-    // One image can contain both an election and the fencing of that leader.
+    // A snapshot can contain both an election and the fencing of that leader.
     let [fenced] = *after.elr else { return None };
     let epoch = after.leader_epoch - 1;
     (epoch > before.leader_epoch).then_some((fenced, epoch))
