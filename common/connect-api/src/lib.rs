@@ -46,6 +46,7 @@ pub mod error;
 mod host_policy;
 pub mod json;
 pub mod logical;
+pub mod logical_text;
 pub mod number_text;
 mod plugin;
 pub mod provider;

@@ -1,11 +1,8 @@
 //! Looks up record fields and formats them as directory names.
 
 use connect_api::{DataError, Schema, SchemaAndValue, Value, logical};
-use jiff::Timestamp;
-use jiff::tz::TimeZone;
 
-use crate::escape;
-use crate::time::DAY_MS;
+use crate::{escape, time};
 
 /// Hive's partition name for null and empty strings.
 const NO_VALUE: &str = "__HIVE_DEFAULT_PARTITION__";
@@ -51,8 +48,7 @@ pub(crate) fn directory(value: &SchemaAndValue, name: &str) -> Result<String, Da
         Value::Int8(number) => Some(number.to_string()),
         Value::Int16(number) => Some(number.to_string()),
         Value::Int32(days) if schema.and_then(Schema::name) == Some(logical::DATE) => {
-            let day = Timestamp::from_millisecond(i64::from(*days) * DAY_MS).ok();
-            day.map(|day| TimeZone::UTC.to_datetime(day).date().to_string())
+            time::midnight(*days).map(|time| time.date().to_string())
         }
         Value::Int32(number) => Some(number.to_string()),
         Value::Int64(number) => Some(number.to_string()),

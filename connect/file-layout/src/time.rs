@@ -1,8 +1,9 @@
 //! Time zones, and periods of local time.
 
 use connect_api::config::{ConfigProblem, Parsed};
+use jiff::civil::{self, DateTime};
 use jiff::tz::{Offset, TimeZone};
-use jiff::{Timestamp, Zoned};
+use jiff::{SignedDuration, Timestamp, Zoned};
 
 use crate::keys;
 
@@ -20,6 +21,13 @@ pub(crate) fn zone(parsed: &Parsed) -> Result<TimeZone, ConfigProblem> {
     };
     let reason = "it must be a zone such as UTC, Europe/Prague or +02:00";
     zone.ok_or_else(|| ConfigProblem::invalid(keys::TIMEZONE, reason))
+}
+
+/// Returns the start of the day with this number of days since 1970, or `None` outside the years
+/// ±9999.
+pub(crate) fn midnight(days: i32) -> Option<DateTime> {
+    let since_epoch = SignedDuration::from_millis(i64::from(days) * DAY_MS);
+    civil::datetime(1970, 1, 1, 0, 0, 0, 0).checked_add(since_epoch).ok()
 }
 
 /// Returns the start of the period containing `time_ms`, in local epoch milliseconds. Returns

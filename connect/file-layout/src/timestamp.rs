@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use jiff::civil::DateTime;
 use jiff::tz::TimeZone;
 
-use crate::time::DAY_MS;
+use crate::time::midnight;
 use crate::{field, keys};
 
 #[derive(Clone, Debug)]
@@ -52,8 +52,7 @@ impl Extractor {
         let (schema, value) = field::find(&record.value, name)?;
         let time = match value {
             Value::Int32(days) if schema.is_some_and(|s| s.name() == Some(logical::DATE)) => {
-                let day = Timestamp::from_millisecond(i64::from(*days) * DAY_MS).ok();
-                day.and_then(|day| local(TimeZone::UTC.to_datetime(day), zone))
+                midnight(*days).and_then(|time| local(time, zone))
             }
             Value::Int32(ms) => Some(i64::from(*ms)),
             Value::Int64(ms) => Some(*ms),

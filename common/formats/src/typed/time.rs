@@ -131,7 +131,7 @@ impl TimeKind {
         })
     }
 
-    fn parse_iso(self, text: &str) -> Option<i128> {
+    pub(crate) fn parse_iso(self, text: &str) -> Option<i128> {
         let pieces = Pieces::parse(text).ok()?;
         let time = pieces.time().unwrap_or_default();
         let offset = pieces.to_numeric_offset();

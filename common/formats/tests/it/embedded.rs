@@ -101,6 +101,15 @@ fn protobuf_uses_json_mapping() {
 }
 
 #[test]
+fn protobuf_timestamp_covers_years_1_to_9999() {
+    let protobuf = &*of("PROTOBUF", PROTOBUF);
+    for time in ["0001-01-01T00:00:00Z", "9999-12-31T00:00:00Z", "9999-12-31T23:59:59.999999999Z"] {
+        let message = decode(protobuf, encode(protobuf, &json!({ "at": time })).unwrap());
+        assert_eq!(message.unwrap()["at"], time);
+    }
+}
+
+#[test]
 fn document_is_checked_against_its_json_schema() {
     for (schema, valid, violation) in [
         (json!({ "type": ["integer", "null"] }), json!(1.0), json!(1.5)),

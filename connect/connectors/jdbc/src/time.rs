@@ -43,8 +43,11 @@ impl Zone {
         if self.is_utc {
             return instant_us;
         }
-        let Ok(instant) = Timestamp::from_microsecond(instant_us) else { return instant_us };
-        instant_us + offset_us(self.rules.to_offset(instant))
+        // `Timestamp` ends before the common sentinel 9999-12-31.
+        let nearest = if instant_us < 0 { Timestamp::MIN } else { Timestamp::MAX };
+        let instant = Timestamp::from_microsecond(instant_us).unwrap_or(nearest);
+        let wall_clock_us = instant_us.saturating_add(offset_us(self.rules.to_offset(instant)));
+        if civil(wall_clock_us).is_some() { wall_clock_us } else { instant_us }
     }
 
     /// Returns the earliest matching instant, so that resuming from it skips no row.
@@ -116,6 +119,25 @@ mod tests {
         }
         assert_eq!(Zone::parse("UTC").unwrap().instant(i64::MAX), i64::MAX);
         assert!(Zone::parse("Mars/Olympus").is_none() && Zone::parse("+").is_none());
+    }
+
+    #[test]
+    fn last_day_of_calendar_round_trips() {
+        for (name, hours) in [("Europe/Prague", 1), ("America/New_York", -5)] {
+            let zone = Zone::parse(name).unwrap();
+            for local in ["9999-12-31T00:00", "9999-12-31T23:59:59"].map(at) {
+                assert_eq!(zone.instant(local), local - hours * 3600 * SECOND_US, "{name}");
+                assert_eq!(zone.wall_clock(zone.instant(local)), local, "{name}");
+            }
+        }
+    }
+
+    #[test]
+    fn times_beyond_calendar_are_unchanged() {
+        let prague = Zone::parse("Europe/Prague").unwrap();
+        for instant in [at("9999-12-31T23:59:59"), i64::MAX, i64::MIN] {
+            assert_eq!(prague.wall_clock(instant), instant);
+        }
     }
 
     #[test]

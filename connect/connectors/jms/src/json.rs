@@ -1,9 +1,8 @@
 //! Connect's values as JSON without a schema, and as text.
 
-use connect_api::{Schema, Value, base64, logical, number_text};
+use connect_api::logical_text::{self, Dates};
+use connect_api::{Schema, Type, Value, base64, number_text};
 use serde_json::Value as Json;
-
-const DAY_MS: i64 = 86_400_000;
 
 /// As `JsonConverter` writes it: bytes and decimals in Base64, dates and times as numbers.
 pub(crate) fn to_json(schema: Option<&Schema>, value: &Value) -> Json {
@@ -24,7 +23,7 @@ pub(crate) fn to_json(schema: Option<&Schema>, value: &Value) -> Json {
         Value::String(text) => text.as_str().into(),
         Value::Bytes(bytes) => base64::encode(bytes).into(),
         Value::Array(values) => values.iter().map(|value| to_json(items, value)).collect(),
-        Value::Map(pairs) if pairs.iter().all(|(key, _)| matches!(key, Value::String(_))) => pairs
+        Value::Map(pairs) if has_string_keys(schema, pairs) => pairs
             .iter()
             .map(|(key, value)| (text(None, key).unwrap_or_default(), to_json(items, value)))
             .collect(),
@@ -41,10 +40,17 @@ pub(crate) fn to_json(schema: Option<&Schema>, value: &Value) -> Json {
     }
 }
 
+/// Checks the schema too, so that an empty map has the same form as the others.
+fn has_string_keys(schema: Option<&Schema>, pairs: &[(Value, Value)]) -> bool {
+    schema.and_then(Schema::key_schema).is_none_or(|keys| keys.type_() == Type::String)
+        && pairs.iter().all(|(key, _)| matches!(key, Value::String(_)))
+}
+
 /// A primitive value as Kafka's `Values.convertToString` writes it, and any other as JSON. None for
 /// null.
 pub(crate) fn text(schema: Option<&Schema>, value: &Value) -> Option<String> {
-    schema.and_then(|schema| logical_text(schema, value)).or_else(|| match value {
+    let logical = schema.and_then(|schema| logical_text::to_string(schema, value, Dates::Iso));
+    logical.or_else(|| match value {
         Value::Null => None,
         Value::String(text) => Some(text.to_string()),
         Value::Bytes(bytes) => Some(base64::encode(bytes)),
@@ -54,22 +60,9 @@ pub(crate) fn text(schema: Option<&Schema>, value: &Value) -> Option<String> {
     })
 }
 
-fn logical_text(schema: &Schema, value: &Value) -> Option<String> {
-    let (millis, pattern) = match (schema.name()?, value) {
-        (logical::DECIMAL, Value::Bytes(digits)) => {
-            return number_text::decimal(digits, logical::decimal_scale(schema)?);
-        }
-        (logical::DATE, Value::Int32(days)) => (i64::from(*days) * DAY_MS, "%F"),
-        (logical::TIME, Value::Int32(millis)) => (i64::from(*millis), "%T%.3fZ"),
-        (logical::TIMESTAMP, Value::Int64(millis)) => (*millis, "%FT%T%.3fZ"),
-        _ => return None,
-    };
-    jiff::fmt::strtime::format(pattern, jiff::Timestamp::from_millisecond(millis).ok()?).ok()
-}
-
 #[cfg(test)]
 mod tests {
-    use connect_api::{SchemaBuilder, Struct, Type};
+    use connect_api::{SchemaBuilder, Struct, logical};
 
     use super::*;
 
@@ -85,9 +78,23 @@ mod tests {
     }
 
     #[test]
+    fn key_schema_decides_the_form_of_an_empty_map() {
+        for (keys, expected) in [(Type::String, "{}"), (Type::Int32, "[]")] {
+            let schema = SchemaBuilder::map(SchemaBuilder::new(keys).build(), Schema::float32());
+            let json = to_json(Some(&schema.build()), &Value::Map(Vec::new()));
+            assert_eq!(json.to_string(), expected);
+        }
+    }
+
+    #[test]
     fn formats_dates_and_decimals_as_text() {
         for (schema, value, expected) in [
             (SchemaBuilder::new(Type::Int32).name(logical::DATE), Value::Int32(1), "1970-01-02"),
+            (
+                SchemaBuilder::new(Type::Int32).name(logical::DATE),
+                Value::Int32(2_932_896),
+                "9999-12-31",
+            ),
             (SchemaBuilder::new(Type::Int32).name(logical::TIME), Value::Int32(0), "00:00:00.000Z"),
             (
                 SchemaBuilder::new(Type::Int64).name(logical::TIMESTAMP),

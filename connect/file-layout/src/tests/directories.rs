@@ -1,3 +1,4 @@
+use connect_api::{SchemaBuilder, Struct, Type, logical};
 use proptest::prelude::*;
 
 use super::*;
@@ -56,6 +57,18 @@ fn field_maps_to_one_directory() {
     assert_eq!(directory(&format!("{BY_FIELD}.g"), nested, "2000-01-01T00:00Z"), "f.g=true");
     let long = record(Value::string(&"x".repeat(254)));
     assert!(parse(BY_FIELD).unwrap().place(&long, 0).is_err());
+}
+
+#[test]
+fn date_field_maps_to_its_iso_date() {
+    let date = SchemaBuilder::new(Type::Int32).name(logical::DATE).build();
+    let schema = SchemaBuilder::structure().field("f", date).build();
+    for (days, expected) in [(-1, "f=1969-12-31"), (2_932_896, "f=9999-12-31")] {
+        let row = Struct::new(schema.clone(), vec![Value::Int32(days)]).unwrap();
+        let mut record = record(Value::Null);
+        record.record.value = SchemaAndValue::new(schema.clone(), Value::Struct(row));
+        assert_eq!(parse(BY_FIELD).unwrap().place(&record, 0).unwrap().folder, expected);
+    }
 }
 
 #[test]

@@ -8,8 +8,7 @@ use super::read::expected;
 use super::write;
 use crate::embedded::put;
 use crate::format::FormatError;
-
-const NANOS: i32 = 1_000_000_000;
+use crate::typed::time::{SECOND, TimeKind};
 
 enum WellKnown {
     /// It is written as its first field: a wrapper, `Struct` or `ListValue`.
@@ -74,8 +73,12 @@ pub(super) fn fields(
 }
 
 fn timestamp(text: &str) -> Option<(i64, i32)> {
-    let nanos = text.trim().parse::<Timestamp>().ok()?.as_nanosecond();
-    Some((nanos.div_euclid(NANOS.into()) as i64, nanos.rem_euclid(NANOS.into()) as i32))
+    // `Timestamp` accepts more notations, but ends before the common sentinel 9999-12-31.
+    let nanos = match text.trim().parse::<Timestamp>() {
+        Ok(time) => time.as_nanosecond(),
+        Err(_) => TimeKind::Timestamp.parse_iso(text.trim())?,
+    };
+    Some((nanos.div_euclid(SECOND) as i64, nanos.rem_euclid(SECOND) as i32))
 }
 
 /// Parses a duration such as `-1.5s`.
@@ -132,9 +135,9 @@ pub(super) fn write(
         },
         WellKnown::Timestamp => {
             let (seconds, nanos) = time()?;
+            let whole = TimeKind::Timestamp.format(i128::from(seconds) * SECOND);
             let whole =
-                Timestamp::from_second(seconds).ok().filter(|_| (0..NANOS).contains(&nanos));
-            let whole = whole.ok_or_else(invalid)?.to_string();
+                whole.filter(|_| (0..SECOND).contains(&nanos.into())).ok_or_else(invalid)?;
             put(out, &format!("{}{}Z", whole.trim_end_matches('Z'), fraction(nanos)))?;
         }
         WellKnown::Duration => {

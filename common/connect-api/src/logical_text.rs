@@ -3,9 +3,9 @@
 use jiff::SignedDuration;
 use jiff::civil::DateTime;
 
-use crate::api::logical::{DATE, TIME, TIMESTAMP, decimal_scale};
-use crate::api::number_text::decimal;
-use crate::api::{Schema, Value};
+use crate::logical::{DATE, TIME, TIMESTAMP, decimal_scale};
+use crate::number_text::decimal;
+use crate::{Schema, Value};
 
 const MS_PER_DAY: i64 = 24 * 60 * 60 * 1000;
 const MS_PER_400_YEARS: i64 = 146_097 * MS_PER_DAY;
@@ -52,8 +52,7 @@ fn time(ms: i64, dates: Dates, type_: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::SchemaBuilder;
-    use crate::api::Type;
+    use crate::{SchemaBuilder, Type};
 
     #[test]
     fn decimal_format_matches_java() {
