@@ -32,14 +32,14 @@ impl Archiver {
     }
 
     async fn resume(self: &Arc<Self>, bucket: &Bucket, request: ResumeRequest) {
-        let ResumeRequest { partition, position, leader_start } = request;
+        let ResumeRequest { partition, position, leader_log_start } = request;
         let point = self.newest.get();
         let entry = point.entry(TopicId(partition.topic_id), partition.index);
-        let is_useful = |entry: &&Entry| entry.chunks_end > position.offset.max(leader_start);
+        let is_useful = |entry: &&Entry| entry.chunks_end > position.offset.max(leader_log_start);
         let Some(entry) = entry.filter(is_useful) else { return };
         let now_ms = self.cluster.clock.now_ms();
         let prefix = match archived_prefix(bucket, entry, now_ms).await {
-            Ok(prefix) => ArchivedPrefix { start_offset: leader_start.max(0), ..prefix },
+            Ok(prefix) => ArchivedPrefix { start_offset: leader_log_start.max(0), ..prefix },
             Err(error) => return self.record_error(&error),
         };
         let resumed =

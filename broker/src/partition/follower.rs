@@ -109,7 +109,7 @@ impl Partition {
     }
 
     /// Plans a truncation for a divergence reported at `position`.
-    pub(crate) fn diverged(
+    pub(crate) fn truncation_for_divergence(
         &self,
         position: &FetchPosition,
         divergence: Divergence,
@@ -118,13 +118,13 @@ impl Partition {
     }
 
     /// Plans a truncation for a `position` outside the leader's log, which starts at
-    /// `leader_start`.
-    pub(crate) fn out_of_range(
+    /// `leader_log_start`.
+    pub(crate) fn truncation_for_out_of_range(
         &self,
         position: &FetchPosition,
-        leader_start: i64,
+        leader_log_start: i64,
     ) -> Option<Truncation> {
-        self.inner.lock().replica.out_of_range(position, leader_start)
+        self.inner.lock().replica.out_of_range(position, leader_log_start)
     }
 
     /// Truncates the log, so that a crash at any moment finds a log and checkpoints that agree.

@@ -18,7 +18,7 @@ pub(crate) struct ResumeRequest {
     pub(crate) partition: Arc<Partition>,
     /// The fetch that was rejected.
     pub(crate) position: FetchPosition,
-    pub(crate) leader_start: i64,
+    pub(crate) leader_log_start: i64,
 }
 
 /// The latest request of each partition. Fetchers repeat theirs until they succeed.

@@ -401,12 +401,12 @@ impl Fetcher {
     }
 
     fn on_partition_error(&mut self, key: Key, partition: &Arc<Partition>, error: &ApplyError) {
-        if let ApplyError::Offloaded { position, leader_start } = *error {
+        if let ApplyError::Offloaded { position, leader_log_start } = *error {
             let partition = Arc::clone(partition);
             self.replication.partitions.resumes.push(ResumeRequest {
                 partition,
                 position,
-                leader_start,
+                leader_log_start,
             });
         }
         // It is added again after its backoff, regardless of the leader's session state.

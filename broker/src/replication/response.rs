@@ -19,12 +19,12 @@ pub(super) struct PartitionResponse {
 /// An error applying a fetch response to a partition.
 #[derive(Debug, Error)]
 pub(super) enum ApplyError {
-    /// The leader has answered with an error.
+    /// The leader returned an error.
     #[error("the leader returned {}: {}", .0.name(), .0.message())]
     Leader(ErrorCode),
     /// The log is empty, and must continue after the archived records.
     #[error("the leader has the next records only in the archive")]
-    Offloaded { position: FetchPosition, leader_start: i64 },
+    Offloaded { position: FetchPosition, leader_log_start: i64 },
     #[error(transparent)]
     Append(#[from] TakeError),
     #[error(transparent)]
@@ -48,7 +48,7 @@ impl ApplyError {
     pub(super) fn max_backoff(&self) -> Duration {
         match self {
             Self::Offloaded { .. } => Duration::from_millis(200),
-            // The other side's metadata comes within a round trip or two.
+            // Metadata propagates within a round trip or two.
             _ if self.is_transient() => Duration::from_millis(50),
             _ => Duration::MAX,
         }
@@ -78,7 +78,7 @@ pub(super) fn apply_all(
     // Deleted records must not come back when this node leads after a crash.
     for directory in dirs_to_checkpoint {
         if let Err(error) = directory.log_dir.checkpoint() {
-            tracing::warn!(%error, "failed to write the checkpoint of log starts");
+            tracing::warn!(%error, "failed to checkpoint the log start offsets");
         }
     }
     outcomes
@@ -93,11 +93,12 @@ impl PartitionResponse {
             ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE if partition.size_and_lag().0 == 0 => {
                 return Err(ApplyError::Offloaded {
                     position,
-                    leader_start: data.log_start_offset,
+                    leader_log_start: data.log_start_offset,
                 });
             }
             code @ (ErrorCode::OFFSET_OUT_OF_RANGE | ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE) => {
-                let truncation = partition.out_of_range(&position, data.log_start_offset);
+                let truncation =
+                    partition.truncation_for_out_of_range(&position, data.log_start_offset);
                 let truncation = truncation.ok_or(ApplyError::Leader(code))?;
                 partition.truncate(&truncation, now_ms)?;
                 return Ok(true);
@@ -107,7 +108,7 @@ impl PartitionResponse {
         if data.diverging_epoch.end_offset >= 0 {
             let (epoch, end_offset) = (data.diverging_epoch.epoch, data.diverging_epoch.end_offset);
             let divergence = Divergence { epoch, end_offset };
-            if let Some(truncation) = partition.diverged(&position, divergence) {
+            if let Some(truncation) = partition.truncation_for_divergence(&position, divergence) {
                 partition.truncate(&truncation, now_ms)?;
             }
             return Ok(false);
@@ -131,7 +132,7 @@ impl PartitionResponse {
         else {
             return Err(error.into());
         };
-        if let Some(truncation) = partition.out_of_range(&position, start) {
+        if let Some(truncation) = partition.truncation_for_out_of_range(&position, start) {
             tracing::info!(%partition, "{error}");
             partition.truncate(&truncation, now_ms)?;
         }

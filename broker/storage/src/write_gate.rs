@@ -51,15 +51,15 @@ impl WriteGate {
         } else {
             Writes::Failed
         };
-        let changes = match (self.writes, next) {
+        let is_changed = match (self.writes, next) {
             (Writes::Open, _) | (Writes::Full, Writes::Failed) => true,
             (Writes::Full | Writes::Failed, _) => false,
         };
-        if changes {
+        if is_changed {
             self.writes = next;
             self.probe_at_ms = None;
         }
-        changes
+        is_changed
     }
 
     /// Returns whether to probe for free space. Call periodically with a monotonic `now_ms`.
@@ -70,9 +70,9 @@ impl WriteGate {
         if let Some(at) = self.probe_at_ms {
             return at <= now_ms;
         }
-        let soon =
+        let has_refilled =
             self.opened_ms.is_some_and(|opened| now_ms.saturating_sub(opened) < REFILL_WINDOW_MS);
-        self.backoff_ms = if soon {
+        self.backoff_ms = if has_refilled {
             self.backoff_ms.saturating_mul(2).min(MAX_BACKOFF_MS)
         } else {
             INITIAL_BACKOFF_MS
@@ -121,7 +121,7 @@ mod tests {
         let mut gate = WriteGate::default();
         assert!(!gate.probe_is_due(0));
         assert!(gate.refused(&full()));
-        assert!(!gate.refused(&full()), "nothing new");
+        assert!(!gate.refused(&full()), "the state is unchanged");
         assert_eq!(gate.writes(), Writes::Full);
         let at = wait(&mut gate, 1_000);
         assert_eq!(at, 1_000 + INITIAL_BACKOFF_MS);
@@ -135,19 +135,19 @@ mod tests {
     #[test]
     fn backoff_grows_when_disk_refills_quickly() {
         let mut gate = WriteGate::default();
-        let (mut now, mut pauses) = (0, Vec::new());
+        let (mut now, mut backoffs) = (0, Vec::new());
         for _ in 0..10 {
             gate.refused(&full());
             let at = wait(&mut gate, now);
-            pauses.push(at - now);
+            backoffs.push(at - now);
             gate.probed(true, at);
             now = at + 10;
         }
-        assert_eq!(&pauses[..3], [500, 1_000, 2_000]);
-        assert_eq!(pauses[9], MAX_BACKOFF_MS);
+        assert_eq!(&backoffs[..3], [500, 1_000, 2_000]);
+        assert_eq!(backoffs[9], MAX_BACKOFF_MS);
         gate.refused(&full());
         let at = wait(&mut gate, now + REFILL_WINDOW_MS);
-        assert_eq!(at - now - REFILL_WINDOW_MS, INITIAL_BACKOFF_MS, "it was well for a while");
+        assert_eq!(at - now - REFILL_WINDOW_MS, INITIAL_BACKOFF_MS, "the backoff is reset");
     }
 
     #[test]
@@ -160,9 +160,9 @@ mod tests {
         assert!(!gate.probed(true, 9_999_999));
         let mut gate = WriteGate::default();
         assert!(!gate.refused(&error("open", ErrorKind::NotFound)));
-        let none_left = Error::from(rustix::io::Errno::MFILE);
-        assert!(!gate.refused(&DiskError::new("open", Path::new("x"), none_left)));
-        assert_eq!(gate.writes(), Writes::Open, "a want of descriptors is not one of room");
+        let emfile = Error::from(rustix::io::Errno::MFILE);
+        assert!(!gate.refused(&DiskError::new("open", Path::new("x"), emfile)));
+        assert_eq!(gate.writes(), Writes::Open, "EMFILE is not a full disk");
         assert!(gate.refused(&error("write", ErrorKind::ReadOnlyFilesystem)));
         assert_eq!(gate.writes(), Writes::Failed);
     }

@@ -118,13 +118,13 @@ pub(crate) async fn run(args: BrokerArgs) -> anyhow::Result<ExitCode> {
     if args.join_only {
         settings.insert(BOOTSTRAP_SETTING.to_owned(), "false".to_owned());
     }
-    let has_listeners = args.from_env || args.data_dir.is_none();
+    let uses_kafka_config = args.from_env || args.data_dir.is_none();
     let data_dir = match args.data_dir {
         Some(dir) => dir,
         None => properties::first_log_dir(&settings)
             .context("no data directory: pass --data-dir, or set log.dirs")?,
     };
-    if has_listeners {
+    if uses_kafka_config {
         settings
             .entry("plaintext.listeners.enable".to_owned())
             .or_insert_with(|| "true".to_owned());
@@ -134,7 +134,8 @@ pub(crate) async fn run(args: BrokerArgs) -> anyhow::Result<ExitCode> {
     ::broker::config::check_broker_configs(&settings)?;
     let configured_addr = ::broker::listen_address(&settings).await?;
     // The first release read neither from the settings, and a data directory is tied to one id.
-    let node_id = settings.get("node.id").filter(|_| has_listeners || configured_addr.is_some());
+    let node_id =
+        settings.get("node.id").filter(|_| uses_kafka_config || configured_addr.is_some());
     let node_id = node_id.and_then(|id| id.trim().parse().ok());
     let config = BrokerConfig {
         node_id: args.node_id.or(node_id).unwrap_or(0),
@@ -150,7 +151,7 @@ pub(crate) async fn run(args: BrokerArgs) -> anyhow::Result<ExitCode> {
             tracing::info!(%error, "stopped during startup");
             return Ok(ExitCode::SUCCESS);
         }
-        started => started.map_err(without_repeated_causes)?,
+        started => started.map_err(deduplicate_causes)?,
     };
     tracing::info!(address = %broker.addr(), cluster = %broker.cluster_id(), "the broker serves");
     tokio::select! {
@@ -160,7 +161,7 @@ pub(crate) async fn run(args: BrokerArgs) -> anyhow::Result<ExitCode> {
             anyhow::bail!("the broker failed: {reason}");
         }
     }
-    broker.shutdown().await.map_err(without_repeated_causes)?;
+    broker.shutdown().await.map_err(deduplicate_causes)?;
     tracing::info!("the broker has stopped");
     Ok(ExitCode::SUCCESS)
 }
@@ -188,7 +189,7 @@ async fn read_config(args: &BrokerArgs) -> anyhow::Result<NodeConfig> {
             settings,
             cluster_id: None,
             java_options: std::env::var("KAFKA_OPTS").unwrap_or_default(),
-            warnings: environment::unread(&variables).into_iter().collect(),
+            warnings: environment::unread_variables_warning(&variables).into_iter().collect(),
         });
     }
     overrides.extend(args.node_id.map(|id| ("node.id".to_owned(), id.to_string())));
@@ -212,7 +213,7 @@ async fn wait_for_failure(broker: &BrokerHandle, replaces_kafka: bool) -> String
 
 /// Flattens an error and its causes into one message. Disk errors already display their cause,
 /// because the broker also logs them without their chain.
-fn without_repeated_causes(error: impl Into<anyhow::Error>) -> anyhow::Error {
+fn deduplicate_causes(error: impl Into<anyhow::Error>) -> anyhow::Error {
     let error: anyhow::Error = error.into();
     let mut message = error.to_string();
     for cause in error.chain().skip(1) {
@@ -271,7 +272,7 @@ mod tests {
             (::broker::StartError::Disk(disk), "cannot write a.log: device error"),
             (::broker::StartError::Thread(cause()), "failed to start a thread: device error"),
         ] {
-            assert_eq!(format!("{:#}", without_repeated_causes(error)), expected);
+            assert_eq!(format!("{:#}", deduplicate_causes(error)), expected);
         }
     }
 

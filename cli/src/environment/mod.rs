@@ -99,7 +99,7 @@ pub(crate) fn resolve(
 }
 
 /// Returns a warning about the variables that only `--from-env` would read.
-pub(crate) fn unread(variables: &Variables) -> Option<String> {
+pub(crate) fn unread_variables_warning(variables: &Variables) -> Option<String> {
     let mut names = variables.names();
     names.retain(|name| name.starts_with("KAFKA_") && name != "KAFKA_OPTS");
     (!names.is_empty())

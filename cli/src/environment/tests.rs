@@ -164,8 +164,12 @@ fn logs_unused_names_but_no_values_or_service_links() {
         KAFKA_SSL_SERVICE_PORT_TLS=9093";
     let names = "KAFKA_JMX_PORT, KAFKA_SECURITY_PROTOCOL, KAFKA_SSL_ENABLED";
     assert_eq!(node(lines).warnings, [format!("these variables are not used: {names}")]);
-    assert!(unread(&variables(lines)).unwrap().ends_with(&format!("--from-env: {names}")));
-    assert_eq!(unread(&variables("KAFKA_OPTS=-Xmx1g")), None);
+    assert!(
+        unread_variables_warning(&variables(lines))
+            .unwrap()
+            .ends_with(&format!("--from-env: {names}"))
+    );
+    assert_eq!(unread_variables_warning(&variables("KAFKA_OPTS=-Xmx1g")), None);
 }
 
 #[test]

@@ -70,7 +70,7 @@ impl HerderBuilder {
         let (skipped, task_counts) = (self.skipped.counter(topic), self.task_counts.clone());
         self.reader(move |record| {
             task_counts.observe(record);
-            if levels.take(record) || keys.take(record) {
+            if levels.apply(record) || keys.apply(record) {
                 return None;
             }
             parse_config(record, &skipped).map(Event::Config)

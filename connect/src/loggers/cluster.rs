@@ -41,7 +41,7 @@ impl LevelListener {
     }
 
     /// Applies a record. Returns `false` if it is not a log level record.
-    pub(crate) fn take(&self, record: &LogRecord) -> bool {
+    pub(crate) fn apply(&self, record: &LogRecord) -> bool {
         let key = record.key.as_deref().and_then(|key| std::str::from_utf8(key).ok());
         let Some(name) = key.and_then(|key| key.strip_prefix(KEY)) else { return false };
         if self.is_replayed.load(Ordering::Relaxed) {

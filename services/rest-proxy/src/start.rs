@@ -59,7 +59,7 @@ impl RestProxy {
         let listen_error = |source| StartError::Listen { address: listener.address, source };
         let socket = TcpListener::bind(listener.address).await.map_err(listen_error)?;
         let addr = socket.local_addr().map_err(listen_error)?;
-        let url = listener.url(addr.port(), security.requires_tls());
+        let url = listener.advertised_url(addr.port(), security.requires_tls());
         let app = Arc::new(App {
             guard: Guard::new(addr, url.as_deref()),
             url,

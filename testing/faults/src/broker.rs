@@ -9,7 +9,7 @@ use anyhow::{Context, Result, bail, ensure};
 use rustix::process::{Pid, Signal, kill_process};
 
 use crate::command::Subject;
-use crate::disk::{Disk, Kind};
+use crate::disk::{Disk, DiskKind};
 use crate::network::Network;
 use crate::tool;
 
@@ -26,8 +26,8 @@ pub(crate) struct Broker {
     child: Option<Child>,
     log: PathBuf,
     clock: Option<Clock>,
-    /// Whether it starts with an authorizer and a listener for logins.
-    pub(crate) logins: bool,
+    /// Whether it starts with an authorizer and a SASL listener.
+    pub(crate) has_authentication: bool,
 }
 
 /// A per-broker wall clock.
@@ -38,7 +38,7 @@ struct Clock {
 }
 
 impl Broker {
-    pub(crate) fn new(id: usize, subject: Subject, disk: Kind, dir: &Path) -> Result<Self> {
+    pub(crate) fn new(id: usize, subject: Subject, disk: DiskKind, dir: &Path) -> Result<Self> {
         Ok(Self {
             id,
             subject,
@@ -46,7 +46,7 @@ impl Broker {
             child: None,
             log: dir.join(format!("broker-{id}.log")),
             clock: None,
-            logins: false,
+            has_authentication: false,
         })
     }
 
@@ -74,7 +74,8 @@ impl Broker {
 
     pub(crate) fn start(&mut self, brokers: usize, network: &Network) -> Result<()> {
         ensure!(self.child.is_none(), "broker {} runs already", self.id);
-        let broker = self.subject.broker(self.id, brokers, &self.disk.data(), self.logins)?;
+        let broker =
+            self.subject.broker(self.id, brokers, &self.disk.data(), self.has_authentication)?;
         let mut command = network.in_broker(self.id);
         command.arg("env");
         if let Some(clock) = &self.clock {

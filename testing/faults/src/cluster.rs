@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::broker::Broker;
 use crate::command::{self, Subject};
 use crate::copies::{COPIES, COPIES_PARTITIONS, LATEST};
-use crate::disk::Kind;
+use crate::disk::DiskKind;
 use crate::network::{KAFKA_PORT, Network, broker_address};
 use crate::query::Query;
 use crate::tool;
@@ -36,7 +36,12 @@ pub(crate) struct Cluster {
 
 impl Cluster {
     /// Creates the network and disks without starting brokers.
-    pub(crate) fn new(subject: &Subject, brokers: usize, disk: Kind, dir: &Path) -> Result<Self> {
+    pub(crate) fn new(
+        subject: &Subject,
+        brokers: usize,
+        disk: DiskKind,
+        dir: &Path,
+    ) -> Result<Self> {
         let network = Network::new(brokers)?;
         let brokers = (0..brokers)
             .map(|id| Broker::new(id, subject.clone(), disk, dir))

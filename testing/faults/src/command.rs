@@ -55,24 +55,30 @@ impl Subject {
         }
     }
 
-    /// The command of broker number `id` of `brokers`, with its data in `data`. With `logins` it
+    /// The command of broker number `id` of `brokers`, with its data in `data`. With `has_authentication` it
     /// has an authorizer, and a second listener with SCRAM.
     pub(crate) fn broker(
         &self,
         id: usize,
         brokers: usize,
         data: &Path,
-        logins: bool,
+        has_authentication: bool,
     ) -> Result<Command> {
         match self {
-            Self::Vltava(binary) => Ok(vltava(binary, id, brokers, data, logins)),
-            Self::Kafka(class_path) => kafka(class_path, id, brokers, data, logins),
+            Self::Vltava(binary) => Ok(vltava(binary, id, brokers, data, has_authentication)),
+            Self::Kafka(class_path) => kafka(class_path, id, brokers, data, has_authentication),
         }
     }
 }
 
 /// `vltava broker` number `id` of `brokers`, with its data in `data`.
-fn vltava(binary: &Path, id: usize, brokers: usize, data: &Path, logins: bool) -> Command {
+fn vltava(
+    binary: &Path,
+    id: usize,
+    brokers: usize,
+    data: &Path,
+    has_authentication: bool,
+) -> Command {
     let address = broker_address(id);
     let mut command = Command::new(binary);
     command.args(["broker", "--node-id", &id.to_string(), "--cluster-id", CLUSTER_ID]);
@@ -81,8 +87,8 @@ fn vltava(binary: &Path, id: usize, brokers: usize, data: &Path, logins: bool) -
     command.args(["--advertise", &format!("{address}:{KAFKA_PORT}")]);
     command.args(["--admin-listen", &format!("{address}:{ADMIN_PORT}")]);
     let mut settings = settings(brokers);
-    if logins {
-        settings.push(format!("listeners={}", listeners(&address, logins)));
+    if has_authentication {
+        settings.push(format!("listeners={}", listeners(&address, has_authentication)));
         settings.extend(LOGIN_SETTINGS.iter().map(|setting| (*setting).to_owned()));
     }
     for setting in settings {
@@ -92,9 +98,13 @@ fn vltava(binary: &Path, id: usize, brokers: usize, data: &Path, logins: bool) -
 }
 
 /// The listeners for clients.
-fn listeners(address: &str, logins: bool) -> String {
+fn listeners(address: &str, has_authentication: bool) -> String {
     let plain = format!("PLAINTEXT://{address}:{KAFKA_PORT}");
-    if logins { format!("{plain},SASL_PLAINTEXT://{address}:{LOGIN_PORT}") } else { plain }
+    if has_authentication {
+        format!("{plain},SASL_PLAINTEXT://{address}:{LOGIN_PORT}")
+    } else {
+        plain
+    }
 }
 
 /// Kafka requires a separate controller port.
@@ -105,7 +115,7 @@ fn kafka(
     id: usize,
     brokers: usize,
     data: &Path,
-    logins: bool,
+    has_authentication: bool,
 ) -> Result<Command> {
     let address = broker_address(id);
     let mut settings: Vec<String> = settings(brokers)
@@ -120,12 +130,12 @@ fn kafka(
         format!("controller.quorum.voters={}", voters.join(",")),
         format!(
             "listeners={},CONTROLLER://{address}:{CONTROLLER_PORT}",
-            listeners(&address, logins)
+            listeners(&address, has_authentication)
         ),
         "controller.listener.names=CONTROLLER".into(),
         format!("log.dirs={}", data.display()),
     ]);
-    if logins {
+    if has_authentication {
         settings.extend(LOGIN_SETTINGS.iter().map(|setting| (*setting).to_owned()));
         let protocols = "PLAINTEXT:PLAINTEXT,SASL_PLAINTEXT:SASL_PLAINTEXT,CONTROLLER:PLAINTEXT";
         settings.push(format!("listener.security.protocol.map={protocols}"));

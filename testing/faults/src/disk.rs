@@ -10,7 +10,7 @@ use crate::tool;
 
 /// The backing storage, chosen by the faults that a scenario needs.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Kind {
+pub(crate) enum DiskKind {
     /// A plain directory.
     Directory,
     /// A file system in memory of [`SMALL_MIB`], which can be filled.
@@ -30,7 +30,7 @@ const THROTTLES: &str = "/sys/fs/cgroup/blkio";
 /// A broker's disk; unmounted when dropped.
 #[derive(Debug)]
 pub(crate) struct Disk {
-    kind: Kind,
+    kind: DiskKind,
     dir: PathBuf,
     mounted: Vec<PathBuf>,
     throttle: Option<PathBuf>,
@@ -38,13 +38,13 @@ pub(crate) struct Disk {
 
 impl Disk {
     /// Creates `dir` and a new disk in it.
-    pub(crate) fn new(kind: Kind, dir: &Path) -> Result<Self> {
+    pub(crate) fn new(kind: DiskKind, dir: &Path) -> Result<Self> {
         let mut disk = Self { kind, dir: dir.to_owned(), mounted: Vec::new(), throttle: None };
         fs::create_dir_all(disk.root())?;
         match kind {
-            Kind::Directory => {}
-            Kind::Small => disk.mount_memory(disk.root(), SMALL_MIB)?,
-            Kind::Device => {
+            DiskKind::Directory => {}
+            DiskKind::Small => disk.mount_memory(disk.root(), SMALL_MIB)?,
+            DiskKind::Device => {
                 fs::create_dir_all(disk.backing())?;
                 disk.mount_memory(disk.backing(), BACKING_MIB)?;
                 let image = disk.backing().join("image");
@@ -195,7 +195,7 @@ impl Drop for Disk {
         for mounted in self.mounted.iter().rev() {
             tool::run("umount", [mounted]).ok();
         }
-        if self.kind != Kind::Directory {
+        if self.kind != DiskKind::Directory {
             // In-memory mounts leave nothing to inspect.
             fs::remove_dir_all(&self.dir).ok();
         }

@@ -203,7 +203,7 @@ fn choose(options: &Options) -> Result<Vec<Scenario>> {
     if options.scenario.is_empty() {
         let is_selected = |scenario: &Scenario| {
             let is_of_set = options.control || options.set == Set::Long || scenario.short;
-            is_of_set && (options.older.is_some() || !scenario.upgrades)
+            is_of_set && (options.older.is_some() || !scenario.starts_on_older_release)
         };
         return Ok(all.into_iter().filter(is_selected).collect());
     }
@@ -212,7 +212,7 @@ fn choose(options: &Options) -> Result<Vec<Scenario>> {
         let found = found
             .with_context(|| format!("no scenario is called {name}: `faults list` names them"))?;
         ensure!(
-            options.older.is_some() || !found.upgrades,
+            options.older.is_some() || !found.starts_on_older_release,
             "{name} needs the binary of an earlier release: --older"
         );
         Ok(found)

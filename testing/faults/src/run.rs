@@ -51,11 +51,11 @@ pub(crate) struct Outcome {
 impl Run {
     /// Runs the scenario with its files in `dir`.
     pub(crate) fn execute(scenario: &Scenario, setup: &Setup, dir: &Path) -> Result<Outcome> {
-        let older = if scenario.upgrades { setup.older.clone() } else { None };
+        let older = if scenario.starts_on_older_release { setup.older.clone() } else { None };
         let first = older.as_ref().unwrap_or(&setup.subject);
         let mut cluster = Cluster::new(first, setup.brokers, scenario.disk, dir)?;
         for broker in &mut cluster.brokers {
-            broker.logins = scenario.logins;
+            broker.has_authentication = scenario.has_authentication;
             if scenario.has_fake_clock {
                 broker.with_clock(dir)?;
             }
@@ -68,7 +68,7 @@ impl Run {
         let (notes, problems) = (Vec::new(), Vec::new());
         let mut run = Self { load, cluster, random, subject, older, notes, problems };
         run.load_for(SETTLE_SECONDS)?;
-        (scenario.act)(&mut run)?;
+        (scenario.inject)(&mut run)?;
         run.start_missing()?;
         if let Err(error) = run.cluster.wait_until_in_sync() {
             run.problem(format!("after the fault: {error:#}"));

@@ -177,7 +177,9 @@ fn truncation_during_move_applies_to_copy() {
         assert!(matches!(copier.step(&hosted), Step::Copied(1..)));
     }
     let position = from_leader(&partition, "").position;
-    let truncation = partition.diverged(&position, Divergence { epoch: 0, end_offset: 1 }).unwrap();
+    let truncation = partition
+        .truncation_for_divergence(&position, Divergence { epoch: 0, end_offset: 1 })
+        .unwrap();
     partition.truncate(&truncation, 0).unwrap();
     take(&partition, &large('x'));
     while copier.step(&hosted) != Step::Finished {}

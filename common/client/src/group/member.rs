@@ -16,7 +16,7 @@ use crate::{ApiError, ClientError};
 const LEAVE_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// Reason that a generation ended.
-enum End {
+enum ExitReason {
     /// A rebalance was requested.
     Rebalance,
     Lost(LostReason),
@@ -46,13 +46,13 @@ pub(super) async fn run(shared: Arc<Shared>) {
         shared.protocol.before_assigned(&assigned).await;
         shared.protocol.assigned(assigned);
         let mut end = heartbeat_until_rebalance(&shared).await;
-        if matches!(end, End::Rebalance) {
+        if matches!(end, ExitReason::Rebalance) {
             end = revoke_with_heartbeats(&shared).await;
         }
         match end {
-            End::Rebalance => {}
-            End::Stopped => break,
-            End::Lost(reason) => {
+            ExitReason::Rebalance => {}
+            ExitReason::Stopped => break,
+            ExitReason::Lost(reason) => {
                 lost::lose(&shared, reason).await;
                 // A join sent after the stop could fence this member's successor.
                 if stop.is_cancelled() {
@@ -142,10 +142,10 @@ impl<'a> HeartbeatTimer<'a> {
     }
 
     /// Waits for the next heartbeat. Returns `None` if the generation continues.
-    async fn tick(&mut self) -> Option<End> {
+    async fn tick(&mut self) -> Option<ExitReason> {
         self.interval.tick().await;
         if !self.shared.protocol.is_alive() {
-            return Some(End::Lost(LostReason::NotAlive));
+            return Some(ExitReason::Lost(LostReason::NotAlive));
         }
         let sent = Instant::now();
         let identity = self.shared.identity.lock().clone();
@@ -164,17 +164,17 @@ impl<'a> HeartbeatTimer<'a> {
             }
             ErrorCode::REBALANCE_IN_PROGRESS => {
                 self.shared.renew_session(sent);
-                Some(End::Rebalance)
+                Some(ExitReason::Rebalance)
             }
             ErrorCode::UNKNOWN_MEMBER_ID
             | ErrorCode::ILLEGAL_GENERATION
-            | ErrorCode::FENCED_INSTANCE_ID => Some(End::Lost(LostReason::Expelled(code))),
+            | ErrorCode::FENCED_INSTANCE_ID => Some(ExitReason::Lost(LostReason::Expelled(code))),
             _ => self.end_if_expired(),
         }
     }
 
-    fn end_if_expired(&self) -> Option<End> {
-        self.shared.is_expired().then_some(End::Lost(LostReason::SessionTimeout))
+    fn end_if_expired(&self) -> Option<ExitReason> {
+        self.shared.is_expired().then_some(ExitReason::Lost(LostReason::SessionTimeout))
     }
 }
 
@@ -201,27 +201,27 @@ pub(super) async fn heartbeat(
 }
 
 /// Sends heartbeats until the generation ends.
-async fn heartbeat_until_rebalance(shared: &Shared) -> End {
+async fn heartbeat_until_rebalance(shared: &Shared) -> ExitReason {
     let mut timer = HeartbeatTimer::new(shared);
     loop {
         tokio::select! {
-            () = shared.stop.cancelled() => return End::Stopped,
-            () = shared.rejoin.notified() => return End::Rebalance,
+            () = shared.stop.cancelled() => return ExitReason::Stopped,
+            () = shared.rejoin.notified() => return ExitReason::Rebalance,
             end = timer.tick() => if let Some(end) = end { return end },
         }
     }
 }
 
 /// Runs the protocol's revocation while heartbeats continue.
-async fn revoke_with_heartbeats(shared: &Shared) -> End {
+async fn revoke_with_heartbeats(shared: &Shared) -> ExitReason {
     let mut timer = HeartbeatTimer::new(shared);
     let mut revoked = shared.protocol.revoke();
     loop {
         tokio::select! {
-            () = shared.stop.cancelled() => return End::Stopped,
-            () = &mut revoked => return End::Rebalance,
+            () = shared.stop.cancelled() => return ExitReason::Stopped,
+            () = &mut revoked => return ExitReason::Rebalance,
             end = timer.tick() => match end {
-                None | Some(End::Rebalance) => {}
+                None | Some(ExitReason::Rebalance) => {}
                 Some(end) => return end,
             },
         }

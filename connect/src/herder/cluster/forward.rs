@@ -121,7 +121,7 @@ impl Peers {
         let Ok(mut builder) = self.http.request(request.method.clone(), url, &path) else {
             return Ok(None);
         };
-        for (name, value) in signature.into_iter().flat_map(|signature| signature.headers()) {
+        for (name, value) in signature.into_iter().flat_map(|signature| signature.into_headers()) {
             builder = builder.header(name, value);
         }
         let builder = builder.header(header::CONTENT_TYPE, "application/json");

@@ -40,7 +40,7 @@ impl Signature {
         Some(Signature { algorithm: header(ALGORITHM_HEADER)?, base64: header(SIGNATURE_HEADER)? })
     }
 
-    pub(super) fn headers(self) -> [(&'static str, String); 2] {
+    pub(super) fn into_headers(self) -> [(&'static str, String); 2] {
         [(ALGORITHM_HEADER, self.algorithm), (SIGNATURE_HEADER, self.base64)]
     }
 }
@@ -51,7 +51,7 @@ pub(crate) struct SessionKeys(Arc<Mutex<Option<SessionKey>>>);
 
 impl SessionKeys {
     /// Applies a config topic record. Returns `false` if it is not a session key.
-    pub(crate) fn take(&self, record: &LogRecord) -> bool {
+    pub(crate) fn apply(&self, record: &LogRecord) -> bool {
         if record.key.as_deref() != Some(RECORD_KEY.as_bytes()) {
             return false;
         }
@@ -67,7 +67,11 @@ impl SessionKeys {
     }
 
     /// Returns a new key record if the key is missing or older than `ttl_ms`. 0 disables expiry.
-    pub(super) fn renewal(&self, now_ms: i64, ttl_ms: u64) -> Option<(String, Option<String>)> {
+    pub(super) fn rotation_record(
+        &self,
+        now_ms: i64,
+        ttl_ms: u64,
+    ) -> Option<(String, Option<String>)> {
         let policy = KeyPolicy { algorithm: ALGORITHM.to_owned(), size_bits: None, ttl_ms };
         let created_ms = self.0.lock().as_ref().map(|key| key.created_ms);
         let in_use =
@@ -98,7 +102,7 @@ impl SessionKeys {
         };
         if signature.algorithm != ALGORITHM {
             return Err(HerderError::BadRequest(format!(
-                "The request is signed with another algorithm than {ALGORITHM}; set inter.worker.signature.algorithm to it"
+                "Unsupported signature algorithm; set inter.worker.signature.algorithm to {ALGORITHM}"
             )));
         }
         let current = self.0.lock();
@@ -120,21 +124,21 @@ fn parse(value: &[u8]) -> Option<SessionKey> {
 mod tests {
     use super::*;
 
-    fn take(keys: &SessionKeys, (key, value): (String, Option<String>)) {
-        assert!(keys.take(&LogRecord { key: Some(key.into()), value: value.map(Into::into) }));
+    fn apply(keys: &SessionKeys, (key, value): (String, Option<String>)) {
+        assert!(keys.apply(&LogRecord { key: Some(key.into()), value: value.map(Into::into) }));
     }
 
     #[test]
     fn signature_is_valid_for_its_body_until_key_rotation() {
         let keys = SessionKeys::default();
         assert!(keys.sign(b"[]").is_none());
-        take(&keys, keys.renewal(1000, 60).unwrap());
+        apply(&keys, keys.rotation_record(1000, 60).unwrap());
         let signature = keys.sign(b"[]");
         keys.verify(b"[]", signature.as_ref()).unwrap();
         assert!(matches!(keys.verify(b"[{}]", signature.as_ref()), Err(HerderError::Forbidden(_))));
         assert!(matches!(keys.verify(b"[]", None), Err(HerderError::BadRequest(_))));
-        assert_eq!((keys.renewal(1059, 60), keys.renewal(9999, 0)), (None, None));
-        take(&keys, keys.renewal(1060, 60).unwrap());
+        assert_eq!((keys.rotation_record(1059, 60), keys.rotation_record(9999, 0)), (None, None));
+        apply(&keys, keys.rotation_record(1060, 60).unwrap());
         assert!(keys.verify(b"[]", signature.as_ref()).is_err());
     }
 }

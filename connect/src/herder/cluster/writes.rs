@@ -135,7 +135,7 @@ impl Started {
     pub(crate) async fn renew_session_key(&self) -> Result<bool, HerderError> {
         let now = SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default();
         let now_ms = i64::try_from(now.as_millis()).unwrap_or(i64::MAX);
-        match self.peers.keys.renewal(now_ms, self.shared.settings.group().key_ttl_ms) {
+        match self.peers.keys.rotation_record(now_ms, self.shared.settings.group().key_ttl_ms) {
             Some(record) => self.write_encoded(vec![record]).await.map(|()| true),
             None => Ok(false),
         }

@@ -27,7 +27,7 @@ async fn reads_need_login_and_forwarded_writes_need_topic_acl() {
     config.properties = cluster.worker_configs("worker");
     let (_leader, _) = start(config.clone()).await;
     let (follower, plain) = start(config).await;
-    plain.until_metric("leader 0").await;
+    plain.wait_for_metric("leader 0").await;
     let api = |keys| {
         let http = transport::http::client(&keys).unwrap().timeout(Duration::from_secs(60));
         Api { url: format!("https://{}", follower.addr()), http: http.build().unwrap() }
@@ -70,7 +70,7 @@ async fn forwards_plaintext_writes_while_authentication_is_optional() {
         with(cluster.worker_configs("worker"), &[("rest.authentication", "optional")]);
     let (_leader, _) = start(config.clone()).await;
     let (follower, plain) = start(config).await;
-    plain.until_metric("leader 0").await;
+    plain.wait_for_metric("leader 0").await;
     let http = transport::http::client(&cluster.client_configs("reader")).unwrap();
     let http = http.timeout(Duration::from_secs(60)).build().unwrap();
     let reader = Api { url: format!("https://{}", follower.addr()), http };
@@ -108,5 +108,5 @@ async fn member_with_another_principal_is_not_elected() {
     // This instance advertises no URL, so any peer would be preferred to it.
     let (_leader, _) = start(config("worker", "0.0.0.0:0")).await;
     let (_stranger, stranger) = start(config("admin", "127.0.0.1:0")).await;
-    stranger.until_metric("leader 0").await;
+    stranger.wait_for_metric("leader 0").await;
 }

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::support::Api;
 
-pub(crate) fn numbered(number: u32) -> String {
+pub(crate) fn numbered_schema(number: u32) -> String {
     json!({ "type": "fixed", "name": "F", "size": number }).to_string()
 }
 
@@ -16,13 +16,15 @@ impl Api {
     /// Registers a schema under a dedicated subject and returns its id.
     pub(crate) async fn register(&self, number: u32) -> u64 {
         let request = format!("POST /subjects/s{number}/versions");
-        self.ok(&request, json!({ "schema": numbered(number) })).await["id"].as_u64().unwrap()
+        self.ok(&request, json!({ "schema": numbered_schema(number) })).await["id"]
+            .as_u64()
+            .unwrap()
     }
 
     /// Retries, as a client does when the outcome is unknown.
     pub(crate) async fn register_with_retries(&self, number: u32) -> u64 {
         let request = format!("POST /subjects/s{number}/versions");
-        let body = json!({ "schema": numbered(number) }).to_string();
+        let body = json!({ "schema": numbered_schema(number) }).to_string();
         for _ in 0..50 {
             if let (200, response) = self.send(&request, body.clone()).await {
                 return response["id"].as_u64().unwrap();
@@ -31,7 +33,10 @@ impl Api {
         panic!("{request} keeps failing");
     }
 
-    pub(crate) async fn assert_has(&self, id: u64, number: u32) {
-        assert_eq!(self.get(&format!("/schemas/ids/{id}")).await["schema"], numbered(number));
+    pub(crate) async fn assert_schema(&self, id: u64, number: u32) {
+        assert_eq!(
+            self.get(&format!("/schemas/ids/{id}")).await["schema"],
+            numbered_schema(number)
+        );
     }
 }

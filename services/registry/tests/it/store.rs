@@ -7,7 +7,7 @@ use client::{
 use registry::Registry;
 use serde_json::json;
 
-use crate::schemas::numbered;
+use crate::schemas::numbered_schema;
 use crate::support::Cluster;
 
 fn client(cluster: &Cluster) -> Client {
@@ -24,8 +24,7 @@ async fn create(cluster: &Cluster, name: &str, partitions: i32, policy: &str) {
 fn record(number: u32) -> ProducerRecord {
     let subject = format!("s{number}");
     let key = json!({ "keytype": "SCHEMA", "subject": subject, "version": 1, "magic": 1 });
-    let value =
-        json!({ "subject": subject, "version": 1, "id": number, "schema": numbered(number) });
+    let value = json!({ "subject": subject, "version": 1, "id": number, "schema": numbered_schema(number) });
     ProducerRecord::new("_schemas", value.to_string()).with_key(key.to_string())
 }
 
@@ -40,7 +39,7 @@ async fn restart_keeps_schemas_settings_and_used_ids() {
     registry.shutdown().await;
 
     let (_registry, api) = cluster.registry().await;
-    api.assert_has(1, 10).await;
+    api.assert_schema(1, 10).await;
     assert_eq!(api.get("/config").await["compatibilityLevel"], "NONE");
     assert_eq!(api.register(30).await, 3);
 }
@@ -89,7 +88,7 @@ async fn leader_fenced_mid_write_commits_nothing() {
     assert_eq!(api.register(200).await, 2);
     let late = other.commit_transaction().await;
     assert!(matches!(late, Err(TransactionError::Fenced(_))), "{late:?}");
-    api.assert_has(2, 200).await;
+    api.assert_schema(2, 200).await;
     assert_eq!(api.get("/subjects").await, json!(["s100", "s200"]));
 }
 
@@ -100,9 +99,10 @@ async fn serves_known_schemas_during_broker_outage_and_recovers() {
     api.register(7).await;
     cluster.broker.stop().await;
     let unknown = api.send("GET /schemas/ids/2", String::new());
-    let body = json!({ "schema": numbered(8) }).to_string();
+    let body = json!({ "schema": numbered_schema(8) }).to_string();
     let test = api.send("POST /compatibility/subjects/s8/versions", body);
-    let (_, id, unknown, test) = tokio::join!(api.assert_has(1, 7), api.register(7), unknown, test);
+    let (_, id, unknown, test) =
+        tokio::join!(api.assert_schema(1, 7), api.register(7), unknown, test);
     assert_eq!((id, unknown.0, test.0), (1, 500, 500));
 
     cluster.broker.restart().await;
@@ -116,11 +116,11 @@ async fn rejects_writes_after_topic_is_recreated() {
     api.register(7).await;
     client(&cluster).admin().delete_topics(&["_schemas".to_owned()]).await.unwrap();
     create(&cluster, "_schemas", 1, "compact").await;
-    let body = json!({ "schema": numbered(8) }).to_string();
+    let body = json!({ "schema": numbered_schema(8) }).to_string();
     assert_eq!(api.send("POST /subjects/s8/versions", body).await.0, 500);
-    api.until_metric("topic_lost 1").await;
+    api.wait_for_metric("topic_lost 1").await;
     for probe in ["GET /livez", "GET /readyz"] {
         assert_eq!(api.send(probe, String::new()).await.0, 200);
     }
-    api.assert_has(1, 7).await;
+    api.assert_schema(1, 7).await;
 }

@@ -36,7 +36,7 @@ impl Cluster {
 pub(crate) async fn start(config: RegistryConfig) -> (RegistryHandle, Api) {
     let registry = Registry::start(config).await.unwrap();
     let api = Api::new(registry.addr());
-    api.until_metric("has_leader 1").await;
+    api.wait_for_metric("has_leader 1").await;
     (registry, api)
 }
 
@@ -67,7 +67,7 @@ impl Api {
         response
     }
 
-    pub(crate) async fn until_metric(&self, line: &str) {
+    pub(crate) async fn wait_for_metric(&self, line: &str) {
         let expected = format!("\nschema_registry_{line}\n");
         let wait = async {
             while !self.ok("GET /metrics", json!(null)).await.as_str().unwrap().contains(&expected)

@@ -28,7 +28,7 @@ async fn accepts_confluent_config_file() {
     assert_eq!((settings.consumer.wait, settings.has_v3), (Duration::from_millis(30), false));
     let listener = Listener::new(&config).await.unwrap();
     assert_eq!(listener.address.to_string(), "0.0.0.0:9000");
-    assert_eq!(listener.url(9000, true).unwrap(), "https://rest-1:9000");
+    assert_eq!(listener.advertised_url(9000, true).unwrap(), "https://rest-1:9000");
 }
 
 #[test]

@@ -60,7 +60,13 @@ impl Checker<'_> {
             let first = types.first().cloned().unwrap_or(Type::Dyn);
             if !param.accepts(&ty, &first) {
                 let needs = param.needs(&first);
-                return Err(self.needs(expr, arg, &ty, &needs, param.expected(&first).as_ref()));
+                return Err(self.type_mismatch(
+                    expr,
+                    arg,
+                    &ty,
+                    &needs,
+                    param.expected(&first).as_ref(),
+                ));
             }
             if let Op::Const(literal) = &op {
                 param.check_literal(literal).map_err(|e| self.problem(arg, e.to_string()))?;

@@ -264,7 +264,7 @@ impl<'a> Checker<'a> {
                 if ty.is_number() || ty == Type::Dyn {
                     return Ok((Op::Negate(Box::new(op)), ty));
                 }
-                Err(self.needs(expr, a, &ty, "a number", Some(&Type::Int)))
+                Err(self.type_mismatch(expr, a, &ty, "a number", Some(&Type::Int)))
             }
             ("_==_", [a, b], None) => self.equality(expr, a, b, false),
             ("_!=_", [a, b], None) => self.equality(expr, a, b, true),
@@ -418,7 +418,7 @@ impl<'a> Checker<'a> {
             };
             if !is_supported {
                 let needs = if operator == Arithmetic::Modulo { "int" } else { "a number" };
-                return Err(self.needs(expr, side, ty, needs, Some(&Type::Int)));
+                return Err(self.type_mismatch(expr, side, ty, needs, Some(&Type::Int)));
             }
         }
         let Some(ty) = a_type.join(&b_type) else {
@@ -450,7 +450,13 @@ impl<'a> Checker<'a> {
             }
         };
         if !b_type.fits(&expected) || b_type == Type::Null {
-            return Err(self.needs(expr, b, &b_type, &expected.to_string(), Some(&expected)));
+            return Err(self.type_mismatch(
+                expr,
+                b,
+                &b_type,
+                &expected.to_string(),
+                Some(&expected),
+            ));
         }
         let index = if is_optional(expr) { Op::OptionalIndex } else { Op::Index };
         Ok((index(Box::new((a_op, b_op))), result))
@@ -477,7 +483,7 @@ impl<'a> Checker<'a> {
             }
         };
         if !a_type.is_comparable(&element) {
-            return Err(self.needs(expr, a, &a_type, &element.to_string(), Some(&element)));
+            return Err(self.type_mismatch(expr, a, &a_type, &element.to_string(), Some(&element)));
         }
         Ok((Op::In(Box::new((a_op, b_op))), Type::Bool))
     }
@@ -564,7 +570,7 @@ impl<'a> Checker<'a> {
     }
 
     /// `x is T here; expr needs U: use …`
-    fn needs(
+    fn type_mismatch(
         &self,
         expr: &IdedExpr,
         side: &IdedExpr,

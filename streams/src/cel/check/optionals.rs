@@ -23,12 +23,24 @@ pub(super) fn is_optional(expr: &IdedExpr) -> bool {
 }
 
 impl Checker<'_> {
-    pub(super) fn or_else(&mut self, expr: &IdedExpr, a: &IdedExpr, b: &IdedExpr) -> Checked {
-        let ((a_op, a_type), (b_op, b_type)) = (self.check(a)?, self.check(b)?);
-        let Some(ty) = a_type.join(&b_type) else {
-            return Err(self.needs(expr, b, &b_type, &a_type.to_string(), Some(&a_type)));
+    pub(super) fn or_else(
+        &mut self,
+        expr: &IdedExpr,
+        optional: &IdedExpr,
+        fallback: &IdedExpr,
+    ) -> Checked {
+        let ((optional_op, optional_type), (fallback_op, fallback_type)) =
+            (self.check(optional)?, self.check(fallback)?);
+        let Some(ty) = optional_type.join(&fallback_type) else {
+            return Err(self.type_mismatch(
+                expr,
+                fallback,
+                &fallback_type,
+                &optional_type.to_string(),
+                Some(&optional_type),
+            ));
         };
-        Ok((Op::OrElse(Box::new((a_op, b_op))), ty))
+        Ok((Op::OrElse(Box::new((optional_op, fallback_op))), ty))
     }
 
     pub(super) fn has_value(&mut self, optional: &IdedExpr) -> Checked {

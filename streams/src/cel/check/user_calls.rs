@@ -39,7 +39,7 @@ impl<'a> Checker<'a> {
                     }
                     _ => (format!("{param} for `{name}`"), Some(checked_type(param))),
                 };
-                return Err(self.needs(expr, arg, &ty, &needs, conversion.as_ref()));
+                return Err(self.type_mismatch(expr, arg, &ty, &needs, conversion.as_ref()));
             }
             ops.push(op);
         }

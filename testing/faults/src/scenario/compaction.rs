@@ -9,7 +9,7 @@ use anyhow::{Result, bail};
 use super::Scenario;
 use crate::broker::Broker;
 use crate::copies::LATEST;
-use crate::disk::Kind;
+use crate::disk::DiskKind;
 use crate::run::Run;
 
 /// Compaction's working directory inside the partition directory.
@@ -35,7 +35,7 @@ pub(super) const ALL: &[Scenario] = &[
         "A leader's disk fills up for 8 s during compaction. Compaction is aborted and retried \
          when space is available.",
     )
-    .on(Kind::Small),
+    .with_disk(DiskKind::Small),
 ];
 
 fn kill(run: &mut Run) -> Result<()> {

@@ -8,7 +8,7 @@ use anyhow::Result;
 use super::Scenario;
 use crate::check::Rule;
 use crate::cluster::TOPIC;
-use crate::disk::Kind;
+use crate::disk::DiskKind;
 use crate::load::Guarantees;
 use crate::run::Run;
 
@@ -27,7 +27,7 @@ pub(super) const ALL: &[Scenario] = &[
         no_journal,
         "All brokers lose power, and their journals are emptied: acknowledged records are lost.",
     )
-    .on(Kind::Device)
+    .with_disk(DiskKind::Device)
     .expect_violation(Rule::Lost, Guarantees::Full),
     Scenario::new(
         "control-not-idempotent",

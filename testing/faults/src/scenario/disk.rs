@@ -4,7 +4,7 @@ use anyhow::{Result, ensure};
 
 use super::Scenario;
 use crate::broker::Broker;
-use crate::disk::Kind;
+use crate::disk::DiskKind;
 use crate::run::Run;
 
 /// Operations per second of a slow disk. An acknowledgement needs two or three.
@@ -17,35 +17,35 @@ pub(super) const ALL: &[Scenario] = &[
         "A leader's disk is full for 8 s. Leadership moves immediately and producers retry. The \
          broker rejoins when space is available.",
     )
-    .on(Kind::Small)
+    .with_disk(DiskKind::Small)
     .in_short_set(),
     Scenario::new(
         "full-disk-ext4",
         full_while_buffering,
         "The same on ext4, where the broker buffers acknowledged records for preallocated space.",
     )
-    .on(Kind::Device),
+    .with_disk(DiskKind::Device),
     Scenario::new(
         "slow-disk",
         slow,
         "A leader's disk is limited to 20 operations per second for 15 s. Only writes to that \
          disk slow down.",
     )
-    .on(Kind::Device),
+    .with_disk(DiskKind::Device),
     Scenario::new(
         "failing-disk",
         failing,
         "A leader's disk fails writes and syncs for 8 s. The broker exits without acknowledging \
          them, and is restarted when the disk recovers.",
     )
-    .on(Kind::Device),
+    .with_disk(DiskKind::Device),
     Scenario::new(
         "power-failure",
         power_failure,
         "All brokers are killed twice, and lose all data that has not reached their disks. They \
          restore the acknowledged records from their journals.",
     )
-    .on(Kind::Device)
+    .with_disk(DiskKind::Device)
     .in_short_set(),
     Scenario::new(
         "lost-disk",

@@ -57,7 +57,7 @@ pub(super) const ALL: &[Scenario] = &[
          rejects the one that was replaced or removed.",
     )
     .with_min_brokers(3)
-    .with_logins(),
+    .with_authentication(),
     Scenario::new(
         "successive-leaders",
         successive,

@@ -15,7 +15,7 @@ mod upgrade;
 use anyhow::Result;
 
 use crate::check::Rule;
-use crate::disk::Kind;
+use crate::disk::DiskKind;
 use crate::load::Guarantees;
 use crate::run::Run;
 
@@ -26,13 +26,13 @@ pub(crate) struct Scenario {
     /// Description of the fault and its user-visible effect, for the report.
     pub(crate) description: &'static str,
     pub(crate) min_brokers: usize,
-    pub(crate) disk: Kind,
+    pub(crate) disk: DiskKind,
     /// Whether brokers have adjustable wall clocks.
     pub(crate) has_fake_clock: bool,
     /// Whether brokers have an authorizer and an authenticated listener.
-    pub(crate) logins: bool,
+    pub(crate) has_authentication: bool,
     /// Whether the cluster begins with an earlier release.
-    pub(crate) upgrades: bool,
+    pub(crate) starts_on_older_release: bool,
     pub(crate) guarantees: Guarantees,
     /// Part of the short set.
     pub(crate) short: bool,
@@ -40,29 +40,29 @@ pub(crate) struct Scenario {
     pub(crate) forbids_failed_writes: bool,
     /// The violation expected of a negative control.
     pub(crate) expected_violation: Option<Rule>,
-    pub(crate) act: fn(&mut Run) -> Result<()>,
+    pub(crate) inject: fn(&mut Run) -> Result<()>,
 }
 
 impl Scenario {
     /// Creates a scenario with default settings, for any cluster size.
     const fn new(
         name: &'static str,
-        act: fn(&mut Run) -> Result<()>,
+        inject: fn(&mut Run) -> Result<()>,
         description: &'static str,
     ) -> Self {
         Self {
             name,
             description,
             min_brokers: 1,
-            disk: Kind::Directory,
+            disk: DiskKind::Directory,
             has_fake_clock: false,
-            logins: false,
-            upgrades: false,
+            has_authentication: false,
+            starts_on_older_release: false,
             guarantees: Guarantees::Full,
             short: false,
             forbids_failed_writes: false,
             expected_violation: None,
-            act,
+            inject,
         }
     }
 
@@ -70,12 +70,12 @@ impl Scenario {
         Self { min_brokers, ..self }
     }
 
-    const fn on(self, disk: Kind) -> Self {
+    const fn with_disk(self, disk: DiskKind) -> Self {
         Self { disk, ..self }
     }
 
-    const fn with_logins(self) -> Self {
-        Self { logins: true, ..self }
+    const fn with_authentication(self) -> Self {
+        Self { has_authentication: true, ..self }
     }
 
     const fn in_short_set(self) -> Self {

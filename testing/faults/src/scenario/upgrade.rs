@@ -11,7 +11,7 @@ use crate::run::Run;
 const FEATURES: &[&str] = &["group.version=1", "streams.version=1", "transaction.version=2"];
 
 pub(super) const ALL: &[Scenario] = &[Scenario {
-    upgrades: true,
+    starts_on_older_release: true,
     guarantees: Guarantees::TransactionsLater,
     ..Scenario::new(
         "upgrade",

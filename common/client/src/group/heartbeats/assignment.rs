@@ -94,7 +94,7 @@ impl<K: Ord + Clone> Member<K> {
     }
 
     /// Returns the fields of the next heartbeat.
-    pub(super) fn report(&self, topics: &[Str]) -> HeartbeatFields<K> {
+    pub(super) fn heartbeat_fields(&self, topics: &[Str]) -> HeartbeatFields<K> {
         let (reported_topics, reported_owned) = match &self.reported {
             Some((topics, owned)) => (Some(topics.as_slice()), Some(owned)),
             None => (None, None),

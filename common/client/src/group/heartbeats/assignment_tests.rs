@@ -41,7 +41,7 @@ impl Fixture {
     /// Sends a heartbeat, which must be due, and responds with `target`.
     fn heartbeat(&mut self, target: Option<&[i32]>) -> HeartbeatFields {
         assert_eq!(self.step(), Step::SendHeartbeat);
-        let report = self.member.report(&topics());
+        let report = self.member.heartbeat_fields(&topics());
         self.respond(target);
         report
     }
@@ -146,6 +146,6 @@ fn reports_subscription_change_immediately() {
     let f = Fixture::with(&[0], false);
     let other = vec![Str::from_static("u")];
     assert_eq!(f.member.step(&other, false, f.now), Step::SendHeartbeat);
-    let report = f.member.report(&other);
+    let report = f.member.heartbeat_fields(&other);
     assert_eq!((report.topics, report.owned), (Some(other), None));
 }

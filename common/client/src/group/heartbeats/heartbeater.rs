@@ -5,12 +5,12 @@ use std::time::{Duration, Instant};
 
 use backoff::Backoff;
 use protocol::messages::consumer_group_heartbeat_request::TopicPartitions;
-use protocol::messages::consumer_group_heartbeat_response::Assignment as Assigned;
+use protocol::messages::consumer_group_heartbeat_response::Assignment as ResponseAssignment;
 use protocol::messages::{ConsumerGroupHeartbeatRequest, ConsumerGroupHeartbeatResponse};
 use protocol::{ErrorCode, Str};
 
 use super::assignment::{Assignment, HeartbeatFields, Member};
-use super::{AssignedConsumer, End, Shared};
+use super::{AssignedConsumer, ExitReason, Shared};
 use crate::group::member::group_error;
 use crate::group::{LostReason, MemberGeneration};
 use crate::{ApiError, CallError, ClientError};
@@ -42,7 +42,7 @@ impl HeartbeatTimer {
         self.failures = 0;
     }
 
-    pub(super) fn failed(&mut self) {
+    pub(super) fn on_failure(&mut self) {
         self.failures += 1;
     }
 
@@ -89,38 +89,38 @@ impl<'a> Heartbeater<'a> {
         member: &mut Member,
         topics: Vec<Str>,
         consumer: &dyn AssignedConsumer,
-    ) -> Option<End> {
+    ) -> Option<ExitReason> {
         if !consumer.is_alive() {
-            return Some(End::Lost(LostReason::NotAlive));
+            return Some(ExitReason::Lost(LostReason::NotAlive));
         }
-        let report = member.report(&topics);
+        let fields = member.heartbeat_fields(&topics);
         let owned = member.owned().clone();
-        let request = self.request(report, consumer);
+        let request = self.request(fields, consumer);
         let sent = Instant::now();
-        let error = match self.exchange(&request).await {
+        let error = match self.call(&request).await {
             Ok(response) => {
                 self.update(&response, sent);
                 member.on_response(
                     (topics, owned),
-                    response.assignment.map(target),
+                    response.assignment.map(to_assignment),
                     Instant::now(),
                 );
                 return None;
             }
             Err(error) => error,
         };
-        self.timer.failed();
+        self.timer.on_failure();
         member.on_failure();
-        tracing::debug!(group = self.shared.config.group_id, %error, "no heartbeat");
+        tracing::debug!(group = self.shared.config.group_id, %error, "heartbeat failed");
         if self.epoch == JOIN_EPOCH && error.code() == Some(ErrorCode::UNRELEASED_INSTANCE_ID) {
-            return self.end_as_static(error).await;
+            return self.on_unreleased_instance_id(error).await;
         }
-        self.end(error)
+        self.exit_reason(error)
     }
 
     /// Handles a `group.instance.id` that is already in use. The holder may be this member, after a
     /// lost join response or an unnoticed departure. Only the holder can release it.
-    async fn end_as_static(&self, error: ClientError) -> Option<End> {
+    async fn on_unreleased_instance_id(&self, error: ClientError) -> Option<ExitReason> {
         let result = send_leave(self.shared, self.member_id.clone(), STATIC_LEAVE_EPOCH).await;
         let is_held_by_other =
             result.is_err_and(|e| e.code() == Some(ErrorCode::FENCED_INSTANCE_ID));
@@ -128,10 +128,10 @@ impl<'a> Heartbeater<'a> {
         match is_held_by_other {
             // Another member took the id while this one was out of the group.
             true if self.is_returning => {
-                Some(End::Lost(LostReason::Expelled(ErrorCode::FENCED_INSTANCE_ID)))
+                Some(ExitReason::Lost(LostReason::Expelled(ErrorCode::FENCED_INSTANCE_ID)))
             }
             // The holder may have crashed, so allow its session to expire first.
-            true if self.joining_since.elapsed() > 2 * session => Some(End::Rejected(error)),
+            true if self.joining_since.elapsed() > 2 * session => Some(ExitReason::Rejected(error)),
             _ => None,
         }
     }
@@ -142,7 +142,7 @@ impl<'a> Heartbeater<'a> {
             tracing::debug!(
                 group = shared.config.group_id,
                 epoch = response.member_epoch,
-                "member"
+                "the member epoch changed"
             );
         }
         self.epoch = response.member_epoch;
@@ -153,11 +153,11 @@ impl<'a> Heartbeater<'a> {
 
     fn request(
         &self,
-        report: HeartbeatFields,
+        fields: HeartbeatFields,
         consumer: &dyn AssignedConsumer,
     ) -> ConsumerGroupHeartbeatRequest {
         let config = &self.shared.config;
-        let is_full = report.is_full;
+        let is_full = fields.is_full;
         let millis = i32::try_from(config.rebalance_timeout_ms).unwrap_or(i32::MAX);
         ConsumerGroupHeartbeatRequest {
             group_id: Str::copy(&config.group_id),
@@ -165,14 +165,14 @@ impl<'a> Heartbeater<'a> {
             member_epoch: self.epoch,
             instance_id: config.group_instance_id.as_deref().map(Str::copy),
             rebalance_timeout_ms: if is_full { millis } else { -1 },
-            subscribed_topic_names: report.topics,
+            subscribed_topic_names: fields.topics,
             server_assignor: is_full.then(|| consumer.assignor()),
-            topic_partitions: report.owned.map(partitions),
+            topic_partitions: fields.owned.map(to_topic_partitions),
             ..Default::default()
         }
     }
 
-    async fn exchange(
+    async fn call(
         &self,
         request: &ConsumerGroupHeartbeatRequest,
     ) -> Result<ConsumerGroupHeartbeatResponse, ClientError> {
@@ -184,7 +184,7 @@ impl<'a> Heartbeater<'a> {
     }
 
     /// Returns how `error` ends the membership, if it does.
-    fn end(&self, error: ClientError) -> Option<End> {
+    fn exit_reason(&self, error: ClientError) -> Option<ExitReason> {
         let is_joining = self.epoch == JOIN_EPOCH;
         let code = match &error {
             // The group has moved to a broker of an earlier release.
@@ -201,7 +201,7 @@ impl<'a> Heartbeater<'a> {
                 ErrorCode::GROUP_ID_NOT_FOUND
                 | ErrorCode::UNSUPPORTED_ASSIGNOR
                 | ErrorCode::UNSUPPORTED_VERSION,
-            ) if is_joining => Some(End::Classic),
+            ) if is_joining => Some(ExitReason::Classic),
             // The coordinator still knows the member. Older Kafka versions admit it after its
             // session expires.
             Some(ErrorCode::FENCED_MEMBER_EPOCH) if is_joining => None,
@@ -211,22 +211,22 @@ impl<'a> Heartbeater<'a> {
                 | ErrorCode::FENCED_INSTANCE_ID
                 | ErrorCode::GROUP_ID_NOT_FOUND
                 | ErrorCode::UNSUPPORTED_VERSION),
-            ) => Some(End::Lost(LostReason::Expelled(code))),
+            ) => Some(ExitReason::Lost(LostReason::Expelled(code))),
             // The member keeps its assignment and resumes once authorized or resubscribed.
             Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED) => {
                 self.shared.protocol.failed(group_error(self.shared, error));
                 None
             }
-            _ if !error.is_retriable() => Some(End::Rejected(error)),
+            _ if !error.is_retriable() => Some(ExitReason::Rejected(error)),
             _ if !is_joining && self.shared.is_expired() => {
-                Some(End::Lost(LostReason::SessionTimeout))
+                Some(ExitReason::Lost(LostReason::SessionTimeout))
             }
             _ => None,
         }
     }
 }
 
-fn partitions(owned: Assignment) -> Vec<TopicPartitions> {
+fn to_topic_partitions(owned: Assignment) -> Vec<TopicPartitions> {
     let topic = |(topic_id, partitions): (_, std::collections::BTreeSet<i32>)| TopicPartitions {
         topic_id,
         partitions: partitions.into_iter().collect(),
@@ -234,8 +234,8 @@ fn partitions(owned: Assignment) -> Vec<TopicPartitions> {
     owned.into_iter().map(topic).collect()
 }
 
-fn target(assigned: Assigned) -> Assignment {
-    let topics = assigned.topic_partitions.into_iter();
+fn to_assignment(assignment: ResponseAssignment) -> Assignment {
+    let topics = assignment.topic_partitions.into_iter();
     let topics = topics.filter(|topic| !topic.partitions.is_empty());
     topics.map(|topic| (topic.topic_id, topic.partitions.into_iter().collect())).collect()
 }
@@ -250,7 +250,7 @@ pub(super) async fn leave(shared: &Shared) {
     let is_returning = is_static && !shared.is_leaving_permanently.load(Ordering::Relaxed);
     let epoch = if is_returning { STATIC_LEAVE_EPOCH } else { LEAVE_EPOCH };
     if let Err(error) = send_leave(shared, identity.member_id, epoch).await {
-        tracing::debug!(group = shared.config.group_id, %error, "leaving");
+        tracing::debug!(group = shared.config.group_id, %error, "failed to leave the group");
     }
 }
 

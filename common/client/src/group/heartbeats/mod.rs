@@ -48,7 +48,7 @@ pub(crate) trait AssignedConsumer: GroupProtocol {
 }
 
 /// Reason that a membership ended.
-enum End {
+enum ExitReason {
     Stopped,
     Lost(LostReason),
     /// The group or the consumer's settings require the classic protocol.
@@ -73,22 +73,22 @@ pub(super) async fn run(shared: Arc<Shared>, consumer: Arc<dyn AssignedConsumer>
             shared.set_identity(member_id.clone(), -1);
             run_membership(&shared, &*consumer, &member_id, was_member).await
         } else {
-            End::Classic
+            ExitReason::Classic
         };
         was_member |= shared.identity.lock().generation >= 0;
         match end {
-            End::Stopped => break,
-            End::Classic => {
+            ExitReason::Stopped => break,
+            ExitReason::Classic => {
                 *shared.session.lock() =
                     Duration::from_millis(shared.config.session_timeout_ms.into());
                 *shared.identity.lock() = MemberGeneration::NON_MEMBER;
                 return member::run(shared).await;
             }
-            End::Lost(reason) => tokio::select! {
+            ExitReason::Lost(reason) => tokio::select! {
                 () = stop.cancelled() => {}
                 () = lose(&shared, reason, heartbeater::leave(&shared)) => {}
             },
-            End::Rejected(error) => {
+            ExitReason::Rejected(error) => {
                 report_rejection(&shared, error, heartbeater::leave(&shared)).await;
             }
         }
@@ -124,7 +124,7 @@ async fn run_membership(
     consumer: &dyn AssignedConsumer,
     member_id: &Str,
     is_returning: bool,
-) -> End {
+) -> ExitReason {
     let mut member = Member::default();
     let mut heartbeater = Heartbeater::new(shared, member_id, is_returning);
     let mut next_heartbeat = Instant::now();
@@ -139,7 +139,7 @@ async fn run_membership(
         match member.step(&topics, consumer.is_incremental(), std::time::Instant::now()) {
             step if is_due || step == Step::SendHeartbeat && !heartbeater.has_failed() => {
                 let result = tokio::select! {
-                    () = shared.stop.cancelled() => return End::Stopped,
+                    () = shared.stop.cancelled() => return ExitReason::Stopped,
                     result = heartbeater.send(&mut member, topics, consumer) => result,
                 };
                 if let Some(end) = result {
@@ -162,7 +162,7 @@ async fn run_membership(
             Step::Deliver if !has_unresolved_topics => {
                 let names_of = names_of(shared, member.target(), &topics);
                 let resolved = tokio::select! {
-                    () = shared.stop.cancelled() => return End::Stopped,
+                    () = shared.stop.cancelled() => return ExitReason::Stopped,
                     // The lookup must not block heartbeats.
                     result = tokio::time::timeout(NAME_LOOKUP_TIMEOUT, names_of) => {
                         result.ok().flatten()
@@ -183,7 +183,7 @@ async fn run_membership(
             _ => {}
         }
         tokio::select! {
-            () = shared.stop.cancelled() => return End::Stopped,
+            () = shared.stop.cancelled() => return ExitReason::Stopped,
             () = shared.rejoin.notified() => {}
             Some(()) = OptionFuture::from(revocation.as_mut()) => {
                 revocation = None;

@@ -11,7 +11,7 @@ use bytes::Bytes;
 use protox::prost::Message as _;
 use protox::prost_reflect::{DynamicMessage, FileDescriptor, ReflectMessage as _};
 
-pub(super) use self::well_known::has_null;
+pub(super) use self::well_known::accepts_null;
 pub(super) use self::write::key_text;
 use super::{compile, messages};
 use crate::deadline;

@@ -23,7 +23,7 @@ pub(super) fn message(
     check_depth(depth)?;
     deadline::step()?;
     let mut message = DynamicMessage::new(descriptor.clone());
-    if let Some(fields) = well_known::fields(descriptor, json)? {
+    if let Some(fields) = well_known::fields_from_json(descriptor, json)? {
         for (number, json) in fields {
             let field =
                 descriptor.get_field(number).ok_or_else(|| expected(descriptor.full_name()))?;
@@ -56,7 +56,7 @@ fn set(
     deadline::step()?;
     let kind = field.kind();
     let value = match (json, &kind) {
-        (Json::Null, _) if field.is_list() || !well_known::has_null(&kind) => return Ok(()),
+        (Json::Null, _) if field.is_list() || !well_known::accepts_null(&kind) => return Ok(()),
         (Json::Object(pairs), Kind::Message(pair)) if field.is_map() => {
             let (keys, values) =
                 (pair.map_entry_key_field().kind(), pair.map_entry_value_field().kind());
@@ -98,7 +98,9 @@ fn single(kind: &Kind, json: &Json, depth: usize) -> ReadResult<Value> {
             let standard = text.trim_end_matches('=').replace('-', "+").replace('_', "/");
             Some(Value::Bytes(BASE64_STANDARD_NO_PAD.decode(standard).ok()?.into()))
         }),
-        Kind::Enum(_) if json.is_null() && well_known::has_null(kind) => Some(Value::EnumNumber(0)),
+        Kind::Enum(_) if json.is_null() && well_known::accepts_null(kind) => {
+            Some(Value::EnumNumber(0))
+        }
         Kind::Enum(symbols) => {
             let named = json.as_str().and_then(|name| symbols.get_value_by_name(name));
             named.map(|symbol| symbol.number()).or_else(|| integer(json)).map(Value::EnumNumber)

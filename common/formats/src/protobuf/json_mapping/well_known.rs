@@ -35,7 +35,7 @@ fn well_known_type(descriptor: &MessageDescriptor) -> Result<Option<WellKnown>, 
 }
 
 /// Whether null is a value of the type, and not the absence of one.
-pub(crate) fn has_null(kind: &Kind) -> bool {
+pub(crate) fn accepts_null(kind: &Kind) -> bool {
     match kind {
         Kind::Message(descriptor) => descriptor.full_name() == "google.protobuf.Value",
         Kind::Enum(descriptor) => descriptor.full_name() == "google.protobuf.NullValue",
@@ -44,7 +44,7 @@ pub(crate) fn has_null(kind: &Kind) -> bool {
 }
 
 /// Converts JSON to fields by number. Returns `None` for an ordinary message.
-pub(super) fn fields(
+pub(super) fn fields_from_json(
     descriptor: &MessageDescriptor,
     json: &Json,
 ) -> Result<Option<Vec<(u32, Json)>>, FormatError> {
@@ -63,8 +63,8 @@ pub(super) fn fields(
             };
             Some(vec![(number, json.clone())])
         }
-        WellKnown::Timestamp => json.as_str().and_then(timestamp).map(time),
-        WellKnown::Duration => json.as_str().and_then(duration).map(time),
+        WellKnown::Timestamp => json.as_str().and_then(parse_timestamp).map(time),
+        WellKnown::Duration => json.as_str().and_then(parse_duration).map(time),
         WellKnown::FieldMask => json.as_str().map(|text| {
             vec![(1, text.split(',').filter(|path| !path.is_empty()).map(snake_case).collect())]
         }),
@@ -72,7 +72,7 @@ pub(super) fn fields(
     fields.map(Some).ok_or_else(|| expected(descriptor.full_name()))
 }
 
-fn timestamp(text: &str) -> Option<(i64, i32)> {
+fn parse_timestamp(text: &str) -> Option<(i64, i32)> {
     // `Timestamp` accepts more notations, but ends before the common sentinel 9999-12-31.
     let nanos = match text.trim().parse::<Timestamp>() {
         Ok(time) => time.as_nanosecond(),
@@ -82,7 +82,7 @@ fn timestamp(text: &str) -> Option<(i64, i32)> {
 }
 
 /// Parses a duration such as `-1.5s`.
-fn duration(text: &str) -> Option<(i64, i32)> {
+fn parse_duration(text: &str) -> Option<(i64, i32)> {
     let number = text.trim().strip_suffix('s')?;
     let (seconds, fraction) = number.split_once('.').unwrap_or((number, ""));
     let is_fraction = fraction.len() <= 9 && fraction.bytes().all(|digit| digit.is_ascii_digit());
@@ -91,22 +91,16 @@ fn duration(text: &str) -> Option<(i64, i32)> {
 }
 
 fn snake_case(path: &str) -> String {
-    let letters = path.chars().flat_map(|letter| {
-        letter.is_ascii_uppercase().then_some('_').into_iter().chain([letter.to_ascii_lowercase()])
+    let chars = path.chars().flat_map(|c| {
+        c.is_ascii_uppercase().then_some('_').into_iter().chain([c.to_ascii_lowercase()])
     });
-    letters.collect()
+    chars.collect()
 }
 
 fn camel_case(path: &str) -> String {
-    let before = std::iter::once(' ').chain(path.chars());
-    let letters = path.chars().zip(before).filter(|(letter, _)| *letter != '_');
-    letters
-        .map(
-            |(character, before)| {
-                if before == '_' { character.to_ascii_uppercase() } else { character }
-            },
-        )
-        .collect()
+    let previous = std::iter::once(' ').chain(path.chars());
+    let chars = path.chars().zip(previous).filter(|(c, _)| *c != '_');
+    chars.map(|(c, previous)| if previous == '_' { c.to_ascii_uppercase() } else { c }).collect()
 }
 
 /// Writes nothing and returns `false` for an ordinary message.
@@ -138,12 +132,12 @@ pub(super) fn write(
             let whole = TimeKind::Timestamp.format(i128::from(seconds) * SECOND);
             let whole =
                 whole.filter(|_| (0..SECOND).contains(&nanos.into())).ok_or_else(invalid)?;
-            put(out, &format!("{}{}Z", whole.trim_end_matches('Z'), fraction(nanos)))?;
+            put(out, &format!("{}{}Z", whole.trim_end_matches('Z'), format_nanos(nanos)))?;
         }
         WellKnown::Duration => {
             let (seconds, nanos) = time()?;
             let sign = if seconds < 0 || nanos < 0 { "-" } else { "" };
-            put(out, &format!("{sign}{}{}s", seconds.unsigned_abs(), fraction(nanos)))?;
+            put(out, &format!("{sign}{}{}s", seconds.unsigned_abs(), format_nanos(nanos)))?;
         }
         WellKnown::FieldMask => {
             let paths = field(1)?;
@@ -155,8 +149,8 @@ pub(super) fn write(
     Ok(true)
 }
 
-/// With 0, 3, 6 or 9 digits.
-fn fraction(nanos: i32) -> String {
+/// Formats a fraction of a second with 0, 3, 6 or 9 digits.
+fn format_nanos(nanos: i32) -> String {
     let digits = format!(".{:09}", nanos.unsigned_abs());
     digits.trim_end_matches("000").trim_end_matches('.').to_owned()
 }

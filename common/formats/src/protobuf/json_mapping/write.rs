@@ -47,7 +47,7 @@ pub(super) fn value(
         Value::F64(number) => put_float(out, *number),
         Value::String(text) => put(out, text),
         Value::Bytes(bytes) => put(out, &BASE64_STANDARD.encode(bytes)),
-        Value::EnumNumber(_) if well_known::has_null(kind) => put(out, &()),
+        Value::EnumNumber(_) if well_known::accepts_null(kind) => put(out, &()),
         Value::EnumNumber(number) => {
             match kind.as_enum().and_then(|descriptor| descriptor.get_value(*number)) {
                 Some(symbol) => put(out, symbol.name()).and_then(|()| check_length(out)),

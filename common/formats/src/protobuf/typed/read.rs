@@ -5,7 +5,7 @@ use protox::prost::Message as _;
 use protox::prost_reflect::{DynamicMessage, FieldDescriptor, Kind, ReflectMessage as _, Value};
 
 use super::{UNKNOWN_FIELDS, VALUE, is_json_container, logical};
-use crate::protobuf::json_mapping::{has_null, key_text};
+use crate::protobuf::json_mapping::{accepts_null, key_text};
 use crate::protobuf::scalars;
 use crate::typed::input::expected;
 use crate::typed::{Datum, MemoryBudget, Result};
@@ -64,7 +64,7 @@ impl Reader {
             Value::F64(number) => Datum::Double(*number),
             Value::String(text) => Datum::Text(text.clone()),
             Value::Bytes(bytes) => Datum::Text(base64::encode(bytes)),
-            Value::EnumNumber(_) if has_null(kind) => Datum::Null,
+            Value::EnumNumber(_) if accepts_null(kind) => Datum::Null,
             Value::EnumNumber(number) => {
                 match kind.as_enum().and_then(|it| it.get_value(*number)) {
                     Some(symbol) => Datum::Text(symbol.name().to_owned()),

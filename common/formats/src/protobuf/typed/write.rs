@@ -9,7 +9,7 @@ use crate::deadline;
 use crate::format::FormatError;
 use crate::json::text::{ARRAY, BOOLEAN, NUMBER, OBJECT, STRING, Text};
 use crate::limits::check_depth;
-use crate::protobuf::json_mapping::has_null;
+use crate::protobuf::json_mapping::accepts_null;
 use crate::protobuf::scalars;
 use crate::typed::Result;
 use crate::typed::input::{self, Members, expected};
@@ -35,7 +35,7 @@ pub(super) fn from_members(
         if !numbers.insert(field.number()) {
             return Err(input::duplicate(&name));
         }
-        if !json.is_null() || (has_null(&field.kind()) && !field.is_list()) {
+        if !json.is_null() || (accepts_null(&field.kind()) && !field.is_list()) {
             set(&mut message, &field, json, depth).map_err(|error| error.in_field(&name))?;
         }
     }
@@ -96,7 +96,7 @@ fn single(field: &FieldDescriptor, json: Text<'_>, depth: usize) -> Result<Value
         Kind::Bool => Value::Bool(input::boolean(json)?),
         Kind::String => Value::String(json.string()?.into_owned()),
         Kind::Bytes => Value::Bytes(input::bytes(json)?.into()),
-        Kind::Enum(_) if json.is_null() && has_null(&field.kind()) => Value::EnumNumber(0),
+        Kind::Enum(_) if json.is_null() && accepts_null(&field.kind()) => Value::EnumNumber(0),
         Kind::Enum(_) if json.kind() == NUMBER => Value::EnumNumber(input::integer(json)?),
         Kind::Enum(symbols) => match symbols.get_value_by_name(&json.string()?) {
             Some(symbol) => Value::EnumNumber(symbol.number()),

@@ -16,7 +16,7 @@ use crate::group::heartbeats::assignment::Member;
 use crate::group::heartbeats::heartbeater::{
     HeartbeatTimer, JOIN_EPOCH, LEAVE_EPOCH, LEAVE_TIMEOUT,
 };
-use crate::group::heartbeats::{AssignedConsumer, End};
+use crate::group::heartbeats::{AssignedConsumer, ExitReason};
 use crate::group::{LostReason, MemberGeneration, Shared};
 use crate::{ApiError, ClientError};
 
@@ -63,10 +63,10 @@ impl<'a> Heartbeater<'a> {
         &mut self,
         member: &mut Member<TaskKind>,
         consumer: &dyn AssignedConsumer,
-    ) -> Option<End> {
+    ) -> Option<ExitReason> {
         let shared = self.shared;
         if !consumer.is_alive() {
-            return Some(End::Lost(LostReason::NotAlive));
+            return Some(ExitReason::Lost(LostReason::NotAlive));
         }
         let (owned, sent) = (member.owned().clone(), Instant::now());
         let timeout = shared.heartbeat_timeout();
@@ -74,7 +74,7 @@ impl<'a> Heartbeater<'a> {
             Ok(response) => response,
             Err(error) => {
                 tracing::debug!(group = shared.config.group_id, %error, "no heartbeat");
-                self.timer.failed();
+                self.timer.on_failure();
                 member.on_failure();
                 return after_error(error, self.epoch == JOIN_EPOCH, shared.is_expired());
             }
@@ -85,7 +85,7 @@ impl<'a> Heartbeater<'a> {
         shared.set_identity(self.streams_member.member_id.clone(), self.epoch);
         member.on_response((Vec::new(), owned), tasks::assigned(&response), Instant::now());
         let result = self.statuses.update(response.status.as_ref()?, self.joining_since.elapsed());
-        result.err().map(|error| End::Rejected(error.into()))
+        result.err().map(|error| ExitReason::Rejected(error.into()))
     }
 
     /// Builds a heartbeat. Always lists the tasks, because the coordinator may await revocation of

@@ -18,8 +18,8 @@ use protocol::messages::streams_group_heartbeat_request::Topology;
 
 use super::assignment::{Member, Step};
 use super::{
-    AssignedConsumer, End, NAME_LOOKUP_BACKOFF, NAME_LOOKUP_TIMEOUT, SESSION_MAX_AGE, Shared,
-    session,
+    AssignedConsumer, ExitReason, NAME_LOOKUP_BACKOFF, NAME_LOOKUP_TIMEOUT, SESSION_MAX_AGE,
+    Shared, session,
 };
 use heartbeater::Heartbeater;
 pub(crate) use heartbeater::remove;
@@ -68,13 +68,13 @@ pub(in crate::group) async fn run(
             // A leave request is needed only from this point.
             shared.set_identity(streams_member.member_id.clone(), -1);
             match run_membership(&shared, &*consumer, &streams_member).await {
-                End::Lost(reason) => {
+                ExitReason::Lost(reason) => {
                     super::lose(&shared, reason, heartbeater::leave(&shared)).await;
                 }
-                End::Rejected(error) => {
+                ExitReason::Rejected(error) => {
                     super::report_rejection(&shared, error, heartbeater::leave(&shared)).await;
                 }
-                End::Stopped | End::Classic => break,
+                ExitReason::Stopped | ExitReason::Classic => break,
             }
         }
     };
@@ -90,7 +90,7 @@ async fn run_membership(
     shared: &Arc<Shared>,
     consumer: &dyn AssignedConsumer,
     streams_member: &StreamsMember,
-) -> End {
+) -> ExitReason {
     let (mut member, mut heartbeater) =
         (Member::default(), Heartbeater::new(shared, streams_member));
     let mut revocation: Option<BoxFuture<'_, ()>> = None;

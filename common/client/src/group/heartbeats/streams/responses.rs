@@ -6,7 +6,7 @@ use protocol::ErrorCode;
 use protocol::messages::streams_group_heartbeat_response::Status;
 
 use crate::group::LostReason;
-use crate::group::heartbeats::End;
+use crate::group::heartbeats::ExitReason;
 use crate::{ApiError, CallError, ClientError};
 
 /// The only status that does not prevent running tasks.
@@ -15,10 +15,14 @@ const ASSIGNMENT_DELAYED: i8 = 5;
 const METADATA_DELAY: Duration = Duration::from_secs(3);
 
 /// Returns how `error` ends the membership, if it does. `is_expired` means the session timed out.
-pub(super) fn after_error(error: ClientError, is_joining: bool, is_expired: bool) -> Option<End> {
+pub(super) fn after_error(
+    error: ClientError,
+    is_joining: bool,
+    is_expired: bool,
+) -> Option<ExitReason> {
     if let ClientError::Call(CallError::UnsupportedApi { .. }) = error {
         let message = Some("The group's coordinator does not support streams groups.".to_owned());
-        return Some(End::Rejected(
+        return Some(ExitReason::Rejected(
             ApiError { code: ErrorCode::UNSUPPORTED_VERSION, message }.into(),
         ));
     }
@@ -29,9 +33,9 @@ pub(super) fn after_error(error: ClientError, is_joining: bool, is_expired: bool
             code @ (ErrorCode::UNKNOWN_MEMBER_ID
             | ErrorCode::FENCED_MEMBER_EPOCH
             | ErrorCode::GROUP_ID_NOT_FOUND),
-        ) if !is_joining => Some(End::Lost(LostReason::Expelled(code))),
-        _ if !error.is_retriable() => Some(End::Rejected(error)),
-        _ if !is_joining && is_expired => Some(End::Lost(LostReason::SessionTimeout)),
+        ) if !is_joining => Some(ExitReason::Lost(LostReason::Expelled(code))),
+        _ if !error.is_retriable() => Some(ExitReason::Rejected(error)),
+        _ if !is_joining && is_expired => Some(ExitReason::Lost(LostReason::SessionTimeout)),
         _ => None,
     }
 }
@@ -83,9 +87,9 @@ mod tests {
         for (code, is_joining, is_expired, expected) in table {
             let found = match after_error(code.into(), is_joining, is_expired) {
                 None => "again",
-                Some(End::Lost(_)) => "lost",
-                Some(End::Rejected(_)) => "refused",
-                Some(End::Stopped | End::Classic) => "ended",
+                Some(ExitReason::Lost(_)) => "lost",
+                Some(ExitReason::Rejected(_)) => "refused",
+                Some(ExitReason::Stopped | ExitReason::Classic) => "ended",
             };
             assert_eq!(found, expected, "{code:?} {is_joining} {is_expired}");
         }
