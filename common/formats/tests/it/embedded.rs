@@ -107,6 +107,7 @@ fn protobuf_timestamp_covers_years_1_to_9999() {
         let message = decode(protobuf, encode(protobuf, &json!({ "at": time })).unwrap());
         assert_eq!(message.unwrap()["at"], time);
     }
+    assert!(encode(protobuf, &json!({ "at": "9999-12-31T23:59:59-05:00" })).is_err());
 }
 
 #[test]

@@ -78,6 +78,8 @@ fn parse_timestamp(text: &str) -> Option<(i64, i32)> {
         Ok(time) => time.as_nanosecond(),
         Err(_) => TimeKind::Timestamp.parse_iso(text.trim())?,
     };
+    // An offset can move a time out of the calendar, and the record would be unreadable.
+    TimeKind::Timestamp.format(nanos)?;
     Some((nanos.div_euclid(SECOND) as i64, nanos.rem_euclid(SECOND) as i32))
 }
 
