@@ -73,7 +73,7 @@ pub(super) async fn send_heartbeats(shared: &Shared) -> Infallible {
             // The join response determines how to handle this error.
             Ok(code) => coordinator.observe_error(code.0),
             Err(error) => {
-                tracing::debug!(group = shared.config.group_id, %error, "no heartbeat");
+                tracing::debug!(group = shared.config.group_id, %error, "heartbeat failed");
             }
         }
     }

@@ -152,7 +152,7 @@ impl<'a> HeartbeatTimer<'a> {
         let code = match heartbeat(self.shared, &self.shared.coordinator, &identity).await {
             Ok(code) => code,
             Err(error) => {
-                tracing::debug!(group = self.shared.config.group_id, %error, "no heartbeat");
+                tracing::debug!(group = self.shared.config.group_id, %error, "heartbeat failed");
                 return self.end_if_expired();
             }
         };
@@ -260,7 +260,9 @@ pub(super) async fn leave(shared: &Shared, coordinator: &Coordinator) {
     };
     match tokio::time::timeout(LEAVE_TIMEOUT, leaving).await {
         Ok(Ok(())) => {}
-        Ok(Err(error)) => tracing::debug!(group = shared.config.group_id, %error, "leaving"),
+        Ok(Err(error)) => {
+            tracing::debug!(group = shared.config.group_id, %error, "failed to leave the group")
+        }
         Err(_) => tracing::debug!(group = shared.config.group_id, "leaving: no answer"),
     }
 }

@@ -73,7 +73,7 @@ impl<'a> Heartbeater<'a> {
         let response = match exchange(&shared.coordinator, &self.request(&owned), timeout).await {
             Ok(response) => response,
             Err(error) => {
-                tracing::debug!(group = shared.config.group_id, %error, "no heartbeat");
+                tracing::debug!(group = shared.config.group_id, %error, "heartbeat failed");
                 self.timer.on_failure();
                 member.on_failure();
                 return after_error(error, self.epoch == JOIN_EPOCH, shared.is_expired());
@@ -143,7 +143,7 @@ pub(super) async fn leave(shared: &Shared) {
     if !member_id.is_empty()
         && let Err(error) = remove(&shared.coordinator, member_id).await
     {
-        tracing::debug!(group = shared.config.group_id, %error, "leaving");
+        tracing::debug!(group = shared.config.group_id, %error, "failed to leave the group");
     }
 }
 
