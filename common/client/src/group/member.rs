@@ -261,7 +261,7 @@ pub(super) async fn leave(shared: &Shared, coordinator: &Coordinator) {
     match tokio::time::timeout(LEAVE_TIMEOUT, leaving).await {
         Ok(Ok(())) => {}
         Ok(Err(error)) => {
-            tracing::debug!(group = shared.config.group_id, %error, "failed to leave the group")
+            tracing::debug!(group = shared.config.group_id, %error, "failed to leave the group");
         }
         Err(_) => tracing::debug!(group = shared.config.group_id, "leaving: no answer"),
     }
