@@ -8,13 +8,17 @@
 //! member's previous heartbeat. The error is retriable, and a second heartbeat shows that the
 //! connection is in use. A proxy that reorders connections thus causes only one retry.
 //!
-//! Connections are not persisted, so a new coordinator accepts each member's first heartbeat.
+//! Connections are not persisted. A new coordinator therefore treats every connection of the members
+//! that it has loaded as possibly abandoned, until it has accepted one of their heartbeats.
 
 use std::collections::HashMap;
 
 use protocol::{ErrorCode, Str};
 
 use super::{Coordinator, Output};
+
+/// A member that retries on this many different connections is behind a proxy that never reuses one.
+const MAX_REJECTIONS: usize = 4;
 
 /// The origin of a consumer or streams group heartbeat.
 #[derive(Debug, Clone, Copy)]
@@ -33,36 +37,64 @@ pub struct HeartbeatSender<'a> {
 #[derive(Debug, Default)]
 pub(crate) struct MemberConnections {
     members: HashMap<Str, MemberConnection>,
+    /// Whether `members` includes those that an earlier coordinator admitted.
+    is_loaded: bool,
     /// The size above which former members are removed.
     prune_above: usize,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 struct MemberConnection {
-    current: u64,
-    /// The last older connection on which a heartbeat was rejected.
-    rejected: Option<u64>,
+    /// The connection of the last accepted heartbeat.
+    current: Option<u64>,
+    /// The connection on which the member last joined again.
+    rejoined: u64,
+    /// The connections of the heartbeats that were rejected since one was accepted.
+    rejected: Vec<u64>,
 }
 
 impl MemberConnections {
-    fn check(&mut self, member_id: &str, connection: u64) -> Result<(), ErrorCode> {
-        let Some(member) = self.members.get_mut(member_id) else { return Ok(()) };
-        if connection >= member.current || member.rejected == Some(connection) {
-            return Ok(());
+    fn load<'a>(&mut self, member_ids: impl Iterator<Item = &'a Str>) {
+        if !std::mem::replace(&mut self.is_loaded, true) {
+            self.members.extend(member_ids.map(|id| (id.clone(), MemberConnection::default())));
         }
-        member.rejected = Some(connection);
-        // Clients retry this error without giving up their partitions.
-        Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS)
     }
 
-    fn record(&mut self, member_id: &str, connection: u64, is_member: impl Fn(&str) -> bool) {
-        if !is_member(member_id) {
-            self.members.remove(member_id);
-        } else if let Some(member) = self.members.get_mut(member_id) {
-            member.current = connection;
+    fn accepts(&mut self, sender: HeartbeatSender<'_>) -> bool {
+        let Some(member) = self.members.get_mut(sender.member_id) else { return true };
+        // A leave is not retried, and another client may send it on the member's behalf.
+        if sender.member_epoch < 0 {
+            return sender.connection >= member.rejoined;
+        }
+        let is_in_use = match member.current {
+            Some(current) => sender.connection >= current,
+            None => member.rejected.len() >= MAX_REJECTIONS,
+        };
+        if is_in_use || member.rejected.contains(&sender.connection) {
+            return true;
+        }
+        member.rejected.truncate(MAX_REJECTIONS);
+        member.rejected.push(sender.connection);
+        false
+    }
+
+    fn record(&mut self, sender: HeartbeatSender<'_>, is_member: impl Fn(&str) -> bool) {
+        // A group that this heartbeat has created has no earlier members.
+        self.is_loaded = true;
+        let current = Some(sender.connection);
+        if !is_member(sender.member_id) {
+            self.members.remove(sender.member_id);
+        } else if sender.member_epoch < 0 {
+            return;
+        } else if let Some(member) = self.members.get_mut(sender.member_id) {
+            member.current = current;
+            member.rejected.clear();
+            if sender.member_epoch == 0 {
+                member.rejoined = sender.connection;
+            }
         } else {
-            let member = MemberConnection { current: connection, rejected: None };
-            self.members.insert(Str::copy(member_id), member);
+            let member = MemberConnection { current, ..MemberConnection::default() };
+            self.members.insert(Str::copy(sender.member_id), member);
         }
         if self.members.len() > self.prune_above {
             self.members.retain(|id, _| is_member(id.as_str()));
@@ -82,11 +114,15 @@ impl<W> Coordinator<W> {
         sender: HeartbeatSender<'_>,
         handle: impl FnOnce(&mut Self) -> Vec<Output<W>>,
     ) -> Result<Vec<Output<W>>, ErrorCode> {
-        // A leave is not retried, and another client may send it on the member's behalf.
-        if sender.member_epoch >= 0
-            && let Some(cell) = self.shard.cells.get_mut(sender.group_id)
-        {
-            cell.connections.check(sender.member_id, sender.connection)?;
+        if let Some(cell) = self.shard.cells.get_mut(sender.group_id) {
+            let consumers = cell.consumer.iter().flat_map(|consumer| &consumer.latest);
+            let streams = cell.streams.iter().flat_map(|streams| &streams.latest);
+            let member_ids = consumers.flat_map(|group| group.members.keys());
+            cell.connections.load(member_ids.chain(streams.flat_map(|group| group.member_ids())));
+            if !cell.connections.accepts(sender) {
+                // Clients retry this error without giving up their partitions.
+                return Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
+            }
         }
         let out = handle(self);
         if let Some(cell) = self.shard.cells.get_mut(sender.group_id) {
@@ -96,7 +132,7 @@ impl<W> Coordinator<W> {
                 consumers.is_some_and(|group| group.members.contains_key(id))
                     || streams.is_some_and(|group| group.has_member(id))
             };
-            cell.connections.record(sender.member_id, sender.connection, is_member);
+            cell.connections.record(sender, is_member);
         }
         Ok(out)
     }
@@ -160,11 +196,51 @@ mod tests {
     }
 
     #[test]
+    fn rejects_older_connection_again_after_it_is_abandoned() {
+        let mut world = World::new(&[("t", 4)]);
+        send(&mut world, 5, join("a", &["t"])).unwrap();
+        assert_eq!(send(&mut world, 4, heartbeat("a", 1)).err(), RETRY);
+        send(&mut world, 4, heartbeat("a", 1)).unwrap();
+        send(&mut world, 6, heartbeat("a", 1)).unwrap();
+        assert_eq!(send(&mut world, 4, heartbeat("a", 1)).err(), RETRY);
+    }
+
+    #[test]
+    fn rejects_leave_from_before_a_rejoin() {
+        let mut world = World::new(&[("t", 4)]);
+        send(&mut world, 5, join("a", &["t"])).unwrap();
+        send(&mut world, 6, join("a", &["t"])).unwrap();
+        assert_eq!(send(&mut world, 5, heartbeat("a", LEAVING)).err(), RETRY);
+    }
+
+    #[test]
+    fn new_coordinator_accepts_only_a_retry() {
+        for connections in [&[7, 7][..], &[1, 2, 3, 4, 5]] {
+            let mut world = World::new(&[("t", 4)]);
+            send(&mut world, 5, join("a", &["t"])).unwrap();
+            let cell = world.coordinator.shard.cells.get_mut(GROUP).unwrap();
+            cell.connections = MemberConnections::default();
+
+            let (last, earlier) = connections.split_last().unwrap();
+            for connection in earlier {
+                assert_eq!(send(&mut world, *connection, heartbeat("a", 1)).err(), RETRY);
+            }
+            assert_eq!(send(&mut world, *last, heartbeat("a", 1)).unwrap().member_epoch, 1);
+        }
+    }
+
+    #[test]
     fn forgets_former_members() {
         let mut connections = MemberConnections::default();
         for number in 0..100 {
             let member_id = format!("m{number}");
-            connections.record(&member_id, number, |id| id == member_id.as_str());
+            let sender = HeartbeatSender {
+                group_id: GROUP,
+                member_id: &member_id,
+                member_epoch: 0,
+                connection: number,
+            };
+            connections.record(sender, |id| id == member_id.as_str());
         }
         assert!(connections.members.len() <= 2);
     }

@@ -128,6 +128,10 @@ impl StreamsGroup {
         self.members.is_empty()
     }
 
+    pub(crate) fn member_ids(&self) -> impl Iterator<Item = &Str> {
+        self.members.keys()
+    }
+
     pub(crate) fn has_member(&self, id: &str) -> bool {
         self.members.contains_key(id)
     }

@@ -1,7 +1,7 @@
 //! Checks what a group coordinator tells its clients:
 //!
 //! - A partition has one owner per generation or epoch, and one at a time, except as
-//!   [`LateHeartbeats`] and [`World::has_longest_offsets_log`] describe.
+//!   [`World::has_longest_offsets_log`] describes.
 //! - A member of a classic group has one assignment per generation.
 //! - An assignment or an offset is committed before it is returned.
 //! - A fetched offset is never older than the last acknowledged commit.
@@ -16,7 +16,7 @@ use sim_runtime::time::elapsed_ms;
 use super::keyed::Keyed;
 use crate::cluster::fault::Fault;
 use crate::cluster::world::World;
-use crate::cluster::{Key, MAX_DELAY_MS, MEMBER_SESSION_MS, OFFSETS_TOPIC};
+use crate::cluster::{Key, MEMBER_SESSION_MS, OFFSETS_TOPIC};
 
 /// A lease ends this long before the session, to allow for the drift of the coordinator's clock.
 const LEASE_MARGIN_MS: u64 = 100;
@@ -33,8 +33,7 @@ pub(in crate::cluster) struct GroupChecker {
     /// The newest generation of each classic group that a member has been given.
     pub(in crate::cluster) generations: BTreeMap<usize, i32>,
     /// The member that was last given a partition, and until when the coordinator must leave it there.
-    /// A lease with a coordinator epoch also ends with that epoch.
-    leases: BTreeMap<(usize, Key), (Member, u64, Option<i32>)>,
+    leases: BTreeMap<(usize, Key), (Member, u64)>,
     /// The group and partition of every offset that a client has tried to commit.
     requested: Vec<(usize, Key)>,
     /// The position in the log of the last acknowledged commit.
@@ -74,7 +73,7 @@ impl GroupChecker {
     pub(in crate::cluster) fn has_lost(&self, member: Member, epoch: i32, key: Key) -> bool {
         // A lease alone may be outdated, because only the current coordinator renews it.
         let mut later = self.owners.range((member.0, epoch + 1, key)..(member.0, i32::MAX, key));
-        self.leases.get(&(member.0, key)).is_some_and(|(owner, ..)| *owner != member)
+        self.leases.get(&(member.0, key)).is_some_and(|(owner, _)| *owner != member)
             && later.any(|((_, _, assigned), owner)| *assigned == key && *owner != member)
     }
 
@@ -86,55 +85,6 @@ impl GroupChecker {
 
     pub(in crate::cluster) fn last_acknowledged(&self, group: usize, key: Key) -> Option<i64> {
         self.acknowledged.get(&(group, key)).copied()
-    }
-}
-
-/// The heartbeats of a member that have timed out, and may arrive after their retries.
-///
-/// A coordinator that has handled the retry rejects the late heartbeat, but its successor may accept
-/// it and reassign the partitions that it does not list. A lease on those therefore lasts only for
-/// the coordinator epoch in which the heartbeat was sent.
-#[derive(Debug, Default)]
-pub(in crate::cluster) struct LateHeartbeats {
-    /// The partitions that each one lists, and its latest arrival time once that is known.
-    in_flight: Vec<(BTreeSet<Key>, Option<u64>)>,
-    /// The partitions that the coordinator may regard as revoked.
-    unlisted: BTreeSet<Key>,
-    /// The coordinator epochs in which they were sent. `None` stands for another broker.
-    epochs: BTreeSet<Option<i32>>,
-}
-
-impl LateHeartbeats {
-    pub(in crate::cluster) fn push(&mut self, listed: BTreeSet<Key>, epoch: Option<i32>) {
-        if self.in_flight.is_empty() && self.unlisted.is_empty() {
-            self.epochs.clear();
-        }
-        self.in_flight.push((listed, None));
-        self.epochs.insert(epoch);
-    }
-
-    /// Returns the unlisted partitions if the coordinator of `epoch` rejects all late heartbeats.
-    pub(in crate::cluster) fn leased_in(&self, epoch: Option<i32>) -> Option<&BTreeSet<Key>> {
-        self.epochs.iter().all(|sent_in| *sent_in == epoch).then_some(&self.unlisted)
-    }
-
-    /// Returns the partitions whose leases are renewed by an accepted heartbeat, sent at `sent_ms`.
-    pub(in crate::cluster) fn leased(
-        &mut self,
-        owned: &BTreeSet<Key>,
-        revoking: &BTreeSet<Key>,
-        sent_ms: u64,
-    ) -> BTreeSet<Key> {
-        // A packet's delay starts when its link is restored, which this response indicates.
-        let latest_ms = elapsed_ms() + MAX_DELAY_MS;
-        self.in_flight.retain_mut(|(_, until_ms)| sent_ms <= *until_ms.get_or_insert(latest_ms));
-        // A response confirms the assignment, but not that a revocation is still awaited.
-        self.unlisted.retain(|key| revoking.contains(key));
-        let held = owned | revoking;
-        for (listed, _) in &self.in_flight {
-            self.unlisted.extend(held.difference(listed));
-        }
-        &held - &self.unlisted
     }
 }
 
@@ -208,29 +158,24 @@ impl World {
     }
 
     /// Renews a member's leases after the current coordinator has accepted a heartbeat that was sent
-    /// at `sent_ms`, and checks that no other member holds them. The leases end with `only_in_epoch`.
+    /// at `sent_ms`, and checks that no other member holds them.
     pub(in crate::cluster) fn renew_leases(
         &self,
         member: Member,
         keys: &BTreeSet<Key>,
         sent_ms: u64,
-        only_in_epoch: Option<i32>,
     ) {
-        let (_, offsets) = self.partition(OFFSETS_TOPIC, 0).expect("it is never deleted");
         let clocks_jump = self.plan.scenario.has(&[Fault::Clock]);
         let until_ms = if clocks_jump { 0 } else { sent_ms + MEMBER_SESSION_MS - LEASE_MARGIN_MS };
         let leases = &mut self.checker.borrow_mut().groups.leases;
         for key in keys.iter().filter(|_| elapsed_ms() < until_ms) {
-            let lease = (member, until_ms, only_in_epoch);
-            let Some((other, other_ms, other_epoch)) = leases.insert((member.0, *key), lease)
+            let Some((other, other_ms)) = leases.insert((member.0, *key), (member, until_ms))
             else {
                 continue;
             };
             if other != member {
                 self.count("moved partitions");
-                let has_ended = other_ms <= elapsed_ms()
-                    || other_epoch.is_some_and(|epoch| epoch != offsets.leader_epoch);
-                assert!(has_ended, "{member:?} is given {} of {other:?}", key.1);
+                assert!(other_ms <= elapsed_ms(), "{member:?} is given {} of {other:?}", key.1);
             }
         }
     }

@@ -14,7 +14,7 @@ use crate::cluster::machine::address;
 use crate::cluster::world::World;
 use crate::cluster::{one_in, sleep_ms, trace};
 
-pub(super) const TIMEOUT: Duration = Duration::from_millis(900);
+const TIMEOUT: Duration = Duration::from_millis(900);
 
 #[derive(Debug, Default)]
 pub(in crate::cluster) struct Client {

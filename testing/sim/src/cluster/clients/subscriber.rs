@@ -9,10 +9,8 @@ use protocol::messages::{ConsumerGroupHeartbeatRequest, StreamsGroupHeartbeatReq
 use protocol::{ErrorCode, Str};
 use sim_runtime::time::elapsed_ms;
 
-use super::connection::TIMEOUT;
 use super::member::Session;
 use super::offsets::group_id;
-use crate::cluster::checks::groups::LateHeartbeats;
 use crate::cluster::{DATA_TOPIC, Key, OFFSETS_TOPIC, one_in};
 
 const JOINING: i32 = 0;
@@ -31,7 +29,6 @@ struct Subscriber<'a> {
     instance_id: Option<Str>,
     /// Partitions that the member must revoke, but still processes.
     revoking: BTreeSet<Key>,
-    late_heartbeats: LateHeartbeats,
     last_heartbeat_failed: bool,
 }
 
@@ -45,7 +42,6 @@ pub(super) fn run(mut session: Session<'_>, is_streams: bool) {
         is_streams,
         instance_id,
         revoking: BTreeSet::new(),
-        late_heartbeats: LateHeartbeats::default(),
         last_heartbeat_failed: false,
     };
     while !subscriber.session.exits() {
@@ -95,9 +91,6 @@ impl Subscriber<'_> {
             false => self.send_for_consumer(coordinator, epoch, &held),
         };
         self.last_heartbeat_failed = result.is_err();
-        if result.is_err() && u128::from(elapsed_ms() - sent_ms) >= TIMEOUT.as_millis() {
-            self.late_heartbeats.push(held.clone(), coordinator_epoch);
-        }
         let (new_epoch, assignment) = result?;
         let session = &mut self.session;
         if epoch >= JOINING {
@@ -114,16 +107,12 @@ impl Subscriber<'_> {
         }
         let is_current =
             coordinator_epoch.is_some_and(|e| world.coordinator_epoch(coordinator) == Some(e));
-        let leased = self.late_heartbeats.leased(&session.owned, &self.revoking, sent_ms);
         if keeps_leases
             && is_current
             && session.is_homogeneous
             && world.has_longest_offsets_log(coordinator)
         {
-            world.renew_leases(member, &leased, sent_ms, None);
-            if let Some(unlisted) = self.late_heartbeats.leased_in(coordinator_epoch) {
-                world.renew_leases(member, unlisted, sent_ms, coordinator_epoch);
-            }
+            world.renew_leases(member, &(&session.owned | &self.revoking), sent_ms);
         }
         Ok(())
     }
