@@ -35,6 +35,21 @@ struct Content {
     committed: u64,
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     recovering: bool,
+    /// The CRC-32C of the JSON without this field. Releases before 0.4.0 omit it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    crc: Option<u32>,
+}
+
+impl Content {
+    fn to_json(&self) -> Vec<u8> {
+        // Serializing numbers and a string cannot fail.
+        serde_json::to_vec(self).unwrap_or_default()
+    }
+
+    fn checksum(&self) -> u32 {
+        let json = Self { crc: None, ..*self }.to_json();
+        crc_fast::checksum(crc_fast::CrcAlgorithm::Crc32Iscsi, &json) as u32
+    }
 }
 
 const VERSION: u32 = 1;
@@ -48,6 +63,9 @@ pub(crate) fn read(disk: &dyn Disk, dir: &Path) -> Result<Option<SavedState>, Op
     if content.version != VERSION || content.epoch < 0 {
         return Err(damaged(format!("version {}, epoch {}", content.version, content.epoch)));
     }
+    if content.crc.is_some_and(|crc| crc != content.checksum()) {
+        return Err(damaged("its checksum is wrong".to_owned()));
+    }
     let hard = HardState { epoch: content.epoch, voted_for: content.voted_for };
     let Content { join_only, committed, recovering, .. } = content;
     Ok(Some(SavedState { hard, join_only, committed, recovering }))
@@ -55,15 +73,15 @@ pub(crate) fn read(disk: &dyn Disk, dir: &Path) -> Result<Option<SavedState>, Op
 
 /// Makes the state durable.
 pub(crate) fn write(disk: &dyn Disk, dir: &Path, state: &SavedState) -> Result<(), DiskError> {
-    let content = Content {
+    let mut content = Content {
         version: VERSION,
         epoch: state.hard.epoch,
         voted_for: state.hard.voted_for,
         join_only: state.join_only,
         committed: state.committed,
         recovering: state.recovering,
+        crc: None,
     };
-    // Serializing numbers and a string cannot fail.
-    let bytes = serde_json::to_vec(&content).unwrap_or_default();
-    disk.write_file_atomically(&dir.join(FILE_NAME), &bytes)
+    content.crc = Some(content.checksum());
+    disk.write_file_atomically(&dir.join(FILE_NAME), &content.to_json())
 }

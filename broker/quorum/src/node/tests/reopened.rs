@@ -109,9 +109,20 @@ fn rejected(disk: &SimDisk) -> String {
     let opened =
         QuorumNode::open(config(0, &[0]), Arc::new(NoConfigs), shared, Path::new("/data/m"), 0);
     match opened.map(|node| node.log().next_offset()) {
-        Err(error @ OpenError::NotWhole { .. }) => error.to_string(),
+        Err(error @ (OpenError::NotWhole { .. } | OpenError::State { .. })) => error.to_string(),
         other => panic!("{other:?}"),
     }
+}
+
+#[test]
+fn open_fails_with_a_changed_epoch() {
+    let disk = disk();
+    open(&disk, config(0, &[0])).handle(0, Input::Tick, &mut Count(0)).unwrap();
+    let path = Path::new("/data/m").join(STATE_FILE_NAME);
+    let state = String::from_utf8(disk.read_file(&path).unwrap().unwrap()).unwrap();
+    let changed = state.replace("\"epoch\":", "\"epoch\":9");
+    disk.write_file_atomically(&path, changed.as_bytes()).unwrap();
+    assert!(rejected(&disk).contains("checksum is wrong"));
 }
 
 #[test]
