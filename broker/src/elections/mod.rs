@@ -99,7 +99,8 @@ impl Term {
                 if partition.leader >= 0 || !image.compares_logs(&topic.id, &partition.replicas) {
                     continue;
                 }
-                let (key, leader_epoch) = ((topic.id, index), partition.leader_epoch);
+                let key = (topic.id, index);
+                let leader_epoch = partition.leader_epoch;
                 let pending = known.remove(&key).filter(|it| it.leader_epoch == leader_epoch);
                 let new =
                     Pending { leader_epoch, most_reports: 0, since: Instant::now(), logged: None };

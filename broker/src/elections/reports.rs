@@ -67,7 +67,7 @@ pub(crate) fn serve(
     let state = |(topic_id, index): &(String, i32)| {
         let topic = topic_id.parse().ok().and_then(|id: Uuid| view.by_id(&id));
         match topic.map(|topic| topic.partition(*index)) {
-            Some(Ok(partition)) => LogState::Open(partition.log_report()),
+            Some(Ok(partition)) => LogState::Open(partitions.log_report(partition)),
             Some(Err(ErrorCode::KAFKA_STORAGE_ERROR)) => LogState::Offline,
             Some(Err(_)) | None => LogState::Unknown,
         }

@@ -3,14 +3,17 @@
 use quorum::controller::{Integrity, LogReport};
 
 use super::hosted::Partition;
+use super::registry::Partitions;
 
 /// Logs that share none of their latest epochs are compared by their committed offsets.
 const MAX_EPOCHS: usize = 16;
 
-impl Partition {
-    pub(crate) fn log_report(&self) -> LogReport {
-        let incomplete = self.directory().log_dir.incomplete_log(&self.topic, self.index);
-        let replica = &self.inner.lock().replica;
+impl Partitions {
+    pub(crate) fn log_report(&self, partition: &Partition) -> LogReport {
+        let Partition { topic, index, .. } = partition;
+        let incomplete = partition.directory().log_dir.incomplete_log(topic, *index);
+        let was_alone = self.sole_replicas.lock().contains(topic, *index);
+        let replica = &partition.inner.lock().replica;
         let log = replica.log();
         let end_offset = log.end_offset();
         let with_records = log.epochs().entries().iter().filter(|it| it.start_offset < end_offset);
@@ -28,6 +31,7 @@ impl Partition {
             end_offset,
             committed_offset: replica.high_watermark().offset.max(incomplete.unwrap_or(0)),
             integrity,
+            was_alone,
         }
     }
 }

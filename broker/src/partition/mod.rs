@@ -62,6 +62,7 @@ mod restore;
 mod resume;
 mod sample;
 mod settings;
+mod sole_replicas;
 mod space;
 mod transactions;
 mod unconsumed;

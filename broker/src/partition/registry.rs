@@ -41,6 +41,7 @@ use super::moves::Moves;
 use super::resignations::is_leader_or_candidate;
 use super::resume::ResumeQueue;
 use super::settings::TopicSettings;
+use super::sole_replicas::SoleReplicas;
 use crate::clock::Clock;
 use crate::config::Configs;
 use crate::metrics::Metrics;
@@ -68,6 +69,7 @@ pub(crate) struct Partitions {
     applied: Mutex<Arc<MetadataImage>>,
     /// Replicas with lost logs, and their counts of unanswered withdrawals.
     pub(super) resignation_attempts: Mutex<BTreeMap<(Uuid, i32), u32>>,
+    pub(super) sole_replicas: Mutex<SoleReplicas>,
     /// Incremented for every applied image.
     changes: watch::Sender<u64>,
     /// Notified when a follower of any partition can join the ISR.
@@ -94,6 +96,7 @@ impl Partitions {
         metrics.offline_log_dirs.set(directories.offline() as i64);
         Self {
             node_id,
+            sole_replicas: Mutex::new(SoleReplicas::read(node_id, &directories.first().log_dir)),
             directories,
             moves: Moves::default(),
             resumes: ResumeQueue::default(),
@@ -219,6 +222,7 @@ impl Partitions {
         let limit = "replica.alter.log.dirs.io.max.bytes.per.second";
         self.moves.limit(self.configs.broker_long(image, limit));
         let changes = image.topics().changes_since(applied.topics());
+        self.record_sole_replicas(image, &changes);
         // Remove first, because a recreated topic reuses the same paths.
         self.remove_unassigned(&old, &changes, image);
         let mut next = PartitionsView::clone(&old);

@@ -51,7 +51,8 @@ pub struct ShortLog {
 
 impl Problem {
     pub(super) fn of_file(log_dir: &Path, damage: Salvaged) -> Self {
-        let (log_dir, file) = (log_dir.to_owned(), damage.path);
+        let log_dir = log_dir.to_owned();
+        let file = damage.path;
         match damage.kind {
             SalvagedKind::Journal => Self::Journal { log_dir, file },
             SalvagedKind::Checkpoint => Self::Checkpoint { log_dir, file },

@@ -145,6 +145,26 @@ async fn snapshot_of_the_last_leader_does_not_truncate_the_others() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn restarted_replica_leads_without_the_other_if_it_was_alone_in_sync() {
+    let properties = [("min.insync.replicas", "1"), ("leader.recovery.timeout.ms", "0")];
+    let mut cluster = Cluster::start_on(Vec::new(), 3, 3, &properties).await;
+    create(&cluster, "t", &[1, 2]).await;
+    wait_for_isr(&cluster, "t", 2).await;
+    cluster.stop(2).await;
+    produce(&cluster, 1, 1).await;
+    cluster.kill(1).await;
+    cluster.restart(1).await;
+    produce(&cluster, 1, 1).await;
+
+    cluster.restart(2).await;
+    wait_for_isr(&cluster, "t", 2).await;
+    let checkpoint = cluster.data_dir(1).join("sole-replica-checkpoint");
+    let is_listed = || fs::read_to_string(&checkpoint).unwrap().contains("\nt 0 ");
+    until("the checkpoint", async || (!is_listed()).then_some(())).await;
+    cluster.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn damaged_journal_log_end_and_metadata_are_replaced_at_startup() {
     let mut cluster = start().await;
     produce(&cluster, 0, 5).await;

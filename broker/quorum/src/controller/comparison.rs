@@ -7,7 +7,7 @@
 //! An eligible replica therefore leads immediately only if its process has been running since it was
 //! in sync. Otherwise the election waits for the other replicas, and prefers a log that continues the
 //! eligible one. After a timeout, it goes ahead without those that are absent, but only if enough are
-//! present to commit records.
+//! present to commit records, and the result does not depend on a single disk.
 
 use std::time::Duration;
 
@@ -110,9 +110,26 @@ impl<'a> Comparison<'a> {
         let is_verified = self.intact_eligible().any(|it| it.log.integrity == Integrity::Verified);
         planted!(RestartedReplicaTrusted, is_verified => true);
         if !is_verified {
-            self.wait_for_absent()?;
+            self.wait_for_absent(self.is_confirmed(eligible))?;
         }
         Ok(self.best_from(eligible))
+    }
+
+    /// Returns whether the absent replicas are not needed to show that `eligible` is up to date.
+    ///
+    /// That is so if none of them was in sync. Otherwise it takes a second replica that should have
+    /// all committed records too, or that agrees on them.
+    fn is_confirmed(&self, eligible: Reported<'a>) -> bool {
+        planted!(UnconfirmedReplicaElected, return true);
+        let agrees = |other: &Reported<'_>| {
+            other.id != eligible.id
+                && !self.is_emptied(other.id)
+                && !other.log.lacks_committed_records_of(eligible.log)
+                && !eligible.log.lacks_committed_records_of(other.log)
+        };
+        eligible.log.was_alone
+            || self.intact_eligible().count() > 1
+            || self.reported.iter().any(agrees)
     }
 
     /// Handles a partition whose last complete replicas may all have lost the end of their logs.
@@ -127,12 +144,8 @@ impl<'a> Comparison<'a> {
         let candidates =
             || self.reported.iter().copied().filter(|it| last_complete.contains(&it.id));
         let best = self.best_from(self.most_recent(candidates()).ok_or(Blocked::NoEligible)?);
-        self.wait_for_absent()?;
         // Known damage is not worth the risk of a timeout.
-        let absent = self.absent();
-        if !absent.is_empty() && candidates().any(|it| it.log.integrity == Integrity::Incomplete) {
-            return Err(Blocked::Comparing(absent));
-        }
+        self.wait_for_absent(candidates().all(|it| it.log.integrity != Integrity::Incomplete))?;
         let committed_offset = candidates().map(|it| it.log.committed_offset).max().unwrap_or(0);
         if best.log.end_offset < committed_offset {
             return Err(Blocked::RecordsMissing {
@@ -143,10 +156,10 @@ impl<'a> Comparison<'a> {
         Ok(best)
     }
 
-    fn wait_for_absent(&self) -> Result<(), Blocked> {
+    fn wait_for_absent(&self, may_time_out: bool) -> Result<(), Blocked> {
         let absent = self.absent();
         let can_commit = self.reported.len() >= self.min_isr;
-        if absent.is_empty() || (can_commit && self.waited >= self.timeout) {
+        if absent.is_empty() || (may_time_out && can_commit && self.waited >= self.timeout) {
             return Ok(());
         }
         Err(Blocked::Comparing(absent))

@@ -16,6 +16,8 @@ pub struct LogReport {
     /// An offset below which all records were committed. It exceeds the end if they are missing.
     pub committed_offset: i64,
     pub integrity: Integrity,
+    /// Whether this replica's disk shows that it last led without another replica in sync.
+    pub was_alone: bool,
 }
 
 /// Whether a log still has all the records that its replica has acknowledged.

@@ -7,6 +7,7 @@ mod future;
 mod offsets;
 mod removal;
 mod salvage;
+mod sole_replicas;
 
 use std::io::{ErrorKind, IoSlice};
 use std::path::{Path, PathBuf};

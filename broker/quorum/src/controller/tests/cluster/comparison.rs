@@ -11,7 +11,14 @@ const TIMEOUT: Duration = Duration::from_secs(30);
 fn log(epochs: &[(i32, i64)], end_offset: i64, committed_offset: i64) -> LogReport {
     let epochs = epochs.to_vec();
     let integrity = Integrity::Unverified;
-    LogReport { leader_epoch: -1, epochs, end_offset, committed_offset, integrity }
+    LogReport {
+        leader_epoch: -1,
+        epochs,
+        end_offset,
+        committed_offset,
+        integrity,
+        was_alone: false,
+    }
 }
 
 fn of_length(end_offset: i64) -> LogReport {
@@ -101,10 +108,27 @@ fn longer_log_leads_instead_of_restarted_leader() {
 }
 
 #[test]
+fn timeout_applies_only_if_a_second_replica_confirms_the_log() {
+    let committed = |end_offset| log(&[(0, 0)], end_offset, end_offset);
+    let alone = crashed(1).compare(&[(0, committed(5))], 100 * TIMEOUT);
+    assert_eq!(alone, Err(Blocked::Comparing(vec![1, 2])));
+
+    let with = |other| crashed(1).compare(&[(0, committed(5)), (1, committed(other))], TIMEOUT);
+    assert_eq!(with(5), Ok(0));
+    // One log says nothing about later records, and the other shows that broker 0 has lost some.
+    assert_eq!(with(4), Err(Blocked::Comparing(vec![2])));
+    assert_eq!(with(6), Err(Blocked::Comparing(vec![2])));
+
+    let both_eligible = [(0, committed(5)), (2, committed(6))];
+    assert_eq!(crashed(2).compare(&both_eligible, TIMEOUT), Ok(2));
+}
+
+#[test]
 fn timeout_applies_only_if_enough_replicas_could_commit() {
-    assert_eq!(crashed(1).compare(&[(0, of_length(5))], TIMEOUT), Ok(0));
+    let sole = [(0, LogReport { was_alone: true, ..of_length(5) })];
+    assert_eq!(crashed(1).compare(&sole, TIMEOUT), Ok(0));
     let mut world = crashed(2);
-    let alone = world.compare(&[(0, of_length(5))], 100 * TIMEOUT);
+    let alone = world.compare(&sole, 100 * TIMEOUT);
     assert_eq!(alone, Err(Blocked::Comparing(vec![1, 2])));
     assert_eq!(world.compare(&[(0, of_length(5)), (1, of_length(5))], TIMEOUT), Ok(0));
     assert_eq!(world.roles("t"), (0, vec![0], vec![2]));
