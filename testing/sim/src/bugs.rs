@@ -79,6 +79,7 @@ catalog! {
         UnregisteredStaysEligible: "An unregistered broker stays eligible to lead.",
         EmptyReplicaElected: "An unclean election picks an empty replica although logs exist.",
         RestartedReplicaTrusted: "An eligible replica leads before the others have reported their logs.",
+        UnconfirmedReplicaElected: "A restarted replica leads after the timeout, although no other confirms its log.",
         EligibleLogPreferred: "An eligible replica leads although another log continues its own.",
         LongestLogElected: "Logs are compared by their length alone.",
         UncleanElectionIgnoresLogs: "An unclean election picks the first available replica.",
@@ -294,6 +295,11 @@ catalog! {
         OriginsIgnored: "Readers of a repartition topic do not drop duplicates.",
         ResultsUnflushed: "A commit does not wait for the results.",
         AbortedVisible: "Consumers receive the records of aborted transactions.",
+    }
+
+    /// Bugs in Streams that few seeds detect.
+    STREAMS_RARE {
+        TornRestoreAccepted: "A task runs on a transaction that it has read from only some changelogs.",
     }
 
     /// Bugs in Streams that only declared apps expose.

@@ -94,9 +94,7 @@ fn searches(arguments: &Arguments) -> Vec<(Bug, Simulation)> {
 
 fn find_bugs(arguments: &Arguments, seeds: &Range<u64>) -> usize {
     let detects = |bug, simulation: Simulation| {
-        let found = simulation.violations(seeds.clone(), bug).next();
-        // A seed that also fails without the bug proves nothing.
-        let found = found.filter(|violation| simulation.run(violation.seed, None, false).is_ok());
+        let found = simulation.detect(seeds.clone(), bug);
         match &found {
             Some(violation) => println!("{bug} in {}: {violation}", simulation.name()),
             None => println!("{bug} was NOT FOUND in seeds {seeds:?} of {}", simulation.name()),

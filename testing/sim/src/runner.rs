@@ -84,6 +84,12 @@ impl Simulation {
         violations.into_inner().into_iter().min_by_key(|violation| violation.seed)
     }
 
+    /// Returns the first violation that `bug` causes. A seed that also fails without it proves nothing.
+    pub fn detect(self, seeds: Range<u64>, bug: Bug) -> Option<Violation> {
+        let found = self.violations(seeds, bug).next();
+        found.filter(|violation| self.run(violation.seed, None, false).is_ok())
+    }
+
     /// Runs one seed after another while `bug` is active, and yields the violations.
     pub fn violations(self, seeds: Range<u64>, bug: Bug) -> impl Iterator<Item = Violation> {
         seeds.filter_map(move |seed| self.run(seed, Some(bug), false).err())
@@ -125,6 +131,7 @@ pub fn planted_bugs() -> Vec<(Bug, Simulation)> {
         (bugs::TABLES, Simulation::Quorum),
         (bugs::CONNECT_GROUP, Simulation::Connect),
         (bugs::STREAMS, Simulation::Streams),
+        (bugs::STREAMS_RARE, Simulation::Streams),
         (bugs::STREAMS_JOBS, Simulation::StreamsJobs),
     ];
     let others = components.into_iter();

@@ -63,7 +63,15 @@ const SCENARIOS: &[(Scenario, &[Bug])] = &[
             UnregisteredStaysEligible,
         ],
     ),
-    (Rollbacks, &[RestartedReplicaTrusted, EligibleLogPreferred, CopiedVoterVotes]),
+    (
+        Rollbacks,
+        &[
+            RestartedReplicaTrusted,
+            UnconfirmedReplicaElected,
+            EligibleLogPreferred,
+            CopiedVoterVotes,
+        ],
+    ),
     (Reassignments, &[ReassignedBeforeInSync]),
     (
         Elections,

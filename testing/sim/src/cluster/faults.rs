@@ -149,6 +149,9 @@ impl World {
             Fault::FailedSync => {
                 machine.may_fail.set(true);
                 machine.disk.borrow().fail_syncs(1);
+                if machine.is_up() && !machine.is_serving.get() {
+                    self.count("failed syncs at startup");
+                }
                 if self.last(fastrand::u64(100..1_500)) && fastrand::bool() {
                     // Only a power failure reveals what the failed sync has dropped.
                     self.crash_if_safe(id, Crash::Power);
@@ -302,12 +305,17 @@ impl World {
         }
         self.replace_disk(id, 50);
         for other in (0..self.machines.len()).filter(|other| *other != id) {
-            self.stop(other, Crash::Power, fastrand::u64(..300), |_| {});
-            self.spawn(move |world| {
-                sleep_ms(320);
-                world.freeze_metadata(other, fastrand::u64(..3 * BROKER_SESSION_MS));
-            });
+            self.restart_slowly(other);
         }
+    }
+
+    /// Cuts a machine's power. It soon votes again, but takes long to open its logs.
+    pub(super) fn restart_slowly(self: &Rc<Self>, id: usize) {
+        self.stop(id, Crash::Power, fastrand::u64(..300), |_| {});
+        self.spawn(move |world| {
+            sleep_ms(320);
+            world.freeze_metadata(id, fastrand::u64(..5 * BROKER_SESSION_MS));
+        });
     }
 
     /// Sometimes crashes other machines after a loss, so that the empty one is contacted first.

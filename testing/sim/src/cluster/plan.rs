@@ -88,6 +88,8 @@ pub(super) struct Plan {
     misconfigured: Option<usize>,
     /// Whether the data topic may have unclean elections.
     pub(super) unclean: bool,
+    /// Whether no election gives up on a replica whose broker is running.
+    pub(super) compares_all_logs: bool,
     pub(super) flush_before_ack: bool,
     /// `retention.bytes` of the data topic, or -1 for no limit.
     pub(super) retention_bytes: i64,
@@ -174,6 +176,8 @@ impl Plan {
             lowest_min_isr: if needs_two_copies { 2 } else { 1 },
             misconfigured: (!needs_two_copies && one_in(3)).then(|| fastrand::usize(..machines)),
             unclean,
+            compares_all_logs: matches!(scenario, Scenario::AnyLeader | Scenario::UncleanArchive)
+                || (scenario == Scenario::Rollbacks && one_in(3)),
             flush_before_ack,
             retention_bytes: if may_delete && one_in(3) { 1_500 } else { -1 },
             trims: must_trim || (may_delete && one_in(3)),
@@ -287,14 +291,6 @@ impl Plan {
         !self.flush_before_ack && self.scenario.loses_power()
     }
 
-    /// Returns whether no election gives up on a replica whose broker is running.
-    pub(super) fn compares_all_logs(&self) -> bool {
-        matches!(
-            self.scenario,
-            Scenario::Rollbacks | Scenario::AnyLeader | Scenario::UncleanArchive
-        )
-    }
-
     /// Returns a machine's `server.properties`.
     pub(super) fn properties(&self, machine: usize, is_formed: bool) -> BTreeMap<String, String> {
         let voters = (0..self.initial_voters).map(|id| format!("{id}@{}", address(id)));
@@ -302,8 +298,7 @@ impl Plan {
         let min_isr = if self.misconfigured == Some(machine) { 1 } else { self.min_isr };
         let id_expiration_ms = if self.ids_expire { 2_500 } else { i32::MAX };
         let roles = if machine < self.controllers { "broker,controller" } else { "broker" };
-        // An election that gives up on the only intact replica loses records by design.
-        let recovery_ms = if self.compares_all_logs() { 60_000 } else { 1_000 };
+        let recovery_ms = if self.compares_all_logs { 60_000 } else { 1_000 };
         let settings = [
             ("leader.recovery.timeout.ms", recovery_ms.to_string()),
             ("process.roles", roles.to_owned()),

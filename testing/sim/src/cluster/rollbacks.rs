@@ -3,18 +3,23 @@
 
 use std::io::IoSlice;
 use std::path::{Path, PathBuf};
+use std::rc::Rc;
 
 use quorum::identity::METADATA_DIR;
 use sim_disk::{SimDisk, data_dir};
 use storage::{Disk, OpenMode, journal};
 
+use super::checks::progress::unmet_cluster_condition;
 use super::machine::{Crash, Machine, host};
 use super::world::World;
 use super::{BROKER_SESSION_MS, DATA_TOPIC, admin, pick};
 
 impl World {
     /// Returns a machine's logs to a volume snapshot that was taken since its last start.
-    pub(super) fn restore_snapshot(&self, id: usize) {
+    pub(super) fn restore_snapshot(self: &Rc<Self>, id: usize) {
+        if !self.becomes_comparable() {
+            return;
+        }
         let machine = &self.machines[id];
         let process = machine.process.get();
         let snapshot = machine.disk.borrow().copy(fastrand::u64(..));
@@ -32,7 +37,7 @@ impl World {
     }
 
     /// Returns a voter to a copy of its files that lacks metadata which only one other voter has.
-    pub(super) fn restore_voter(&self) {
+    pub(super) fn restore_voter(self: &Rc<Self>) {
         let Some(leader) = self.controller() else { return };
         let mut others: Vec<usize> =
             (0..self.plan.controllers).filter(|id| *id != leader).collect();
@@ -52,7 +57,7 @@ impl World {
     }
 
     /// Damages a journal, the end of a log or the metadata log.
-    pub(super) fn damage_latest_writes(&self, id: usize) {
+    pub(super) fn damage_latest_writes(self: &Rc<Self>, id: usize) {
         // A node that lists no other voter waits for `vltava repair`.
         if id == 0 && self.plan.initial_voters == 1 {
             return;
@@ -69,18 +74,50 @@ impl World {
         });
     }
 
-    fn damage_in_outage(&self, id: usize, event: &'static str, damage: impl FnOnce(&Machine)) {
-        if self.becomes_redundant(id) {
+    fn damage_in_outage(
+        self: &Rc<Self>,
+        id: usize,
+        event: &'static str,
+        damage: impl FnOnce(&Machine),
+    ) {
+        if self.becomes_comparable() && self.becomes_redundant(id) {
             self.lose_in_outage(id, event, damage);
         }
     }
 
-    fn lose_in_outage(&self, id: usize, event: &'static str, damage: impl FnOnce(&Machine)) {
+    /// Waits until any second replica would reveal a loss. An election that times out relies on that.
+    fn becomes_comparable(&self) -> bool {
+        let is_in_sync = || unmet_cluster_condition(self).is_none();
+        while !self.plan.compares_all_logs {
+            // The brokers need a moment to record a change of the ISR.
+            let was_in_sync = is_in_sync();
+            if !self.last(200) {
+                return false;
+            }
+            if was_in_sync && is_in_sync() {
+                break;
+            }
+        }
+        true
+    }
+
+    fn lose_in_outage(
+        self: &Rc<Self>,
+        id: usize,
+        event: &'static str,
+        damage: impl FnOnce(&Machine),
+    ) {
         self.count(event);
         let machine = &self.machines[id];
         machine.has_lost_data.set(true);
+        // The others either stay down, or form the quorum while they are slow to open their logs.
+        let others_start_slowly = fastrand::bool();
         for other in (0..self.machines.len()).filter(|other| *other != id) {
-            self.stop(other, Crash::Power, fastrand::u64(50..2_500), |_| {});
+            if others_start_slowly {
+                self.restart_slowly(other);
+            } else {
+                self.stop(other, Crash::Power, fastrand::u64(50..2_500), |_| {});
+            }
         }
         self.stop(id, Crash::Power, fastrand::u64(1..100), |machine| {
             damage(machine);

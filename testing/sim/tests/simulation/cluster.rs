@@ -47,24 +47,28 @@ fn cluster_invariants_hold() {
     }
 }
 
-/// The first seed commits an unclean election together with the fencing of that leader. The second
-/// ends its faults while fencing records are uncommitted. The third commits a replica's return to
-/// the ISR together with its election.
-#[test]
-fn checks_allow_for_delayed_metadata_commits() {
-    for (scenario, seed) in [
-        (Scenario::Kills, 7_000_204),
-        (Scenario::Clocks, 7_000_354),
-        (Scenario::AnyLeader, 9_700_125),
-    ] {
-        run(scenario, seed, None, false).unwrap_or_else(|violation| panic!("{violation}"));
-    }
+/// Runs seeds until one has `event`. A pinned seed would lose it with the next change to the broker.
+fn assert_passes_with(scenario: Scenario, event: &str) {
+    let has_event = (0..BUG_SEEDS).any(|seed| {
+        let report = run(scenario, seed, None, false);
+        report.unwrap_or_else(|violation| panic!("{scenario:?}: {violation}")).count(event) > 0
+    });
+    assert!(has_event, "{scenario:?} has no {event} in {BUG_SEEDS} seeds");
 }
 
-/// One of two replicas loses its disk, and the other fails a sync while it opens its log.
 #[test]
-fn last_copy_leads_after_a_failed_sync() {
-    run(Scenario::Disks, 9_400_018, None, false).unwrap_or_else(|violation| panic!("{violation}"));
+fn checks_allow_for_an_election_that_commits_together_with_another_change() {
+    assert_passes_with(Scenario::AnyLeader, "batched elections");
+}
+
+#[test]
+fn cluster_converges_without_a_machine_that_is_lost_after_clock_jumps() {
+    assert_passes_with(Scenario::Clocks, "lost machines");
+}
+
+#[test]
+fn cluster_converges_after_a_sync_fails_while_a_broker_starts() {
+    assert_passes_with(Scenario::Disks, "failed syncs at startup");
 }
 
 #[test]
@@ -80,7 +84,7 @@ fn detects_planted_bugs() {
     let searches = searches.chain(in_streams_groups.map(|bug| (bug, Scenario::StreamsGroups)));
     let searches = searches.map(|(bug, scenario)| (bug, Simulation::Cluster(scenario)));
     let missed = missed_bugs(searches.collect(), |bug, simulation| {
-        simulation.violations(0..BUG_SEEDS, bug).next().is_some()
+        simulation.detect(0..BUG_SEEDS, bug).is_some()
     });
     assert_eq!(missed, [], "not found in {BUG_SEEDS} seeds");
 }

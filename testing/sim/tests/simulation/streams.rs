@@ -29,7 +29,12 @@ fn results_are_exact_across_faults_edits_and_resets() {
 /// In this seed, a zombie commits between the next owner's reads of two changelogs.
 #[test]
 fn does_not_run_on_part_of_a_transaction() {
-    assert_eq!(run(1_000_430, None, false).err(), None);
+    let seed = 1_000_430;
+    assert_eq!(run(seed, None, false).err(), None);
+    assert!(
+        run(seed, Some(sim::bugs::TornRestoreAccepted), false).is_err(),
+        "the seed no longer has this race; find one with `cargo xtask sim --bugs --bug TornRestoreAccepted`"
+    );
 }
 
 #[test]

@@ -42,6 +42,11 @@ pub(super) fn check(world: &World, node: &QuorumNode, image: &Arc<MetadataImage>
                 checker.check_candidates(key, partition, &name);
             }
             let Some(before) = before else { continue };
+            let has_several_changes = partition.partition_epoch > before.partition_epoch + 1;
+            if may_be_unclean && has_several_changes && partition.leader_epoch > before.leader_epoch
+            {
+                world.count("batched elections");
+            }
             let has_shrunk = partition.isr.len() < before.isr.len();
             assert!(!has_shrunk || world.phase.get() != Phase::Calm, "the ISR of {name} shrinks");
         }
@@ -103,17 +108,21 @@ fn check_unclean_elections(
         }
         world.count("unclean elections");
         checker.history((topic.id, index)).unclean_elections.push(epoch);
-        if world.plan.compares_all_logs() {
+        if world.plan.compares_all_logs {
             check_most_recent_log_leads(world, checker, before, (topic.id, index), leader);
         }
         // A replica counts as emptied until it is in sync, even if it has more than the others by then.
         let is_empty = |id: &i32| old.emptied_replicas.contains(id);
-        let has_records = checker.log_end(leader as usize, (topic.id, index)) > Some(0);
+        let state = |id: i32| checker.replicas.get(&(id as usize, (topic.id, index)));
+        let mut originals =
+            old.replicas.iter().filter(|id| !is_empty(id)).filter_map(|id| state(*id));
+        let surpasses_original =
+            state(leader).is_some_and(|elected| originals.any(|it| elected.is_ahead_of(it)));
         assert!(
             !is_automatic
                 || world.is_healed()
                 || !is_empty(&leader)
-                || has_records
+                || surpasses_original
                 || old.replicas.iter().all(is_empty),
             "{leader} is elected for {DATA_TOPIC}-{index} with an empty log, although others have one"
         );
@@ -128,17 +137,17 @@ fn check_most_recent_log_leads(
     key: Key,
     leader: i32,
 ) {
-    let recency = |id: i32| {
+    let running = |id: i32| {
         let state = checker.replicas.get(&(id as usize, key))?;
         let is_running = world.machines[id as usize].process.get() == Some(state.process);
-        (is_running && image.is_active(id)).then_some((state.last_epoch?, state.end))
+        (is_running && image.is_active(id)).then_some(state)
     };
-    let Some(elected) = recency(leader) else { return };
+    let Some(elected) = running(leader) else { return };
     let partition = image.topic_by_id(&key.0).and_then(|topic| topic.partition(key.1));
     for id in partition.iter().flat_map(|partition| partition.replicas.iter()) {
-        let other = recency(*id);
+        let Some(other) = running(*id) else { continue };
         assert!(
-            other <= Some(elected),
+            !other.is_ahead_of(elected),
             "{leader} is elected with {elected:?}, but {id} has {other:?}"
         );
     }

@@ -34,6 +34,16 @@ pub(in crate::cluster) struct ReplicaState {
     pub(super) last_epoch: Option<i32>,
 }
 
+impl ReplicaState {
+    /// Returns whether this log is more recent. A log without records has only its end offset.
+    pub(super) fn is_ahead_of(&self, other: &Self) -> bool {
+        match self.last_epoch.zip(other.last_epoch) {
+            Some((own, others)) if own != others => own > others,
+            _ => self.end > other.end,
+        }
+    }
+}
+
 pub(super) fn check(
     world: &World,
     machine: usize,
