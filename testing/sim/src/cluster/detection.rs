@@ -97,7 +97,7 @@ const SCENARIOS: &[(Scenario, &[Bug])] = &[
         ],
     ),
     (Throttles, &[InSyncReplicaThrottled, PauseNeverEnds]),
-    (AnyLeader, &[EmptyReplicaElected, UncleanElectionIgnoresLogs]),
+    (AnyLeader, &[EmptyReplicaElected]),
     (
         Tiering,
         &[
@@ -108,7 +108,7 @@ const SCENARIOS: &[(Scenario, &[Bug])] = &[
             UnreplicatedTombstonesExpire,
         ],
     ),
-    (UncleanArchive, &[ArchivedEpochsIgnored, LongestLogElected]),
+    (UncleanArchive, &[ArchivedEpochsIgnored, LongestLogElected, UncleanElectionIgnoresLogs]),
     (
         DamagedArchive,
         &[
@@ -136,7 +136,7 @@ const RARE: &[Bug] = &[
     JoinBeforeCaughtUp,
     ElrIgnored,
     CommittedNeverTruncated,
-    RestartedReplicaTrusted,
+    UnconfirmedReplicaElected,
     LongestLogElected,
     UncleanElectionIgnoresLogs,
     UnreplicatedTombstonesExpire,

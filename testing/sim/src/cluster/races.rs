@@ -294,6 +294,11 @@ impl World {
         if self.races.isolated.get().is_some_and(|(_, until_ms)| elapsed_ms() < until_ms) {
             return;
         }
+        // One follower falls behind first, so that the election has a choice.
+        if let Some(follower) = self.followers(DATA_TOPIC).pop() {
+            self.disconnect(host(leader), host(follower), MAX_LAG_MS);
+            self.last(MAX_LAG_MS / 2);
+        }
         // Time for the archive or a share group to process them.
         let interval_ms = self.plan.archive.as_ref().map_or(MAX_LAG_MS, |plan| plan.interval_ms);
         let alone_ms = 2 * MAX_LAG_MS + fastrand::u64(..3 * interval_ms);
