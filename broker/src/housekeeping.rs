@@ -110,6 +110,7 @@ impl Work {
                 logs.partitions.review_discarded(&logs.metrics.damage, retention_ms);
             }
             Self::HighWatermarks => {
+                logs.partitions.fail_removed_directories();
                 if let Err(error) = logs.partitions.checkpoint_high_watermarks() {
                     tracing::warn!(%error, "failed to write the high watermarks' checkpoint");
                 }

@@ -37,6 +37,7 @@ use super::catch_up::KnownPoint;
 use super::directories::{Directories, Directory, Key, Placement};
 use super::hosted::Partition;
 use super::housekeeping::RetentionPause;
+use super::lost_files::restore_topic_ids;
 use super::moves::Moves;
 use super::resignations::is_leader_or_candidate;
 use super::resume::ResumeQueue;
@@ -62,7 +63,7 @@ pub(crate) struct Partitions {
     pub(super) known_point: Mutex<KnownPoint>,
     configs: Arc<Configs>,
     pub(super) clock: Arc<dyn Clock>,
-    metrics: Arc<Metrics>,
+    pub(super) metrics: Arc<Metrics>,
     throttles: Throttles,
     view: RwLock<Arc<PartitionsView>>,
     /// The last applied image. The lock serializes updates.
@@ -412,9 +413,27 @@ impl Partitions {
             );
             return Slot::Offline;
         }
-        let was_lost = partition.emptied_replicas.contains(&self.node_id)
-            || directory.log_dir.has_lost(&topic.name, index).unwrap_or(false);
-        match self.open_log(&directory.log_dir, topic, index, settings, may_be_incomplete) {
+        let is_missing = directory.log_dir.has_lost(&topic.name, index).unwrap_or(false);
+        if is_missing && partition.replicas.len() == 1 {
+            self.report_missing_log(&topic.name, index);
+        }
+        let was_lost = is_missing || partition.emptied_replicas.contains(&self.node_id);
+        // Opening lowers this checkpoint. It is more recent than the recovery point, so it reveals
+        // losses that look like a crash.
+        let committed = directory.log_dir.high_watermark(&topic.name, index).unwrap_or(0);
+        let opened = self.open_log(&directory.log_dir, topic, index, settings, may_be_incomplete);
+        let opened = opened.and_then(|(log, report)| {
+            let is_eligible = partition.elr.contains(&self.node_id);
+            if may_be_incomplete && is_eligible && log.end_offset() < committed {
+                tracing::error!(
+                    topic = %topic.name, partition = index, end_offset = log.end_offset(), committed,
+                    "the log has lost committed records, which are fetched from the other replicas"
+                );
+                directory.log_dir.mark_incomplete(&topic.name, index, committed)?;
+            }
+            Ok((log, report))
+        });
+        match opened {
             Ok((log, report)) => {
                 if report.truncated_bytes > 0 {
                     tracing::warn!(
@@ -675,7 +694,7 @@ impl Partitions {
             image.claims(id, topic, *partition, topic_id.as_deref())
         };
         let (assigned, strays): (Vec<_>, Vec<_>) =
-            log_dir.folders()?.into_iter().partition(is_assigned);
+            restore_topic_ids(log_dir, image)?.into_iter().partition(is_assigned);
         for Folder { topic, partition, .. } in &strays {
             tracing::warn!(%topic, partition, "no replica on this node owns this directory: renaming it to `…-stray`");
         }

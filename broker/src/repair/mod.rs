@@ -13,6 +13,7 @@ use std::sync::Arc;
 use quorum::MetadataImage;
 use quorum::identity::{self, Identity, IdentityError, METADATA_DIR};
 use quorum::node::QuorumNode;
+use quorum::raft::Voter;
 use storage::discarded::{Discard, Reason};
 use storage::disk::DryRunDisk;
 use storage::log::{OpenError, ReadError};
@@ -24,7 +25,8 @@ use thiserror::Error;
 pub use self::problem::Problem;
 use self::problem::ShortLog;
 use crate::clock::{Clock, SystemClock};
-use crate::start::salvage::discard_metadata;
+use crate::partition::restore_topic_ids;
+use crate::start::salvage::{copy_metadata, discard_metadata};
 
 /// The treatment of metadata that is not damaged.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
@@ -35,6 +37,8 @@ pub enum MetadataAction {
     Discard,
     /// Vote with it, although it may be outdated.
     Trust,
+    /// Continue from it as the only voter.
+    TakeOver,
 }
 
 #[derive(Debug, Error)]
@@ -43,6 +47,10 @@ pub enum RepairError {
     NotDataDir(PathBuf),
     #[error("{0}; to give the node a new identity, add --discard-metadata")]
     Identity(#[from] IdentityError),
+    #[error("{0}; list the directories of only one node")]
+    OtherNode(IdentityError),
+    #[error("{} has no usable metadata, so it cannot be the only voter", .0.display())]
+    NoMetadata(PathBuf),
     #[error(transparent)]
     LogDir(#[from] LogDirError),
     #[error(transparent)]
@@ -85,6 +93,14 @@ impl Repair {
         let disk: Arc<dyn Disk> = Arc::new(DryRunDisk::new(&dirs)?);
         let mut problems = Vec::new();
         let image = inspect_metadata(&disk, data_dir, metadata, &mut problems)?;
+        if metadata == MetadataAction::TakeOver && image.offset() == 0 {
+            return Err(RepairError::NoMetadata(data_dir.to_owned()));
+        }
+        if let Ok(first) = Identity::read(&*disk, data_dir) {
+            for dir in additional {
+                first.check_further(&*disk, dir).map_err(RepairError::OtherNode)?;
+            }
+        }
         for dir in &dirs {
             inspect_log_dir(&disk, dir, &image, &mut problems)?;
         }
@@ -121,14 +137,21 @@ impl Repair {
                     EpochFile::open(Arc::clone(&disk), dir)?;
                     QuorumNode::set_recovering(&*disk, &dir.join(METADATA_DIR), false)?;
                 }
+                Problem::LostQuorum { .. } => kept.push(take_over(&disk, dir, now_ms)?),
                 Problem::ShortLog(short) => {
+                    let Folder { topic, partition, .. } = &short.folder;
+                    // The plan may have restored a damaged id.
+                    log_dir.write_topic_id(topic, *partition, &short.topic_id)?;
                     let (mut log, copy) = open_log(&log_dir, &short.folder, &short.topic_id)?;
                     log.close()?;
                     kept.extend(copy);
-                    log_dir.mark_complete(&short.folder.topic, short.folder.partition);
+                    log_dir.mark_complete(topic, *partition);
                     log_dir.checkpoint()?;
                 }
-                Problem::Journal { .. } | Problem::Checkpoint { .. } | Problem::Records { .. } => {}
+                Problem::Journal { .. }
+                | Problem::Checkpoint { .. }
+                | Problem::Records { .. }
+                | Problem::MissingLog { .. } => {}
             }
             if log_dir.was_clean() {
                 log_dir.mark_clean(-1)?;
@@ -148,6 +171,10 @@ fn inspect_metadata(
     match Identity::read(&**disk, data_dir) {
         Ok(_) => {}
         Err(IdentityError::Disk(error)) => return Err(error.into()),
+        Err(IdentityError::Missing(_)) => {
+            problems.push(Problem::Identity(format!("{} is missing", identity::FILE_NAME)));
+            return Ok(MetadataImage::default());
+        }
         Err(error) if action == MetadataAction::Discard => {
             problems.push(Problem::Identity(error.to_string()));
             return Ok(MetadataImage::default());
@@ -171,6 +198,8 @@ fn inspect_metadata(
     let is_copy = FolderMark::read(&**disk, data_dir)? == FolderMark::Copy;
     if action == MetadataAction::Discard {
         problems.push(Problem::Metadata("--discard-metadata was given".to_owned()));
+    } else if action == MetadataAction::TakeOver {
+        problems.push(Problem::LostQuorum { metadata_offset: image.offset() });
     } else if is_recovering || is_copy {
         problems.push(Problem::Abstaining { is_trusted: action == MetadataAction::Trust });
     }
@@ -185,7 +214,15 @@ fn inspect_log_dir(
 ) -> Result<(), RepairError> {
     let (log_dir, salvaged) = LogDir::salvage(Arc::clone(disk), dir, Deletions::MayForget, 0)?;
     problems.extend(salvaged.into_iter().map(|damage| Problem::of_file(dir, damage)));
-    for folder in log_dir.folders()? {
+    let folders = restore_topic_ids(&log_dir, image)?;
+    for topic in image.topics().iter() {
+        for (partition, _) in topic.iter() {
+            if log_dir.has_lost(&topic.name, partition)? {
+                problems.push(Problem::MissingLog { topic: topic.name.to_string(), partition });
+            }
+        }
+    }
+    for folder in folders {
         // A log without a topic id has never been flushed.
         let Some(topic_id) = folder.topic_id.clone() else { continue };
         let durable_offset = log_dir.recovery_point(&folder.topic, folder.partition).unwrap_or(0);
@@ -230,6 +267,15 @@ fn open_log(
         }
         opened => Ok((opened?.0, None)),
     }
+}
+
+/// Makes the node the only voter, and returns the directory with its original metadata.
+fn take_over(disk: &Arc<dyn Disk>, data_dir: &Path, now_ms: i64) -> Result<PathBuf, RepairError> {
+    let Identity { node_id, directory_id, .. } = Identity::read(&**disk, data_dir)?;
+    let kept_in = copy_metadata(&**disk, data_dir, now_ms)?;
+    let voter = Voter { id: node_id, directory_id };
+    QuorumNode::make_sole_voter(disk, &data_dir.join(METADATA_DIR), voter)?;
+    Ok(kept_in)
 }
 
 /// Removes the metadata and `meta.properties`, so that the next start creates a new directory id.

@@ -21,6 +21,15 @@ pub enum Problem {
     Abstaining {
         is_trusted: bool,
     },
+    /// A majority of voters has lost its metadata, and this node's ends at an offset.
+    LostQuorum {
+        metadata_offset: u64,
+    },
+    /// The checkpoints name a log whose files are gone.
+    MissingLog {
+        topic: String,
+        partition: i32,
+    },
     Journal {
         log_dir: PathBuf,
         file: PathBuf,
@@ -73,7 +82,7 @@ impl Problem {
         match self {
             Self::Abstaining { is_trusted } => *is_trusted,
             Self::ShortLog(short) => !short.is_replicated,
-            Self::Records { .. } => false,
+            Self::Records { .. } | Self::MissingLog { .. } => false,
             _ => true,
         }
     }
@@ -97,6 +106,14 @@ impl Problem {
                 "Start the node. It fetches them from another replica or the archive. Without a copy, \
                  only these offsets are unreadable."
             }
+            Self::LostQuorum { .. } => {
+                "Make this node the only voter. Then start it, start the others with empty disks and \
+                 --join-only, and run `vltava repair --bootstrap` to give them votes."
+            }
+            Self::MissingLog { .. } => {
+                "Start the node. It fetches the records from another replica or the archive. Without \
+                 a copy, the partition starts empty."
+            }
             Self::Journal { .. } => "Replay its intact entries, and empty it.",
             Self::Checkpoint { .. } => "Remove it. The node writes a new one.",
             Self::ShortLog(short) if short.is_replicated => {
@@ -119,6 +136,11 @@ impl Problem {
             Self::Abstaining { is_trusted: true } => {
                 Some("Any change to the metadata that only the missing voters have.".to_owned())
             }
+            Self::LostQuorum { .. } => Some(
+                "Any change to the metadata that only the other voters have. If a majority of them \
+                 starts again with its metadata, it forms a second cluster."
+                    .to_owned(),
+            ),
             Self::Checkpoint { file, .. } if file.ends_with(START_OFFSETS) => Some(
                 "The effect of `kafka-delete-records` on the first segment of unreplicated partitions."
                     .to_owned(),
@@ -143,6 +165,13 @@ impl fmt::Display for Problem {
             Self::QuorumState => f.write_str("The file quorum-state is damaged or missing."),
             Self::Abstaining { .. } => {
                 f.write_str("The metadata may be outdated, so the node does not vote yet.")
+            }
+            Self::LostQuorum { metadata_offset } => write!(
+                f,
+                "--sole-voter was given. This node's metadata ends at offset {metadata_offset}."
+            ),
+            Self::MissingLog { topic, partition } => {
+                write!(f, "The log of {topic}-{partition} is missing.")
             }
             Self::Records { file, offsets } => {
                 let last = offsets.end - 1;

@@ -28,11 +28,24 @@ pub(super) fn salvage_log_dir(
 /// Empties the metadata directory, so that the node fetches it from the leader. Keeps the log if only
 /// `quorum-state` is damaged. Returns the directory with the original files.
 pub(crate) fn discard_metadata(
-    shared: &Arc<dyn Disk>,
+    disk: &Arc<dyn Disk>,
     data_dir: &Path,
     now_ms: i64,
 ) -> Result<PathBuf, DiskError> {
-    let disk = &**shared;
+    let kept_in = copy_metadata(&**disk, data_dir, now_ms)?;
+    let dir = data_dir.join(METADATA_DIR);
+    if !QuorumNode::replace_state(disk, &dir)? {
+        QuorumNode::reset(&**disk, &dir)?;
+    }
+    Ok(kept_in)
+}
+
+/// Copies the metadata directory before a repair, and returns the copy.
+pub(crate) fn copy_metadata(
+    disk: &dyn Disk,
+    data_dir: &Path,
+    now_ms: i64,
+) -> Result<PathBuf, DiskError> {
     let dir = data_dir.join(METADATA_DIR);
     let discard = Discard::begin(disk, data_dir, METADATA_DIR, Reason::Damaged, now_ms)?;
     if disk.exists(&dir)? {
@@ -40,11 +53,7 @@ pub(crate) fn discard_metadata(
             discard.copy_file(&dir, &name)?;
         }
     }
-    let kept_in = discard.keep()?;
-    if !QuorumNode::replace_state(shared, &dir)? {
-        QuorumNode::reset(disk, &dir)?;
-    }
-    Ok(kept_in)
+    discard.keep()
 }
 
 /// Keeps a copied directory out of the quorum's elections. This must precede its new folder mark.

@@ -4,6 +4,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use broker::repair::{MetadataAction, Repair};
 use protocol::ErrorCode;
 use protocol::messages::create_topics_request::{CreatableReplicaAssignment, CreatableTopic};
 use protocol::messages::elect_leaders_request::TopicPartitions;
@@ -165,6 +166,23 @@ async fn restarted_replica_leads_without_the_other_if_it_was_alone_in_sync() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn log_that_ends_before_its_high_watermark_is_incomplete() {
+    let mut cluster = start().await;
+    cluster.stop(1).await;
+    cluster.stop(2).await;
+    cluster.kill(0).await;
+    let dir = cluster.data_dir(0).to_owned();
+    fs::write(dir.join("replication-offset-checkpoint"), "0\n1\nt 0 5\n").unwrap();
+    for id in 0..3 {
+        cluster.brokers[id] = Some(cluster.boot(id).await);
+    }
+    let incomplete = dir.join("incomplete-log-checkpoint");
+    until("the mark", async || fs::read_to_string(&incomplete).ok()?.find("t 0 5")).await;
+    assert_eq!(wait_for_isr(&cluster, "t", 0).await, -1);
+    cluster.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn damaged_journal_log_end_and_metadata_are_replaced_at_startup() {
     let mut cluster = start().await;
     produce(&cluster, 0, 5).await;
@@ -233,5 +251,26 @@ async fn copied_voter_waits_for_the_voter_that_has_the_newest_metadata() {
     assert!(tokio::time::timeout(Duration::from_secs(5), ready).await.is_err());
     cluster.restart(0).await;
     wait_for_isr(&cluster, "later", 2).await;
+    cluster.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn last_voter_takes_over_after_the_others_have_lost_their_disks() {
+    let mut cluster = start().await;
+    create(&cluster, "kept", &[0]).await;
+    wait_for_isr(&cluster, "kept", 1).await;
+    for id in [1, 2, 0] {
+        cluster.kill(id).await;
+    }
+    let repair = Repair::plan(cluster.data_dir(0), &[], MetadataAction::TakeOver).unwrap();
+    assert_eq!(repair.apply().unwrap().len(), 1);
+    cluster.restart(0).await;
+    for id in [1, 2] {
+        cluster.lose_disk(id);
+        cluster.restart(id).await;
+    }
+    assert_eq!(wait_for_isr(&cluster, "kept", 1).await, 0);
+    create(&cluster, "later", &[0, 1, 2]).await;
+    wait_for_isr(&cluster, "later", 3).await;
     cluster.end().await;
 }

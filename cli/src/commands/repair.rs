@@ -36,6 +36,9 @@ pub(crate) struct RepairArgs {
     /// Let the node vote although its metadata may be outdated, because a voter is lost permanently
     #[arg(long, requires = "dirs", conflicts_with = "discard_metadata")]
     trust_metadata: bool,
+    /// Make the node the only voter, because a majority of voters has lost its disks
+    #[arg(long, requires = "dirs", conflicts_with_all = ["discard_metadata", "trust_metadata"])]
+    sole_voter: bool,
     /// In a running cluster, elect leaders only for this topic; repeatable
     #[arg(long, value_name = "TOPIC", conflicts_with = "dirs")]
     topic: Vec<String>,
@@ -54,10 +57,11 @@ pub(crate) async fn run(args: RepairArgs) -> anyhow::Result<ExitCode> {
     let Some((data_dir, additional)) = args.dirs.split_first() else {
         return cluster::run(&args).await;
     };
-    let metadata = match (args.discard_metadata, args.trust_metadata) {
-        (true, _) => MetadataAction::Discard,
-        (false, true) => MetadataAction::Trust,
-        (false, false) => MetadataAction::Keep,
+    let metadata = match &args {
+        RepairArgs { discard_metadata: true, .. } => MetadataAction::Discard,
+        RepairArgs { trust_metadata: true, .. } => MetadataAction::Trust,
+        RepairArgs { sole_voter: true, .. } => MetadataAction::TakeOver,
+        _ => MetadataAction::Keep,
     };
     let repair = Repair::plan(data_dir, additional, metadata)?;
     let items = repair.problems().iter().map(|problem| Item {

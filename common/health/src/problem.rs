@@ -43,11 +43,11 @@ kinds! {
     BrokerDown: Failing, "Down", Some("VltavaBrokerDown"),
         "Check its process, machine and network. Restart it if it is frozen.";
     LogsOffline: Failing, "Logs offline", Some("VltavaLogsOffline"),
-        "Find the I/O error in its log, repair the disk and restart it.";
+        "Find the error in its log. Stop it, repair the disk or run `vltava repair DATA_DIR`, and start it.";
     DiskFull: Failing, "Disk full", Some("VltavaDiskAlmostFull"),
         "Expand the volume, or lower the retention of the largest topics.";
     DamagedRecords: Failing, "Damaged records", Some("VltavaDamagedRecords"),
-        "Start the other replicas. If one has the records, the repair is automatic.";
+        "Start any offline replica; a repair from it is automatic. Otherwise, the broker's log names the lost offsets.";
     SlowDisk: Degraded, "Slow disk", Some("VltavaSlowDisk"),
         "Check the volume's latency and limits, or move partitions off it.";
     Isolated: Degraded, "Isolated", Some("VltavaBrokerDown"),

@@ -8,8 +8,9 @@ use storage::disk::{Disk, DiskError};
 use super::state_file::{self, SavedState};
 use super::{NodeError, OpenError, QuorumNode, directory, open};
 use crate::image::MetadataImage;
-use crate::log::{LogError, MetadataLog};
-use crate::raft::HardState;
+use crate::log::{Frame, LogError, MetadataLog};
+use crate::raft::{HardState, Voter};
+use crate::record::MetadataRecord;
 
 impl OpenError {
     /// Describes the damaged or missing file, or returns `None` if the error has another cause.
@@ -59,6 +60,27 @@ impl QuorumNode {
             Err(OpenError::Disk(error)) => Err(error),
             Ok(_) | Err(_) => Ok(()),
         }
+    }
+
+    /// Makes `voter`, the replica in `dir`, the only voter. This bypasses the quorum, so the other
+    /// voters must never run again with their metadata. An interrupted call can be repeated.
+    ///
+    /// # Errors
+    /// As [`QuorumNode::open`].
+    pub fn make_sole_voter(
+        disk: &Arc<dyn Disk>,
+        dir: &Path,
+        voter: Voter,
+    ) -> Result<(), OpenError> {
+        let saved = state_file::read(&**disk, dir)?.unwrap_or_default();
+        let (mut log, ..) = MetadataLog::open(Arc::clone(disk), dir)?;
+        let epoch = saved.hard.epoch.saturating_add(1);
+        let hard = HardState { epoch, voted_for: Some(voter) };
+        state_file::write(&**disk, dir, &SavedState { hard, recovering: false, ..saved })?;
+        let record = MetadataRecord::Voters { voters: vec![voter] };
+        log.push(Frame::new(log.next_offset(), epoch, vec![record])?)?;
+        log.flush()?;
+        Ok(())
     }
 
     /// Returns whether this replica abstains from elections until it has caught up.

@@ -5,7 +5,7 @@ use quorum::record::{MetadataRecord, PartitionChange};
 use replica::IsrOutcome;
 use storage::{LogDir, OsDisk};
 
-use super::tests::{NODE, image, partitions};
+use super::tests::{NODE, append, image, partitions};
 use super::*;
 
 const TOPIC: Uuid = Uuid([1; 16]);
@@ -62,4 +62,51 @@ fn recreates_lost_log_without_metadata_confirmation() {
         assert_eq!(hosted.get("t", 0).unwrap().read_offsets().log_start_offset, 0);
         assert!(hosted.pending_resignations(&image).is_empty());
     }
+}
+
+/// Writes one record to an unreplicated partition, applies `damage` to its directory, and restarts.
+fn restart_after(dir: &std::path::Path, damage: impl FnOnce(&std::path::Path)) -> Partitions {
+    let image = image(TOPIC, &[NODE]);
+    let before = partitions(dir);
+    before.apply(&image);
+    append(&before.get("t", 0).unwrap(), "x");
+    before.close(-1).unwrap();
+    drop(before);
+    damage(&dir.join("t-0"));
+    let hosted = partitions(dir);
+    hosted.rename_stray_logs(&image).unwrap();
+    hosted.apply(&image);
+    hosted
+}
+
+#[test]
+fn only_replica_keeps_its_log_if_its_topic_id_is_damaged() {
+    let changed = format!("version: 0\ntopic_id: Z{}", &TOPIC.to_string()[1..]);
+    for content in ["", "version: 0\ntopic_id: AQ", &changed] {
+        let dir = tempfile::tempdir().unwrap();
+        let hosted = restart_after(dir.path(), |log| {
+            std::fs::write(log.join("partition.metadata"), content).unwrap();
+        });
+        assert_eq!(hosted.log_report(&hosted.get("t", 0).unwrap()).end_offset, 1, "{content}");
+    }
+}
+
+#[test]
+fn reports_that_the_only_replica_has_lost_its_log() {
+    let dir = tempfile::tempdir().unwrap();
+    let hosted = restart_after(dir.path(), |log| std::fs::remove_dir_all(log).unwrap());
+    assert_eq!(hosted.metrics.damage.findings(NODE).len(), 1);
+}
+
+#[test]
+fn directory_fails_when_its_files_are_removed() {
+    let dir = tempfile::tempdir().unwrap();
+    let hosted = partitions(dir.path());
+    let identity = dir.path().join(quorum::identity::FILE_NAME);
+    std::fs::write(&identity, "").unwrap();
+    hosted.fail_removed_directories();
+    assert!(!hosted.directories().first().has_failed());
+    std::fs::remove_file(identity).unwrap();
+    hosted.fail_removed_directories();
+    assert!(hosted.directories().first().has_failed());
 }

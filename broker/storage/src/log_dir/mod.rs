@@ -270,7 +270,7 @@ impl LogDir {
     /// Creates a partition directory with its topic id file.
     fn create_partition_dir(&self, dir: &Path, topic_id: &str) -> Result<(), DiskError> {
         self.disk.create_dir(dir)?;
-        let metadata = format!("version: 0\ntopic_id: {topic_id}");
+        let metadata = partition_metadata(topic_id);
         let file = self.disk.open(&dir.join(METADATA_FILE), OpenMode::Create)?;
         file.write_at(&mut [IoSlice::new(metadata.as_bytes())], 0)
     }
@@ -359,6 +359,11 @@ impl LogDir {
             text.lines().find_map(id)
         }))
     }
+}
+
+/// Returns the content of a [`METADATA_FILE`].
+pub(crate) fn partition_metadata(topic_id: &str) -> String {
+    format!("version: 0\ntopic_id: {topic_id}")
 }
 
 /// The epoch in Kafka's `{"version":0,"brokerEpoch":7}`.

@@ -54,10 +54,10 @@ impl Checkpoints {
         files.into_iter().flat_map(|file| file.keys().cloned()).collect()
     }
 
-    pub(super) fn mark_incomplete(&mut self, name: PartitionName) {
+    pub(super) fn mark_incomplete(&mut self, name: PartitionName, committed: i64) {
         let high_watermark = self.high_watermarks.get(&name).copied().unwrap_or(0);
-        let committed = self.incomplete.entry(name).or_default();
-        *committed = high_watermark.max(*committed);
+        let known = self.incomplete.entry(name).or_default();
+        *known = high_watermark.max(committed).max(*known);
         self.is_incomplete_dirty = true;
     }
 

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use super::offsets::{Checkpoints, INCOMPLETE_LOGS, START_OFFSETS};
-use super::{LogDir, LogDirError, lock, parse_dir};
+use super::{LogDir, LogDirError, METADATA_FILE, lock, parse_dir, partition_metadata};
 use crate::checkpoint::{self, CheckpointError};
 use crate::discarded::{Discard, Reason, partition_subject};
 use crate::log::LOG_SUFFIX;
@@ -112,8 +112,7 @@ impl LogDir {
         now_ms: i64,
     ) -> Result<PathBuf, DiskError> {
         let name = (topic.to_owned(), partition);
-        self.known.lock().mark_incomplete(name.clone());
-        self.checkpoint_incomplete_logs()?;
+        self.mark_incomplete(topic, partition, 0)?;
 
         let dir = self.partition_dir(topic, partition);
         let first = segment.file_name().and_then(|name| name.to_str()).unwrap_or_default();
@@ -147,6 +146,15 @@ impl LogDir {
         known.incomplete.get(&(topic.to_owned(), partition)).copied()
     }
 
+    /// Replaces the topic id of a log that is not open.
+    ///
+    /// # Errors
+    /// If the file cannot be written.
+    pub fn write_topic_id(&self, topic: &str, partition: i32, id: &str) -> Result<(), DiskError> {
+        let path = self.partition_dir(topic, partition).join(METADATA_FILE);
+        self.disk.write_file_atomically(&path, partition_metadata(id).as_bytes())
+    }
+
     pub fn has_incomplete_logs(&self) -> bool {
         !self.known.lock().incomplete.is_empty()
     }
@@ -164,7 +172,17 @@ impl LogDir {
         self.known.lock().recovery_points.get(&(topic.to_owned(), partition)).copied()
     }
 
-    fn checkpoint_incomplete_logs(&self) -> Result<(), DiskError> {
+    /// Records durably that a log may lack its latest records, and had reached `committed`.
+    ///
+    /// # Errors
+    /// If the checkpoint cannot be written.
+    pub fn mark_incomplete(
+        &self,
+        topic: &str,
+        partition: i32,
+        committed: i64,
+    ) -> Result<(), DiskError> {
+        self.known.lock().mark_incomplete((topic.to_owned(), partition), committed);
         let _writing = self.writing.lock();
         self.write_incomplete_logs()
     }
@@ -208,7 +226,7 @@ fn mark_all_incomplete(
     mut known: Checkpoints,
 ) -> Result<(), DiskError> {
     for name in disk.list(dir)?.iter().filter_map(|name| parse_dir(name)) {
-        known.mark_incomplete(name);
+        known.mark_incomplete(name, 0);
     }
     checkpoint::write(disk, &dir.join(INCOMPLETE_LOGS), &known.incomplete)
 }

@@ -1,6 +1,6 @@
 //! Repairs a running cluster: replaces voters whose disks were replaced, and elects leaders.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 use std::process::ExitCode;
 
@@ -19,13 +19,20 @@ use super::{Item, PROBLEMS_REMAIN, RepairArgs, confirm, print};
 use crate::output;
 
 const UNCLEAN: i8 = 1;
+const BROKER_RESOURCE: i8 = 4;
+/// The smallest quorum that tolerates a failure.
+const MIN_VOTERS: usize = 3;
+const NO_QUORUM: &str = "the metadata quorum is unreachable or has no leader. Start its voters, and \
+     run `vltava repair DATA_DIR` on those that do not start. If a majority has lost its disks, run \
+     `vltava repair DATA_DIR --sole-voter` on one that has not";
 const TIMEOUT_MS: i32 = 30_000;
 /// A replica of the metadata that has not fetched for this long is offline.
 const SILENCE_MS: i64 = 5_000;
 
 #[derive(Debug, PartialEq, Eq)]
 enum Step {
-    ReplaceVoter { old: RaftVoter, new: RaftVoter },
+    RemoveVoter(RaftVoter),
+    AddVoter(RaftVoter),
     Elect { topic: String, partitions: Vec<i32> },
 }
 
@@ -38,13 +45,13 @@ struct Plan {
 }
 
 pub(super) async fn run(args: &RepairArgs) -> anyhow::Result<ExitCode> {
-    let admin = args.cluster.connect().await?.admin();
+    let admin = args.cluster.connect().await.context(NO_QUORUM)?.admin();
     let mut plan = Plan::default();
-    let quorum = admin.describe_quorum_replication().await.context(
-        "the metadata quorum has no leader; start its voters, or run `vltava repair DATA_DIR` on \
-         those that do not start",
-    )?;
-    plan.add_voters(&quorum.log);
+    let quorum = admin.describe_quorum_replication().await.context(NO_QUORUM)?;
+    plan.add_replaced_voters(&quorum.log);
+    if quorum.log.current_voters.len() < MIN_VOTERS {
+        plan.add_missing_voters(&quorum.log, &configured_voters(&admin).await?);
+    }
     plan.add_partitions(&admin, &args.topic).await?;
     plan.add_findings(&admin).await?;
     print(&plan.items)?;
@@ -63,16 +70,12 @@ pub(super) async fn run(args: &RepairArgs) -> anyhow::Result<ExitCode> {
 
 impl Plan {
     /// Finds voters that are offline while their node replicates with another directory.
-    fn add_voters(&mut self, quorum: &PartitionData) {
-        let replicas = quorum.current_voters.iter().chain(&quorum.observers);
-        let now_ms = replicas.map(|replica| replica.last_fetch_timestamp).max().unwrap_or(0);
-        let is_online = |replica: &ReplicaState| {
-            replica.last_fetch_timestamp >= 0 && now_ms - replica.last_fetch_timestamp < SILENCE_MS
-        };
+    fn add_replaced_voters(&mut self, quorum: &PartitionData) {
+        let is_online = |replica| is_online(quorum, replica);
         for voter in quorum.current_voters.iter().filter(|it| it.replica_id != quorum.leader_id) {
             let successors = quorum.observers.iter().filter(|it| it.replica_id == voter.replica_id);
             let successor = successors.max_by_key(|it| it.last_fetch_timestamp);
-            let Some(new) = successor.filter(|it| is_online(it) && !is_online(voter)) else {
+            let Some(new) = successor.filter(|it| is_online(*it) && !is_online(voter)) else {
                 if !is_online(voter) {
                     let problem = format!("Voter {} is offline.", voter.replica_id);
                     self.add_manual(problem, "Start it. If its disk is lost, add --join-only.");
@@ -87,8 +90,26 @@ impl Plan {
                 ),
                 loss: None,
             });
-            let [old, new] = [voter, new].map(|replica| RaftVoter::from(replica.clone()));
-            self.steps.push(Step::ReplaceVoter { old, new });
+            self.steps.push(Step::RemoveVoter(voter.clone().into()));
+            self.steps.push(Step::AddVoter(new.clone().into()));
+        }
+    }
+
+    /// Finds running nodes that are `configured` as voters, but have no vote.
+    fn add_missing_voters(&mut self, quorum: &PartitionData, configured: &BTreeSet<i32>) {
+        for &id in configured {
+            let mut observers = quorum.observers.iter().filter(|it| it.replica_id == id);
+            let Some(observer) = observers.find(|it| is_online(quorum, it)) else { continue };
+            if quorum.current_voters.iter().all(|voter| voter.replica_id != id) {
+                self.items.push(Item {
+                    problem: format!(
+                        "Node {id} does not vote, so the quorum tolerates no failure."
+                    ),
+                    remedy: "Add it as a voter.".to_owned(),
+                    loss: None,
+                });
+                self.steps.push(Step::AddVoter(observer.clone().into()));
+            }
         }
     }
 
@@ -164,27 +185,59 @@ fn concerns_data(cause: Cause) -> bool {
     )
 }
 
+fn is_online(quorum: &PartitionData, replica: &ReplicaState) -> bool {
+    let replicas = quorum.current_voters.iter().chain(&quorum.observers);
+    let now_ms = replicas.map(|replica| replica.last_fetch_timestamp).max().unwrap_or(0);
+    replica.last_fetch_timestamp >= 0 && now_ms - replica.last_fetch_timestamp < SILENCE_MS
+}
+
+/// Returns the node ids in any broker's `controller.quorum.voters`.
+async fn configured_voters(admin: &Admin) -> anyhow::Result<BTreeSet<i32>> {
+    let mut ids = BTreeSet::new();
+    for broker in admin.describe_cluster().await?.brokers {
+        let voters =
+            read_config(admin, broker.id, BROKER_RESOURCE, "controller.quorum.voters").await;
+        let entries = voters.iter().flat_map(|voters| voters.split(','));
+        ids.extend(entries.filter_map(|entry| entry.split_once('@')?.0.trim().parse::<i32>().ok()));
+    }
+    Ok(ids)
+}
+
 async fn read_status(admin: &Admin, broker: i32) -> Option<Status> {
+    serde_json::from_str(&read_config(admin, broker, RESOURCE_TYPE, STATUS_KEY).await?).ok()
+}
+
+async fn read_config(
+    admin: &Admin,
+    broker: i32,
+    resource_type: i8,
+    key: &'static str,
+) -> Option<Str> {
     let resource = DescribeConfigsResource {
-        resource_type: RESOURCE_TYPE,
+        resource_type,
         resource_name: broker.to_string().into(),
-        configuration_keys: Some(vec![Str::from(STATUS_KEY)]),
+        configuration_keys: Some(vec![Str::from(key)]),
     };
     let request = DescribeConfigsRequest { resources: vec![resource], ..Default::default() };
     let response = admin.request(Some(broker), &request).await.ok()?;
-    serde_json::from_str(response.results.first()?.configs.first()?.value.as_ref()?).ok()
+    response.results.first()?.configs.first()?.value.clone()
 }
 
 async fn apply(admin: &Admin, step: Step) -> anyhow::Result<()> {
     match step {
-        Step::ReplaceVoter { old, new } => {
-            let id = new.id;
-            let removed = admin.remove_raft_voter(&old).await;
-            removed.with_context(|| format!("cannot remove the old directory of voter {id}"))?;
+        Step::RemoveVoter(voter) => {
+            let removed = admin.remove_raft_voter(&voter).await;
+            removed
+                .with_context(|| format!("cannot remove the old directory of voter {}", voter.id))
+        }
+        Step::AddVoter(voter) => {
             // The quorum knows the node's address from its fetches.
-            let added = admin.add_raft_voter_with_listeners(&new, Vec::new(), TIMEOUT_MS).await;
+            let added = admin.add_raft_voter_with_listeners(&voter, Vec::new(), TIMEOUT_MS).await;
             added.with_context(|| {
-                format!("cannot add voter {id}; add it with `kafka-metadata-quorum add-controller`")
+                format!(
+                    "cannot add voter {}; add it with `kafka-metadata-quorum add-controller`",
+                    voter.id
+                )
             })
         }
         Step::Elect { topic, partitions } => {

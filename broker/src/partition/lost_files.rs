@@ -1,0 +1,70 @@
+//! Notices files that a log directory has lost although its logs open without an error.
+
+use std::io;
+
+use protocol::Uuid;
+use quorum::{MetadataImage, identity};
+use storage::{DiskError, Folder, LogDir};
+
+use super::catch_up::KnownPoint;
+use super::registry::Partitions;
+
+/// Topic ids are random, so two that differ in no more characters than this are the same id.
+const MAX_DAMAGED_CHARACTERS: usize = 2;
+
+impl Partitions {
+    /// Reports that a partition's only replica starts empty. The problem lasts until the next restart.
+    pub(super) fn report_missing_log(&self, topic: &str, index: i32) {
+        tracing::error!(topic, partition = index, "the partition's only log is missing");
+        if matches!(*self.known_point.lock(), KnownPoint::NoArchive) {
+            let message = "The only replica of a partition has lost its files, and started empty. \
+                 The broker's log names it. Restart the broker to clear this problem.";
+            self.metrics.damage.set("missing logs", Some(message.to_owned()));
+        }
+    }
+
+    /// Fails the log directories whose files were removed. Writes to their open files would succeed,
+    /// and be lost at the next start. Blocks.
+    pub(crate) fn fail_removed_directories(&self) {
+        for directory in self.directories().open() {
+            let path = directory.log_dir.path().join(identity::FILE_NAME);
+            if matches!(directory.log_dir.disk().exists(&path), Ok(false)) {
+                let source = io::Error::other("it was removed while the broker was running");
+                directory.gate.report_error(&DiskError::new("find", &path, source));
+            }
+        }
+    }
+}
+
+/// Lists a directory's partitions after rewriting their damaged topic ids. Their logs would otherwise
+/// count as those of deleted topics.
+///
+/// A missing id may have been that of an earlier topic with the same name. It is therefore restored
+/// only if no other replica could replace the log.
+pub(crate) fn restore_topic_ids(
+    log_dir: &LogDir,
+    image: &MetadataImage,
+) -> Result<Vec<Folder>, DiskError> {
+    let mut folders = log_dir.folders()?;
+    for Folder { topic: name, partition: index, topic_id } in &mut folders {
+        let Some(topic) = image.topic(name) else { continue };
+        let is_damaged = match topic_id {
+            Some(stored) if stored.parse::<Uuid>().is_ok() => resembles(stored, topic.id),
+            _ => {
+                let is_only_replica =
+                    topic.partition(*index).is_some_and(|it| it.replicas.len() == 1);
+                is_only_replica && log_dir.holds_records(name, *index)
+            }
+        };
+        if is_damaged {
+            tracing::error!(topic = %name, partition = *index, "rewriting the damaged file partition.metadata");
+            log_dir.write_topic_id(name, *index, topic_id.insert(topic.id.to_string()))?;
+        }
+    }
+    Ok(folders)
+}
+
+fn resembles(stored: &str, id: Uuid) -> bool {
+    let differences = stored.bytes().zip(id.to_string().bytes()).filter(|(a, b)| a != b).count();
+    (1..=MAX_DAMAGED_CHARACTERS).contains(&differences)
+}
