@@ -12,7 +12,6 @@ impl Partitions {
     pub(crate) fn log_report(&self, partition: &Partition) -> LogReport {
         let Partition { topic, index, .. } = partition;
         let incomplete = partition.directory().log_dir.incomplete_log(topic, *index);
-        let was_alone = self.sole_replicas.lock().contains(topic, *index);
         let replica = &partition.inner.lock().replica;
         let log = replica.log();
         let end_offset = log.end_offset();
@@ -25,8 +24,11 @@ impl Partitions {
             Some(_) => Integrity::Incomplete,
             None => Integrity::Unverified,
         };
+        // The epoch without a leader follows that of the last leader.
+        let leader_epoch = replica.assignment().leader_epoch;
+        let was_alone = self.sole_replicas.lock().led_alone(topic, *index, leader_epoch - 1);
         LogReport {
-            leader_epoch: replica.assignment().leader_epoch,
+            leader_epoch,
             epochs,
             end_offset,
             committed_offset: replica.high_watermark().offset.max(incomplete.unwrap_or(0)),

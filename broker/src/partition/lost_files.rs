@@ -40,7 +40,7 @@ impl Partitions {
 /// count as those of deleted topics.
 ///
 /// A missing id may have been that of an earlier topic with the same name. It is therefore restored
-/// only if no other replica could replace the log.
+/// only if it was durable, and no other replica could replace the log.
 pub(crate) fn restore_topic_ids(
     log_dir: &LogDir,
     image: &MetadataImage,
@@ -53,12 +53,20 @@ pub(crate) fn restore_topic_ids(
             _ => {
                 let is_only_replica =
                     topic.partition(*index).is_some_and(|it| it.replicas.len() == 1);
-                is_only_replica && log_dir.holds_records(name, *index)
+                let was_durable = log_dir.recovery_point(name, *index) > Some(0);
+                is_only_replica && was_durable && log_dir.holds_records(name, *index)
             }
         };
-        if is_damaged {
-            tracing::error!(topic = %name, partition = *index, "rewriting the damaged file partition.metadata");
-            log_dir.write_topic_id(name, *index, topic_id.insert(topic.id.to_string()))?;
+        if !is_damaged {
+            continue;
+        }
+        tracing::error!(topic = %name, partition = *index, "rewriting the damaged file partition.metadata");
+        let id = topic.id.to_string();
+        match log_dir.write_topic_id(name, *index, &id) {
+            Ok(()) => *topic_id = Some(id),
+            Err(error) if error.is_transient() || error.leaves_in_doubt() => return Err(error),
+            // Only this partition fails to open.
+            Err(error) => tracing::error!("cannot rewrite a topic id: {error}"),
         }
     }
     Ok(folders)

@@ -24,8 +24,10 @@ impl SoleReplicas {
         Self { node_id, leader_epochs: log_dir.read_sole_replicas(), is_dirty: false }
     }
 
-    pub(super) fn contains(&self, topic: &str, index: i32) -> bool {
-        self.leader_epochs.contains_key(&(topic.to_owned(), index))
+    /// Returns whether the replica was alone in `leader_epoch`. An older copy of the disk names an
+    /// earlier epoch.
+    pub(super) fn led_alone(&self, topic: &str, index: i32, leader_epoch: i32) -> bool {
+        self.leader_epochs.get(&(topic.to_owned(), index)) == Some(&leader_epoch.into())
     }
 
     /// Follows a change of the metadata. A partition without a leader keeps its state.
@@ -42,8 +44,8 @@ impl SoleReplicas {
         for topic in changes.iter().filter_map(|(_, after)| *after) {
             for (index, partition) in topic.iter().filter(|(_, partition)| is_sole(partition)) {
                 let name = (topic.name.to_string(), index);
-                let previous = self.leader_epochs.insert(name, partition.leader_epoch.into());
-                self.is_dirty |= previous.is_none();
+                let epoch = i64::from(partition.leader_epoch);
+                self.is_dirty |= self.leader_epochs.insert(name, epoch) != Some(epoch);
             }
         }
     }

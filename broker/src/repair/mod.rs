@@ -12,6 +12,7 @@ use std::sync::Arc;
 
 use quorum::MetadataImage;
 use quorum::identity::{self, Identity, IdentityError, METADATA_DIR};
+use quorum::log::SnapshotId;
 use quorum::node::QuorumNode;
 use quorum::raft::Voter;
 use storage::discarded::{Discard, Reason};
@@ -47,10 +48,12 @@ pub enum RepairError {
     NotDataDir(PathBuf),
     #[error("{0}; to give the node a new identity, add --discard-metadata")]
     Identity(#[from] IdentityError),
+    #[error("{} has no {}: restore that file, or add --discard-metadata if other nodes have the metadata", .0.display(), identity::FILE_NAME)]
+    NoIdentity(PathBuf),
     #[error("{0}; list the directories of only one node")]
     OtherNode(IdentityError),
-    #[error("{} has no usable metadata, so it cannot be the only voter", .0.display())]
-    NoMetadata(PathBuf),
+    #[error("{} cannot be the only voter: its metadata does not list it as a voter", .0.display())]
+    NotVoter(PathBuf),
     #[error(transparent)]
     LogDir(#[from] LogDirError),
     #[error(transparent)]
@@ -93,8 +96,9 @@ impl Repair {
         let disk: Arc<dyn Disk> = Arc::new(DryRunDisk::new(&dirs)?);
         let mut problems = Vec::new();
         let image = inspect_metadata(&disk, data_dir, metadata, &mut problems)?;
-        if metadata == MetadataAction::TakeOver && image.offset() == 0 {
-            return Err(RepairError::NoMetadata(data_dir.to_owned()));
+        if metadata == MetadataAction::TakeOver {
+            let SnapshotId { epoch, offset } = take_over(&disk, data_dir)?;
+            problems.push(Problem::LostQuorum { epoch, offset });
         }
         if let Ok(first) = Identity::read(&*disk, data_dir) {
             for dir in additional {
@@ -137,7 +141,10 @@ impl Repair {
                     EpochFile::open(Arc::clone(&disk), dir)?;
                     QuorumNode::set_recovering(&*disk, &dir.join(METADATA_DIR), false)?;
                 }
-                Problem::LostQuorum { .. } => kept.push(take_over(&disk, dir, now_ms)?),
+                Problem::LostQuorum { .. } => {
+                    kept.push(copy_metadata(&*disk, dir, now_ms)?);
+                    take_over(&disk, dir)?;
+                }
                 Problem::ShortLog(short) => {
                     let Folder { topic, partition, .. } = &short.folder;
                     // The plan may have restored a damaged id.
@@ -171,14 +178,11 @@ fn inspect_metadata(
     match Identity::read(&**disk, data_dir) {
         Ok(_) => {}
         Err(IdentityError::Disk(error)) => return Err(error.into()),
-        Err(IdentityError::Missing(_)) => {
-            problems.push(Problem::Identity(format!("{} is missing", identity::FILE_NAME)));
-            return Ok(MetadataImage::default());
-        }
         Err(error) if action == MetadataAction::Discard => {
             problems.push(Problem::Identity(error.to_string()));
             return Ok(MetadataImage::default());
         }
+        Err(IdentityError::Missing(dir)) => return Err(RepairError::NoIdentity(dir)),
         Err(error) => return Err(error.into()),
     }
     let dir = data_dir.join(METADATA_DIR);
@@ -198,9 +202,7 @@ fn inspect_metadata(
     let is_copy = FolderMark::read(&**disk, data_dir)? == FolderMark::Copy;
     if action == MetadataAction::Discard {
         problems.push(Problem::Metadata("--discard-metadata was given".to_owned()));
-    } else if action == MetadataAction::TakeOver {
-        problems.push(Problem::LostQuorum { metadata_offset: image.offset() });
-    } else if is_recovering || is_copy {
+    } else if (is_recovering || is_copy) && action != MetadataAction::TakeOver {
         problems.push(Problem::Abstaining { is_trusted: action == MetadataAction::Trust });
     }
     Ok(image)
@@ -269,13 +271,13 @@ fn open_log(
     }
 }
 
-/// Makes the node the only voter, and returns the directory with its original metadata.
-fn take_over(disk: &Arc<dyn Disk>, data_dir: &Path, now_ms: i64) -> Result<PathBuf, RepairError> {
+/// Makes the node the only voter, and returns the previous end of its metadata.
+fn take_over(disk: &Arc<dyn Disk>, data_dir: &Path) -> Result<SnapshotId, RepairError> {
     let Identity { node_id, directory_id, .. } = Identity::read(&**disk, data_dir)?;
-    let kept_in = copy_metadata(&**disk, data_dir, now_ms)?;
-    let voter = Voter { id: node_id, directory_id };
-    QuorumNode::make_sole_voter(disk, &data_dir.join(METADATA_DIR), voter)?;
-    Ok(kept_in)
+    let dir = data_dir.join(METADATA_DIR);
+    QuorumNode::inspect(disk, &dir)?;
+    let end = QuorumNode::make_sole_voter(disk, &dir, Voter { id: node_id, directory_id })?;
+    end.ok_or_else(|| RepairError::NotVoter(data_dir.to_owned()))
 }
 
 /// Removes the metadata and `meta.properties`, so that the next start creates a new directory id.

@@ -21,9 +21,10 @@ pub enum Problem {
     Abstaining {
         is_trusted: bool,
     },
-    /// A majority of voters has lost its metadata, and this node's ends at an offset.
+    /// A majority of voters has lost its metadata, and this node's ends in this epoch and offset.
     LostQuorum {
-        metadata_offset: u64,
+        epoch: i32,
+        offset: u64,
     },
     /// The checkpoints name a log whose files are gone.
     MissingLog {
@@ -107,8 +108,8 @@ impl Problem {
                  only these offsets are unreadable."
             }
             Self::LostQuorum { .. } => {
-                "Make this node the only voter. Then start it, start the others with empty disks and \
-                 --join-only, and run `vltava repair --bootstrap` to give them votes."
+                "Make this node the only voter. Then start it and the other nodes, adding --join-only \
+                 to those that lost their disks, and run `vltava repair --bootstrap`."
             }
             Self::MissingLog { .. } => {
                 "Start the node. It fetches the records from another replica or the archive. Without \
@@ -166,9 +167,9 @@ impl fmt::Display for Problem {
             Self::Abstaining { .. } => {
                 f.write_str("The metadata may be outdated, so the node does not vote yet.")
             }
-            Self::LostQuorum { metadata_offset } => write!(
+            Self::LostQuorum { epoch, offset } => write!(
                 f,
-                "--sole-voter was given. This node's metadata ends at offset {metadata_offset}."
+                "--sole-voter was given. This node's metadata ends in epoch {epoch}, at offset {offset}."
             ),
             Self::MissingLog { topic, partition } => {
                 write!(f, "The log of {topic}-{partition} is missing.")

@@ -255,13 +255,21 @@ async fn copied_voter_waits_for_the_voter_that_has_the_newest_metadata() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn last_voter_takes_over_after_the_others_have_lost_their_disks() {
-    let mut cluster = start().await;
-    create(&cluster, "kept", &[0]).await;
-    wait_for_isr(&cluster, "kept", 1).await;
-    for id in [1, 2, 0] {
+async fn outdated_voter_takes_over_after_the_others_have_lost_their_disks() {
+    let mut cluster = Cluster::start_on(Vec::new(), 4, 4, &[("min.insync.replicas", "1")]).await;
+    create(&cluster, "t", &[3]).await;
+    produce(&cluster, 3, 1).await;
+    cluster.stop(0).await;
+    // The metadata and the log of node 3 reach epochs that node 0 does not know.
+    for _ in 0..2 {
+        cluster.stop(3).await;
+        cluster.restart(3).await;
+        produce(&cluster, 3, 1).await;
+    }
+    for id in 1..4 {
         cluster.kill(id).await;
     }
+    assert!(Repair::plan(cluster.data_dir(3), &[], MetadataAction::TakeOver).is_err());
     let repair = Repair::plan(cluster.data_dir(0), &[], MetadataAction::TakeOver).unwrap();
     assert_eq!(repair.apply().unwrap().len(), 1);
     cluster.restart(0).await;
@@ -269,7 +277,10 @@ async fn last_voter_takes_over_after_the_others_have_lost_their_disks() {
         cluster.lose_disk(id);
         cluster.restart(id).await;
     }
-    assert_eq!(wait_for_isr(&cluster, "kept", 1).await, 0);
+    cluster.restart(3).await;
+    produce(&cluster, 3, 1).await;
+    let segment = cluster.data_dir(3).join(SEGMENT);
+    until("four batches", async || (count_batches(&segment) == 4).then_some(())).await;
     create(&cluster, "later", &[0, 1, 2]).await;
     wait_for_isr(&cluster, "later", 3).await;
     cluster.end().await;

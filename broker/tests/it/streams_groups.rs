@@ -93,6 +93,8 @@ async fn group_gets_topics_and_tasks_and_survives_restart() {
 
     broker.restart().await;
     let mut conn = find(&broker, GROUP).await;
+    let first = conn.call(&beat(epoch), 0).await;
+    assert_eq!(ErrorCode(first.error_code), ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
     let after = conn.call(&beat(epoch), 0).await;
     assert_eq!((after.error_code, after.member_epoch, after.active_tasks), (0, epoch, None));
     assert_eq!(fetched(&mut conn, GROUP, "in").await.0, 5);

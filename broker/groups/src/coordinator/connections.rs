@@ -47,8 +47,8 @@ pub(crate) struct MemberConnections {
 struct MemberConnection {
     /// The connection of the last accepted heartbeat.
     current: Option<u64>,
-    /// The connection on which the member last joined again.
-    rejoined: u64,
+    /// The connection on which the member last joined.
+    joined: u64,
     /// The connections of the heartbeats that were rejected since one was accepted.
     rejected: Vec<u64>,
 }
@@ -64,7 +64,7 @@ impl MemberConnections {
         let Some(member) = self.members.get_mut(sender.member_id) else { return true };
         // A leave is not retried, and another client may send it on the member's behalf.
         if sender.member_epoch < 0 {
-            return sender.connection >= member.rejoined;
+            return sender.connection >= member.joined || member.current == Some(sender.connection);
         }
         let is_in_use = match member.current {
             Some(current) => sender.connection >= current,
@@ -90,10 +90,11 @@ impl MemberConnections {
             member.current = current;
             member.rejected.clear();
             if sender.member_epoch == 0 {
-                member.rejoined = sender.connection;
+                member.joined = sender.connection;
             }
         } else {
-            let member = MemberConnection { current, ..MemberConnection::default() };
+            let member =
+                MemberConnection { current, joined: sender.connection, rejected: Vec::new() };
             self.members.insert(Str::copy(sender.member_id), member);
         }
         if self.members.len() > self.prune_above {
@@ -189,7 +190,8 @@ mod tests {
     #[test]
     fn accepts_retry_and_leave_on_older_connection() {
         let mut world = World::new(&[("t", 4)]);
-        send(&mut world, 5, join("a", &["t"])).unwrap();
+        send(&mut world, 2, join("a", &["t"])).unwrap();
+        send(&mut world, 5, heartbeat("a", 1)).unwrap();
         assert_eq!(send(&mut world, 4, heartbeat("a", 1)).err(), RETRY);
         assert_eq!(send(&mut world, 4, heartbeat("a", 1)).unwrap().member_epoch, 1);
         assert_eq!(send(&mut world, 3, heartbeat("a", LEAVING)).unwrap().member_epoch, LEAVING);

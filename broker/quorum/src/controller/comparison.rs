@@ -124,6 +124,7 @@ impl<'a> Comparison<'a> {
         let agrees = |other: &Reported<'_>| {
             other.id != eligible.id
                 && !self.is_emptied(other.id)
+                && other.log.integrity != Integrity::Incomplete
                 && !other.log.lacks_committed_records_of(eligible.log)
                 && !eligible.log.lacks_committed_records_of(other.log)
         };

@@ -24,13 +24,14 @@ impl MetadataLog {
         })
     }
 
-    /// Replaces all files with a snapshot of `image`, which must be at the end of the log.
+    /// Replaces all files with a snapshot of `image`, which must not precede the end of the log.
     pub(crate) fn rewrite(
         &mut self,
         image: &MetadataImage,
+        epoch: i32,
         voters: Option<&VoterSet>,
     ) -> Result<(), LogError> {
-        let id = SnapshotId { offset: image.offset(), epoch: self.last_epoch() };
+        let id = SnapshotId { offset: image.offset(), epoch };
         self.install(id, &snapshot::encode(image, id.epoch, voters)?).map(drop)
     }
 }

@@ -24,6 +24,7 @@ mod proposal;
 mod repair;
 mod state_file;
 mod status;
+mod takeover;
 #[cfg(test)]
 mod tests;
 

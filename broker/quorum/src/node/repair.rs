@@ -8,9 +8,8 @@ use storage::disk::{Disk, DiskError};
 use super::state_file::{self, SavedState};
 use super::{NodeError, OpenError, QuorumNode, directory, open};
 use crate::image::MetadataImage;
-use crate::log::{Frame, LogError, MetadataLog};
-use crate::raft::{HardState, Voter};
-use crate::record::MetadataRecord;
+use crate::log::{LogError, MetadataLog};
+use crate::raft::HardState;
 
 impl OpenError {
     /// Describes the damaged or missing file, or returns `None` if the error has another cause.
@@ -62,27 +61,6 @@ impl QuorumNode {
         }
     }
 
-    /// Makes `voter`, the replica in `dir`, the only voter. This bypasses the quorum, so the other
-    /// voters must never run again with their metadata. An interrupted call can be repeated.
-    ///
-    /// # Errors
-    /// As [`QuorumNode::open`].
-    pub fn make_sole_voter(
-        disk: &Arc<dyn Disk>,
-        dir: &Path,
-        voter: Voter,
-    ) -> Result<(), OpenError> {
-        let saved = state_file::read(&**disk, dir)?.unwrap_or_default();
-        let (mut log, ..) = MetadataLog::open(Arc::clone(disk), dir)?;
-        let epoch = saved.hard.epoch.saturating_add(1);
-        let hard = HardState { epoch, voted_for: Some(voter) };
-        state_file::write(&**disk, dir, &SavedState { hard, recovering: false, ..saved })?;
-        let record = MetadataRecord::Voters { voters: vec![voter] };
-        log.push(Frame::new(log.next_offset(), epoch, vec![record])?)?;
-        log.flush()?;
-        Ok(())
-    }
-
     /// Returns whether this replica abstains from elections until it has caught up.
     pub fn is_recovering(&self) -> bool {
         self.raft.is_recovering()
@@ -121,7 +99,8 @@ impl QuorumNode {
         }
         if !self.log.is_intact() {
             tracing::error!(dir = %self.dir.display(), "rewriting the damaged metadata from memory");
-            self.log.rewrite(image, self.raft.voters().before(image.offset()))?;
+            let voters = self.raft.voters().before(image.offset());
+            self.log.rewrite(image, self.log.last_epoch(), voters)?;
             self.raft.compacted(self.log.start_offset(), self.log.snapshot());
         }
         if !state_file::read(&*self.disk, &self.dir).is_ok_and(|state| state == Some(self.saved)) {

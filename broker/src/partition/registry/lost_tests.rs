@@ -110,3 +110,23 @@ fn directory_fails_when_its_files_are_removed() {
     hosted.fail_removed_directories();
     assert!(hosted.directories().first().has_failed());
 }
+
+#[test]
+fn replica_was_alone_only_if_no_other_leadership_followed() {
+    let dir = tempfile::tempdir().unwrap();
+    let led_by = |leader: i32| PartitionChange {
+        leader: Some(leader),
+        isr: Some([leader].into_iter().filter(|id| *id >= 0).collect()),
+        ..PartitionChange::of(TOPIC, 0)
+    };
+    let was_alone_after_restart = |image: &Arc<MetadataImage>| {
+        let hosted = partitions(dir.path());
+        hosted.apply(image);
+        hosted.log_report(&hosted.get("t", 0).unwrap()).was_alone
+    };
+    let alone = changed(&image(TOPIC, &[NODE, 2]), led_by(NODE));
+    partitions(dir.path()).apply(&alone);
+    assert!(was_alone_after_restart(&changed(&alone, led_by(-1))));
+    let succeeded = changed(&alone, led_by(2));
+    assert!(!was_alone_after_restart(&changed(&succeeded, led_by(-1))));
+}

@@ -152,6 +152,8 @@ impl LogDir {
     /// If the file cannot be written.
     pub fn write_topic_id(&self, topic: &str, partition: i32, id: &str) -> Result<(), DiskError> {
         let path = self.partition_dir(topic, partition).join(METADATA_FILE);
+        // A file that cannot be read may have another topic's id.
+        self.disk.read_file(&path)?;
         self.disk.write_file_atomically(&path, partition_metadata(id).as_bytes())
     }
 

@@ -149,9 +149,6 @@ impl World {
             Fault::FailedSync => {
                 machine.may_fail.set(true);
                 machine.disk.borrow().fail_syncs(1);
-                if machine.is_up() && !machine.is_serving.get() {
-                    self.count("failed syncs at startup");
-                }
                 if self.last(fastrand::u64(100..1_500)) && fastrand::bool() {
                     // Only a power failure reveals what the failed sync has dropped.
                     self.crash_if_safe(id, Crash::Power);

@@ -214,7 +214,7 @@ impl World {
         let world = Rc::clone(self);
         process.spawn(move || {
             let machine = &world.machines[id];
-            let result = block_on(run_broker(machine, config, commands));
+            let result = block_on(run_broker(&world, machine, config, commands));
             if let (Err(error), false) = (result, process.is_killed()) {
                 assert!(machine.may_fail.get(), "broker {id} fails without a fault: {error}");
                 trace!("broker {id} fails: {error}");
@@ -230,6 +230,7 @@ impl World {
 
 /// Does what `vltava broker` does, until the process should exit.
 async fn run_broker(
+    world: &World,
     machine: &Machine,
     config: BrokerConfig,
     mut commands: mpsc::UnboundedReceiver<Command>,
@@ -243,7 +244,9 @@ async fn run_broker(
                 machine.has_lost_data.set(false);
             }
             reason = broker.failed() => {
-                machine.is_serving.set(false);
+                if !machine.is_serving.replace(false) {
+                    world.count("disk failures at startup");
+                }
                 broker.give_up().await;
                 return Err(reason.into());
             }

@@ -67,8 +67,8 @@ fn cluster_converges_without_a_machine_that_is_lost_after_clock_jumps() {
 }
 
 #[test]
-fn cluster_converges_after_a_sync_fails_while_a_broker_starts() {
-    assert_passes_with(Scenario::Disks, "failed syncs at startup");
+fn cluster_converges_after_a_disk_fails_while_a_broker_starts() {
+    assert_passes_with(Scenario::Disks, "disk failures at startup");
 }
 
 #[test]
