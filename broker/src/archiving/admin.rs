@@ -96,6 +96,11 @@ pub(super) fn awaits_recovery(configs: &Configs, image: &MetadataImage) -> bool 
     }
 }
 
+/// Returns the Unix time at which the cluster was recovered from an archive, if it was.
+pub(crate) fn recovered_ms(image: &MetadataImage) -> Option<i64> {
+    rows::get::<RestoreRow>(image, &rows::restore_key(RECOVERY))?.started_ms
+}
+
 fn edit(
     configs: &Configs,
     image: &MetadataImage,

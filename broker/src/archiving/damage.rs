@@ -1,5 +1,7 @@
 //! Describes the damage that an administrator must act on.
 
+use std::collections::BTreeMap;
+
 use archive::{Damage, Point};
 
 const MAX_NAMED_BACKUPS: usize = 10;
@@ -24,6 +26,16 @@ pub(super) fn describe(newest: &Point) -> Option<String> {
     };
     let records = records(newest, damage).unwrap_or_default();
     Some(format!("The {affected} cannot be restored completely: {}{records}", damage.reason))
+}
+
+/// Returns the damaged backups, each with the error of one of its objects.
+pub(super) fn by_backup(newest: &Point) -> BTreeMap<String, String> {
+    let backups = newest.backups.iter();
+    backups
+        .filter_map(|(name, id)| {
+            Some((name.clone(), newest.damage_of(id.sequence)?.reason.clone()))
+        })
+        .collect()
 }
 
 fn records(newest: &Point, damage: &Damage) -> Option<String> {

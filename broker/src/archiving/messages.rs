@@ -6,6 +6,7 @@
 use std::time::Duration;
 
 use archive::{Object, Report, TopicId};
+use archive_api::topic_configs::{POSITIONS, SCHEMAS, contents_by_name};
 use archive_api::{PointId, Status};
 use bytes::Bytes;
 use protocol::ErrorCode;
@@ -46,6 +47,8 @@ pub(super) enum Request {
     Sync { newest: u64, metadata_offset: u64, status: Box<Status> },
     /// The response is the reason that new replicas of these sizes do not fit, if any.
     CheckSpace { replica_bytes: Vec<u64> },
+    /// Fails unless the broker's `archive.recovery.url` has this point. The response is empty.
+    CheckSource { point: PointId },
 }
 
 /// The order in which topics are cut. Whatever a record refers to is cut after it.
@@ -72,6 +75,12 @@ pub(super) struct Unrestored {
     /// The range at which the replica waits, until it is repaired or skipped.
     #[serde(default)]
     pub(super) lost: Option<LostRange>,
+    /// Whether the restore's request, or for a recovery this broker's config, permits skipping it.
+    #[serde(default)]
+    pub(super) may_skip: bool,
+    /// Whether the error needs an administrator.
+    #[serde(default)]
+    pub(super) is_stalled: bool,
 }
 
 /// A broker's response. It is sent in a `Result`, whose error is a description.
@@ -104,13 +113,16 @@ impl Stage {
     pub(super) const ALL: [Self; 5] =
         [Self::Positions, Self::Deliveries, Self::Tables, Self::Records, Self::Schemas];
 
-    pub(super) fn of(topic: &str, is_compacted: bool) -> Self {
-        match topic.to_ascii_lowercase() {
+    /// `contents` is the topic's config `archive.contents`.
+    pub(super) fn of(topic: &str, contents: Option<&str>, is_compacted: bool) -> Self {
+        let by_name = if is_compacted { contents_by_name(topic) } else { None };
+        let declared = contents.map(str::trim).filter(|it| [POSITIONS, SCHEMAS].contains(it));
+        match declared.or(by_name) {
             _ if topic == share::STATE_TOPIC => Self::Deliveries,
-            _ if !is_compacted => Self::Records,
-            name if name.contains("offset") => Self::Positions,
-            name if name.contains("schemas") => Self::Schemas,
-            _ => Self::Tables,
+            Some(POSITIONS) => Self::Positions,
+            Some(SCHEMAS) => Self::Schemas,
+            _ if is_compacted => Self::Tables,
+            _ => Self::Records,
         }
     }
 }
@@ -144,14 +156,7 @@ pub(super) async fn call<T: DeserializeOwned>(
         message: encode(request),
         ..Default::default()
     };
-    let send = async {
-        if broker != cluster.node_id {
-            let response = cluster.peers.call(broker, Channel::Archive, 0, &request, timeout);
-            return response.await.map_err(|error| error.to_string());
-        }
-        let response = tokio::time::timeout(timeout, cluster.call_local(0, &request)).await;
-        response.map_err(|_| "timed out".to_owned())?.map_err(|error| error.to_string())
-    };
+    let send = cluster.call_broker(broker, Channel::Archive, &request, timeout);
     let is_fenced = |image: &MetadataImage| image.broker(broker).is_none_or(|it| it.fenced);
     let response = tokio::select! {
         biased;
@@ -160,4 +165,18 @@ pub(super) async fn call<T: DeserializeOwned>(
     };
     ErrorCode(response.error_code).ok().map_err(CallError::Rejected)?;
     decode::<Result<T, String>>(&response.message)?.map_err(CallError::Failed)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn declared_contents_take_precedence_over_the_name() {
+        assert_eq!(Stage::of("progress", None, true), Stage::Tables);
+        assert_eq!(Stage::of("progress", Some(POSITIONS), true), Stage::Positions);
+        assert_eq!(Stage::of("offsets", Some("auto"), true), Stage::Positions);
+        assert_eq!(Stage::of("offsets", Some(SCHEMAS), true), Stage::Schemas);
+        assert_eq!(Stage::of("offsets", None, false), Stage::Records);
+    }
 }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use archive::{ArchiveError, Object, Report, TopicId};
 use archive_api::PointId;
+use archive_api::topic_configs::CONTENTS;
 use bytes::Bytes;
 use planted_bugs::planted;
 use tokio::time::{Instant, timeout, timeout_at};
@@ -42,6 +43,8 @@ enum ParticipantError {
         "its restore point {0} differs from the controller's; do all nodes have the same archive.url?"
     )]
     ReplacedPoint(u64),
+    #[error("its archive.recovery.url differs from the controller's")]
+    OtherSource,
     #[error(transparent)]
     NotConfigured(#[from] NotConfigured),
     #[error(transparent)]
@@ -86,6 +89,13 @@ impl Archiver {
                 waited?;
                 Response::Unrestored(self.unrestored())
             }
+            Request::CheckSource { point } => {
+                let source = self.stores.get(archive_api::Source::Recovery)?;
+                if source.point(point.sequence).await?.id != point {
+                    return Err(ParticipantError::OtherSource);
+                }
+                Response::Empty
+            }
             Request::CheckSpace { replica_bytes } => {
                 let checked = self.blocking(move |archiver| archiver.check_space(&replica_bytes));
                 Response::Shortage(checked.await.and_then(Result::err).map(|it| it.to_string()))
@@ -129,9 +139,12 @@ impl Archiver {
     }
 
     fn cut(&self, round: &mut Round, stage: Stage) {
+        let image = self.cluster.image();
         for topic in self.partitions.view().topics() {
             let is_compacted = topic.online().next().is_some_and(|it| it.settings().compacted);
-            let is_due = Stage::of(&topic.name, is_compacted) == stage;
+            let contents = image.topic(&topic.name).and_then(|it| it.configs.get(CONTENTS));
+            let is_due =
+                Stage::of(&topic.name, contents.map(String::as_str), is_compacted) == stage;
             // The controller notices if a changed policy has made a topic miss its stage.
             for partition in topic.online().filter(|_| is_due) {
                 let initial = round.initial.get(&key(partition));

@@ -6,11 +6,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use archive::{ArchiveError, Entry, PointReader, TopicId, Unreadable};
-use archive_api::{ALLOW_PARTIAL, Source};
+use archive_api::{ALLOW_PARTIAL, RECOVERY, Source};
 use backoff::Backoff;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt, TryStreamExt};
 use parking_lot::Mutex;
+use protocol::records::{Batch, batches};
 use quorum::MetadataImage;
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, timeout};
@@ -18,9 +19,10 @@ use tokio::time::{Instant, timeout};
 use super::Archiver;
 use super::messages::Unrestored;
 use super::resume::archived_prefix;
-use super::rows::{self, LostRange, TopicRow};
+use super::rows::{self, LostRange, RestoreRow, TopicRow};
 use super::stores::NotConfigured;
 use crate::partition::{Partition, RestoreError, SpaceError};
+use crate::replication::copy::fetch_copy;
 
 const CONCURRENT_PARTITIONS: usize = 8;
 const MAX_BACKOFF: Duration = Duration::from_secs(10);
@@ -61,6 +63,8 @@ struct Progress {
     remaining_bytes: Option<u64>,
     error: Option<String>,
     lost: Option<LostRange>,
+    may_skip: bool,
+    is_stalled: bool,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -73,8 +77,24 @@ pub(super) enum CopyError {
     Lost(#[from] Box<LostRecords>),
     #[error("cannot write the log: {0}")]
     Log(#[from] RestoreError),
+    #[error("the restore began in another archive than {0}: set the location back")]
+    OtherSource(String),
     #[error("the broker is stopping")]
     Stopping,
+}
+
+impl CopyError {
+    /// Returns whether only an administrator can end the error.
+    fn is_permanent(&self, may_skip: bool) -> bool {
+        match self {
+            Self::Lost(_) => !may_skip,
+            Self::Archive(error) => !error.is_transient(),
+            Self::NotConfigured(_) | Self::OtherSource(_) | Self::Log(RestoreError::Space(_)) => {
+                true
+            }
+            Self::Log(_) | Self::Stopping => false,
+        }
+    }
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -140,8 +160,17 @@ impl Archiver {
                 let is_restored = hosted.is_some_and(|replica| replica.is_restored());
                 if state.replicas.contains(&self.cluster.node_id) && !is_restored {
                     let progress = self.restores.progress.lock().get(&(topic, partition)).cloned();
-                    let Progress { remaining_bytes, error, lost } = progress.unwrap_or_default();
-                    unrestored.push(Unrestored { topic, partition, remaining_bytes, error, lost });
+                    let Progress { remaining_bytes, error, lost, may_skip, is_stalled } =
+                        progress.unwrap_or_default();
+                    unrestored.push(Unrestored {
+                        topic,
+                        partition,
+                        remaining_bytes,
+                        error,
+                        lost,
+                        may_skip,
+                        is_stalled,
+                    });
                 }
             }
         }
@@ -167,7 +196,7 @@ impl Archiver {
             let restored = async {
                 // Without a row, any restore has ended, and a follower can copy from its leader.
                 if let Some(row) = &row {
-                    self.copy(&partition, row).await?;
+                    self.copy(&partition, row, &image).await?;
                 } else {
                     self.catch_up(&partition, &image).await?;
                 }
@@ -178,7 +207,12 @@ impl Archiver {
             {
                 let message = format!("cannot restore {partition}: {error}");
                 self.record_error(&message);
-                self.update(&partition, |progress| progress.error = Some(message));
+                let may_skip = row.is_some_and(|row| self.may_skip(&row, &image));
+                self.update(&partition, |progress| {
+                    progress.error = Some(message);
+                    progress.may_skip = may_skip;
+                    progress.is_stalled = error.is_permanent(may_skip);
+                });
                 match error {
                     CopyError::Lost(lost) => self.report_lost(&partition, lost.range).await,
                     _ => tokio::time::sleep(backoff.next_delay()).await,
@@ -186,6 +220,14 @@ impl Archiver {
             }
         }
         self.restores.progress.lock().remove(&key(&partition));
+    }
+
+    /// Returns whether the topic's restore may skip lost records. A recovery follows the current config.
+    fn may_skip(&self, row: &TopicRow, image: &MetadataImage) -> bool {
+        if row.restore == RECOVERY {
+            return self.settings.recovery_target.allows_partial;
+        }
+        restore_of(row, image).is_some_and(|restore| restore.request.target.allows_partial)
     }
 
     /// Reports a range until the controller skips it, or it is time to look for a repaired object. The
@@ -223,9 +265,14 @@ impl Archiver {
         self: &Arc<Self>,
         partition: &Arc<Partition>,
         row: &TopicRow,
+        image: &MetadataImage,
     ) -> Result<(), CopyError> {
         let reader = self.reader(row).await?;
         let point = Arc::clone(reader.point());
+        // Every archive numbers its points from 1.
+        if restore_of(row, image).is_some_and(|restore| restore.status.point != Some(point.id)) {
+            return Err(CopyError::OtherSource(self.stores.get(row.source)?.url().to_owned()));
+        }
         let topic = point.topics.get(&row.source_topic);
         // A partition may have been added since.
         let Some((topic, entry)) = topic.zip(point.entry(row.source_topic, partition.index)) else {
@@ -246,18 +293,23 @@ impl Archiver {
         if first > entry.start && partition.end_offset() < first {
             let bucket = self.stores.get(row.source)?;
             let prefix = archived_prefix(bucket, &entry.for_restored(), now_ms()).await?;
-            let (replica, now_ms) = (Arc::clone(partition), now_ms());
+            let replica = Arc::clone(partition);
+            let now_ms = now_ms();
             self.write(move || Ok(replica.resume_after(None, prefix, now_ms)?)).await?;
         }
         let start = entry.start;
         for lost in row.skipped.iter().filter(|lost| lost.partition == partition.index) {
             self.copy_until(partition, &reader, row, start..lost.start).await?;
-            let (replica, lost, now_ms) = (Arc::clone(partition), lost.start..lost.end, now_ms());
+            let replica = Arc::clone(partition);
+            let lost = lost.start..lost.end;
+            let now_ms = now_ms();
             self.write(move || replica.skip_lost(lost, start, now_ms)).await?;
         }
         self.copy_until(partition, &reader, row, start..entry.end).await?;
-        let (replica, now_ms) = (Arc::clone(partition), now_ms());
-        let (leader_epoch, time_ms) = (topic.leader_epoch, point.id.time_ms);
+        let replica = Arc::clone(partition);
+        let now_ms = now_ms();
+        let leader_epoch = topic.leader_epoch;
+        let time_ms = point.id.time_ms;
         self.write(move || replica.end_restored_log(start, leader_epoch, time_ms, now_ms)).await
     }
 
@@ -270,26 +322,35 @@ impl Archiver {
         offsets: Range<i64>,
     ) -> Result<(), CopyError> {
         let position = || partition.end_offset().max(offsets.start);
-        let mut pieces = reader.read(row.source_topic, partition.index, position());
+        let skipped = row.skipped.iter().filter(|lost| lost.partition == partition.index);
+        let last_loss = skipped.map(|lost| lost.start).filter(|start| *start < offsets.end).max();
+        let mut pieces = None;
         while position() < offsets.end {
-            let piece = match pieces.try_next().await {
-                Ok(Some(piece)) => piece,
+            let read = || reader.read(row.source_topic, partition.index, position());
+            let (batches, bytes) = match pieces.get_or_insert_with(read).try_next().await {
+                Ok(Some(piece)) => (piece.batches, piece.bytes),
                 Ok(None) => break,
                 Err(error) if error.is_loss() => {
-                    let lost =
-                        reader.lost_at(row.source_topic, partition.index, position()).await?;
-                    let lost =
-                        LostRecords::new(&partition.topic, partition.index, lost.ok_or(error)?);
-                    return Err(Box::new(lost).into());
+                    let lost = reader.lost_at(row.source_topic, partition.index, position());
+                    let lost = lost.await?.ok_or(error)?;
+                    let Some(batches) = self.read_from_replicas(partition, &lost.offsets).await
+                    else {
+                        let lost = LostRecords::new(&partition.topic, partition.index, lost);
+                        return Err(Box::new(lost).into());
+                    };
+                    pieces = None;
+                    let bytes = batches.iter().map(|batch| batch.bytes().len() as u64).sum();
+                    (batches, bytes)
                 }
                 Err(error) => return Err(error.into()),
             };
-            let (replica, start, bytes) = (Arc::clone(partition), offsets.start, piece.bytes);
-            let (reserve_percent, now_ms) =
-                (self.settings.min_free_disk_percent, self.cluster.clock.now_ms());
+            let replica = Arc::clone(partition);
+            let start = offsets.start;
+            let reserve_percent = self.settings.min_free_disk_percent;
+            let now_ms = self.cluster.clock.now_ms();
             self.write(move || {
                 replica.check_space(bytes, reserve_percent)?;
-                replica.append_restored(piece.batches, start, now_ms)
+                replica.append_restored(batches, start, last_loss, now_ms)
             })
             .await?;
             self.update(partition, |progress| {
@@ -299,6 +360,33 @@ impl Archiver {
             });
         }
         Ok(())
+    }
+
+    /// Returns the first batches of `offsets` from a replica that copied them before their object was lost.
+    async fn read_from_replicas(
+        &self,
+        partition: &Partition,
+        offsets: &Range<i64>,
+    ) -> Option<Vec<Batch>> {
+        let cluster = &self.cluster;
+        let image = cluster.image();
+        let state = image.topic_by_id(&partition.topic_id)?.partition(partition.index)?;
+        for &broker in state.replicas.iter() {
+            if broker == cluster.node_id || image.broker(broker).is_none_or(|it| it.fenced) {
+                continue;
+            }
+            let fetch =
+                fetch_copy(&cluster.peers, cluster.node_id, broker, partition, offsets.start);
+            let Ok(bytes) = fetch.await else { continue };
+            let copies: Vec<_> = batches(bytes)
+                .map_while(Result::ok)
+                .take_while(|it| it.header().base_offset < offsets.end && it.verify_crc().is_ok())
+                .collect();
+            if !copies.is_empty() {
+                return Some(copies);
+            }
+        }
+        None
     }
 
     pub(super) async fn write(
@@ -325,6 +413,10 @@ impl Archiver {
     fn update(&self, partition: &Partition, change: impl FnOnce(&mut Progress)) {
         change(self.restores.progress.lock().entry(key(partition)).or_default());
     }
+}
+
+fn restore_of(topic: &TopicRow, image: &MetadataImage) -> Option<RestoreRow> {
+    rows::get(image, &rows::restore_key(&topic.restore))
 }
 
 fn key(partition: &Partition) -> (TopicId, i32) {

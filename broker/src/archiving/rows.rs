@@ -49,6 +49,9 @@ pub(super) struct RestoreRow {
     /// The archive that the restore reads, once it is running.
     #[serde(default)]
     pub(super) source_url: Option<String>,
+    /// The Unix time at which it began to run.
+    #[serde(default)]
+    pub(super) started_ms: Option<i64>,
 }
 
 /// Exists from the creation of a restored topic until its replicas have their records.

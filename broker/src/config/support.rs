@@ -259,6 +259,7 @@ const BROKER: &[&str] = &[
 
 /// Topic configs with an effect.
 const TOPIC: &[&str] = &[
+    "archive.contents",
     "cleanup.policy",
     "compression.gzip.level",
     "compression.type",

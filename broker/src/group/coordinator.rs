@@ -22,6 +22,7 @@ use tokio_util::task::TaskTracker;
 use super::expressions::RegexResolver;
 use super::metadata_cache::MetadataCache;
 use super::settings;
+use crate::archiving::admin::recovered_ms;
 use crate::clock::Clock;
 use crate::config::Configs;
 use crate::image_cell::ImageCell;
@@ -326,12 +327,21 @@ impl Inner {
         }
     }
 
+    /// Returns the time at which to evaluate the expiry of offsets. Restored offsets keep their commit
+    /// times, so none expires for one retention period after a recovery.
+    fn expiry_time(&self) -> Now {
+        let now = self.now();
+        let is_suspended = recovered_ms(&self.image())
+            .is_some_and(|at_ms| now.wall_ms.saturating_sub(at_ms) < self.offsets_retention_ms);
+        if is_suspended { Now { wall_ms: 0, ..now } } else { now }
+    }
+
     async fn expire_offsets_periodically(self: Arc<Self>) {
         loop {
             tokio::time::sleep(Duration::from_millis(self.sweep_interval_ms)).await;
-            let (now, retention_ms) = (self.now(), self.offsets_retention_ms);
+            let now = self.expiry_time();
             self.for_each_slot(|inner, slot, coordinator| {
-                let tombstones = coordinator.expired(now, retention_ms);
+                let tombstones = coordinator.expired(now, inner.offsets_retention_ms);
                 inner.write_tombstones(slot, coordinator, tombstones);
                 // Read the image under the slot lock, so that it is no older than that of any
                 // accepted commit.

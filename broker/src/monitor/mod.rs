@@ -104,7 +104,8 @@ impl Monitor {
 
     pub(crate) fn status(&self) -> Status {
         let findings = self.latest().findings.clone();
-        Status { has_controller: self.cluster.has_controller(), findings }
+        let repaired_segments = self.metrics.integrity.repairs.get();
+        Status { has_controller: self.cluster.has_controller(), findings, repaired_segments }
     }
 
     pub(crate) fn busiest_clients(&self) -> Vec<ClientTraffic> {

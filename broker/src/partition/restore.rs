@@ -51,7 +51,8 @@ impl Partition {
         self.inner.lock().replica.log().end_offset()
     }
 
-    /// Appends archived batches with their offsets and leader epochs. Blocks.
+    /// Appends archived batches with their offsets and leader epochs. `last_loss` is the start of the last
+    /// range that was [skipped](Self::skip_lost) before them. Blocks.
     ///
     /// # Errors
     /// [`RestoreError`]. Earlier batches remain appended.
@@ -59,11 +60,16 @@ impl Partition {
         self: &Arc<Self>,
         batches: Vec<Batch>,
         start: i64,
+        last_loss: Option<i64>,
         now_ms: i64,
     ) -> Result<(), RestoreError> {
         let batches: Vec<_> = batches.into_iter().map(Batch::with_imported_producer).collect();
         self.write_restored(|replica| {
-            batches.iter().try_for_each(|it| append(replica, it, start, now_ms))
+            for batch in &batches {
+                let abort = abort_instead(replica, batch, last_loss)?;
+                append(replica, abort.as_ref().unwrap_or(batch), start, now_ms)?;
+            }
+            Ok(())
         })
     }
 
@@ -71,6 +77,7 @@ impl Partition {
     ///
     /// The range may have had the markers of the open transactions. Each is aborted, at one of the
     /// range's offsets, because its producer's next marker could otherwise commit aborted records.
+    /// If the range has too few offsets, that next marker aborts each remaining one.
     ///
     /// # Errors
     /// [`RestoreError`].
@@ -145,6 +152,27 @@ impl Partition {
         drop(inner);
         Ok(self.flush()?)
     }
+}
+
+/// Returns the replacement for a commit marker whose transaction began before `last_loss`.
+fn abort_instead(
+    replica: &Replica,
+    batch: &Batch,
+    last_loss: Option<i64>,
+) -> Result<Option<Batch>, RecordsError> {
+    let Some(last_loss) = last_loss else { return Ok(None) };
+    let Some(marker) = TransactionMarker::of(batch).filter(|it| it.is_commit) else {
+        return Ok(None);
+    };
+    let header = batch.header();
+    let producer =
+        replica.log().producers().states().find(|it| it.producer_id == header.producer_id);
+    if producer.and_then(|it| it.transaction_start).is_none_or(|start| start >= last_loss) {
+        return Ok(None);
+    }
+    let abort = TransactionMarker { is_commit: false, ..marker };
+    let abort = abort.batch(header.producer_id, header.producer_epoch, header.max_timestamp)?;
+    placed(&abort, header.base_offset, header.partition_leader_epoch).map(Some)
 }
 
 /// Returns the producers with an open transaction, the oldest first.

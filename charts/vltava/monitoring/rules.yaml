@@ -99,6 +99,16 @@ groups:
         annotations:
           summary: 'Broker {{ $labels.namespace }}/{{ $labels.pod }} has damaged records that it has not repaired.'
           runbook_url: docs/guides/operate/alerts.md#vltavadamagedrecords
+      - alert: VltavaDamageRepaired
+        # The second part covers repairs before a broker's first scrape.
+        expr: |
+          increase(vltava_broker_segment_repairs_total[1h]) > 0
+          or (vltava_broker_segment_repairs_total > 0 unless vltava_broker_segment_repairs_total offset 1h)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Broker {{ $labels.namespace }}/{{ $labels.pod }} has repaired damaged segments.'
+          runbook_url: docs/guides/operate/alerts.md#vltavadamagerepaired
       - alert: VltavaSlowDisk
         expr: vltava_broker_problems{cause="slow_disk"} > 0
         for: 2m
@@ -151,6 +161,13 @@ groups:
         annotations:
           summary: 'Cluster {{ $labels.namespace }}/{{ $labels.vltava_cluster }} has a restore point or a backup that cannot be restored.'
           runbook_url: docs/guides/operate/alerts.md#vltavaarchivedamaged
+      - alert: VltavaRetentionSuspended
+        expr: group by (namespace, vltava_cluster) (vltava_broker_problems{cause="retention_suspended"} > 0)
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: 'Cluster {{ $labels.namespace }}/{{ $labels.vltava_cluster }} has restored topics whose retention is suspended.'
+          runbook_url: docs/guides/operate/alerts.md#vltavaretentionsuspended
       - alert: VltavaClockSkew
         expr: vltava_broker_problems{cause="clock_skew"} > 0
         for: 5m

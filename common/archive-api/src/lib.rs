@@ -4,6 +4,7 @@
 //! |---|---|
 //! | [`store`] | the object store under an archive, which the cloud clients implement |
 //! | [`admin`] | requests that take backups, start restores and read the [`Status`] |
+//! | [`topic_configs`] | the topic configs that restores and Connect set |
 
 #![doc(hidden)]
 
@@ -12,11 +13,11 @@ mod location;
 mod restore;
 mod status;
 pub mod store;
+pub mod topic_configs;
 
 pub use location::{LocationCheck, NewestPoint, Occupant, SettingNames};
-pub use restore::{
-    ALLOW_PARTIAL, RETENTION_SUSPENDED, RestoreRequest, Source, Target, TopicSelection,
-};
+pub use restore::{ALLOW_PARTIAL, RestoreRequest, Source, Target, TopicSelection};
 pub use status::{
     FormerBackup, MAX_CLOCK_SKEW_MS, Phase, PointId, RECOVERY, RestoreStatus, Status,
 };
+pub use topic_configs::RETENTION_SUSPENDED;

@@ -4,10 +4,6 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-/// The topic config that suspends `retention.ms` and `retention.bytes`. A restore sets it if they would
-/// delete restored records. Tools that manage a topic's configs must leave it unless they declare it.
-pub const RETENTION_SUSPENDED: &str = "retention.suspended";
-
 /// The names of [`Target::allows_partial`], for messages.
 pub const ALLOW_PARTIAL: &str =
     "allowPartial (--allow-partial, archive.recovery.allow.partial=true)";
@@ -43,6 +39,13 @@ pub struct Target {
     /// Whether to accept a point at which some partitions are behind, or transactions are split, and
     /// to skip records whose objects are lost.
     pub allows_partial: bool,
+}
+
+impl Target {
+    /// Returns whether both name the same backup or time.
+    pub fn selects_same_point(&self, other: &Self) -> bool {
+        self.backup == other.backup && self.time_ms == other.time_ms
+    }
 }
 
 /// A topic to restore.

@@ -47,6 +47,8 @@ pub struct Status {
     pub skewed_clocks: BTreeMap<i32, i64>,
     /// The point of each backup, or `None` until the next complete one.
     pub backups: BTreeMap<String, Option<PointId>>,
+    /// The backups that cannot be restored completely, each with the error of one object.
+    pub damaged_backups: BTreeMap<String, String>,
     /// The backups of the clusters that this one was recovered from.
     pub former_backups: BTreeMap<String, FormerBackup>,
     /// The restores by name, including [`RECOVERY`].
@@ -59,6 +61,11 @@ impl Status {
     /// Returns whether the cluster's own archive is at `url`.
     pub fn is_at(&self, url: &str) -> bool {
         self.location.as_deref() == Some(url.trim().trim_end_matches('/'))
+    }
+
+    /// Returns the reason that a requested backup has no point yet, if one is known.
+    pub fn backup_delay_reason(&self) -> Option<&str> {
+        self.error.as_deref().or(self.damage.as_deref()).or(self.partial_reason.as_deref())
     }
 
     /// Returns whether [`Self::former_backups`] is complete. It comes from the newest restore point.
@@ -82,6 +89,8 @@ pub struct RestoreStatus {
     pub point: Option<PointId>,
     /// The reason that the restore has failed or is waiting, and what it has not restored.
     pub message: Option<String>,
+    /// Whether it waits for an administrator, for the reason in the message.
+    pub is_stalled: bool,
     /// The bytes that all replicas have to copy.
     pub total_bytes: u64,
     pub copied_bytes: u64,

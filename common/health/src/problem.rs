@@ -66,7 +66,7 @@ kinds! {
         "Synchronize the node's clock.";
     RestorePointOld: Degraded, "Restore point old", Some("VltavaRestorePointOld"),
         "Restore any offline partition, and check that uploads keep up with the producers.";
-    RetentionSuspended: Degraded, "Retention suspended", None,
+    RetentionSuspended: Degraded, "Retention suspended", Some("VltavaRetentionSuspended"),
         "Read the restored records or raise their retention, then run `vltava backup resume-retention`.";
     HotPartition: Degraded, "Hot partition", Some("VltavaHotPartition"),
         "Find the dominant key, and choose keys that spread the load.";

@@ -23,6 +23,8 @@ pub struct Status {
     /// Whether the node is in contact with an active controller. If not, its metadata may be stale.
     pub has_controller: bool,
     pub findings: Vec<Finding>,
+    /// The number of damaged segments that the node has repaired since it started.
+    pub repaired_segments: u64,
 }
 
 /// The traffic during one sampling interval.

@@ -62,6 +62,7 @@ impl OffsetStore {
         let offsets: Arc<Mutex<BTreeMap<String, Offsets>>> = Arc::default();
         let log =
             TopicLog::open(client, producer, spec, reader(Arc::clone(&offsets), skipped)).await?;
+        spec.declare_positions(&client.admin()).await;
         Ok(OffsetStore { log, offsets, spec: spec.clone(), fallback: None })
     }
 

@@ -3,7 +3,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use client::{Admin, NewTopic};
+use archive_api::topic_configs::{CONTENTS, POSITIONS, contents_by_name};
+use client::{Admin, ClientError, ConfigOp, NewTopic};
 use protocol::ErrorCode;
 
 use super::topic_log::StoreError;
@@ -50,6 +51,35 @@ impl TopicSpec {
             Some((_, Err(_))) => Ok(false),
             _ => Ok(true),
         }
+    }
+
+    /// Declares that the topic holds source offsets, unless its name shows that. Restore points then keep
+    /// them behind their records. A failure is only logged, because the cluster may have no archive.
+    pub(super) async fn declare_positions(&self, admin: &Admin) {
+        if contents_by_name(&self.name) == Some(POSITIONS) {
+            return;
+        }
+        if let Err(error) = self.set_if_supported(admin, CONTENTS, POSITIONS).await {
+            tracing::warn!(
+                topic = self.name, %error,
+                "cannot set {CONTENTS}={POSITIONS}, so sources can skip records after a restore from an archive"
+            );
+        }
+    }
+
+    async fn set_if_supported(
+        &self,
+        admin: &Admin,
+        key: &str,
+        value: &str,
+    ) -> Result<(), ClientError> {
+        for (_, configs) in admin.describe_topic_configs(std::slice::from_ref(&self.name)).await? {
+            if configs?.iter().any(|it| it.name == key && it.value.as_deref() != Some(value)) {
+                let change = (key.to_owned(), ConfigOp::Set(value.to_owned()));
+                admin.alter_topic_configs(&self.name, vec![change]).await?;
+            }
+        }
+        Ok(())
     }
 
     async fn exists(&self, admin: &Admin) -> Result<bool, StoreError> {

@@ -134,6 +134,7 @@ mod tests {
             phase: Phase::Running,
             point: Some(PointId { sequence: 1, time_ms: 1999 }),
             message: None,
+            is_stalled: false,
             total_bytes: 3000,
             copied_bytes: 1000,
         };

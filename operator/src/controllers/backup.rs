@@ -89,6 +89,10 @@ fn observe(
         status.archive_url = Some(url.to_owned());
         status.restore_point.clone_from(&point);
     }
+    if let Some(cause) = reported.damaged_backups.get(name).filter(|_| point.is_some()) {
+        let text = format!("the backup cannot be restored completely: {cause}");
+        return (Health::stalled(Reason::BrokerRefused, text), false);
+    }
     match completed(status) {
         None => {
             (waiting_for_point(name, reported), found.is_none() && reported.knows_former_backups())
@@ -180,6 +184,19 @@ mod tests {
         assert_eq!(observed(&mut status, Some(None)), (Reason::Applying, false));
         assert_eq!(observed(&mut status, Some(Some(1500))), (Reason::Ready, false));
         assert_eq!(status.restore_point.unwrap().0.as_millisecond(), 2000);
+    }
+
+    #[test]
+    fn damaged_backup_is_stalled_until_its_repair() {
+        let mut status = BackupStatus::default();
+        let reported = archive_api::Status {
+            backups: [("b".to_owned(), Some(PointId::default()))].into(),
+            damaged_backups: [("b".to_owned(), "a chunk is missing".to_owned())].into(),
+            ..Default::default()
+        };
+        let (health, _) = observe("b", &mut status, "s3://b/p", &reported);
+        assert!(matches!(health, Health::Stalled(_, text) if text.ends_with("a chunk is missing")));
+        assert_eq!(observed(&mut status, Some(Some(0))), (Reason::Ready, false));
     }
 
     #[test]

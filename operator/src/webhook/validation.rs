@@ -65,9 +65,12 @@ fn new_warnings(spec: &Value, old: &Value) -> Vec<String> {
 
 /// Warns if `spec` selects other data to recover, although the Cluster `old` is past its recovery.
 fn late_recovery(spec: &Value, old: &Value) -> Option<String> {
-    let (spec, old) = (ClusterSpec::deserialize(spec).ok()?, Cluster::deserialize(old).ok()?);
+    let spec = ClusterSpec::deserialize(spec).ok()?;
+    let old = Cluster::deserialize(old).ok()?;
     let selection = |spec: &ClusterSpec| {
-        spec.recovery().map(|it| (it.source.url.clone(), it.recovery_target.clone()))
+        let recovery = spec.recovery()?;
+        let target = recovery.recovery_target.clone().unwrap_or_default();
+        Some((recovery.source.url.clone(), target.backup, target.time))
     };
     let is_changed = spec.recovery().is_some() && selection(&spec) != selection(&old.spec);
     (is_changed && has_served(&old)).then(|| {
@@ -140,6 +143,9 @@ mod tests {
         assert!(warns(from("s3://b/old"), in_phase("Completed")));
         assert!(!warns(from("s3://b/old"), in_phase("Pending")));
         assert!(!warns(from("s3://b/new"), in_phase("Completed")));
+        let mut partial = from("s3://b/new");
+        partial["bootstrap"]["recovery"]["recoveryTarget"] = json!({"allowPartial": true});
+        assert!(!warns(partial, in_phase("Completed")));
         assert_eq!(late_recovery(&from("s3://b/new"), &Value::Null), None);
     }
 

@@ -46,10 +46,14 @@ impl PointReader {
         let unreadable = self.piece_at((topic, partition), entry, offset).await.err();
         let Some(lost) = unreadable.filter(|it| it.cause.is_loss()) else { return Ok(None) };
         let sequence = self.point.id.sequence;
-        match self.bucket.newest_after(sequence.saturating_sub(1)).await? {
-            Some(newest) if newest.retains(sequence) => Ok(Some(lost)),
-            _ => Err(ArchiveError::PointGone { url: self.bucket.url().to_owned(), sequence }),
+        let is_retained = match self.bucket.head_after(&self.point).await? {
+            Some(head) => head.point.retains(sequence),
+            None => self.bucket.has_reached(sequence).await?,
+        };
+        if !is_retained {
+            return Err(ArchiveError::PointGone { url: self.bucket.url().to_owned(), sequence });
         }
+        Ok(Some(lost))
     }
 
     async fn piece_at(

@@ -4,6 +4,9 @@
 //! archive of its predecessor. That cluster creates no topic, because only a cluster without topics
 //! can be recovered. It also remembers the archive, so that moving `archive.url` alone does not start
 //! a recovery from an older source.
+//!
+//! While its store is unavailable, a new cluster does accept topics. It therefore first records that it
+//! was empty, and completes the check when the store returns.
 
 use archive::{ArchiveError, Bucket, SelectError, Selector};
 use archive_api::{LocationCheck, NewestPoint, Occupant, SettingNames, Target};
@@ -15,6 +18,8 @@ use super::{ControllerError, Term};
 use crate::archiving::rows;
 
 const PREDECESSOR_KEY: &str = "predecessor";
+/// Holds the `archive.url` that the cluster had while it was empty.
+const INITIAL_URL_KEY: &str = "initial-url";
 
 /// The newest archive that this cluster has found at its location.
 #[derive(Debug, Serialize, Deserialize)]
@@ -26,6 +31,17 @@ struct Predecessor {
 }
 
 impl Term<'_> {
+    /// Records that the cluster is empty. Must precede any request to the store, which may hang.
+    pub(super) async fn begin_location_check(&self, bucket: &Bucket) {
+        let cluster = &self.archiver.cluster;
+        let image = cluster.image();
+        if image.topics().is_empty() && !is_initial_location(&image, bucket) {
+            let edit = rows::set(&image, INITIAL_URL_KEY, &bucket.url());
+            // The next round tries again.
+            cluster.controller.submit(EditArchiveRows(vec![edit])).await.ok();
+        }
+    }
+
     /// Repeats the check until it has passed. A failure keeps the previous result.
     pub(super) async fn check_location(&mut self, bucket: &Bucket) {
         if self.location_check == LocationCheck::Passed {
@@ -47,11 +63,16 @@ impl Term<'_> {
 
     async fn inspect_location(&self, bucket: &Bucket) -> Result<LocationCheck, ControllerError> {
         let image = self.archiver.cluster.image();
-        if !image.topics().is_empty() {
+        let has_topics = !image.topics().is_empty();
+        if has_topics && !is_initial_location(&image, bucket) {
             return Ok(LocationCheck::Passed);
         }
         let Some(identity) = rows::identity(&image) else { return Ok(LocationCheck::Pending) };
-        if !has_other_owner(bucket, &identity.archive_id).await? {
+        let has_own_point = identity.url.as_deref() == Some(bucket.url());
+        if has_own_point || !has_other_owner(bucket, &identity.archive_id).await? {
+            if has_topics {
+                return Ok(LocationCheck::Passed);
+            }
             let skipped = self.skipped_predecessor(&image).await;
             return Ok(skipped.map_or(LocationCheck::Passed, LocationCheck::Occupied));
         }
@@ -59,6 +80,7 @@ impl Term<'_> {
             url: bucket.url().to_owned(),
             newest: newest_point(bucket).await,
             source: self.newest_of_source().await,
+            is_found_late: has_topics,
         };
         self.remember(&image, &occupant).await?;
         Ok(LocationCheck::Occupied(occupant))
@@ -69,12 +91,17 @@ impl Term<'_> {
         image: &MetadataImage,
         occupant: &Occupant,
     ) -> Result<(), ControllerError> {
-        let known = rows::get::<Predecessor>(image, PREDECESSOR_KEY);
-        // The owner may be alive and keep adding points, which need not be recorded.
-        let is_known = known.is_some_and(|known| {
-            known.url == occupant.url || complete_ms(known.newest) >= complete_ms(occupant.newest)
-        });
-        if is_known || complete_ms(occupant.newest).is_none() {
+        let is_new = match rows::get::<Predecessor>(image, PREDECESSOR_KEY) {
+            None => true,
+            // The owner may be alive and keep adding points, which need not be recorded.
+            Some(known) if known.url == occupant.url => {
+                let had_no_point =
+                    matches!(known.newest, NewestPoint::Absent | NewestPoint::Unreadable);
+                had_no_point && known.newest != occupant.newest
+            }
+            Some(known) => occupant.newest.may_be_newer_than(known.newest),
+        };
+        if !is_new {
             return Ok(());
         }
         let target = self.archiver.settings.recovery_target.clone();
@@ -89,12 +116,13 @@ impl Term<'_> {
         let Predecessor { url, newest, target } = rows::get(image, PREDECESSOR_KEY)?;
         let selected = &self.archiver.settings.recovery_target;
         let is_explicit = selected.time_ms.is_some() || selected.backup.is_some();
-        let is_confirmed = is_explicit && *selected != target;
+        let is_confirmed = is_explicit && !selected.selects_same_point(&target);
         if is_confirmed || self.archiver.stores.recovery.as_ref()?.url() == url {
             return None;
         }
-        let occupant = Occupant { url, newest, source: self.newest_of_source().await };
-        occupant.is_newer_than_source().then_some(occupant)
+        let source = self.newest_of_source().await;
+        let occupant = Occupant { url, newest, source, is_found_late: false };
+        occupant.may_be_newer_than_source().then_some(occupant)
     }
 
     async fn newest_of_source(&self) -> Option<NewestPoint> {
@@ -126,9 +154,6 @@ async fn newest_point(bucket: &Bucket) -> NewestPoint {
     }
 }
 
-fn complete_ms(point: NewestPoint) -> Option<i64> {
-    match point {
-        NewestPoint::Complete(point) => Some(point.time_ms),
-        NewestPoint::Partial(_) | NewestPoint::Absent | NewestPoint::Unreadable => None,
-    }
+fn is_initial_location(image: &MetadataImage, bucket: &Bucket) -> bool {
+    rows::get::<String>(image, INITIAL_URL_KEY).is_some_and(|url| url == bucket.url())
 }

@@ -145,6 +145,7 @@ impl<'a> Term<'a> {
                 self.scrubber.poll(bucket, &self.newest, pending);
             }
             if Instant::now() >= self.next_round || self.is_point_requested() {
+                self.begin_location_check(bucket).await;
                 self.maintain(bucket).await;
                 self.check_location(bucket).await;
             }
@@ -261,6 +262,7 @@ impl<'a> Term<'a> {
             damage: damage::describe(newest),
             skewed_clocks: self.skewed_clocks.clone(),
             backups: backups::points(image, newest),
+            damaged_backups: damage::by_backup(newest),
             former_backups: newest.former_backups.clone(),
             restores: self.restore_statuses(image),
             skipped_recovery: self.skipped_recovery(image),

@@ -3,6 +3,7 @@
 mod caveats;
 mod lost;
 mod retention;
+mod settings;
 mod space;
 mod tiered;
 
@@ -11,7 +12,7 @@ use std::sync::Arc;
 
 use archive::{ArchiveError, Entry, Point, PointReader, SelectError, Selector, Topic, TopicId};
 use archive_api::{
-    Phase, PointId, RECOVERY, RestoreRequest, RestoreStatus, Source, TopicSelection,
+    ALLOW_PARTIAL, Phase, PointId, RECOVERY, RestoreRequest, RestoreStatus, Source, TopicSelection,
 };
 use jiff::Timestamp;
 use planted_bugs::planted;
@@ -26,7 +27,7 @@ use self::caveats::Caveats;
 use super::steps::{self, Step};
 use super::{Term, live_brokers};
 use crate::archiving::admin::awaits_recovery;
-use crate::archiving::messages::{CallError, Unrestored};
+use crate::archiving::messages::{CallError, Request, Unrestored};
 use crate::archiving::restorer::{LostRecords, bytes_to_copy};
 use crate::archiving::rows::{self, RestoreRow, TopicRow};
 use crate::archiving::stores::NotConfigured;
@@ -46,10 +47,17 @@ const RECOVERY_EPOCH_GAP: i32 = 1 << 16;
 /// The parts of the restores' status that are not in the metadata.
 #[derive(Debug, Default)]
 pub(super) struct Tracker {
-    messages: BTreeMap<String, String>,
+    errors: BTreeMap<String, LastError>,
     remaining_bytes: BTreeMap<String, u64>,
     retry_at: Option<Instant>,
     has_logged_skipped_recovery: bool,
+}
+
+/// The reason that a restore is waiting.
+#[derive(Debug)]
+struct LastError {
+    message: String,
+    is_stalled: bool,
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -85,8 +93,15 @@ enum StartError {
     NoSpace { broker: i32, shortage: String },
     #[error(transparent)]
     Lost(Box<LostRecords>),
+    #[error(
+        "the configs, ACLs, users and quotas are lost, because {0}; repair the object, or accept earlier \
+         ones or none with {ALLOW_PARTIAL}"
+    )]
+    SettingsLost(ArchiveError),
     #[error("cannot check the disk space of broker {broker}: {cause}")]
     UnknownSpace { broker: i32, cause: CallError },
+    #[error("broker {broker} cannot read the restore point: {cause}")]
+    UnreadableSource { broker: i32, cause: CallError },
     #[error("the selected restore point has expired")]
     Expired,
     #[error("the recovery began in another archive: set archive.recovery.url back to it")]
@@ -106,6 +121,7 @@ impl StartError {
             Self::Metadata(_)
             | Self::TooFewBrokers { .. }
             | Self::UnknownSpace { .. }
+            | Self::UnreadableSource { .. }
             | Self::Rejected(RestoreError::Changed) => true,
             _ => false,
         }
@@ -117,7 +133,8 @@ impl Term<'_> {
         if self.restores.retry_at.is_some_and(|at| Instant::now() < at) {
             return;
         }
-        let (cluster, image) = (&self.archiver.cluster, self.archiver.cluster.image());
+        let cluster = &self.archiver.cluster;
+        let image = cluster.image();
         if !self.restores.has_logged_skipped_recovery
             && let Some(reason) = self.skipped_recovery(&image)
         {
@@ -125,13 +142,14 @@ impl Term<'_> {
             tracing::warn!("the recovery is skipped: {reason}");
         }
         for (name, row) in self.pending_restores(&image) {
-            self.restores.messages.remove(&name);
+            self.restores.errors.remove(&name);
             let Err(error) = self.start(&image, &name, row.clone()).await else { continue };
             tracing::warn!(restore = name, %error, "cannot start a restore");
             let message = error.to_string();
             // A failed recovery would let clients create topics in the empty cluster.
             if error.is_transient() || name == RECOVERY {
-                self.restores.messages.insert(name, message);
+                let is_stalled = !error.is_transient();
+                self.restores.errors.insert(name, LastError { message, is_stalled });
                 self.restores.retry_at =
                     Some(Instant::now() + self.archiver.settings.tick() * RETRY_TICKS);
                 continue;
@@ -152,9 +170,8 @@ impl Term<'_> {
                 format!("the cluster already has topics, so it is not recovered from {url}")
             });
         };
-        let (used, configured) = (&row.request.target, &self.archiver.settings.recovery_target);
         let has_changed = row.source_url.is_some_and(|used_url| used_url != url)
-            || (&used.backup, used.time_ms) != (&configured.backup, configured.time_ms);
+            || !row.request.target.selects_same_point(&self.archiver.settings.recovery_target);
         has_changed.then(|| {
             "the source or target has changed since the recovery began, but only an empty cluster \
              can be recovered"
@@ -180,7 +197,8 @@ impl Term<'_> {
         name: &str,
         RestoreRow { request, status, .. }: RestoreRow,
     ) -> Result<(), StartError> {
-        let (archiver, is_cluster) = (self.archiver, name == RECOVERY);
+        let archiver = self.archiver;
+        let is_cluster = name == RECOVERY;
         let bucket = archiver.stores.get(request.source)?;
         let names: Vec<&str> = request.topics.iter().map(|topic| &*topic.name).collect();
         let selector = Selector::new(bucket).await?;
@@ -196,13 +214,8 @@ impl Term<'_> {
         if request.source == Source::Own && !self.newest.retains(point.id.sequence) {
             return Err(StartError::Expired);
         }
-        let live = live_brokers(&archiver.cluster.image()).len();
-        let expected = archiver.settings.recovery_brokers.unwrap_or(point.brokers);
-        let expected = if is_cluster { expected.max(1) } else { 1 };
-        if live < expected {
-            return Err(StartError::TooFewBrokers { live, expected });
-        }
-        let records: Vec<MetadataRecord> = bucket.read(&point.metadata, None).await?;
+        self.check_brokers(&point, is_cluster).await?;
+        let (records, lost_settings) = settings::read(bucket, &point, &request.target).await?;
         let plan = Plan {
             name,
             source: request.source,
@@ -221,9 +234,13 @@ impl Term<'_> {
             all.map(|topic| TopicSelection { name: topic.name.clone(), ..Default::default() });
         let topics = all.chain(request.topics.iter().cloned()).map(|it| plan.topic(it));
         let mut topics = topics.collect::<Result<Vec<_>, _>>()?;
+        if lost_settings.is_some() {
+            settings::protect(&mut topics);
+        }
         // `steps::divide` creates them in this order.
         topics.sort_by_key(|planned| is_internal(&planned.topic.topic.name));
-        let mut lost = tiered::find_lost(bucket, &point, &topics).await?;
+        let mut lost =
+            tiered::find_lost(bucket, &point, &selector.newest().damage, &topics).await?;
         if status.point.is_none() {
             if !request.target.allows_partial && !lost.is_empty() {
                 return Err(StartError::Lost(Box::new(lost.swap_remove(0).1)));
@@ -234,9 +251,10 @@ impl Term<'_> {
         let settings = if is_cluster { records } else { Vec::new() };
         let reader = PointReader::new(bucket, Arc::clone(&point)).await?;
         let usual_ms = (archiver.settings.interval * USUAL_SHORTFALL_INTERVALS).as_millis() as i64;
-        let age_minutes = (archiver.cluster.clock.now_ms() - point.id.time_ms) / 60_000;
+        let now_ms = archiver.cluster.clock.now_ms();
         let reduced = topics.iter().filter(|planned| planned.has_fewer_replicas);
         let caveats = Caveats {
+            lost_settings,
             skipped: selector.skipped(&request.target, &point, &names).await?,
             damaged_points: selector.damaged_points(),
             shortfall_ms: Some(shortfall_ms).filter(|ms| *ms > usual_ms),
@@ -245,9 +263,7 @@ impl Term<'_> {
             omitted: omitted.iter().map(|topic| topic.name.clone()).collect(),
             reduced: reduced.map(|planned| planned.topic.topic.name.clone()).collect(),
             expiring: retention::suspend(archiver, &reader, &settings, &mut topics).await?,
-            are_offsets_expired: is_cluster
-                && point.topic_named(groups::OFFSETS_TOPIC).is_some()
-                && age_minutes >= archiver.cluster.configs.static_long("offsets.retention.minutes"),
+            source_age_ms: is_cluster.then(|| now_ms - selector.newest().id.time_ms),
         };
         let total_bytes = topics.iter().map(Planned::total_bytes).sum();
         let status = RestoreStatus {
@@ -262,7 +278,13 @@ impl Term<'_> {
         let steps =
             if is_cluster { steps::divide(settings, topics) } else { vec![Step::of(topics)] };
         let source_url = Some(bucket.url().to_owned());
-        let row = RestoreRow { request, status, has_more_steps: true, source_url };
+        let row = RestoreRow {
+            request,
+            status,
+            has_more_steps: true,
+            source_url,
+            started_ms: Some(now_ms),
+        };
         self.submit(image, name, row, steps).await?;
         tracing::info!(
             restore = name, point = point.id.sequence, time = %time_of(point.id), total_bytes,
@@ -270,6 +292,26 @@ impl Term<'_> {
         );
         if let Some(message) = caveats.message() {
             tracing::warn!(restore = name, "{message}");
+        }
+        Ok(())
+    }
+
+    /// Checks that enough brokers are live. For a recovery, each must also be able to read `point`. In a
+    /// rolling restart, a broker with the previous source would block its partitions, and so the restart.
+    async fn check_brokers(&self, point: &Point, is_cluster: bool) -> Result<(), StartError> {
+        let settings = &self.archiver.settings;
+        let live = live_brokers(&self.archiver.cluster.image());
+        let expected = settings.recovery_brokers.unwrap_or(point.brokers);
+        let expected = if is_cluster { expected.max(1) } else { 1 };
+        if live.len() < expected {
+            return Err(StartError::TooFewBrokers { live: live.len(), expected });
+        }
+        if is_cluster {
+            let request = Request::CheckSource { point: point.id };
+            let timeout = settings.request_timeout + settings.commit_hold;
+            for (broker, response) in self.call_all::<()>(&live, &request, timeout).await {
+                response.map_err(|cause| StartError::UnreadableSource { broker, cause })?;
+            }
         }
         Ok(())
     }
@@ -312,7 +354,7 @@ impl Term<'_> {
                 all_topics.iter().filter(|(_, it)| it.restore == name).map(|it| it.0).collect();
             let replicas = topics.iter().filter_map(|id| lagging.get(id)).flatten();
             self.restores.observe(name, replicas.map(|(_, replica)| *replica));
-            self.skip_lost_ranges(image, name, &row.request, unrestored).await;
+            self.skip_lost_ranges(image, name, unrestored).await;
             let is_done = |id: &TopicId| {
                 let Some(topic) = image.topic_by_id(&id.0) else { return true };
                 let has_records = |broker: &i32, index: i32| {
@@ -351,7 +393,7 @@ impl Term<'_> {
                     warning = message,
                     "a restore has ended"
                 );
-                self.restores.messages.remove(name);
+                self.restores.errors.remove(name);
                 self.restores.remaining_bytes.remove(name);
             }
         }
@@ -362,16 +404,13 @@ impl Term<'_> {
         &self,
         image: &MetadataImage,
         name: &str,
-        request: &RestoreRequest,
         unrestored: &BTreeMap<i32, Vec<Unrestored>>,
     ) {
-        // An administrator learns of the loss only once the recovery is running.
-        let configured = &self.archiver.settings.recovery_target;
-        let target = if name == RECOVERY { configured } else { &request.target };
-        if !target.allows_partial || unrestored.values().flatten().all(|it| it.lost.is_none()) {
+        if unrestored.values().flatten().all(|it| it.lost.is_none()) {
             return;
         }
-        let (mut edits, mut skipped) = (Vec::new(), Vec::new());
+        let mut edits = Vec::new();
+        let mut skipped = Vec::new();
         for (id, mut row) in rows::topics(image).filter(|(_, row)| row.restore == name) {
             let Some(topic) = image.topic_by_id(&id.0) else { continue };
             let ranges = lost::confirmed(topic, &row.skipped, unrestored);
@@ -400,7 +439,9 @@ impl Term<'_> {
         let stored = rows::restores(image).map(|(name, row)| (name.to_owned(), row));
         let with_progress = |(name, row): (String, RestoreRow)| {
             let mut status = row.status;
-            let message = self.restores.messages.get(&name).cloned();
+            let error = self.restores.errors.get(&name);
+            let message = error.map(|error| error.message.clone());
+            status.is_stalled = error.is_some_and(|error| error.is_stalled);
             match status.phase {
                 Phase::Pending => status.message = message.or_else(|| self.error.clone()),
                 Phase::Running => {
@@ -431,9 +472,12 @@ impl Tracker {
         if let Some(bytes) = replicas.clone().map(|replica| replica.remaining_bytes).sum() {
             self.remaining_bytes.insert(name.to_owned(), bytes);
         }
-        match replicas.filter_map(|replica| replica.error.clone()).next() {
-            Some(error) => self.messages.insert(name.to_owned(), error),
-            None => self.messages.remove(name),
+        let errors = replicas.filter_map(|replica| {
+            Some(LastError { message: replica.error.clone()?, is_stalled: replica.is_stalled })
+        });
+        match errors.max_by_key(|error| error.is_stalled) {
+            Some(error) => self.errors.insert(name.to_owned(), error),
+            None => self.errors.remove(name),
         };
     }
 }

@@ -1,5 +1,7 @@
 //! Configs of a topic.
 
+use archive_api::topic_configs::{CONTENTS, POSITIONS, SCHEMAS};
+
 use crate::config::def::ConfigDef;
 use crate::config::def::Kind::{Boolean, Double, Int, List, Long, Text};
 use crate::config::def::Update::ClusterWide;
@@ -9,6 +11,14 @@ use crate::config::def::Valid::{
 
 #[rustfmt::skip]
 pub(super) const CONFIGS: &[ConfigDef] = &[
+    ConfigDef {
+        name: CONTENTS,
+        kind: Text,
+        default: Some("auto"),
+        valid: OneOf(&["auto", POSITIONS, SCHEMAS]),
+        update: ClusterWide,
+        doc: "Not in Kafka. Whether the topic holds positions in other topics, or their schemas, so that restore points keep it consistent with them. With `auto`, a compacted topic is recognized by `offset` or `schemas` in its name. Connect sets it on offset topics with other names.",
+    },
     ConfigDef {
         name: "cleanup.policy",
         kind: List,

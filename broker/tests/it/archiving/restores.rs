@@ -1,17 +1,15 @@
 //! Tests the data that a restore keeps, skips and rejects, and its reports.
 
-use std::sync::Arc;
-
-use archive::{Bucket, Chunk, DirectoryStore, Point, TailSpan};
+use archive::{Chunk, Damage, Object, Point, TailSpan};
 use archive_api::{RECOVERY, RETENTION_SUSPENDED, RestoreRequest, Target, TopicSelection};
+use protocol::messages::OffsetCommitRequest;
+use protocol::messages::offset_commit_request::{
+    OffsetCommitRequestPartition, OffsetCommitRequestTopic,
+};
 
 use super::*;
 
 const DAY_MS: i64 = 24 * 60 * 60 * 1000;
-
-fn bucket(store: &Path) -> Bucket {
-    Bucket::new("store", Arc::new(DirectoryStore::new(store)))
-}
 
 fn source(store: &TempDir) -> (&str, &str) {
     ("archive.recovery.url", store.path().to_str().unwrap())
@@ -71,8 +69,29 @@ async fn back_up_chunks(cluster: &Cluster, store: &Path, topic: &str) -> Vec<Chu
     chunks
 }
 
+/// Returns an archive whose topic `t` has 40 records, and the topic's chunks.
+async fn archive_with_chunks(brokers: usize, configs: &[(&str, &str)]) -> (TempDir, Vec<Chunk>) {
+    let store = TempDir::new().unwrap();
+    let cluster = start(brokers, store.path(), &[("archive.chunk.ms", "1")]).await;
+    let client = cluster.client();
+    create(&client, "t", configs).await.unwrap();
+    for first in (0..40).step_by(10) {
+        write(&client, "t", first..first + 10, now_ms()).await;
+        backup(&client, &format!("b{first}")).await;
+    }
+    let chunks = back_up_chunks(&cluster, store.path(), "t").await;
+    cluster.end().await;
+    (store, chunks)
+}
+
+async fn restart_with(cluster: &mut Cluster, id: usize, (key, value): (&str, &str)) {
+    cluster.stop(id).await;
+    cluster.properties.push((key.to_owned(), value.to_owned()));
+    cluster.restart(id).await;
+}
+
 /// Commits a changed copy of the newest point to the archive of a stopped cluster.
-async fn append_point(store: &Path, change: impl FnOnce(&mut Point)) {
+pub(super) async fn append_point(store: &Path, change: impl FnOnce(&mut Point)) {
     let mut point = bucket(store).newest_after(0).await.unwrap().unwrap();
     point.id.sequence += 1;
     change(&mut point);
@@ -81,7 +100,8 @@ async fn append_point(store: &Path, change: impl FnOnce(&mut Point)) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn recovery_suspends_only_the_retention_that_would_delete_records() {
-    let (store, new_store) = (TempDir::new().unwrap(), TempDir::new().unwrap());
+    let store = TempDir::new().unwrap();
+    let new_store = TempDir::new().unwrap();
     let cluster = start(1, store.path(), &[("log.retention.ms", "-1")]).await;
     let client = cluster.client();
     for (name, configs, age_ms) in [
@@ -139,7 +159,8 @@ async fn restore_applies_a_requested_retention_and_warns_about_it() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn recovery_reports_newer_records_in_partial_points() {
-    let (store, new_store) = (TempDir::new().unwrap(), TempDir::new().unwrap());
+    let store = TempDir::new().unwrap();
+    let new_store = TempDir::new().unwrap();
     let cluster = start(1, store.path(), &[]).await;
     let client = cluster.client();
     create(&client, "t", &[]).await.unwrap();
@@ -164,7 +185,8 @@ async fn recovery_reports_newer_records_in_partial_points() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn restore_that_does_not_fit_creates_no_topic() {
-    let (store, new_store) = (TempDir::new().unwrap(), TempDir::new().unwrap());
+    let store = TempDir::new().unwrap();
+    let new_store = TempDir::new().unwrap();
     let cluster = start(1, store.path(), &[]).await;
     create(&cluster.client(), "t", &[]).await.unwrap();
     backup(&cluster.client(), "last").await;
@@ -226,7 +248,8 @@ async fn restore_skips_lost_offsets_only_on_request() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn lost_abort_marker_does_not_commit_its_transaction() {
-    let (store, new_store) = (TempDir::new().unwrap(), TempDir::new().unwrap());
+    let store = TempDir::new().unwrap();
+    let new_store = TempDir::new().unwrap();
     let cluster = start(1, store.path(), &[("archive.chunk.ms", "1")]).await;
     let client = cluster.client();
     create(&client, "t", &[]).await.unwrap();
@@ -287,16 +310,197 @@ async fn tiered_topic_with_a_lost_chunk_is_recovered_only_on_request() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn reports_a_recovery_that_does_not_run() {
-    let (store, other) = (TempDir::new().unwrap(), TempDir::new().unwrap());
+    let store = TempDir::new().unwrap();
+    let other = TempDir::new().unwrap();
     let mut cluster = start(1, store.path(), &[]).await;
     create(&cluster.client(), "t", &[]).await.unwrap();
-    cluster.stop(0).await;
     let (key, url) = source(&other);
-    cluster.properties.push((key.to_owned(), url.to_owned()));
-    cluster.restart(0).await;
+    restart_with(&mut cluster, 0, (key, url)).await;
     let client = cluster.client();
     let reason =
         eventually("it is reported", async || status(&client).await?.skipped_recovery).await;
     assert!(reason.contains("already has topics") && reason.contains(url), "{reason}");
     cluster.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lost_range_aborts_more_transactions_than_it_has_offsets() {
+    let store = TempDir::new().unwrap();
+    let cluster = start(1, store.path(), &[("archive.chunk.ms", "1")]).await;
+    let client = cluster.client();
+    create(&client, "t", &[]).await.unwrap();
+    let oldest = transactional(&client, "oldest").await;
+    let older = transactional(&client, "older").await;
+    let newer = transactional(&client, "newer").await;
+    // Each large record fills a chunk, so that of the abort marker has two offsets.
+    let large = "a".repeat(10_000);
+    begin(&oldest, &["t"], &large).await;
+    begin(&older, &["t"], &large).await;
+    begin(&newer, &["t"], &large).await;
+    newer.abort_transaction().await.unwrap();
+    begin(&newer, &["t"], &large).await;
+    newer.commit_transaction().await.unwrap();
+    oldest.commit_transaction().await.unwrap();
+    older.commit_transaction().await.unwrap();
+    begin(&older, &["t"], "later").await;
+    older.commit_transaction().await.unwrap();
+    backup(&client, "committed").await;
+    let chunks = back_up_chunks(&cluster, store.path(), "t").await;
+    cluster.end().await;
+    let marker = chunks.iter().find(|chunk| (chunk.start, chunk.end) == (3, 5));
+    let marker = marker.unwrap_or_else(|| panic!("{chunks:?}"));
+    std::fs::remove_file(store.path().join(marker.key.path())).unwrap();
+
+    let new_store = TempDir::new().unwrap();
+    let configs = [source(&store), ("archive.recovery.allow.partial", "true")];
+    let restored = start(1, new_store.path(), &configs).await;
+    finished(&restored.client(), RECOVERY).await;
+    let values = Vec::from_iter(read(&restored, "t").await.into_iter().map(|(_, value)| value));
+    assert_eq!(values, ["later"]);
+    restored.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn running_recovery_rejects_another_source() {
+    let (store, chunks) = archive_with_chunks(1, &[]).await;
+    std::fs::remove_file(store.path().join(chunks[1].key.path())).unwrap();
+    let new_store = TempDir::new().unwrap();
+    let mut restored = start(1, new_store.path(), &[source(&store)]).await;
+    let waiting = reported(&restored.client(), RECOVERY, "are lost").await;
+    assert!(waiting.is_stalled);
+
+    let other = TempDir::new().unwrap();
+    let id = PointId { time_ms: 0, ..waiting.point.unwrap() };
+    let point = Point { id, topics: Default::default(), ..newest_point(store.path()).await };
+    bucket(other.path()).claim("other", "other").await.unwrap();
+    bucket(other.path()).commit(&point).await.unwrap();
+    restart_with(&mut restored, 0, source(&other)).await;
+    let rejected = reported(&restored.client(), RECOVERY, "began in another archive").await;
+    assert_eq!(rejected.phase, Phase::Running);
+    restored.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn recovery_follows_rolling_restarts() {
+    let (store, chunks) = archive_with_chunks(3, &[]).await;
+    std::fs::remove_file(store.path().join(chunks[1].key.path())).unwrap();
+    let new_store = TempDir::new().unwrap();
+    let url = new_store.path().to_str().unwrap();
+    let mut configs = vec![("archive.url", url), ("archive.interval.ms", "200"), source(&store)];
+    configs.push(("archive.recovery.brokers", "4"));
+    // Broker 3 is no voter, so it cannot become the controller.
+    let mut restored = Cluster::start_on(Vec::new(), 4, 3, &configs).await;
+    restored.properties.push(("archive.recovery.url".to_owned(), String::new()));
+    restored.restart(3).await;
+    let waiting = reported(&restored.client(), RECOVERY, "broker 3 cannot read").await;
+    assert_eq!(waiting.phase, Phase::Pending);
+    restart_with(&mut restored, 3, source(&store)).await;
+    reported(&restored.client(), RECOVERY, "are lost").await;
+
+    let replica = (0..4).rfind(|id| restored.data_dir(*id).join("t-0").exists()).unwrap();
+    restart_with(&mut restored, replica, ("archive.recovery.allow.partial", "true")).await;
+    let message = finished(&restored.client(), RECOVERY).await.message.unwrap();
+    assert!(message.contains("lost records were skipped"), "{message}");
+    restored.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn replica_copies_a_lost_range_from_one_that_has_it() {
+    let (store, chunks) = archive_with_chunks(3, &[]).await;
+    let [early, late] = [1, 3].map(|at| store.path().join(chunks[at].key.path()));
+    let content = std::fs::read(&early).unwrap();
+    for path in [&early, &late] {
+        std::fs::remove_file(path).unwrap();
+    }
+    let new_store = TempDir::new().unwrap();
+    let mut restored = start(3, new_store.path(), &[source(&store)]).await;
+    reported(&restored.client(), RECOVERY, chunks[1].key.path()).await;
+
+    // The early chunk exists only while broker 2 is offline.
+    restored.stop(2).await;
+    std::fs::write(&early, content).unwrap();
+    reported(&restored.client(), RECOVERY, chunks[3].key.path()).await;
+    std::fs::remove_file(&early).unwrap();
+    restored.properties.push(("archive.recovery.allow.partial".to_owned(), "true".to_owned()));
+    restored.restart(2).await;
+    assert_eq!(finished(&restored.client(), RECOVERY).await.phase, Phase::Completed);
+    let mut expected = numbered(0..40);
+    expected.retain(|(offset, _)| !(chunks[3].start..chunks[3].end).contains(offset));
+    assert_eq!(read(&restored, "t").await, expected);
+    restored.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn recovery_rejects_a_tiered_chunk_that_is_known_to_be_corrupt() {
+    let (store, mut chunks) = archive_with_chunks(1, &TIERED).await;
+    let chunk = chunks.remove(1);
+    std::fs::write(store.path().join(chunk.key.path()), "garbage").unwrap();
+    append_point(store.path(), |point| {
+        let topic = point.topic_named("t").unwrap().0;
+        let object = Object::Chunk { topic, partition: 0, chunk };
+        point.damage.push(Damage { object, last_point: point.id.sequence, reason: String::new() });
+    })
+    .await;
+    let new_store = TempDir::new().unwrap();
+    let restored = start(1, new_store.path(), &[source(&store)]).await;
+    let waiting = reported(&restored.client(), RECOVERY, "are lost").await;
+    assert!(waiting.phase == Phase::Pending && waiting.is_stalled, "{waiting:?}");
+    restored.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn recovery_keeps_offsets_that_have_expired_since_its_point() {
+    let store = TempDir::new().unwrap();
+    let cluster = start(1, store.path(), &[]).await;
+    let client = cluster.client();
+    create(&client, "t", &[]).await.unwrap();
+    let position = (TopicPartition::new("t", 0), 0);
+    client.admin().alter_offsets("idle", std::slice::from_ref(&position)).await.unwrap();
+    let partitions = vec![OffsetCommitRequestPartition::default()];
+    let request = OffsetCommitRequest {
+        group_id: "idle".into(),
+        retention_time_ms: 1,
+        topics: vec![OffsetCommitRequestTopic {
+            name: "t".into(),
+            partitions,
+            ..Default::default()
+        }],
+        ..Default::default()
+    };
+    let response = crate::cluster_protocol::connect(&cluster, 0).await.call(&request, 2).await;
+    assert_eq!(response.topics[0].partitions[0].error_code, 0);
+    backup(&client, "last").await;
+    cluster.end().await;
+
+    let new_store = TempDir::new().unwrap();
+    let configs = [source(&store), ("offsets.retention.check.interval.ms", "10")];
+    let restored = start(1, new_store.path(), &configs).await;
+    finished(&restored.client(), RECOVERY).await;
+    retention_has_run(&restored).await;
+    assert_eq!(
+        restored.client().admin().committed_offsets("idle").await.unwrap(),
+        [position].into()
+    );
+    restored.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn recovery_without_settings_keeps_the_records_on_request() {
+    let (store, chunks) = archive_with_chunks(1, &[]).await;
+    for path in objects(store.path(), "metadata") {
+        std::fs::remove_file(path).unwrap();
+    }
+    // A damaged newest point does not prevent skipping a chunk.
+    std::fs::remove_file(store.path().join(chunks[0].key.path())).unwrap();
+    let next = newest_point(store.path()).await.id.sequence + 1;
+    std::fs::write(store.path().join(format!("points/{next:020}")), "garbage").unwrap();
+
+    let new_store = TempDir::new().unwrap();
+    let mut restored = start(1, new_store.path(), &[source(&store)]).await;
+    assert!(reported(&restored.client(), RECOVERY, "quotas are lost").await.is_stalled);
+    restart_with(&mut restored, 0, ("archive.recovery.allow.partial", "true")).await;
+    let message = finished(&restored.client(), RECOVERY).await.message.unwrap();
+    assert!(message.contains("quotas are not restored"), "{message}");
+    assert_eq!(read(&restored, "t").await, numbered(chunks[0].end as usize..40));
+    restored.end().await;
 }

@@ -76,7 +76,8 @@ async fn two_disasters(root: &TempDir) -> ([PathBuf; 4], [PointId; 2]) {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn empty_cluster_creates_no_topic_in_front_of_an_archive() {
-    let (lost, new) = (TempDir::new().unwrap(), TempDir::new().unwrap());
+    let lost = TempDir::new().unwrap();
+    let new = TempDir::new().unwrap();
     let point = Node::empty(lost.path(), None).await.back_up_and_fail("orders").await;
 
     let node = Node::empty(lost.path(), None).await;
@@ -93,7 +94,8 @@ async fn empty_cluster_creates_no_topic_in_front_of_an_archive() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn empty_cluster_starts_without_data_at_an_empty_location() {
-    let (lost, new) = (TempDir::new().unwrap(), TempDir::new().unwrap());
+    let lost = TempDir::new().unwrap();
+    let new = TempDir::new().unwrap();
     Node::empty(lost.path(), None).await.back_up_and_fail("orders").await;
     let node = Node::empty(lost.path(), None).await;
     node.occupant().await;
@@ -106,7 +108,7 @@ async fn later_recoveries_restore_the_newest_data_and_remember_all_backups() {
     let root = TempDir::new().unwrap();
     let ([a, b, c, d], points) = two_disasters(&root).await;
     let node = Node::empty(&b, Some(&a)).await;
-    assert!(node.occupant().await.is_newer_than_source());
+    assert!(node.occupant().await.may_be_newer_than_source());
 
     // An empty location alone would return the cluster to the first disaster.
     let node = Node::start(node.stop().await, &c, Some(&a), &[]).await;
@@ -137,7 +139,8 @@ async fn new_target_confirms_an_older_source() {
     let earlier_target = [("archive.recovery.backup", "first")];
     let node = Node::start(TempDir::new().unwrap(), &b, Some(&a), &earlier_target).await;
     node.occupant().await;
-    let node = Node::start(node.stop().await, &c, Some(&a), &earlier_target).await;
+    let same_point = [earlier_target[0], ("archive.recovery.allow.partial", "true")];
+    let node = Node::start(node.stop().await, &c, Some(&a), &same_point).await;
     node.occupant().await;
 
     let time_ms = points[0].time_ms.to_string();
@@ -160,4 +163,32 @@ async fn node_without_a_required_key_serves_and_leaves_the_store_alone() {
     let complete = [required[0], ("archive.secret.key", "key")];
     let node = Node::start(node.stop().await, store.path(), None, &complete).await;
     node.back_up_and_fail("with-key").await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn predecessor_with_only_partial_points_is_not_skipped() {
+    let root = TempDir::new().unwrap();
+    let ([a, b, c, _], _) = two_disasters(&root).await;
+    restores::append_point(&b, |point| {
+        point.partial_reason = Some("tiered topics are being copied".to_owned());
+        point.last_complete = None;
+    })
+    .await;
+    let node = Node::empty(&b, Some(&a)).await;
+    node.occupant().await;
+    let node = Node::start(node.stop().await, &c, Some(&a), &[]).await;
+    assert_eq!(Path::new(&node.occupant().await.url), b);
+    node.stop().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn topic_that_is_created_during_an_outage_does_not_hide_the_predecessor() {
+    let lost = TempDir::new().unwrap();
+    Node::empty(lost.path(), None).await.back_up_and_fail("orders").await;
+    let missing_key = [("archive.required.configs", "archive.secret.key")];
+    let node = Node::start(TempDir::new().unwrap(), lost.path(), None, &missing_key).await;
+    create(&node.client, "early", &[]).await.unwrap();
+    let node = Node::start(node.stop().await, lost.path(), None, &[]).await;
+    assert!(node.occupant().await.is_found_late);
+    node.stop().await;
 }

@@ -49,7 +49,7 @@ fn observe(status: Status, name: &str) -> Observed<PointId> {
     match status.backups.get(name) {
         Some(Some(point)) => Observed::Finished(*point),
         Some(None) => {
-            let reason = status.error.or(status.damage).or(status.partial_reason);
+            let reason = status.backup_delay_reason();
             let reason = reason.map(|reason| format!(": {reason}")).unwrap_or_default();
             Observed::InProgress(format!("Waiting for the next complete restore point{reason}"))
         }

@@ -22,7 +22,14 @@ pub(crate) fn cluster(findings: &[(i32, Cause, i32)]) -> Cluster {
             subject: Some("x".to_owned()),
             message: String::new(),
         });
-        (id, Contact::Responded(Status { has_controller: true, findings: findings.collect() }))
+        (
+            id,
+            Contact::Responded(Status {
+                has_controller: true,
+                findings: findings.collect(),
+                ..Status::default()
+            }),
+        )
     };
     let voters = [1, 2, 3].map(|id| Voter { id, lag_records: 0, silence_ms: 0 }).into();
     Cluster { brokers: [1, 2, 3].map(contact).into(), quorum: Quorum::Active { leader: 1, voters } }

@@ -38,6 +38,17 @@ async fn reads_offsets_past_open_transaction_and_ignores_aborted() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn declares_an_offset_topic_that_its_name_does_not_identify() {
+    let host = Host::start().await;
+    let config = Config::from([("offsets.storage.topic".to_owned(), "own".to_owned())]);
+    source_offsets::store(&host.shared, NAME, &config).await.unwrap();
+    let described = host.shared.client.admin().describe_topic_configs(&["own".to_owned()]).await;
+    let configs = described.unwrap().remove(0).1.unwrap();
+    let contents = configs.iter().find(|config| config.name == "archive.contents").unwrap();
+    assert_eq!(contents.value.as_deref(), Some("positions"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn exactly_once_source_switches_offset_topics_and_resets() {
     let host = Host::start().await;
     for (count, topic) in [(15, "offsets"), (30, "own"), (45, "offsets")] {

@@ -1,33 +1,18 @@
-//! Reads the problems that a broker has detected.
+//! Reads the problems that a broker has detected and repaired.
 
-use health::report::{RESOURCE_TYPE, STATUS_KEY};
+use health::report::{RESOURCE_TYPE, STATUS_KEY, Status};
 use protocol::messages::DescribeConfigsRequest;
 use protocol::messages::describe_configs_request::DescribeConfigsResource;
-use serde::Deserialize;
 
 use super::{KafkaClients, KafkaError, with_timeout};
 
-/// The parts of a [`health::node::Finding`] that the operator reports.
-#[derive(Debug, Deserialize)]
-pub(crate) struct Finding {
-    /// The cause's [name](health::node::Cause::name).
-    pub(crate) cause: String,
-    pub(crate) broker: i32,
-    pub(crate) message: String,
-}
-
-#[derive(Deserialize)]
-struct Report {
-    findings: Vec<Finding>,
-}
-
 impl KafkaClients {
-    /// Returns a broker's findings. A release without health reports has none.
-    pub(crate) async fn findings(
+    /// Returns a broker's report, which is empty for a release without health reports.
+    pub(crate) async fn health_report(
         &self,
         address: &str,
         broker: i32,
-    ) -> Result<Vec<Finding>, KafkaError> {
+    ) -> Result<Status, KafkaError> {
         let resource = DescribeConfigsResource {
             resource_type: RESOURCE_TYPE,
             resource_name: broker.to_string().into(),
@@ -38,10 +23,9 @@ impl KafkaClients {
         let response = with_timeout(admin.request_once(broker, &request, i16::MAX)).await?;
         let mut configs = response.results.iter().flat_map(|result| &result.configs);
         let Some(json) = configs.find_map(|config| config.value.as_deref()) else {
-            return Ok(Vec::new());
+            return Ok(Status::default());
         };
-        let report: Report = serde_json::from_str(json)
-            .map_err(|error| KafkaError::Rejected(format!("invalid health report: {error}")))?;
-        Ok(report.findings)
+        serde_json::from_str(json)
+            .map_err(|error| KafkaError::Rejected(format!("invalid health report: {error}")))
     }
 }

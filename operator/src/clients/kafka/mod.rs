@@ -14,7 +14,6 @@ use client::{Admin, ApiError, ClientError, ConfigOp, GroupDescription, RaftVoter
 use protocol::ErrorCode;
 
 pub(crate) use self::clients::KafkaClients;
-pub(crate) use self::findings::Finding;
 pub(crate) use self::login::{OPERATOR_NAME, client_properties, operator_subject};
 use crate::config::AppProblem;
 use crate::config::app_library::{AppLibrary, ResetFailure};

@@ -40,29 +40,27 @@ async fn reconcile(cached: &Restore, ctx: &Context) -> Result<Outcome<RestoreSta
     let result = match Archive::find(ctx, &object, &object.spec.cluster_ref.name).await? {
         Ok(archive) => {
             finalizer::set(&ctx.client, &object, true).await?;
-            advance(&object, &archive, &status.progress).await
+            advance(&object, &archive, &mut status.progress).await
         }
         Err(health) => Err(health),
     };
     let (health, requeue) = match result {
-        Ok(progress) => {
-            status.progress = progress;
-            (plan::health(&status.progress), POLL_INTERVAL)
-        }
+        Ok(()) => (plan::health(&status.progress), POLL_INTERVAL),
         Err(health @ Health::Stalled(..)) => (health, STALLED_INTERVAL),
         Err(health) => (health, POLL_INTERVAL),
     };
     Ok(Outcome::Reconciled { health, status, requeue })
 }
 
-/// Starts the restore unless the brokers have it, and returns its progress.
+/// Starts the restore unless the brokers have it, and updates its progress.
 async fn advance(
     object: &Restore,
     archive: &Archive<'_>,
-    before: &RestoreProgress,
-) -> Result<RestoreProgress, Health> {
+    progress: &mut RestoreProgress,
+) -> Result<(), Health> {
     if let Some(skipped) = plan::skipped(object, &archive.cluster) {
-        return Ok(skipped);
+        *progress = skipped;
+        return Ok(());
     }
     match object.spec.source {
         RestoreSource::Archive => drop(archive.url()?),
@@ -73,16 +71,22 @@ async fn advance(
     }
     let name = plan::name(object);
     if let Some(reported) = archive.status().await?.restores.get(&name) {
-        return Ok(recovery::progress(reported, before, Timestamp::now()));
+        *progress = recovery::progress(reported, progress, Timestamp::now());
+        if reported.is_stalled {
+            return Err(Health::stalled(Reason::BrokerRefused, recovery::describe(progress)));
+        }
+        return Ok(());
     }
     if object.spec.source == RestoreSource::Archive {
         archive.own_status().await?;
     }
-    match archive.change(admin::create_restore(&name, &plan::request(&object.spec))).await {
-        Ok(()) => Ok(recovery::in_phase(RestorePhase::Pending, None)),
-        Err(Health::Stalled(_, cause)) => Ok(recovery::in_phase(RestorePhase::Failed, Some(cause))),
-        Err(health) => Err(health),
-    }
+    let request = admin::create_restore(&name, &plan::request(&object.spec));
+    *progress = match archive.change(request).await {
+        Ok(()) => recovery::in_phase(RestorePhase::Pending, None),
+        Err(Health::Stalled(_, cause)) => recovery::in_phase(RestorePhase::Failed, Some(cause)),
+        Err(health) => return Err(health),
+    };
+    Ok(())
 }
 
 /// Releases an object that has ended or is being deleted.

@@ -157,6 +157,15 @@ async fn second_recovery_stalls_until_it_has_the_newest_archive() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn recovery_from_an_empty_source_stalls() {
+    let root = TempDir::new().unwrap();
+    let [a, b, _] = locations(&root);
+    std::fs::create_dir(&a).unwrap();
+    let cluster = Site::start(&b, Some(&a)).await.until::<Cluster>("demo", is_stalled).await;
+    assert!(ready_message(&cluster).contains("has no restore point"), "{cluster}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn backup_keeps_its_restore_point_after_each_recovery() {
     let root = TempDir::new().unwrap();
     let [a, b, c] = locations(&root);

@@ -72,10 +72,10 @@ async fn execute(
     let (name, address) = (object.kafka_name(), &cluster.address);
     let mut live = ctx.kafka.topic(address, name).await?;
     if let Some(live) = &mut live {
-        // `vltava migrate`, restores and Kafka's reassignment tools set and remove these keys.
+        // `vltava migrate`, restores, Connect and Kafka's reassignment tools set and remove these keys.
         let is_foreign = |key: &str| {
             key == protocol::records::IMPORT_CONFIG
-                || key == archive_api::RETENTION_SUSPENDED
+                || archive_api::topic_configs::is_automatic(key)
                 || (cluster.remote.is_some() && key.ends_with(".replication.throttled.replicas"))
         };
         live.overrides.retain(|key, _| !is_foreign(key) || object.spec.config.contains_key(key));

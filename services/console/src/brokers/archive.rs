@@ -23,8 +23,10 @@ pub(super) struct Archive {
     age_seconds: Option<i64>,
     partial_reason: Option<String>,
     error: Option<String>,
+    sweep_error: Option<String>,
+    skipped_recovery: Option<String>,
     backups: usize,
-    /// The restores that have not completed.
+    /// The restores that have not completed, or have a warning.
     restores: Vec<Restore>,
 }
 
@@ -50,7 +52,10 @@ impl Archive {
     }
 
     fn new(status: Status, now: Timestamp) -> Option<Self> {
-        let restores = status.restores.into_iter().filter(|(_, it)| it.phase != Phase::Completed);
+        let restores = status
+            .restores
+            .into_iter()
+            .filter(|(_, it)| it.phase != Phase::Completed || it.message.is_some());
         let restores = restores.map(|(name, status)| Restore {
             name: if name == RECOVERY { "Whole cluster".to_owned() } else { name },
             status,
@@ -64,12 +69,16 @@ impl Archive {
             newest_time_ms,
             age_seconds: age_ms.map(|age_ms| age_ms.max(0) / 1000),
             partial_reason: status.partial_reason,
-            error: status.error.or(status.sweep_error),
+            error: status.error,
+            sweep_error: status.sweep_error,
+            skipped_recovery: status.skipped_recovery,
             backups: status.backups.len(),
             restores: restores.collect(),
         };
-        let is_empty =
-            archive.location.is_none() && archive.error.is_none() && archive.restores.is_empty();
+        let is_empty = archive.location.is_none()
+            && archive.error.is_none()
+            && archive.skipped_recovery.is_none()
+            && archive.restores.is_empty();
         (!archive.is_known || !is_empty).then_some(archive)
     }
 }
@@ -137,6 +146,17 @@ mod tests {
         }
         assert!(!page.contains("drill"), "{page}");
         assert!(render(Status::default()).contains("Unknown"));
+    }
+
+    #[test]
+    fn shows_what_was_not_restored() {
+        let message = Some("lost records were skipped".to_owned());
+        let restore = RestoreStatus { phase: Phase::Completed, message, ..Default::default() };
+        let known = Status { is_known: true, ..Status::default() };
+        let restores = [(RECOVERY.to_owned(), restore)].into();
+        assert!(render(Status { restores, ..known.clone() }).contains("lost records were skipped"));
+        let skipped_recovery = Some("it has topics".to_owned());
+        assert!(render(Status { skipped_recovery, ..known }).contains("it has topics"));
     }
 
     fn render(status: Status) -> String {

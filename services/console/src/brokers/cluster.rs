@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use client::Client;
-use health::cluster::{Partition, Quorum};
+use health::cluster::{Contact, Partition, Quorum};
 use health::safety::{Replication, SafetyCheck};
 use serde::Serialize;
 
@@ -31,6 +31,7 @@ pub(super) struct Broker {
     out_of_sync: usize,
     log_bytes: Option<i64>,
     disks: Option<Vec<Disk>>,
+    repaired_segments: u64,
     safety: SafetyCheck,
 }
 
@@ -79,6 +80,10 @@ impl Cluster {
                 .count(),
             replicas: replicas.count(),
             log_bytes: disks.as_ref().map(|disks| disks.iter().map(|disk| disk.log_bytes).sum()),
+            repaired_segments: match cluster.brokers.get(&id) {
+                Some(Contact::Responded(status)) => status.repaired_segments,
+                _ => 0,
+            },
             safety: Replication { cluster, partitions }.check_stop(id, stored),
             disks,
         }

@@ -184,7 +184,8 @@ async fn send(client: &Client, record: ProducerRecord) {
 }
 
 fn job(timestamp_ms: i64) -> ProducerRecord {
-    let (partition, timestamp_ms) = (Some(2), Some(timestamp_ms));
+    let partition = Some(2);
+    let timestamp_ms = Some(timestamp_ms);
     ProducerRecord { partition, timestamp_ms, ..ProducerRecord::new("orders", "job") }
 }
 

@@ -89,7 +89,7 @@ impl Probe {
         let mut reply = Reply {
             cluster_id: metadata.cluster_id.as_ref().map(ToString::to_string),
             nodes: metadata.brokers.iter().map(Node::from).collect(),
-            status: Status { has_controller: metadata.controller_id >= 0, findings: Vec::new() },
+            status: Status { has_controller: metadata.controller_id >= 0, ..Status::default() },
             has_report: false,
         };
         let id = reply.nodes.iter().find(|node| node.address == address).map(|node| node.id);

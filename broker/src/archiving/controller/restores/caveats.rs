@@ -6,9 +6,13 @@ use archive_api::{ALLOW_PARTIAL, RETENTION_SUSPENDED};
 use super::retention::Expiring;
 
 const MAX_LISTED: usize = 10;
+const HOUR_MS: i64 = 60 * 60 * 1000;
+/// An older source may be that of an earlier disaster.
+const USUAL_SOURCE_AGE_MS: i64 = 2 * HOUR_MS;
 
 #[derive(Debug, Default)]
 pub(super) struct Caveats {
+    pub(super) lost_settings: Option<String>,
     pub(super) skipped: Option<Skipped>,
     pub(super) damaged_points: Option<String>,
     /// How much older than requested the point is, if that is unusual.
@@ -20,7 +24,8 @@ pub(super) struct Caveats {
     /// The topics that have fewer replicas than they had.
     pub(super) reduced: Vec<String>,
     pub(super) expiring: Expiring,
-    pub(super) are_offsets_expired: bool,
+    /// The age of the newest point in a recovery's source.
+    pub(super) source_age_ms: Option<i64>,
 }
 
 impl Caveats {
@@ -32,16 +37,23 @@ impl Caveats {
                 ms / 1000
             )
         });
-        let offsets = "the restore point is older than offsets.retention.minutes, so the offsets of \
-                       groups without members expire at the next check";
+        let old_source = self.source_age_ms.filter(|ms| *ms > USUAL_SOURCE_AGE_MS).map(|ms| {
+            format!(
+                "the source was last written {} hours before this recovery, so check that no later \
+                 cluster has a newer archive",
+                ms / HOUR_MS
+            )
+        });
         join([
+            self.lost_settings.clone(),
             self.damaged_points.clone(),
             self.skipped.as_ref().map(ToString::to_string).or(shortfall),
             self.partial_reason.as_ref().map(|it| format!("the restore point is partial: {it}")),
             list(&self.unreadable).map(|ranges| {
                 format!(
                     "{ranges} are lost, and skipping them needs disks that can hold their tiered \
-                     topics, so consumers get errors there"
+                     topics, so consumers must seek past them, and new backups wait until \
+                     kafka-delete-records has removed them"
                 )
             }),
             list(&self.omitted).map(|topics| {
@@ -59,7 +71,7 @@ impl Caveats {
             list(&self.expiring.requested).map(|topics| {
                 format!("the requested retention will delete restored records of {topics}")
             }),
-            self.are_offsets_expired.then(|| offsets.to_owned()),
+            old_source,
         ])
     }
 }
@@ -81,6 +93,15 @@ fn list(items: &[String]) -> Option<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn warns_of_a_source_that_may_have_a_successor() {
+        let message = |hours: i64| {
+            Caveats { source_age_ms: Some(hours * HOUR_MS), ..Caveats::default() }.message()
+        };
+        assert_eq!(message(1), None);
+        assert!(message(30).unwrap().contains("last written 30 hours before"));
+    }
 
     #[test]
     fn names_a_limited_number_of_topics() {

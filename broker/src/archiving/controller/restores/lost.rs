@@ -3,6 +3,9 @@
 //! Replicas copy independently, and must end with identical logs. A replica therefore only reports a
 //! lost range. The controller records it in the topic's row once all replicas have reported it, and they
 //! skip exactly the recorded ranges.
+//!
+//! One replica's permission suffices. An administrator learns of the loss during the recovery, and the
+//! rolling restart that changes the brokers' config cannot finish while the partition is blocked.
 
 use std::collections::BTreeMap;
 
@@ -27,16 +30,16 @@ pub(super) fn confirmed(
     let mut reports = BTreeMap::new();
     for (broker, replicas) in unrestored {
         let replicas = replicas.iter().filter(|replica| replica.topic == TopicId(topic.id));
-        reports
-            .extend(replicas.filter_map(|it| Some(((it.partition, *broker), it.lost.as_ref()?))));
+        reports.extend(replicas.map(|replica| ((replica.partition, *broker), replica)));
     }
     let confirm = |(index, partition): (i32, &PartitionImage)| {
         let report = |broker: &i32| reports.get(&(index, *broker)).copied();
-        let lost = report(&partition.leader)?;
-        let agrees = |broker: &i32| report(broker) == Some(lost);
+        let lost = report(&partition.leader)?.lost.as_ref()?;
+        let may_skip = partition.replicas.iter().filter_map(report).any(|it| it.may_skip);
+        let agrees = |broker: &i32| report(broker).is_some_and(|it| it.lost.as_ref() == Some(lost));
         let mut responding =
             partition.replicas.iter().filter(|broker| unrestored.contains_key(broker));
-        (all_candidates(partition, agrees) && responding.all(agrees)).then_some(lost)
+        (may_skip && all_candidates(partition, agrees) && responding.all(agrees)).then_some(lost)
     };
     let new = topic.iter().filter_map(confirm).filter(|lost| !recorded.contains(lost));
     new.take(MAX_RANGES_PER_TOPIC.saturating_sub(recorded.len())).cloned().collect()
@@ -59,7 +62,8 @@ pub(super) fn describe<'a>(
     }
     (!list.is_empty()).then(|| {
         format!(
-            "lost records were skipped, and transactions that were open before them were aborted: {list}"
+            "lost records were skipped, so transactions that were open before them were aborted, and those \
+             that began among them are incomplete: {list}"
         )
     })
 }
@@ -96,13 +100,22 @@ mod tests {
             leader: 1,
             ..Default::default()
         };
-        let (id, configs) = (Uuid([1; 16]), Default::default());
+        let id = Uuid([1; 16]);
+        let configs = Default::default();
         let topic = TopicImage { name: "t".into(), id, partitions: vec![partition], configs };
-        let (lost, other) = (Some(range(0, 5, 9)), Some(range(0, 9, 12)));
+        let lost = Some(range(0, 5, 9));
+        let other = Some(range(0, 9, 12));
         let count = |reports: &[&Option<LostRange>], recorded: &[LostRange]| {
             let replica = |lost: &&Option<LostRange>| {
-                let (topic, lost) = (TopicId(id), (*lost).clone());
-                vec![Unrestored { topic, partition: 0, remaining_bytes: None, error: None, lost }]
+                vec![Unrestored {
+                    topic: TopicId(id),
+                    partition: 0,
+                    remaining_bytes: None,
+                    error: None,
+                    lost: (*lost).clone(),
+                    may_skip: true,
+                    is_stalled: false,
+                }]
             };
             confirmed(&topic, recorded, &(1..).zip(reports.iter().map(replica)).collect()).len()
         };

@@ -38,8 +38,8 @@ pub(super) async fn suspend(
     topics: &mut [Planned],
 ) -> Result<Expiring, ArchiveError> {
     let cluster = &archiver.cluster;
-    let (image, now_ms) =
-        (with_broker_defaults(&cluster.image(), settings), cluster.clock.now_ms());
+    let image = with_broker_defaults(&cluster.image(), settings);
+    let now_ms = cluster.clock.now_ms();
     let deadline = Instant::now() + archiver.settings.request_timeout;
     let mut expiring = Expiring::default();
     for Planned { topic, row, entries, .. } in topics {

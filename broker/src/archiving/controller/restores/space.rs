@@ -10,7 +10,8 @@ use crate::archiving::messages::{self, CallError, Request};
 
 /// `topics` must be in the order of their creation.
 pub(super) async fn check(archiver: &Archiver, topics: &[Planned]) -> Result<(), StartError> {
-    let (cluster, image) = (&archiver.cluster, archiver.cluster.image());
+    let cluster = &archiver.cluster;
+    let image = cluster.image();
     let mut by_broker = BTreeMap::<i32, Vec<u64>>::new();
     for (position, planned) in topics.iter().enumerate() {
         let placement = planned.topic.placement(&image, position);
@@ -21,8 +22,8 @@ pub(super) async fn check(archiver: &Archiver, topics: &[Planned]) -> Result<(),
         }
     }
     let call = |(broker, replica_bytes)| async move {
-        let (request, timeout) =
-            (Request::CheckSpace { replica_bytes }, archiver.settings.commit_hold);
+        let request = Request::CheckSpace { replica_bytes };
+        let timeout = archiver.settings.commit_hold;
         (broker, messages::call::<Option<String>>(cluster, broker, &request, timeout).await)
     };
     let calls: Vec<_> = by_broker.into_iter().map(call).collect();

@@ -19,8 +19,9 @@ pub(crate) struct ConfigRules {
 impl ConfigRules {
     /// Returns whether a config is neither copied to nor removed from the target topic.
     pub(crate) fn is_local(&self, name: &str) -> bool {
-        // Apache Kafka rejects both keys.
-        name == IMPORT_CONFIG || name == "retention.suspended" || self.excluded.matches(name)
+        name == IMPORT_CONFIG
+            || archive_api::topic_configs::is_automatic(name)
+            || self.excluded.matches(name)
     }
 
     /// Returns the configs that the target topic should have.

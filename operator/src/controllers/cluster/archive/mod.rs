@@ -57,7 +57,7 @@ pub(super) async fn report(
         Evidence::Unavailable
     };
     status::update(&mut status, cluster, &evidence, Timestamp::now());
-    let health = status::withhold_readiness(health, cluster, &status);
+    let health = status::withhold_readiness(health, cluster, &status, &evidence);
     if is_used && matches!(health, Health::Stalled(..)) {
         requeue = requeue.min(STALLED_INTERVAL);
     } else if hold(cluster).is_some() && !cluster.spec.hibernate {

@@ -26,6 +26,13 @@ pub(super) enum Evidence {
     Reported(Status),
 }
 
+impl Evidence {
+    fn is_recovery_stalled(&self) -> bool {
+        let Self::Reported(status) = self else { return false };
+        status.restores.get(RECOVERY).is_some_and(|recovery| recovery.is_stalled)
+    }
+}
+
 /// Sets `archive`, `recovery` and the condition `Archiving`.
 pub(super) fn update(
     status: &mut ClusterStatus,
@@ -57,16 +64,18 @@ fn location_problem(
         Evidence::Reported(reported) if reported.is_at(&archive.url) => {
             match &reported.location_check {
                 LocationCheck::Passed => return None,
+                // This can follow a passed check, if the Cluster has outlived its volumes.
                 LocationCheck::Pending => reported.error.as_deref(),
                 LocationCheck::Occupied(occupant) => {
                     return Some((False, LOCATION_OCCUPIED, occupant.advice(SettingNames::SPEC)));
                 }
             }
         }
-        _ => None,
+        _ if awaits_location_check(cluster) => None,
+        _ => return None,
     };
     let text = "the brokers have yet to check that spec.archive.url is free";
-    awaits_location_check(cluster).then(|| match error {
+    Some(match error {
         Some(error) => (False, LOCATION_UNCHECKED, format!("{text}: {error}")),
         None => (Unknown, LOCATION_UNCHECKED, text.to_owned()),
     })
@@ -157,6 +166,7 @@ pub(super) fn withhold_readiness(
     health: Health,
     cluster: &Cluster,
     status: &ClusterStatus,
+    evidence: &Evidence,
 ) -> Health {
     if cluster.spec.hibernate || !matches!(health, Health::Ready(..)) {
         return health;
@@ -172,6 +182,7 @@ pub(super) fn withhold_readiness(
     let text = format!("recovery: {}", recovery::describe(progress));
     match progress.phase {
         Some(RestorePhase::Failed) => Health::stalled(Reason::BrokerRefused, text),
+        _ if evidence.is_recovery_stalled() => Health::stalled(Reason::BrokerRefused, text),
         // After a recovery, one more pass revokes the restored principals that have no User.
         _ if is_recovering(cluster) || !recovery::is_done(progress) => {
             Health::reconciling(Reason::Applying, text)
@@ -212,7 +223,7 @@ mod tests {
     fn pass(cluster: &mut Cluster, evidence: &Evidence, now_s: i64) -> Health {
         let mut status = ClusterStatus::default();
         update(&mut status, cluster, evidence, Timestamp::from_second(now_s).unwrap());
-        let health = withhold_readiness(Health::ready("serves"), cluster, &status);
+        let health = withhold_readiness(Health::ready("serves"), cluster, &status, evidence);
         cluster.status = Some(status);
         health
     }
@@ -245,17 +256,24 @@ mod tests {
         let mut cluster = cluster();
         cluster.spec.bootstrap = None;
         let error = Some("access denied".to_owned());
-        let failing = Status { location_check: LocationCheck::Pending, error, ..reported(None) };
+        let failing = Status { error, ..reported(None) };
+        let unchecked = Evidence::Reported(Status {
+            location_check: LocationCheck::Pending,
+            ..failing.clone()
+        });
         let failing = Evidence::Reported(failing);
-        for evidence in [&Evidence::Unavailable, &failing] {
+        for evidence in [&Evidence::Unavailable, &unchecked] {
             assert_eq!(pass(&mut cluster, evidence, 0).reason(), Reason::Applying);
             assert!(awaits_location_check(&cluster));
         }
-        assert!(pass(&mut cluster, &failing, 0).message().ends_with("access denied"));
+        assert!(pass(&mut cluster, &unchecked, 0).message().ends_with("access denied"));
         for evidence in [&Evidence::Reported(reported(None)), &failing, &Evidence::Unavailable] {
             assert_eq!(pass(&mut cluster, evidence, 0), Health::ready("serves"));
             assert!(!awaits_location_check(&cluster));
         }
+        // The brokers have lost their volumes.
+        assert_eq!(pass(&mut cluster, &unchecked, 0).reason(), Reason::Applying);
+        assert!(awaits_location_check(&cluster));
     }
 
     #[test]
