@@ -17,12 +17,15 @@ use super::settings::LastSettings;
 use super::state_file::{self, StateFileError};
 
 const FILE: &str = "applied.json";
+const BACKUPS_FILE: &str = "scheduled-backups.json";
 
 /// The objects that were applied.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub(crate) struct Inventory {
     objects: BTreeMap<ObjectKey, Applied>,
     pub(crate) settings: LastSettings,
+    /// The backups that schedules have requested. They delete no others.
+    pub(crate) scheduled_backups: BTreeSet<String>,
     missing: Missing,
 }
 
@@ -58,7 +61,13 @@ impl Inventory {
             .into_iter()
             .map(|entry| (ObjectKey::new(entry.kind, entry.name), entry.applied));
         let settings = LastSettings::load(dir)?;
-        Ok(Self { objects: objects.collect(), settings, missing: Missing::default() })
+        let scheduled_backups = state_file::read_json(dir, BACKUPS_FILE)?;
+        Ok(Self {
+            objects: objects.collect(),
+            settings,
+            scheduled_backups,
+            missing: Missing::default(),
+        })
     }
 
     /// Saves the applied objects.
@@ -72,6 +81,18 @@ impl Inventory {
             applied: applied.clone(),
         };
         state_file::write_json(dir, FILE, &self.objects.iter().map(to_entry).collect::<Vec<_>>())
+    }
+
+    /// Saves the schedules' backups. Call it before the plan requests a new one.
+    ///
+    /// # Errors
+    /// If the directory is not writable.
+    pub(crate) fn save_backups(&mut self, dir: &Path, plan: &Plan) -> Result<(), StateFileError> {
+        if self.scheduled_backups != plan.scheduled_backups {
+            state_file::write_json(dir, BACKUPS_FILE, &plan.scheduled_backups)?;
+            self.scheduled_backups.clone_from(&plan.scheduled_backups);
+        }
+        Ok(())
     }
 
     /// Records an applied object. Returns whether the record changed.

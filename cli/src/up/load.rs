@@ -64,12 +64,15 @@ pub(crate) fn load(contents: &BTreeMap<PathBuf, Content>) -> Loaded {
     loaded
 }
 
+/// The keys of an archive and of a recovery, in YAML and in JSON.
+const ARCHIVE_KEYS: [&str; 4] = ["archive:", "\"archive\"", "recovery:", "\"recovery\""];
+
 impl Loaded {
     fn add_file(&mut self, file: &Arc<Path>, text: &str) {
         // The text is searched, because the Cluster may have a syntax error or a misspelled key.
         let mut lines = text.lines().filter(|line| !line.trim_start().starts_with('#'));
-        self.archive.may_recover |=
-            lines.any(|line| line.contains("recovery:") || line.contains("\"recovery\""));
+        self.archive.may_be_declared |=
+            lines.any(|line| ARCHIVE_KEYS.iter().any(|key| line.contains(key)));
         for document in documents(text) {
             match document {
                 Ok(document) => {
@@ -102,36 +105,37 @@ impl Loaded {
         let name = name(&origin).map_err(unidentified)?;
         let key = ObjectKey::new(kind, name.clone());
         self.files.insert(key.clone(), absolute(&origin.file));
-        let result =
-            match kind {
-                Kind::Cluster => {
-                    let spec = origin.root.get("spec");
-                    self.archive.may_recover |= spec.and_then(|it| it.get("bootstrap")).is_some();
-                    read(kind, &origin).map(|spec| self.clusters.push(declared(name, origin, spec)))
-                }
-                Kind::User => {
-                    read(kind, &origin).map(|spec| self.users.push(declared(name, origin, spec)))
-                }
-                Kind::Topic => {
-                    read(kind, &origin).map(|spec| self.topics.push(declared(name, origin, spec)))
-                }
-                Kind::SchemaRegistry => read(kind, &origin)
-                    .map(|spec| self.registries.push(declared(name, origin, spec))),
-                Kind::Connect => {
-                    read(kind, &origin).map(|spec| self.connects.push(declared(name, origin, spec)))
-                }
-                Kind::Connector => read(kind, &origin)
-                    .map(|spec| self.connectors.push(declared(name, origin, spec))),
-                Kind::StreamsApp => {
-                    read(kind, &origin).map(|spec| self.apps.push(declared(name, origin, spec)))
-                }
-                Kind::Backup => read(kind, &origin)
-                    .map(|spec| self.archive.backups.push(declared(name, origin, spec))),
-                Kind::ScheduledBackup => read(kind, &origin)
-                    .map(|spec| self.archive.schedules.push(declared(name, origin, spec))),
-                Kind::Restore => read(kind, &origin)
-                    .map(|spec| self.archive.restores.push(declared(name, origin, spec))),
-            };
+        let result = match kind {
+            Kind::Cluster => {
+                let spec = origin.root.get("spec");
+                self.archive.may_be_declared |= spec.and_then(|it| it.get("bootstrap")).is_some();
+                read(kind, &origin).map(|spec| self.clusters.push(declared(name, origin, spec)))
+            }
+            Kind::User => {
+                read(kind, &origin).map(|spec| self.users.push(declared(name, origin, spec)))
+            }
+            Kind::Topic => {
+                read(kind, &origin).map(|spec| self.topics.push(declared(name, origin, spec)))
+            }
+            Kind::SchemaRegistry => {
+                read(kind, &origin).map(|spec| self.registries.push(declared(name, origin, spec)))
+            }
+            Kind::Connect => {
+                read(kind, &origin).map(|spec| self.connects.push(declared(name, origin, spec)))
+            }
+            Kind::Connector => {
+                read(kind, &origin).map(|spec| self.connectors.push(declared(name, origin, spec)))
+            }
+            Kind::StreamsApp => {
+                read(kind, &origin).map(|spec| self.apps.push(declared(name, origin, spec)))
+            }
+            Kind::Backup => read(kind, &origin)
+                .map(|spec| self.archive.backups.push(declared(name, origin, spec))),
+            Kind::ScheduledBackup => read(kind, &origin)
+                .map(|spec| self.archive.schedules.push(declared(name, origin, spec))),
+            Kind::Restore => read(kind, &origin)
+                .map(|spec| self.archive.restores.push(declared(name, origin, spec))),
+        };
         result.map_err(|error| (Some(key), error))
     }
 

@@ -48,6 +48,8 @@ pub(crate) struct Plan {
     pub(crate) notes: Vec<String>,
     /// Topics and connectors that match their specs.
     pub(crate) applied: BTreeSet<ObjectKey>,
+    /// The backups of schedules, including those that this plan requests.
+    pub(crate) scheduled_backups: BTreeSet<String>,
 }
 
 pub(crate) fn plan(
@@ -68,7 +70,8 @@ pub(crate) fn plan(
         );
         plan.statuses.insert(ObjectKey::new(Kind::User, name.clone()), status);
     }
-    let archive = archive::plan::plan(desired, actual);
+    let archive = archive::plan::plan(desired, actual, &inventory.scheduled_backups);
+    plan.scheduled_backups = archive.scheduled_backups;
     for (key, step) in archive.steps {
         plan.add(key, step);
     }

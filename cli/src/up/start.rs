@@ -103,7 +103,7 @@ pub(super) fn choose(
     let fallback = match last {
         Some(last) => Some(last.config.clone()),
         // With other settings, the cluster would get topics and could no longer be recovered.
-        None if component == Component::Broker && desired.archive.may_recover => None,
+        None if component == Component::Broker && desired.archive.may_be_declared => None,
         None => (!has_data).then(|| interim_settings(component)),
     };
     match (desired.settings(component, last), fallback) {

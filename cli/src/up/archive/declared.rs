@@ -18,8 +18,8 @@ pub(crate) struct LoadedArchive {
     pub(crate) backups: Vec<Declared<BackupSpec>>,
     pub(crate) schedules: Vec<Declared<ScheduledBackupSpec>>,
     pub(crate) restores: Vec<Declared<RestoreSpec>>,
-    /// Whether the files may have a `spec.bootstrap.recovery`, even an invalid one.
-    pub(crate) may_recover: bool,
+    /// Whether the files may have a `spec.archive` or `spec.bootstrap.recovery`, even an invalid one.
+    pub(crate) may_be_declared: bool,
 }
 
 /// The valid objects that use the archive, by name.
@@ -28,8 +28,8 @@ pub(crate) struct DesiredArchive {
     pub(crate) backups: BTreeMap<String, Declared<BackupSpec>>,
     pub(crate) schedules: BTreeMap<String, Declared<ScheduledBackupSpec>>,
     pub(crate) restores: BTreeMap<String, Declared<RestoreSpec>>,
-    /// Whether the files may have a `spec.bootstrap.recovery`, even an invalid one.
-    pub(crate) may_recover: bool,
+    /// Whether the files may have a `spec.archive` or `spec.bootstrap.recovery`, even an invalid one.
+    pub(crate) may_be_declared: bool,
 }
 
 impl DesiredArchive {
@@ -47,13 +47,13 @@ impl Desired {
         loaded: LoadedArchive,
         references: &mut References,
     ) {
-        let LoadedArchive { backups, schedules, restores, may_recover } = loaded;
+        let LoadedArchive { backups, schedules, restores, may_be_declared } = loaded;
         self.archive = DesiredArchive {
             backups: self.accept(Kind::Backup, backups, references, |it| &it.cluster_ref),
             schedules: self
                 .accept(Kind::ScheduledBackup, schedules, references, |it| &it.cluster_ref),
             restores: self.accept(Kind::Restore, restores, references, |it| &it.cluster_ref),
-            may_recover,
+            may_be_declared,
         };
     }
 

@@ -1,9 +1,8 @@
 //! The Cluster's archive and recovery, and the kinds Backup, ScheduledBackup and Restore.
 //!
 //! [`declared`] validates the objects and adds the archive to the brokers' settings. [`plan`]
-//! compares them with the brokers' status, which is their only state. [`requests`] reads and
-//! changes that status, and [`wait`] holds the start for a recovery and the exit for a restore
-//! point.
+//! compares them with the brokers' status. [`requests`] reads and changes that status, and [`wait`]
+//! holds the start for a recovery and the exit for a restore point.
 
 pub(super) mod declared;
 pub(super) mod plan;

@@ -1,6 +1,6 @@
 //! Plans Backups, ScheduledBackups and Restores. Removing one of them changes nothing.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use archive_api::{FormerBackup, Phase, RECOVERY, RestoreRequest, Source, Target, TopicSelection};
 use crds::restore::{RestoreSource, RestoredTopic};
@@ -21,10 +21,24 @@ pub(crate) struct ArchivePlan<'a> {
     /// Topics that a Restore has yet to create. A Topic must not create them first, and has
     /// the state of that Restore instead.
     pub(crate) reserved_topics: BTreeMap<&'a str, Status>,
+    pub(crate) scheduled_backups: BTreeSet<String>,
 }
 
-pub(crate) fn plan<'a>(desired: &'a Desired, actual: &Actual) -> ArchivePlan<'a> {
-    let mut plan = ArchivePlan { steps: Vec::new(), reserved_topics: BTreeMap::new() };
+/// `scheduled` has the backups that schedules have requested so far.
+pub(crate) fn plan<'a>(
+    desired: &'a Desired,
+    actual: &Actual,
+    scheduled: &BTreeSet<String>,
+) -> ArchivePlan<'a> {
+    let mut scheduled_backups = scheduled.clone();
+    // The brokers know their backups only once they have read the archive.
+    if let Some(archive) = actual.archive.as_ref().filter(|it| it.status.newest_point.is_some()) {
+        scheduled_backups.retain(|name| archive.status.backups.contains_key(name));
+    }
+    // A declared Backup is not a schedule's, whatever its name.
+    scheduled_backups.retain(|name| !desired.archive.backups.contains_key(name));
+    let mut plan =
+        ArchivePlan { steps: Vec::new(), reserved_topics: BTreeMap::new(), scheduled_backups };
     for (name, object) in &desired.archive.restores {
         let step = restore(object, desired, actual).unwrap_or_else(Step::idle);
         if !step.status.is_ready() {
@@ -40,7 +54,8 @@ pub(crate) fn plan<'a>(desired: &'a Desired, actual: &Actual) -> ArchivePlan<'a>
         plan.steps.push((ObjectKey::new(Kind::Backup, name), step));
     }
     for (name, object) in &desired.archive.schedules {
-        let step = schedule(object, desired, actual).unwrap_or_else(Step::idle);
+        let step = schedule(object, desired, actual, &mut plan.scheduled_backups)
+            .unwrap_or_else(Step::idle);
         plan.steps.push((ObjectKey::new(Kind::ScheduledBackup, name), step));
     }
     plan
@@ -80,6 +95,10 @@ fn backup(
     actual: &Actual,
 ) -> Result<Step, Status> {
     let archive = archive(object, RestoreSource::Archive, desired, actual)?;
+    if let Some(cause) = archive.status.damaged_backups.get(&object.name) {
+        let message = format!("the backup cannot be restored completely: {cause}");
+        return Err(Status::stalled(object.reject(&[], message)));
+    }
     Ok(match archive.status.backups.get(&object.name) {
         None => match archive.status.former_backups.get(&object.name) {
             Some(FormerBackup { url, point }) => Step::idle(Status::ready(format!(
@@ -100,6 +119,7 @@ fn schedule(
     object: &Declared<ScheduledBackupSpec>,
     desired: &Desired,
     actual: &Actual,
+    scheduled: &mut BTreeSet<String>,
 ) -> Result<Step, Status> {
     let schedule = Schedule::new(&object.name, &object.spec).map_err(|error| {
         let field =
@@ -107,26 +127,38 @@ fn schedule(
         Status::stalled(object.reject(&[field], error.to_string()))
     })?;
     let archive = archive(object, RestoreSource::Archive, desired, actual)?;
-    // A declared Backup is not the schedule's, whatever its name.
-    let is_own = |name: &String| !desired.archive.backups.contains_key(name);
-    let backups = archive.status.backups.iter().filter(|(name, _)| is_own(name));
-    let backups = backups.map(|(name, point)| (name.clone(), point.map(time_of))).collect();
-    let plan = schedule.plan(&backups, archive.started, None, archive.now);
-    let oldest = plan.delete.last().cloned().map(Change::DeleteBackup);
-    if let Some(change) = plan.create.filter(is_own).map(Change::CreateBackup).or(oldest) {
-        return Ok(Step::with_action(Action::Archive(change)));
+    let all = &archive.status.backups;
+    let own = all.iter().filter(|(name, _)| scheduled.contains(*name));
+    let own = own.map(|(name, point)| (name.clone(), point.map(time_of))).collect();
+    let plan = schedule.plan(&own, archive.started, None, archive.now);
+    let is_free =
+        |name: &String| !all.contains_key(name) && !desired.archive.backups.contains_key(name);
+    if let Some(name) = plan.create.filter(is_free) {
+        scheduled.insert(name.clone());
+        return Ok(Step::with_action(Action::Archive(Change::CreateBackup(name))));
     }
+    if let Some(oldest) = plan.delete.last() {
+        return Ok(Step::with_action(Action::Archive(Change::DeleteBackup(oldest.clone()))));
+    }
+    let foreign = all.keys().find(|name| schedule.could_create(name) && !scheduled.contains(*name));
+    let note =
+        foreign.map(|name| format!("; it keeps backups that it did not take, such as {name}"));
+    let note = note.unwrap_or_default();
     Ok(Step::idle(match (plan.next, plan.pending) {
         (None, _) => Status::ready("suspended"),
         (_, Some(_)) => waiting_for_point(object, archive),
-        (Some(next), None) => Status::ready(format!("the next backup is at {next}")),
+        (Some(next), None) => Status::ready(format!("the next backup is at {next}{note}")),
     }))
 }
 
 fn waiting_for_point<S>(object: &Declared<S>, archive: &ActualArchive) -> Status {
     match &archive.status.error {
         Some(error) => Status::stalled(object.reject(&[], format!("the archive fails: {error}"))),
-        None => Status::reconciling("waiting for a complete restore point"),
+        None => {
+            let reason = archive.status.backup_delay_reason().map(|it| format!(": {it}"));
+            let reason = reason.unwrap_or_default();
+            Status::reconciling(format!("waiting for a complete restore point{reason}"))
+        }
     }
 }
 
@@ -141,6 +173,9 @@ fn restore(
     let name = format!("{}.{}", object.name, fingerprint(&request));
     if let Some(restore) = restores.get(&name) {
         return Ok(Step::idle(match restore.phase {
+            _ if restore.is_stalled => {
+                Status::stalled(object.reject(&["topics"], progress(restore)))
+            }
             Phase::Pending | Phase::Running => Status::reconciling(progress(restore)),
             Phase::Completed => Status::ready(restored(restore)),
             Phase::Failed => {

@@ -74,6 +74,7 @@ pub(crate) async fn for_recovery(
             Phase::Completed => return Poll::Done(format!("recovery: {}", restored(recovery))),
             Phase::Failed => return Poll::Failed(message.unwrap_or_default()),
             Phase::Pending => message.or_else(|| status.error.clone()),
+            Phase::Running if recovery.is_stalled => message,
             Phase::Running => None,
         };
         Poll::Waiting { progress: format!("recovery: {}", progress(recovery)), error }

@@ -108,7 +108,7 @@ fn configs<'a>(
         Some(before) => format!("{key}: {before} -> {value}"),
         None => format!("{key}: the cluster's default -> {value}"),
     });
-    let reset = actual.iter().filter(|(key, _)| *key != archive_api::RETENTION_SUSPENDED);
+    let reset = actual.iter().filter(|(key, _)| !archive_api::topic_configs::is_automatic(key));
     let reset = reset.filter(|(key, _)| !desired.contains_key(*key));
     set.chain(reset.map(|(key, before)| format!("{key}: {before} -> the cluster's default")))
 }

@@ -76,8 +76,7 @@ fn diff_configs(
     let set = desired.iter().filter(|(key, value)| {
         !actual.get(*key).is_some_and(|actual| client::same_config_value(actual, value))
     });
-    // A restore sets this config to keep its records.
-    let reset = actual.keys().filter(|key| *key != archive_api::RETENTION_SUSPENDED);
+    let reset = actual.keys().filter(|key| !archive_api::topic_configs::is_automatic(key));
     let reset = reset.filter(|key| !desired.contains_key(*key));
     (set.map(|(key, value)| (key.clone(), value.clone())).collect(), reset.cloned().collect())
 }

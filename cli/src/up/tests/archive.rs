@@ -81,6 +81,15 @@ fn new_cluster_never_starts_without_its_recovery() {
 }
 
 #[test]
+fn new_cluster_never_starts_without_its_archive() {
+    let chosen = |spec| choose(Component::Broker, &configured(&cluster(spec)), None, false);
+    assert!(chosen("archive: {url: /a}\n  confg: {}").is_err());
+    assert!(chosen("archive: [url: /a}").is_err());
+    let config = [("archive.url".to_owned(), "/a".to_owned())].into();
+    assert_eq!(chosen("archive: {url: /a}").unwrap(), Candidates::new(config, None));
+}
+
+#[test]
 fn backup_is_taken_once() {
     let text = with_archive("Backup", "deletionPolicy: retain");
     assert_eq!(actions(&planned(&text, &observed(|_| {}))), ["take backup a"]);
@@ -94,27 +103,38 @@ fn backup_is_taken_once() {
     assert!(errors(&without, &Actual::default())[0].contains("Cluster with spec.archive"));
 }
 
-#[test]
-fn schedule_takes_a_missed_backup_and_then_deletes_the_oldest() {
-    let text = with_archive("ScheduledBackup", "schedule: '0 3 * * *', historyLimit: 1");
-    let next = |names: &[&str]| {
-        let backups = names.iter().map(|name| ((*name).to_owned(), Some(PointId::default())));
-        actions(&planned(&text, &observed(|status| status.backups = backups.collect())))
-    };
-    assert_eq!(next(&[]), [""; 0]);
-    assert_eq!(next(&["a-202701010300"]), ["take backup a-202701020300"]);
-    assert_eq!(next(&["a-202701010300", "a-202701020300"]), ["delete backup a-202701010300"]);
+const DAILY: &str = "schedule: '0 3 * * *', historyLimit: 1";
+const YESTERDAY: &str = "a-202701010300";
+const TODAY: &str = "a-202701020300";
+
+/// Plans with the complete backups `existing`, of which schedules have requested `scheduled`.
+fn with_backups(text: &str, existing: &[&str], scheduled: &[&str]) -> Plan {
+    let backups = existing.iter().map(|name| ((*name).to_owned(), Some(PointId::default())));
+    let actual = observed(|status| status.backups = backups.collect());
+    let mut inventory = Inventory::default();
+    inventory.scheduled_backups = scheduled.iter().map(|name| (*name).to_owned()).collect();
+    plan(&desired(text), &actual, &inventory, &Running::default())
 }
 
 #[test]
-fn schedule_leaves_a_declared_backup_alone() {
-    let text = with_archive("ScheduledBackup", "schedule: '0 3 * * *', historyLimit: 1")
-        + HEAD
-        + "kind: Backup\nmetadata: {name: a-202701010300}\nspec: {clusterRef: {name: demo}}\n";
-    let backups =
-        ["a-202701010300", "a-202701020300"].map(|name| (name.into(), Some(PointId::default())));
-    let plan = planned(&text, &observed(|status| status.backups = backups.into()));
-    assert_eq!(actions(&plan), [""; 0]);
+fn schedule_takes_a_missed_backup_and_then_deletes_the_oldest() {
+    let text = with_archive("ScheduledBackup", DAILY);
+    let next = |names: &[&str]| with_backups(&text, names, names);
+    assert_eq!(actions(&next(&[])), [""; 0]);
+    assert_eq!(actions(&next(&[YESTERDAY])), [format!("take backup {TODAY}")]);
+    assert!(next(&[YESTERDAY]).scheduled_backups.contains(TODAY));
+    assert_eq!(actions(&next(&[YESTERDAY, TODAY])), [format!("delete backup {YESTERDAY}")]);
+}
+
+#[test]
+fn schedule_leaves_other_backups_alone() {
+    let text = with_archive("ScheduledBackup", DAILY);
+    let both = [YESTERDAY, TODAY];
+    assert_eq!(actions(&with_backups(&text, &both, &[TODAY])), [""; 0]);
+    assert_eq!(actions(&with_backups(&text, &both, &[YESTERDAY])), [""; 0]);
+    let backup = format!("kind: Backup\nmetadata: {{name: {YESTERDAY}}}\n");
+    let declared = text + HEAD + &backup + "spec: {clusterRef: {name: demo}}\n";
+    assert_eq!(actions(&with_backups(&declared, &both, &both)), [""; 0]);
 }
 
 #[test]
