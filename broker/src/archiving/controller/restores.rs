@@ -43,6 +43,7 @@ const USUAL_SHORTFALL_INTERVALS: u32 = 2;
 /// Exceeds the elections that a lost cluster had after its restore point. A client that remembers one of
 /// their epochs then sees a newer leader, and detects the truncation (KIP-320).
 const RECOVERY_EPOCH_GAP: i32 = 1 << 16;
+const ALLOW_WITHOUT_ACL: &str = "allow.everyone.if.no.acl.found";
 
 /// The parts of the restores' status that are not in the metadata.
 #[derive(Debug, Default)]
@@ -94,10 +95,14 @@ enum StartError {
     #[error(transparent)]
     Lost(Box<LostRecords>),
     #[error(
-        "the configs, ACLs, users and quotas are lost, because {0}; repair the object, or accept earlier \
-         ones or none with {ALLOW_PARTIAL}"
+        "the configs, ACLs, users and quotas are lost, because {0}; repair the object, or continue \
+         without them with {ALLOW_PARTIAL}"
     )]
     SettingsLost(ArchiveError),
+    #[error(
+        "the ACLs are lost, which would open all topics: disable {ALLOW_WITHOUT_ACL} for the recovery"
+    )]
+    AclsLost,
     #[error("cannot check the disk space of broker {broker}: {cause}")]
     UnknownSpace { broker: i32, cause: CallError },
     #[error("broker {broker} cannot read the restore point: {cause}")]
@@ -235,6 +240,9 @@ impl Term<'_> {
         let topics = all.chain(request.topics.iter().cloned()).map(|it| plan.topic(it));
         let mut topics = topics.collect::<Result<Vec<_>, _>>()?;
         if lost_settings.is_some() {
+            if is_cluster && archiver.cluster.configs.static_bool(ALLOW_WITHOUT_ACL) {
+                return Err(StartError::AclsLost);
+            }
             settings::protect(&mut topics);
         }
         // `steps::divide` creates them in this order.

@@ -31,10 +31,6 @@ pub(crate) fn plan<'a>(
     scheduled: &BTreeSet<String>,
 ) -> ArchivePlan<'a> {
     let mut scheduled_backups = scheduled.clone();
-    // The brokers know their backups only once they have read the archive.
-    if let Some(archive) = actual.archive.as_ref().filter(|it| it.status.newest_point.is_some()) {
-        scheduled_backups.retain(|name| archive.status.backups.contains_key(name));
-    }
     // A declared Backup is not a schedule's, whatever its name.
     scheduled_backups.retain(|name| !desired.archive.backups.contains_key(name));
     let mut plan =
@@ -128,16 +124,26 @@ fn schedule(
     })?;
     let archive = archive(object, RestoreSource::Archive, desired, actual)?;
     let all = &archive.status.backups;
-    let own = all.iter().filter(|(name, _)| scheduled.contains(*name));
-    let own = own.map(|(name, point)| (name.clone(), point.map(time_of))).collect();
-    let plan = schedule.plan(&own, archive.started, None, archive.now);
-    let is_free =
-        |name: &String| !all.contains_key(name) && !desired.archive.backups.contains_key(name);
-    if let Some(name) = plan.create.filter(is_free) {
+    // The status can lag behind a request, so a name is forgotten only once a later one is listed.
+    let newest = all.keys().rfind(|name| schedule.could_create(name) && scheduled.contains(*name));
+    scheduled.retain(|name| {
+        !schedule.could_create(name) || all.contains_key(name) || Some(name) > newest
+    });
+
+    let plan_with = |is_counted: &dyn Fn(&String) -> bool| {
+        let backups = all.iter().filter(|(name, _)| is_counted(name));
+        let backups = backups.map(|(name, point)| (name.clone(), point.map(time_of))).collect();
+        schedule.plan(&backups, archive.started, None, archive.now)
+    };
+    // Backups of earlier releases are not recorded, but still show when the next one is due.
+    let is_undeclared = |name: &String| !desired.archive.backups.contains_key(name);
+    let plan = plan_with(&is_undeclared);
+    let expired = plan_with(&|name| scheduled.contains(name)).delete;
+    if let Some(name) = plan.create.filter(is_undeclared) {
         scheduled.insert(name.clone());
         return Ok(Step::with_action(Action::Archive(Change::CreateBackup(name))));
     }
-    if let Some(oldest) = plan.delete.last() {
+    if let Some(oldest) = expired.last() {
         return Ok(Step::with_action(Action::Archive(Change::DeleteBackup(oldest.clone()))));
     }
     let foreign = all.keys().find(|name| schedule.could_create(name) && !scheduled.contains(*name));

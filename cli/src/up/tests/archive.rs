@@ -131,6 +131,7 @@ fn schedule_leaves_other_backups_alone() {
     let text = with_archive("ScheduledBackup", DAILY);
     let both = [YESTERDAY, TODAY];
     assert_eq!(actions(&with_backups(&text, &both, &[TODAY])), [""; 0]);
+    assert!(with_backups(&text, &[YESTERDAY], &[]).scheduled_backups.contains(TODAY));
     assert_eq!(actions(&with_backups(&text, &both, &[YESTERDAY])), [""; 0]);
     let backup = format!("kind: Backup\nmetadata: {{name: {YESTERDAY}}}\n");
     let declared = text + HEAD + &backup + "spec: {clusterRef: {name: demo}}\n";

@@ -1,13 +1,18 @@
 //! Reads the configs, ACLs, users and quotas of a restore point.
 //!
 //! All points since the last change of a setting share one object. Its loss must not make their records
-//! unrecoverable, so a restore that accepts partial results uses the preceding object, or none.
+//! unrecoverable, so a restore that accepts partial results uses the preceding configs, or none. It never
+//! uses earlier ACLs or users, which may have been revoked.
 
 use archive::{ArchiveError, Bucket, Point};
 use archive_api::{RETENTION_SUSPENDED, Target};
 use quorum::MetadataRecord;
+use quorum::record::ConfigResource;
 
 use super::{Planned, StartError, time_of};
+
+/// Producers that survived the disaster still use ids that the lost object had allocated.
+const PRODUCER_ID_MARGIN: i64 = 1 << 40;
 
 /// Returns the settings, and a warning if they are not those of `point`.
 pub(super) async fn read(
@@ -23,14 +28,29 @@ pub(super) async fn read(
         return Err(StartError::SettingsLost(cause));
     }
     let (records, origin) = match read_preceding(bucket, point).await {
-        Err(error) if error.is_loss() => (Vec::new(), "not restored".to_owned()),
+        Err(error) if error.is_loss() => (Vec::new(), "the defaults".to_owned()),
         preceding => preceding?,
     };
     let warning = format!(
-        "configs, ACLs, users and quotas are {origin}, because {cause}; correct them before you run \
-         `vltava backup resume-retention`"
+        "ACLs, users and quotas are not restored and configs are {origin}, because {cause}; correct \
+         them before you run `vltava backup resume-retention`"
     );
-    Ok((records, Some(warning)))
+    Ok((safe_to_reuse(records), Some(warning)))
+}
+
+fn safe_to_reuse(earlier: Vec<MetadataRecord>) -> Vec<MetadataRecord> {
+    let mut kept = Vec::new();
+    let mut next_producer_id = PRODUCER_ID_MARGIN;
+    for record in earlier {
+        match record {
+            MetadataRecord::ProducerIds { next_producer_id: next } => next_producer_id += next,
+            // The tables of ACLs, credentials and quotas are stored under reserved broker ids.
+            MetadataRecord::Config { resource: ConfigResource::Broker(Some(_)), .. } => {}
+            record => kept.push(record),
+        }
+    }
+    kept.push(MetadataRecord::ProducerIds { next_producer_id });
+    kept
 }
 
 async fn read_preceding(
@@ -52,5 +72,23 @@ pub(super) fn protect(topics: &mut [Planned]) {
             _ => (RETENTION_SUSPENDED, "true"),
         };
         topic.archived_configs.insert(key.to_owned(), value.to_owned());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn reuses_configs_but_neither_acls_nor_producer_ids() {
+        let config = |broker| MetadataRecord::Config {
+            resource: ConfigResource::Broker(broker),
+            key: "k".to_owned(),
+            value: Some("v".to_owned()),
+        };
+        let ids = |next_producer_id| MetadataRecord::ProducerIds { next_producer_id };
+        let acl = config(Some(i32::MIN + 1));
+        let kept = safe_to_reuse(vec![ids(7), acl, config(None)]);
+        assert_eq!(kept, [config(None), ids(7 + PRODUCER_ID_MARGIN)]);
     }
 }
