@@ -42,14 +42,16 @@ impl Failure {
         matches!(self.response(), Some((304 | 412, _) | (409, "BlobAlreadyExists")))
     }
 
-    /// Returns whether a retention policy or a hold protects an existing object. S3's Object Lock adds a
-    /// version or a delete marker instead.
+    /// Returns whether a retention policy, a hold or a permission protects an existing object. S3's Object
+    /// Lock adds a version or a delete marker instead.
     pub(super) fn is_locked_object(&self) -> bool {
         matches!(
             self.response(),
             Some(
-                (403, "RetentionPolicyNotMet" | "ObjectUnderActiveHold")
-                    | (403 | 409, "ObjectLockedByBucketPolicy")
+                (
+                    403,
+                    "RetentionPolicyNotMet" | "ObjectUnderActiveHold" | "UnauthorizedBlobOverwrite"
+                ) | (403 | 409, "ObjectLockedByBucketPolicy")
                     | (409, "BlobImmutableDueToPolicy" | "BlobImmutableDueToLegalHold")
             )
         )

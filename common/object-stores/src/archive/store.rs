@@ -3,6 +3,7 @@
 use std::fmt;
 use std::ops::Range;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use archive_api::store::{KeyFilter, Store, StoreError, StoreResult};
@@ -25,11 +26,13 @@ const THROTTLE_RETRIES: usize = 2;
 pub(super) struct CloudStore {
     client: Arc<dyn ObjectStore>,
     location: Location,
+    /// Whether the last write that could replace an object succeeded only with `If-None-Match`.
+    requires_condition: AtomicBool,
 }
 
 impl CloudStore {
     pub(super) fn new(client: Arc<dyn ObjectStore>, location: Location) -> Self {
-        Self { client, location }
+        Self { client, location, requires_condition: AtomicBool::new(false) }
     }
 
     fn path(&self, key: &str) -> Result<Path, StoreError> {
@@ -38,10 +41,27 @@ impl CloudStore {
     }
 
     async fn write(&self, key: &str, payload: PutPayload, mode: PutMode) -> Result<(), StoreError> {
-        let (path, is_conditional) = (self.path(key)?, mode == PutMode::Create);
+        let path = self.path(key)?;
+        let send = |is_conditional| {
+            let mode = if is_conditional { PutMode::Create } else { PutMode::Overwrite };
+            self.client.put_opts(&path, payload.clone(), mode.into())
+        };
         let bytes = payload.content_length() as u64;
-        let request = || self.client.put_opts(&path, payload.clone(), mode.clone().into());
-        match paced(bytes, request).await?.as_ref().map_err(Failure::from) {
+        let is_conditional =
+            mode == PutMode::Create || self.requires_condition.load(Ordering::Relaxed);
+        let result = paced(bytes, || send(is_conditional)).await?;
+        // A bucket policy can deny every write without the condition. All keys but those of repairs are new.
+        let is_wrong_mode = result.as_ref().map_err(Failure::from).is_err_and(|failure| {
+            if is_conditional { failure.is_existing_object() } else { failure.is_denied() }
+        });
+        if is_wrong_mode
+            && mode != PutMode::Create
+            && paced(bytes, || send(!is_conditional)).await?.is_ok()
+        {
+            self.requires_condition.store(!is_conditional, Ordering::Relaxed);
+            return Ok(());
+        }
+        match result.as_ref().map_err(Failure::from) {
             Ok(_) => Ok(()),
             Err(failure) if failure.is_locked_object() => Err(StoreError::AlreadyExists),
             Err(failure) if is_conditional && failure.is_existing_object() => {

@@ -143,6 +143,24 @@ async fn recognizes_locked_and_cold_objects() {
 }
 
 #[tokio::test]
+async fn uploads_to_a_bucket_that_requires_conditional_writes() {
+    static DENIED: AtomicUsize = AtomicUsize::new(0);
+    let server = Mock::start(|request| {
+        if request.contains("if-none-match") {
+            return (StatusCode::OK, "");
+        }
+        DENIED.fetch_add(1, Ordering::Relaxed);
+        (StatusCode::FORBIDDEN, "<Error><Code>AccessDenied</Code></Error>")
+    });
+    let server = server.await;
+    let store = open("s3://b/p", KEYS, &server);
+    for key in ["data/1", "data/2"] {
+        assert_eq!(store.put(key, Vec::new()).await, Ok(()));
+    }
+    assert_eq!(DENIED.load(Ordering::Relaxed), 1);
+}
+
+#[tokio::test]
 async fn retries_a_throttled_change_after_the_client_has_given_up() {
     static REQUESTS: AtomicUsize = AtomicUsize::new(0);
     let server = Mock::start(|_| {
