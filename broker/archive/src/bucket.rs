@@ -1,7 +1,7 @@
 //! Typed, verified access to an archive's objects.
 
 use std::ops::Range;
-use std::sync::Arc;
+use std::sync::{Arc, mpsc};
 
 use archive_api::store::{Store, StoreError};
 use bytes::Bytes;
@@ -12,6 +12,9 @@ use serde::{Deserialize, Serialize};
 use crate::encoding::{DecodeError, checksum, decode, encode};
 use crate::key::POINTS;
 use crate::{ArchiveError, Block, Key, Kind, Point};
+
+/// An object is inaccessible if this many reads fail while the store serves another object.
+const READ_ATTEMPTS: usize = 3;
 
 /// One archive in a store. Clones share the store.
 #[derive(Debug, Clone)]
@@ -48,14 +51,10 @@ impl Bucket {
     /// # Errors
     /// If the archive has another owner, or the store is unsuitable.
     pub async fn claim(&self, archive_id: &str, cluster_id: &str) -> Result<(), ArchiveError> {
-        let (key, url) = (Key::owner(), self.url.to_string());
         let owner = Owner { archive_id: archive_id.to_owned(), cluster_id: cluster_id.to_owned() };
         match self.check_owner(archive_id).await {
             Err(ArchiveError::Missing { .. }) => {
-                if !self.list(POINTS, "").await?.is_empty() {
-                    return Err(ArchiveError::NoOwner { url });
-                }
-                self.create(&key, encode(&owner)).await?;
+                self.create(&Key::owner(), encode(&owner)).await?;
                 self.check_owner(archive_id).await?;
             }
             checked => checked?,
@@ -77,35 +76,41 @@ impl Bucket {
         }
     }
 
-    /// Checks that the archive has this id.
+    /// Checks that the archive has this id, and replaces a damaged owner object.
     ///
     /// # Errors
     /// If it has another owner or none.
     pub async fn check_owner(&self, archive_id: &str) -> Result<(), ArchiveError> {
-        let (owner, is_cold) = self.owner().await?;
+        let (owner, is_damaged) = self.owner().await?;
         planted!(ArchiveOwnerIgnored, return Ok(()));
         if owner.archive_id != archive_id {
             let url = self.url.to_string();
             return Err(ArchiveError::OtherOwner { url, cluster_id: owner.cluster_id });
         }
-        if is_cold {
-            // A new copy only saves requests, so a lock may reject it.
+        if is_damaged {
+            // A lock may reject the write. The points then continue to identify the archive.
             self.put(&Key::owner(), vec![encode(&owner)]).await.ok();
         }
         Ok(())
     }
 
-    /// Returns the owner, and whether its object is in an archival storage class. It is the oldest
-    /// object, so lifecycle rules move it there first. The newest point has the same ids.
+    /// Returns the owner, and whether its object is damaged. It is the oldest object, so lifecycle rules
+    /// move or delete it first. The points have the same ids.
     async fn owner(&self) -> Result<(Owner, bool), ArchiveError> {
         match self.read(&Key::owner(), None).await {
-            Err(error @ ArchiveError::Cold { .. }) => {
-                let Point { archive_id, cluster_id, .. } =
-                    self.newest_after(0).await?.ok_or(error)?;
+            Err(error) if error.is_damage() => {
+                let head = self.head_after(&Point::default()).await?.ok_or(error)?;
+                let Point { archive_id, cluster_id, .. } = head.point;
                 Ok((Owner { archive_id, cluster_id }, true))
             }
             owner => Ok((owner?, false)),
         }
+    }
+
+    /// Returns whether the store serves the owner object. Otherwise, the failure of another read says
+    /// nothing about its object: the store is down, or its volume is not mounted.
+    pub(crate) async fn is_available(&self) -> bool {
+        matches!(self.store.get(Key::owner().path(), None).await, Ok(_) | Err(StoreError::Cold))
     }
 
     /// Commits the next point.
@@ -220,11 +225,25 @@ impl Bucket {
     ) -> Result<Bytes, ArchiveError> {
         let holder = self.holder(key);
         let holder = holder.ok_or_else(|| ArchiveError::NoSource { object: key.to_string() })?;
-        holder.store.get(key.path(), range).await.map_err(|error| match error {
-            StoreError::NotFound => ArchiveError::Missing { object: self.name(key) },
-            StoreError::Cold => ArchiveError::Cold { object: self.name(key) },
-            error => self.failed("read", key, error),
-        })
+        let mut attempts = 0;
+        loop {
+            attempts += 1;
+            let error = match holder.store.get(key.path(), range.clone()).await {
+                Ok(content) => return Ok(content),
+                Err(error) => error,
+            };
+            let object = self.name(key);
+            match error {
+                StoreError::NotFound => return Err(ArchiveError::Missing { object }),
+                StoreError::Cold => return Err(ArchiveError::Cold { object }),
+                StoreError::Failed(reason) if holder.is_available().await => {
+                    if attempts == READ_ATTEMPTS {
+                        return Err(ArchiveError::Inaccessible { object, reason });
+                    }
+                }
+                error => return Err(self.failed("read", key, error)),
+            }
+        }
     }
 
     /// Returns whether the object now has `content`, as opposed to that of another writer.
@@ -265,6 +284,21 @@ impl Bucket {
             Ok(keys) => Ok(keys.into_iter().map(Key::listed).collect()),
             Err(error) => Err(self.failed("list", &Key::listed(format!("{directory}/")), error)),
         }
+    }
+
+    /// Maps the keys in `directory` as they arrive, so that only the results use memory.
+    pub(crate) async fn list_as<T: Send + 'static>(
+        &self,
+        directory: &str,
+        map: fn(&Key) -> T,
+    ) -> Result<Vec<T>, ArchiveError> {
+        let (sender, receiver) = mpsc::channel();
+        let record = move |key: &Key| {
+            sender.send(map(key)).ok();
+            false
+        };
+        self.scan(directory, "", record).await?;
+        Ok(receiver.try_iter().collect())
     }
 
     pub(crate) async fn delete(&self, key: &Key) -> Result<(), ArchiveError> {

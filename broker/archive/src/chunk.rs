@@ -77,6 +77,11 @@ impl Block {
     }
 }
 
+/// Returns the checksum that ties an object to its reference.
+pub(crate) fn combined_crc<'a>(blocks: impl Iterator<Item = &'a Block>) -> u32 {
+    checksum(&blocks.flat_map(|block| block.crc.to_be_bytes()).collect::<Vec<_>>())
+}
+
 /// An aborted transaction, from its first record to its marker.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Aborted {
@@ -113,9 +118,19 @@ pub struct Chunk {
     pub producer_bytes: u64,
     /// The largest timestamp or, if no record has one, the time of the upload.
     pub max_timestamp: i64,
+    /// The checksum of the blocks' checksums. Release 0.3.0 does not write it.
+    #[serde(default)]
+    pub crc: Option<u32>,
 }
 
 impl Chunk {
+    /// Returns whether this reference also locates the batches and the index in the object of `other`,
+    /// and the batches are the same.
+    pub fn describes(&self, other: &Self) -> bool {
+        let layout = |chunk: &Self| (chunk.start, chunk.end, chunk.bytes, chunk.index_bytes);
+        layout(self) == layout(other) && (self.crc.is_none() || self.crc == other.crc)
+    }
+
     /// Reads the index, without the blocks after [`Chunk::end`].
     ///
     /// # Errors
@@ -123,6 +138,9 @@ impl Chunk {
     pub async fn index(&self, bucket: &Bucket) -> Result<ChunkIndex, ArchiveError> {
         let range = self.bytes..self.bytes.saturating_add(self.index_bytes);
         let mut index: ChunkIndex = bucket.read(&self.key, Some(range)).await?;
+        if self.crc.is_some_and(|crc| crc != combined_crc(index.blocks.iter())) {
+            return Err(bucket.corrupt(&self.key, "it has the content of another chunk"));
+        }
         index.blocks.retain(|block| block.start < self.end);
         index.epochs.retain(|epoch| epoch.start_offset < self.end);
         if let Some(last) = index.blocks.last_mut() {
@@ -199,6 +217,7 @@ impl ChunkBuilder {
         let end = blocks.last().map_or(0, |block| block.end);
         let max_timestamp = blocks.iter().map(|block| block.max_timestamp).max();
         epochs.retain(|epoch| epoch.start_offset < end);
+        let crc = Some(combined_crc(blocks.iter()));
         let index = encode(&ChunkIndex { blocks, aborted, epochs });
         let chunk = Chunk {
             key: Key::unique(sequence, Kind::Chunk),
@@ -208,6 +227,7 @@ impl ChunkBuilder {
             index_bytes: index.len() as u64,
             producer_bytes: producers.len() as u64,
             max_timestamp: max_timestamp.filter(|timestamp| *timestamp >= 0).unwrap_or(now_ms),
+            crc,
         };
         parts.extend([index, producers]);
         (chunk, parts)

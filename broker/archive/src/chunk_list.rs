@@ -55,13 +55,23 @@ impl Page {
     /// As [`Bucket::read`].
     pub async fn load(&self, bucket: &Bucket) -> Result<Vec<Chunk>, ArchiveError> {
         let mut chunks: Vec<Chunk> = bucket.read(&self.key, None).await?;
+        let has_first = chunks.first().is_some_and(|it| it.key.path() == self.first.key.path());
+        if !has_first || chunks.last().is_none_or(|last| last.end < self.end) {
+            return Err(bucket.corrupt(&self.key, "it has the content of another page"));
+        }
+        // While the object was damaged, other pages may have replaced some of its offsets.
+        chunks.retain(|chunk| chunk.end > self.start() && chunk.start < self.end);
+        for chunk in &mut chunks {
+            chunk.start = chunk.start.max(self.start());
+            chunk.end = chunk.end.min(self.end);
+        }
         if self.key.is_attached() {
             chunks.iter_mut().for_each(|chunk| chunk.key.attach());
         }
         Ok(chunks)
     }
 
-    /// Returns `None` for a missing or corrupt page. Its readers report it, and it must not
+    /// Returns `None` for a damaged page. Its readers report it, and it must not
     /// also stop the uploads and the retention of its partition.
     async fn load_unless_damaged(
         &self,
@@ -153,6 +163,28 @@ impl ChunkList {
         let Some(page) = self.pages_from(offset).first() else { return Ok(None) };
         let chunks = page.load_unless_damaged(bucket).await?;
         Ok(chunks.into_iter().flatten().find(|chunk| chunk.end > offset))
+    }
+
+    /// Reads this list's reference to the object of `chunk`, unless its page is damaged.
+    ///
+    /// No single offset identifies it. A chunk overlaps its predecessors if compaction has merged their
+    /// empty batches, and an unclean election can shorten it.
+    ///
+    /// # Errors
+    /// If the store fails.
+    pub async fn find(
+        &self,
+        bucket: &Bucket,
+        chunk: &Chunk,
+    ) -> Result<Option<Chunk>, ArchiveError> {
+        for page in self.pages_from(chunk.start) {
+            let chunks = page.load_unless_damaged(bucket).await?;
+            let found = chunks.into_iter().flatten().find(|listed| listed.key == chunk.key);
+            if found.is_some() || page.end >= chunk.end {
+                return Ok(found);
+            }
+        }
+        Ok(None)
     }
 
     /// Replaces the chunk that ends at the same offset as `new`.
@@ -260,10 +292,12 @@ impl ChunkList {
     ) -> Result<(), ArchiveError> {
         let kept = self.pages.partition_point(|page| page.end <= end);
         let Some(page) = self.pages.get(kept) else { return Ok(()) };
-        let mut chunks = page.load(bucket).await?;
-        chunks.retain(|chunk| chunk.start < end);
-        chunks.iter_mut().for_each(|chunk| chunk.end = chunk.end.min(end));
-        let pages = Page::write(bucket, sequence, &chunks).await?;
+        let shortened = Page { end, ..page.clone() };
+        let pages = match shortened.load_unless_damaged(bucket).await? {
+            Some(chunks) => Page::write(bucket, sequence, &chunks).await?,
+            None if shortened.start() < end => vec![shortened],
+            None => Vec::new(),
+        };
         self.pages.splice(kept.., pages);
         Ok(())
     }

@@ -14,7 +14,6 @@
 //!   later ones are deleted.
 
 use std::collections::HashSet;
-use std::hash::{DefaultHasher, Hash, Hasher};
 
 use futures_util::{StreamExt, stream};
 use planted_bugs::planted;
@@ -41,8 +40,8 @@ pub enum SweepError {
 #[derive(Default)]
 struct Named {
     hashes: Vec<u64>,
-    /// The pages that have been read.
-    pages: HashSet<Key>,
+    /// The pages that have been read, with their offsets.
+    pages: HashSet<(Key, i64, i64)>,
     /// The highest number of a point or page that cannot be read, and its error.
     unreadable: Option<(u64, ArchiveError)>,
 }
@@ -52,12 +51,6 @@ struct Deletions {
     succeeded: usize,
     failed: usize,
     first_error: Option<ArchiveError>,
-}
-
-fn hash(key: &Key) -> u64 {
-    let mut hasher = DefaultHasher::new();
-    key.hash(&mut hasher);
-    hasher.finish()
 }
 
 /// Deletes the points that the committed point `newest` does not retain, and then the objects that
@@ -85,7 +78,7 @@ pub async fn sweep(bucket: &Bucket, newest: &Point) -> Result<usize, SweepError>
     let known = unreadable.as_ref().map_or(0, |(sequence, _)| sequence.saturating_add(1))..=oldest;
     let is_unused = move |key: &Key| {
         key.sequence().is_some_and(|it| known.contains(&it))
-            && hashes.binary_search(&hash(key)).is_err()
+            && hashes.binary_search(&key.digest()).is_err()
     };
     let objects = bucket.scan(DATA, "", is_unused).await?;
     planted!(OrphansKept, objects => Vec::new());
@@ -99,15 +92,15 @@ pub async fn sweep(bucket: &Bucket, newest: &Point) -> Result<usize, SweepError>
 
 impl Named {
     async fn add(&mut self, bucket: &Bucket, point: &Point) -> Result<(), ArchiveError> {
-        self.hashes.push(hash(&point.metadata));
-        self.hashes.extend(point.tails.iter().map(|tail| hash(&tail.key)));
+        self.hashes.push(point.metadata.digest());
+        self.hashes.extend(point.tails.iter().map(|tail| tail.key.digest()));
         let mut requests = Vec::new();
         for entry in point.topics.values().flat_map(|topic| &topic.partitions) {
-            let rewritten = entry.rewrite.iter().map(|rewrite| &rewrite.chunks);
-            let lists = rewritten.chain([&entry.chunks]);
-            for page in lists.flat_map(|list| list.pages_from(i64::MIN)) {
-                if !page.key.is_attached() && self.pages.insert(page.key.clone()) {
-                    self.hashes.push(hash(&page.key));
+            for page in entry.pages() {
+                if !page.key.is_attached()
+                    && self.pages.insert((page.key.clone(), page.start(), page.end))
+                {
+                    self.hashes.push(page.key.digest());
                     requests.push(async move { (page.key.sequence(), page.load(bucket).await) });
                 }
             }
@@ -115,7 +108,7 @@ impl Named {
         let mut pages = stream::iter(requests).buffer_unordered(CONCURRENT_REQUESTS);
         while let Some((sequence, chunks)) = pages.next().await {
             match chunks {
-                Ok(chunks) => self.hashes.extend(chunks.iter().map(|chunk| hash(&chunk.key))),
+                Ok(chunks) => self.hashes.extend(chunks.iter().map(|chunk| chunk.key.digest())),
                 Err(error) => self.add_unreadable(sequence.unwrap_or(u64::MAX), error)?,
             }
         }

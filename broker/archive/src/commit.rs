@@ -143,6 +143,17 @@ impl Commit {
     }
 }
 
+impl Point {
+    /// Returns the name and the point of the last backup with records that a leader has lost.
+    pub fn last_truncation(&self) -> Option<(&str, u64)> {
+        self.backups
+            .iter()
+            .map(|(name, id)| (name.as_str(), id.sequence))
+            .filter(|(name, sequence)| *name == format!("{TRUNCATED_PREFIX}{sequence}"))
+            .max_by_key(|(_, sequence)| *sequence)
+    }
+}
+
 /// Returns the topics of the next point, and a description of the partitions that are behind.
 fn merge_topics(
     previous: &Point,

@@ -1,7 +1,7 @@
 //! The missing and corrupt objects that an archive is known to have.
 //!
 //! Each point lists them, so the list outlives the controller. Consecutive points name an object, from
-//! the one whose number it has, so one more number identifies all affected points.
+//! the one whose number it has, so the affected points are a range.
 
 use std::cmp::Reverse;
 use std::ops::RangeInclusive;
@@ -28,6 +28,7 @@ pub enum Object {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Damage {
     pub object: Object,
+    first_point: u64,
     /// The last point that is known to name the object.
     pub last_point: u64,
     /// The error, which names the object.
@@ -58,34 +59,102 @@ impl Object {
         }
     }
 
-    /// Returns whether `point` names the object, or may do so because the store has failed.
-    async fn is_named_by(&self, point: &Point, bucket: &Bucket) -> bool {
-        match self {
+    /// Returns whether `point` names the object. A damaged page hides its chunks.
+    async fn is_named_by(&self, point: &Point, bucket: &Bucket) -> Result<bool, ArchiveError> {
+        Ok(match self {
             Self::Point(_) => false,
             Self::Metadata(key) => point.metadata == *key,
             Self::Tail(tail) => point.tails.contains(tail),
             Self::Page { topic, partition, page } => point
                 .entry(*topic, *partition)
-                .is_some_and(|entry| entry.chunks.page(&page.key).is_some()),
+                .is_some_and(|entry| entry.pages().any(|named| named.key == page.key)),
             Self::Chunk { topic, partition, chunk } => {
-                let Some(entry) = point.entry(*topic, *partition) else { return false };
-                match entry.chunks.chunk_at(bucket, chunk.start).await {
-                    Ok(found) => found.is_some_and(|found| found.key == chunk.key),
-                    Err(_) => true,
+                let entry = point.entry(*topic, *partition).filter(|entry| chunk.end > entry.start);
+                let Some(entry) = entry else { return Ok(false) };
+                if let Some(rewrite) = &entry.rewrite
+                    && rewrite.chunks.find(bucket, chunk).await?.is_some()
+                {
+                    return Ok(true);
                 }
+                entry.chunks.find(bucket, chunk).await?.is_some()
             }
-        }
+        })
     }
 }
 
 impl Damage {
     pub(crate) fn new(object: Object, last_point: u64, error: &ArchiveError) -> Self {
-        Self { object, last_point, reason: error.to_string() }
+        let first_point = object.key().sequence().unwrap_or(last_point);
+        Self { object, first_point, last_point, reason: error.to_string() }
     }
 
     /// Returns the points that cannot be restored completely.
     pub fn points(&self) -> RangeInclusive<u64> {
-        self.object.key().sequence().unwrap_or(self.last_point)..=self.last_point
+        self.first_point..=self.last_point
+    }
+
+    /// Returns `None` if the object may be missing only because all its points have expired.
+    pub(crate) async fn confirm(
+        self,
+        bucket: &Bucket,
+        newest: &Point,
+    ) -> Result<Option<Self>, ArchiveError> {
+        if newest.retains(self.last_point) {
+            return Ok(Some(self));
+        }
+        if self.object.is_named_by(newest, bucket).await? {
+            return Ok(Some(Self { last_point: newest.id.sequence, ..self }));
+        }
+        let mut pinned = newest.pinned();
+        pinned.retain(|sequence| self.points().contains(sequence));
+        for last_point in pinned.into_iter().rev() {
+            match bucket.point(last_point).await {
+                Ok(point) if self.object.is_named_by(&point, bucket).await? => {
+                    return Ok(Some(Self { last_point, ..self }));
+                }
+                Err(error @ ArchiveError::Store { .. }) => return Err(error),
+                _ => {}
+            }
+        }
+        Ok(None)
+    }
+
+    /// Includes `point` if that names the object, or may do so because the store has failed.
+    async fn extend_to(&mut self, point: &Point, bucket: &Bucket) {
+        if self.object.is_named_by(point, bucket).await.unwrap_or(true) {
+            self.last_point = point.id.sequence;
+        }
+    }
+
+    /// Adds `found` to a list, and limits that to [`MAX_DAMAGE`] objects without unmarking any point.
+    pub fn merge(all: &mut Vec<Self>, found: Vec<Self>) {
+        for damage in found {
+            let key = damage.object.key();
+            match all.iter_mut().find(|known| known.object.key() == key) {
+                Some(known) => known.include(&damage),
+                None => all.push(damage),
+            }
+        }
+        all.sort_by_key(|damage| Reverse((damage.last_point, damage.first_point)));
+        // The most recent objects may be repairable. Of the others, one stands for each range of points.
+        let mut distance = 1;
+        while all.len() > MAX_DAMAGE {
+            let mut older = all.split_off(MAX_DAMAGE / 2);
+            older.dedup_by(|earlier, kept| {
+                let is_near = earlier.last_point + distance >= kept.first_point;
+                if is_near {
+                    kept.include(earlier);
+                }
+                is_near
+            });
+            all.append(&mut older);
+            distance *= 2;
+        }
+    }
+
+    fn include(&mut self, other: &Self) {
+        self.first_point = self.first_point.min(other.first_point);
+        self.last_point = self.last_point.max(other.last_point);
     }
 }
 
@@ -100,59 +169,50 @@ impl Point {
         self.damage.iter().find(|damage| damage.points().contains(&sequence))
     }
 
-    /// Returns this point's list with the results of scrubs. They may have read earlier points, whose
-    /// objects are rightly missing once they have expired.
+    /// Returns the first offset of a partition's damaged pages and chunks that a log from `local_start`
+    /// can replace.
+    pub fn first_repairable(
+        &self,
+        topic: TopicId,
+        partition: i32,
+        local_start: i64,
+    ) -> Option<i64> {
+        let start = self.entry(topic, partition)?.start;
+        self.own_damage()
+            .filter_map(|damage| damage.object.records())
+            .filter(|(id, index, _)| *id == topic && *index == partition)
+            .map(|(_, _, offsets)| start.max(*offsets.start()))
+            .filter(|offset| *offset >= local_start)
+            .min()
+    }
+
+    /// Returns this point's list with the results of scrubs, which may have read earlier points.
     pub async fn damage_with(
         &self,
         bucket: &Bucket,
-        found: &[Damage],
+        mut found: Vec<Damage>,
         intact: &[Key],
     ) -> Vec<Damage> {
+        let updates: Vec<_> = found.iter_mut().map(|it| it.extend_to(self, bucket)).collect();
+        join_all(updates).await;
         let mut all = self.damage.clone();
         all.retain(|damage| !intact.contains(&damage.object.key()));
-        let named: Vec<_> = found.iter().map(|it| it.object.is_named_by(self, bucket)).collect();
-        for (damage, is_named) in found.iter().zip(join_all(named).await) {
-            let last_point = if is_named { self.id.sequence } else { damage.last_point };
-            let key = damage.object.key();
-            match all.iter_mut().find(|known| known.object.key() == key) {
-                Some(known) => known.last_point = known.last_point.max(last_point),
-                None if self.retains(last_point) => {
-                    all.push(Damage { last_point, ..damage.clone() });
-                }
-                None => {}
-            }
-        }
+        Damage::merge(&mut all, found);
         all
     }
 
     /// Sets the list of a new point, from that of its predecessor without the repaired objects.
     pub async fn inherit_damage(&mut self, bucket: &Bucket, mut all: Vec<Damage>) {
         planted!(ArchiveDamageForgotten, all.clear());
-        let sequence = self.id.sequence;
         let point = &*self;
-        let updates = all.iter_mut().filter(|damage| damage.last_point + 1 == sequence);
-        let updates = updates.map(|damage| async move {
-            if damage.object.is_named_by(point, bucket).await {
-                damage.last_point = sequence;
-            }
-        });
-        join_all(updates.collect::<Vec<_>>()).await;
+        let current = all.iter_mut().filter(|damage| damage.last_point + 1 == point.id.sequence);
+        let updates: Vec<_> = current.map(|damage| damage.extend_to(point, bucket)).collect();
+        join_all(updates).await;
         let pinned = self.pinned();
         all.retain(|damage| {
             damage.last_point >= self.oldest.sequence
                 || pinned.iter().any(|sequence| damage.points().contains(sequence))
         });
-        // One object suffices to mark the points that can no longer be repaired.
-        all.sort_by_cached_key(|damage| (Reverse(damage.last_point), *damage.points().start()));
-        all.dedup_by(|later, first| {
-            later.last_point < sequence && later.last_point == first.last_point
-        });
-        if all.len() > MAX_DAMAGE {
-            // The marks on earlier points cannot be found again, unlike the damage of this one.
-            let own = all.partition_point(|damage| damage.last_point == sequence);
-            all.drain(own.min(MAX_DAMAGE / 2)..own);
-            all.truncate(MAX_DAMAGE);
-        }
         self.damage = all;
     }
 }

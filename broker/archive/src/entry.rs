@@ -4,7 +4,7 @@ use bytes::Bytes;
 use planted_bugs::planted;
 use serde::{Deserialize, Serialize};
 
-use crate::{ArchiveError, Bucket, Chunk, ChunkList, EpochStart};
+use crate::{ArchiveError, Bucket, Chunk, ChunkList, EpochStart, Page};
 
 /// The archived offsets of a partition. Chunks hold `start..chunks_end`, and tails the rest.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -61,6 +61,12 @@ pub struct Rewrite {
 impl Entry {
     pub fn bytes(&self) -> u64 {
         self.chunks.bytes() + self.tail.map_or(0, |tail| tail.bytes)
+    }
+
+    /// Returns the pages of the chunks and of an unfinished rewrite.
+    pub(crate) fn pages(&self) -> impl Iterator<Item = &Page> {
+        let rewritten = self.rewrite.iter().map(|rewrite| &rewrite.chunks);
+        rewritten.chain([&self.chunks]).flat_map(|list| list.pages_from(i64::MIN))
     }
 
     /// Returns whether a log with these `epochs` and this end has the same records as the chunks.
@@ -129,12 +135,12 @@ impl Entry {
         Ok(true)
     }
 
-    /// Adopts an entry of another history. It keeps only the records before the leader's first segment,
-    /// which that removed before the histories diverged.
+    /// Keeps only the records before the leader's first segment, which matched when it removed them.
+    /// This is for an entry whose leader epochs are another history's, or cannot be read.
     ///
     /// # Errors
     /// As [`Entry::truncate_to_match`].
-    pub async fn truncate_foreign(
+    pub async fn truncate_to_local_start(
         &mut self,
         bucket: &Bucket,
         sequence: u64,

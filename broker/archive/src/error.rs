@@ -6,6 +6,9 @@ use archive_api::store::StoreError;
 pub enum ArchiveError {
     #[error("cannot {action} {object}: {reason}")]
     Store { action: &'static str, object: String, reason: StoreError },
+    /// Repeated reads have failed while the store served another object. This is damage, but may pass.
+    #[error("the object {object} cannot be read: {reason}")]
+    Inaccessible { object: String, reason: String },
     #[error("the object {object} is missing")]
     Missing { object: String },
     #[error("the object {object} is corrupt: {reason}")]
@@ -32,8 +35,6 @@ pub enum ArchiveError {
          recover a new cluster from it if its data is needed, and archive to an empty location"
     )]
     OtherOwner { url: String, cluster_id: String },
-    #[error("{url} has restore points but no owner object: choose an empty location")]
-    NoOwner { url: String },
     #[error(
         "the store of {url} ignores conditional writes (If-None-Match), which an archive needs"
     )]
@@ -43,9 +44,15 @@ pub enum ArchiveError {
 }
 
 impl ArchiveError {
-    /// Returns whether an object is missing, corrupt or in a storage class that cannot be read.
+    /// Returns whether an object is missing, corrupt or unreadable.
     pub fn is_damage(&self) -> bool {
-        matches!(self, Self::Missing { .. } | Self::Corrupt { .. } | Self::Cold { .. })
+        matches!(
+            self,
+            Self::Missing { .. }
+                | Self::Corrupt { .. }
+                | Self::Cold { .. }
+                | Self::Inaccessible { .. }
+        )
     }
 
     /// Returns whether the store no longer has the data.
@@ -60,6 +67,6 @@ impl ArchiveError {
 
     /// Returns whether the store has failed, rather than its content being wrong.
     pub fn is_transient(&self) -> bool {
-        matches!(self, Self::Store { .. } | Self::Superseded { .. })
+        matches!(self, Self::Store { .. } | Self::Inaccessible { .. } | Self::Superseded { .. })
     }
 }

@@ -4,7 +4,7 @@ mod skipped;
 
 use std::ops::RangeInclusive;
 
-use archive_api::Target;
+use archive_api::{ALLOW_PARTIAL, Target};
 
 pub use self::skipped::Skipped;
 use crate::{ArchiveError, Bucket, Damage, Key, Point};
@@ -39,6 +39,8 @@ pub enum SelectError {
     TooLate { minutes: i64 },
     #[error("no complete restore point matches, and the nearest one is partial: {reason}")]
     OnlyPartial { reason: String },
+    #[error("the backup {name:?} is partial ({reason}); to restore it, use {ALLOW_PARTIAL}")]
+    PartialBackup { name: String, reason: String },
     #[error(
         "several topics named {0} were deleted; select a time, which `vltava backup list` shows for each"
     )]
@@ -97,7 +99,8 @@ impl<'a> Selector<'a> {
 
     /// Describes the damaged points after [`Selector::newest`], if there are any.
     pub fn damaged_points(&self) -> Option<String> {
-        let (reason, sequence) = (&self.damaged.first()?.reason, self.newest.id.sequence);
+        let reason = &self.damaged.first()?.reason;
+        let sequence = self.newest.id.sequence;
         Some(format!("the restore points after {sequence} are skipped, because {reason}"))
     }
 
@@ -123,6 +126,9 @@ impl<'a> Selector<'a> {
         let Some(reason) = point.partial_reason.clone().filter(|_| !target.allows_partial) else {
             return Ok(point);
         };
+        if let Some(name) = &target.backup {
+            return Err(SelectError::PartialBackup { name: name.clone(), reason });
+        }
         let complete = point.last_complete.filter(|id| self.newest.retains(id.sequence));
         let complete = complete.ok_or(SelectError::OnlyPartial { reason })?;
         Ok(self.bucket.point(complete.sequence).await?)

@@ -29,7 +29,8 @@ pub async fn lost_chunks(
         }
     }
     let mut partitions = stream::iter(reads).buffered(CONCURRENT_PARTITIONS);
-    let (mut lost, mut unlisted) = (Vec::new(), BTreeMap::new());
+    let mut lost = Vec::new();
+    let mut unlisted = BTreeMap::new();
     while let Some((topic, partition, (chunks, unreadable))) = partitions.try_next().await? {
         lost.extend(unreadable.into_iter().map(|it| (topic, partition, it)));
         for chunk in chunks.into_iter().filter(|chunk| !chunk.key.is_attached()) {
@@ -60,7 +61,9 @@ async fn read_pages(
     bucket: &Bucket,
     entry: &Entry,
 ) -> Result<(Vec<Chunk>, Vec<Unreadable>), ArchiveError> {
-    let (mut chunks, mut lost, mut start) = (Vec::new(), Vec::new(), entry.start);
+    let mut chunks = Vec::new();
+    let mut lost = Vec::new();
+    let mut start = entry.start;
     let mut add_if_lost = |offsets, cause: ArchiveError| {
         if !cause.is_loss() {
             return Err(cause);

@@ -1,6 +1,7 @@
 //! The names of objects.
 
 use std::fmt;
+use std::hash::{DefaultHasher, Hash, Hasher};
 
 use serde::{Deserialize, Serialize};
 
@@ -66,6 +67,13 @@ impl Key {
     /// Returns whether the object is in the archive that this cluster was restored from.
     pub fn is_attached(&self) -> bool {
         self.0.starts_with(ATTACHED)
+    }
+
+    /// Returns a hash that stands for the key in sets, which can have many millions.
+    pub(crate) fn digest(&self) -> u64 {
+        let mut hasher = DefaultHasher::new();
+        self.hash(&mut hasher);
+        hasher.finish()
     }
 
     pub(crate) fn attach(&mut self) {

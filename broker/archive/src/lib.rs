@@ -21,7 +21,7 @@
 //! | `commit` | builds the next point from the brokers' reports; no I/O |
 //! | `lineage`, `head` | recognize the points of another copy of the cluster; continue after those or after damaged ones |
 //! | `timeline` | dates and expires points, given clocks that can be wrong |
-//! | `scrub`, `damage` | find damaged objects, and mark the points that name them |
+//! | `scrub`, `counts`, `damage` | find damaged objects, and mark the points that name them |
 //! | `history` | finds points by number, time or backup |
 //! | `reader`, `verify` | read a partition at a point |
 //! | `inventory` | finds lost chunks without reading them |
@@ -42,6 +42,7 @@ mod chunk;
 mod chunk_list;
 mod collector;
 mod commit;
+mod counts;
 mod damage;
 mod directory;
 mod encoding;
@@ -67,6 +68,7 @@ pub use chunk::{Aborted, Block, Chunk, ChunkBuilder, ChunkIndex, EpochStart, Run
 pub use chunk_list::{AdoptError, ChunkList, Page, Retention};
 pub use collector::{SweepError, sweep};
 pub use commit::{Commit, PartitionReport, Report, TopicState};
+pub use counts::ObjectCounts;
 pub use damage::{Damage, MAX_DAMAGE, Object};
 pub use directory::DirectoryStore;
 pub use entry::{Entry, Rewrite, TailSpan};

@@ -36,8 +36,13 @@ impl Lineage {
     /// so its points are always accepted.
     pub fn includes(&self, point: &Point) -> bool {
         planted!(ForeignPointContinued, return true);
-        let is_ancestor = self.points.first().is_some_and(|it| point.id.sequence < it.sequence);
+        let is_ancestor = point.id.sequence < self.committed();
         point.token.is_none() || is_ancestor || self.points.contains(&Stamp::of(point))
+    }
+
+    /// Returns the number of the last point that this cluster has certainly committed, or 0.
+    pub fn committed(&self) -> u64 {
+        self.points.first().map_or(0, |stamp| stamp.sequence)
     }
 
     /// Returns whether this cluster may have written point `sequence`, whose token is unreadable.

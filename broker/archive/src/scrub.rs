@@ -4,36 +4,33 @@
 //! the objects that the listing lacks, and the others up to a number of bytes. The caller paces it
 //! between its steps.
 
-use std::collections::HashSet;
-use std::hash::{DefaultHasher, Hash, Hasher};
-use std::sync::mpsc;
+use std::collections::{BTreeSet, HashSet};
+use std::sync::Arc;
 
-use archive_api::store::StoreError;
-use futures_util::future::join_all;
+use futures_util::future::try_join_all;
 use planted_bugs::planted;
 use serde::de::IgnoredAny;
 
 use crate::key::DATA;
-use crate::{ArchiveError, Bucket, Damage, Key, Object, Point};
+use crate::{ArchiveError, Bucket, Damage, Entry, Key, Object, Point, TopicId};
 
 /// The limits on the objects that one step reads concurrently. One object may be larger.
 const STEP_OBJECTS: usize = 16;
 const STEP_BYTES: u64 = 32 << 20;
-/// An object is unreadable if this many reads fail while the store serves another object.
-const READ_ATTEMPTS: usize = 3;
+/// The approximate size of a partition's entry in a point, or of a chunk's in a page.
+const REFERENCE_BYTES: u64 = 256;
 
 /// One pass over some points.
 #[derive(Debug)]
 pub struct Scrub {
     bucket: Bucket,
-    /// The sorted hashes of the keys in the store. There can be many millions.
+    /// The sorted digests of the keys in the store.
     listed: Option<Vec<u64>>,
     seen: HashSet<u64>,
-    /// The point whose objects are in the queue.
-    sequence: u64,
-    queue: Vec<Object>,
+    /// The objects to check, each with a point that names it.
+    queue: Vec<(Object, u64)>,
     /// The points that follow, from the end. The order makes each object count for its last point.
-    earlier: Vec<u64>,
+    earlier: BTreeSet<u64>,
     /// The bytes of listed objects that may still be read.
     budget: u64,
 }
@@ -52,73 +49,101 @@ impl Scrub {
             bucket: bucket.clone(),
             listed: None,
             seen: HashSet::new(),
-            sequence: point.id.sequence,
-            queue: objects(point),
-            earlier: Vec::new(),
+            queue: objects(point).into_iter().map(|it| (it, point.id.sequence)).collect(),
+            earlier: BTreeSet::new(),
             budget,
         }
     }
 
-    /// Like [`Scrub::new`], but continues with the backups and the oldest retained point.
-    pub fn with_backups(bucket: &Bucket, newest: &Point, budget: u64) -> Self {
-        let kept = newest.backups.values().chain(&newest.last_complete).chain([&newest.oldest]);
-        let mut earlier: Vec<_> = kept.map(|id| id.sequence).collect();
-        earlier.sort_unstable();
-        earlier.dedup();
-        Self { earlier, ..Self::new(bucket, newest, budget) }
+    /// Continues with these points, as far as they are still retained by then.
+    #[must_use]
+    pub fn with_points(mut self, points: impl IntoIterator<Item = u64>) -> Self {
+        self.earlier.extend(points);
+        self
     }
 
     pub fn is_finished(&self) -> bool {
         self.queue.is_empty() && self.earlier.is_empty()
     }
 
-    /// Checks the next few objects.
+    /// Checks the next few objects. `newest` returns the archive's newest point, which can change
+    /// during a request.
     ///
     /// # Errors
     /// If the store fails. The step can be repeated.
-    pub async fn step(&mut self) -> Result<Scrubbed, ArchiveError> {
+    pub async fn step(
+        &mut self,
+        newest: &(impl Fn() -> Arc<Point> + Sync),
+    ) -> Result<Scrubbed, ArchiveError> {
         if self.listed.is_none() {
-            self.listed = Some(list(&self.bucket).await?);
+            let mut listed = self.bucket.list_as(DATA, Key::digest).await?;
+            listed.sort_unstable();
+            self.listed = Some(listed);
         }
-        if self.queue.is_empty()
-            && let Some(sequence) = self.earlier.pop()
+        while self.queue.is_empty()
+            && let Some(sequence) = self.earlier.pop_last()
         {
-            self.sequence = sequence;
-            self.queue.push(Object::Point(sequence));
+            if newest().retains(sequence) {
+                self.queue.push((Object::Point(sequence), sequence));
+            }
         }
         let batch = self.next_batch();
-        let checks: Vec<_> = batch.iter().map(|object| object.check(&self.bucket)).collect();
-        let checked: Result<Vec<_>, _> = join_all(checks).await.into_iter().collect();
-        let checked = match checked {
-            Ok(checked) => checked,
+        let bytes = batch.iter().map(|(object, _)| object.bytes()).sum();
+        let visits: Vec<_> =
+            batch.iter().map(|(object, sequence)| self.visit(object, *sequence, newest)).collect();
+        let outcomes = match try_join_all(visits).await {
+            Ok(outcomes) => outcomes,
             Err(error) => {
-                self.budget = self.budget.saturating_add(batch.iter().map(Object::bytes).sum());
+                self.budget = self.budget.saturating_add(bytes);
                 self.queue.extend(batch);
                 return Err(error);
             }
         };
-        let mut scrubbed = Scrubbed::default();
-        for (object, condition) in batch.into_iter().zip(checked) {
-            self.seen.insert(hash(&object.key()));
-            scrubbed.bytes += object.bytes();
-            match condition {
-                Condition::Intact(named) => self.queue.extend(named),
-                Condition::Damaged(error) => {
-                    scrubbed.damage.push(Damage::new(object, self.sequence, &error));
+        self.seen.extend(batch.iter().map(|(object, _)| object.key().digest()));
+        let mut scrubbed = Scrubbed { bytes, damage: Vec::new() };
+        for outcome in outcomes {
+            match outcome {
+                Outcome::Continue { named, sequence } => {
+                    scrubbed.bytes += named.len() as u64 * REFERENCE_BYTES;
+                    self.queue.extend(named.into_iter().map(|object| (object, sequence)));
                 }
+                Outcome::Damaged(damage) => scrubbed.damage.push(*damage),
             }
         }
         Ok(scrubbed)
     }
 
-    fn next_batch(&mut self) -> Vec<Object> {
-        let (mut batch, mut bytes) = (Vec::new(), 0);
+    async fn visit(
+        &self,
+        object: &Object,
+        sequence: u64,
+        newest: &(impl Fn() -> Arc<Point> + Sync),
+    ) -> Result<Outcome, ArchiveError> {
+        let damage = match object.check(&self.bucket).await? {
+            Condition::Intact(named) => return Ok(Outcome::Continue { named, sequence }),
+            Condition::Damaged(error) => Damage::new(object.clone(), sequence, &error),
+        };
+        let newest = newest();
+        if let Some(damage) = damage.confirm(&self.bucket, &newest).await? {
+            return Ok(Outcome::Damaged(Box::new(damage)));
+        }
+        // The chunks of an expired page may have moved to another one.
+        let named = match *object {
+            Object::Page { topic, partition, .. } => pages(&newest, topic, partition).collect(),
+            _ => Vec::new(),
+        };
+        Ok(Outcome::Continue { named, sequence: newest.id.sequence })
+    }
+
+    fn next_batch(&mut self) -> Vec<(Object, u64)> {
+        let mut batch = Vec::new();
+        let mut bytes = 0;
         while batch.len() < STEP_OBJECTS
             && bytes < STEP_BYTES
-            && let Some(object) = self.queue.pop()
+            && let Some((object, sequence)) = self.queue.pop()
         {
             let key = object.key();
-            let id = hash(&key);
+            let id = key.digest();
             if key.is_attached() || self.seen.contains(&id) {
                 continue;
             }
@@ -128,10 +153,19 @@ impl Scrub {
             }
             self.budget = self.budget.saturating_sub(object.bytes());
             bytes += object.bytes();
-            batch.push(object);
+            batch.push((object, sequence));
         }
         batch
     }
+}
+
+enum Outcome {
+    /// The pass continues with these objects of point `sequence`.
+    Continue {
+        named: Vec<Object>,
+        sequence: u64,
+    },
+    Damaged(Box<Damage>),
 }
 
 /// The state of one object.
@@ -148,26 +182,11 @@ impl Object {
     /// # Errors
     /// If the store fails for other objects too, or does not respond.
     pub async fn check(&self, bucket: &Bucket) -> Result<Condition, ArchiveError> {
-        let mut attempts = 0;
-        loop {
-            attempts += 1;
-            match self.read(bucket).await {
-                Ok(named) => return Ok(Condition::Intact(named)),
-                Err(error @ ArchiveError::Store { reason: StoreError::Failed(_), .. }) => {
-                    bucket.get(&Key::owner(), None).await?;
-                    if attempts == READ_ATTEMPTS {
-                        return Ok(Condition::Damaged(error));
-                    }
-                }
-                Err(error) if error.is_transient() => return Err(error),
-                Err(error) => {
-                    // Every object is missing from a volume that is not mounted.
-                    if !bucket.has_reached(self.key().sequence().unwrap_or(0)).await? {
-                        return Err(error);
-                    }
-                    return Ok(Condition::Damaged(error));
-                }
-            }
+        match self.read(bucket).await {
+            Ok(named) => Ok(Condition::Intact(named)),
+            Err(error @ ArchiveError::Store { .. }) => Err(error),
+            Err(error @ ArchiveError::Missing { .. }) if !bucket.is_available().await => Err(error),
+            Err(error) => Ok(Condition::Damaged(error)),
         }
     }
 
@@ -208,29 +227,15 @@ fn objects(point: &Point) -> Vec<Object> {
     let mut objects: Vec<_> = point.tails.iter().cloned().map(Object::Tail).collect();
     objects.extend((point.id.sequence > 0).then(|| Object::Metadata(point.metadata.clone())));
     for (&topic, state) in &point.topics {
-        for (partition, entry) in (0..).zip(&state.partitions) {
-            let pages = entry.chunks.pages_from(entry.start).iter().cloned();
-            objects.extend(pages.map(|page| Object::Page { topic, partition, page }));
+        for (partition, _) in (0..).zip(&state.partitions) {
+            objects.extend(pages(point, topic, partition));
         }
     }
     fastrand::shuffle(&mut objects);
     objects
 }
 
-async fn list(bucket: &Bucket) -> Result<Vec<u64>, ArchiveError> {
-    let (sender, receiver) = mpsc::channel();
-    let record = move |key: &Key| {
-        sender.send(hash(key)).ok();
-        false
-    };
-    bucket.scan(DATA, "", record).await?;
-    let mut hashes: Vec<_> = receiver.try_iter().collect();
-    hashes.sort_unstable();
-    Ok(hashes)
-}
-
-fn hash(key: &Key) -> u64 {
-    let mut hasher = DefaultHasher::new();
-    key.hash(&mut hasher);
-    hasher.finish()
+fn pages(point: &Point, topic: TopicId, partition: i32) -> impl Iterator<Item = Object> {
+    let pages = point.entry(topic, partition).into_iter().flat_map(Entry::pages);
+    pages.cloned().map(move |page| Object::Page { topic, partition, page })
 }

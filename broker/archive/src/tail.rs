@@ -6,6 +6,7 @@
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
+use crate::chunk::combined_crc;
 use crate::encoding::encode;
 use crate::{ArchiveError, Block, Bucket, Key, Kind, Run, TopicId};
 
@@ -15,6 +16,9 @@ pub struct Tail {
     pub key: Key,
     bytes: u64,
     index_bytes: u64,
+    /// As [`Chunk::crc`](crate::Chunk::crc).
+    #[serde(default)]
+    crc: Option<u32>,
 }
 
 /// A topic, a partition and a block of it.
@@ -26,7 +30,12 @@ impl Tail {
     }
 
     pub(crate) async fn index(&self, bucket: &Bucket) -> Result<Vec<TailBlock>, ArchiveError> {
-        bucket.read(&self.key, Some(self.bytes..self.bytes.saturating_add(self.index_bytes))).await
+        let range = self.bytes..self.bytes.saturating_add(self.index_bytes);
+        let index: Vec<TailBlock> = bucket.read(&self.key, Some(range)).await?;
+        if self.crc.is_some_and(|crc| crc != combined_crc(index.iter().map(|(.., block)| block))) {
+            return Err(bucket.corrupt(&self.key, "it has the content of another tail"));
+        }
+        Ok(index)
     }
 }
 
@@ -54,7 +63,8 @@ impl TailBuilder {
         let Self { mut parts, blocks, bytes } = self;
         let index = encode(&blocks);
         let key = Key::unique(sequence, Kind::Tail);
-        let tail = Tail { key, bytes, index_bytes: index.len() as u64 };
+        let crc = Some(combined_crc(blocks.iter().map(|(.., block)| block)));
+        let tail = Tail { key, bytes, index_bytes: index.len() as u64, crc };
         parts.push(index);
         (tail, parts)
     }

@@ -1,6 +1,7 @@
 //! Points, chunk lists and sweeps over a directory.
 
 mod policies;
+mod scrubs;
 mod selection;
 
 use std::collections::BTreeMap;

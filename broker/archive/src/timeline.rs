@@ -50,8 +50,9 @@ impl Times {
     /// is wrong, and is ignored.
     fn has_age(self, age_ms: i64, newest: Self) -> bool {
         let unix_age_ms = newest.id.time_ms - self.id.time_ms;
-        planted!(ClockJumpExpiresPoints, return unix_age_ms >= age_ms);
-        newest.steady_ms - self.steady_ms >= age_ms && !(0..age_ms).contains(&unix_age_ms)
+        let steady_age_ms = newest.steady_ms - self.steady_ms;
+        planted!(ClockJumpExpiresPoints, steady_age_ms => i64::MAX);
+        steady_age_ms >= age_ms && !(0..age_ms).contains(&unix_age_ms)
     }
 }
 
@@ -122,7 +123,7 @@ impl Point {
 
 impl Bucket {
     /// Returns the point that should become the oldest retained one, which is the last one that is
-    /// `retention_ms` older than `newest`. `next` caches the successor of the oldest point between calls.
+    /// `retention_ms` older than `newest`. `next` caches the next candidate between calls.
     ///
     /// # Errors
     /// If the store fails.
@@ -133,25 +134,32 @@ impl Bucket {
         next: &mut Option<Times>,
     ) -> Result<PointId, ArchiveError> {
         let mut oldest = newest.oldest;
-        let mut readable = 0;
-        for sequence in oldest.sequence + 1..=newest.id.sequence {
-            let candidate = match next.filter(|next| next.id.sequence == sequence) {
+        for _ in 0..MAX_EXPIRED_POINTS {
+            let later = oldest.sequence + 1..=newest.id.sequence;
+            let candidate = match next.filter(|next| later.contains(&next.id.sequence)) {
                 Some(cached) => cached,
-                None if sequence == newest.id.sequence => newest.times(),
-                None => match self.point(sequence).await {
-                    Ok(point) => *next.insert(point.times()),
-                    Err(error) if error.is_transient() => return Err(error),
-                    // A damaged point must not retain all later ones indefinitely.
-                    Err(_) => continue,
-                },
+                None => *next.insert(self.readable_after(oldest.sequence, newest).await?),
             };
-            readable += 1;
-            if readable > MAX_EXPIRED_POINTS || !candidate.has_age(retention_ms, newest.times()) {
+            if !candidate.has_age(retention_ms, newest.times()) {
                 break;
             }
             oldest = candidate.id;
         }
         Ok(oldest)
+    }
+
+    /// Returns the times of the point after `sequence` or, if that is damaged, of a later one. The steps
+    /// double, because a lifecycle rule can affect thousands of points in a row.
+    async fn readable_after(&self, sequence: u64, newest: &Point) -> Result<Times, ArchiveError> {
+        let mut step = 1;
+        while sequence + step < newest.id.sequence {
+            match self.point(sequence + step).await {
+                Ok(point) => return Ok(point.times()),
+                Err(error @ ArchiveError::Store { .. }) => return Err(error),
+                Err(_) => step *= 2,
+            }
+        }
+        Ok(newest.times())
     }
 }
 
@@ -195,7 +203,8 @@ mod tests {
     #[test]
     fn jump_ahead_expires_neither_points_nor_records() {
         let points = points(&[0, 0, 30 * DAY_MS, 30 * DAY_MS]);
-        let (first, newest) = (points[1].times(), points[4].times());
+        let first = points[1].times();
+        let newest = points[4].times();
         assert!(first.has_age(3 * INTERVAL_MS, newest));
         assert!(!first.has_age(3 * INTERVAL_MS + 1, newest));
         assert_eq!(points[4].confirmed_time_ms(), true_time(4));

@@ -40,7 +40,7 @@ pub(crate) enum AdminError {
     Running(String),
     #[error("there are already {limit} {kind}; delete some first")]
     TooMany { kind: &'static str, limit: usize },
-    #[error("the archive has a later history than this cluster; see `vltava backup resume`")]
+    #[error("the archive has another history than this cluster; see `vltava backup resume`")]
     Superseded,
     #[error("another request has changed the archive; try again")]
     Conflict,

@@ -63,6 +63,16 @@ pub(super) fn points(image: &MetadataImage, newest: &Point) -> BTreeMap<String, 
     pending.chain(kept).collect()
 }
 
+/// Describes a backup that the archive has lost together with its newest points. An earlier request
+/// than the oldest point may belong to a former archive.
+pub(super) fn describe_lost(image: &MetadataImage, newest: &Point) -> Option<String> {
+    let since_ms = (newest.id.sequence > 0).then_some(newest.oldest.time_ms)?;
+    let (name, _) = rows::backups(image).find(|(name, row)| {
+        row.is_taken && row.requested_ms > since_ms && !newest.backups.contains_key(*name)
+    })?;
+    Some(format!("The archive has lost the backup {name}: create it again under that name"))
+}
+
 /// Returns the edits that make the rows describe the committed point `newest`.
 pub(super) fn reconcile(image: &MetadataImage, newest: &Point) -> Vec<ArchiveRowEdit> {
     let mut edits = Vec::new();

@@ -2,18 +2,47 @@
 //!
 //! This happens if a partition has lost all its replicas, or an unclean election has chosen an outdated
 //! one. Until then the replica has no role, so no producer reuses the offsets of those records.
+//!
+//! If an object is lost, the last point becomes a backup. An empty log then starts after the lost range, and
+//! an only replica leaves a gap. Any other log ends before the range, because a gap would differ from a
+//! returning replica within one leader epoch.
 
 use std::sync::Arc;
 
 use archive::{ArchiveError, Bucket, Entry, Point, PointReader, TopicId};
 use futures_util::TryStreamExt;
+use parking_lot::Mutex;
 use quorum::MetadataImage;
+use tokio::sync::Semaphore;
 use tokio::time::timeout;
 
-use super::Archiver;
 use super::restorer::CopyError;
-use super::resume::archived_prefix;
+use super::{Archiver, rows};
 use crate::partition::{KnownPoint, Partition};
+
+const CONCURRENT_PARTITIONS: usize = 8;
+
+#[derive(Debug)]
+pub(super) struct CatchUps {
+    slots: Semaphore,
+    /// The last point of which a log has skipped records, until a backup retains them.
+    skipped_at: Mutex<Option<u64>>,
+}
+
+impl Default for CatchUps {
+    fn default() -> Self {
+        Self { slots: Semaphore::new(CONCURRENT_PARTITIONS), skipped_at: Mutex::default() }
+    }
+}
+
+impl CatchUps {
+    /// Returns whether `newest` must become a backup, in case a skipped object can be restored.
+    pub(super) fn needs_backup(&self, newest: &Point) -> bool {
+        let mut skipped_at = self.skipped_at.lock();
+        skipped_at.take_if(|at| newest.last_truncation().is_some_and(|(_, kept)| kept >= *at));
+        skipped_at.is_some()
+    }
+}
 
 impl Archiver {
     /// Reads the newest point before the broker registers, so that its replicas know whether they are
@@ -43,22 +72,34 @@ impl Archiver {
         };
         // The published image, which identifies this cluster's points, may be older.
         self.cluster.image.wait_for_applied(|applied| applied.offset() >= image.offset()).await;
+        // An empty mount point or an older copy of the store lacks records too.
+        let has_points = rows::identity(image).is_some_and(|identity| identity.url.is_some());
+        let sequence = rows::lineage(image).committed().max(has_points.into());
+        if sequence > 0 && !bucket.has_reached(sequence).await? {
+            return Err(ArchiveError::PointGone { url: bucket.url().to_owned(), sequence }.into());
+        }
         let point = match self.point_after(self.newest.get().id.sequence).await {
             Err(ArchiveError::OtherOwner { .. }) => return Ok(()),
             point => point?,
         };
         let entry = point.entry(TopicId(partition.topic_id), partition.index);
         let Some(entry) = entry.filter(|entry| partition.is_behind(entry)) else { return Ok(()) };
+        let _slot = self.catch_ups.slots.acquire().await;
         let reader = PointReader::new(bucket, Arc::clone(&point)).await?;
         let from = partition.end_offset();
-        match self.copy_missing(bucket, &reader, partition, entry).await {
+        match self
+            .copy_missing(bucket, &reader, partition, entry, assigned.replicas.len() == 1)
+            .await
+        {
             Ok(true) => tracing::warn!(
                 %partition, from, end = entry.end, "copied the records that the log lacked from the archive"
             ),
             Ok(false) => return Ok(()),
             // No replica can repair the object. The next point retains this one as a backup.
             Err(CopyError::Archive(error))
-                if !error.is_transient() && partition.end_offset() > 0 =>
+                if !error.is_transient()
+                    && !matches!(error, ArchiveError::PointGone { .. })
+                    && !partition.has_no_records() =>
             {
                 tracing::error!(%partition, %error, "cannot copy the records that the log lacks");
                 if partition.end_offset() == from {
@@ -68,8 +109,9 @@ impl Archiver {
             Err(error) => return Err(error),
         }
         // The markers of the open transactions may be lost too. They belong to the new epoch.
-        let (replica, start, now_ms) =
-            (Arc::clone(partition), entry.start, self.cluster.clock.now_ms());
+        let replica = Arc::clone(partition);
+        let start = entry.start;
+        let now_ms = self.cluster.clock.now_ms();
         let leader_epoch = assigned.leader_epoch;
         self.write(move || replica.end_restored_log(start, leader_epoch, now_ms, now_ms)).await
     }
@@ -81,27 +123,56 @@ impl Archiver {
         reader: &PointReader,
         partition: &Arc<Partition>,
         entry: &Entry,
+        is_only_replica: bool,
     ) -> Result<bool, CopyError> {
-        let (start, now_ms) = (entry.start, self.cluster.clock.now_ms());
-        if !is_prefix(reader, partition).await? {
-            return Ok(false);
+        let start = entry.start;
+        let now_ms = self.cluster.clock.now_ms();
+        match is_prefix(reader, partition).await {
+            Ok(true) => {}
+            Ok(false) => return Ok(false),
+            // The log keeps no records that could differ.
+            Err(error)
+                if error.is_loss()
+                    && (partition.has_no_records() || partition.end_offset() < start) => {}
+            Err(error) => return Err(error.into()),
         }
         if (1..start).contains(&partition.end_offset()) {
             let replica = Arc::clone(partition);
-            self.write(move || replica.delete_all_records(now_ms)).await?;
+            self.write(move || replica.restart_at(replica.end_offset(), now_ms)).await?;
         }
         if partition.settings().tiering.is_some() && partition.size_and_lag().0 == 0 {
-            let prefix = archived_prefix(bucket, entry, now_ms).await?;
+            let prefix = self.readable_prefix(bucket, entry, now_ms).await?;
             let replica = Arc::clone(partition);
             self.write(move || Ok(replica.resume_after(None, prefix, now_ms)?)).await?;
         }
         let topic = TopicId(partition.topic_id);
         let mut pieces = reader.read(topic, partition.index, partition.end_offset());
-        while let Some(piece) = pieces.try_next().await? {
+        loop {
             let replica = Arc::clone(partition);
-            self.write(move || replica.append_archived(&piece.batches, start, now_ms)).await?;
+            match pieces.try_next().await {
+                Ok(None) => return Ok(true),
+                Ok(Some(piece)) => {
+                    self.write(move || replica.append_archived(&piece.batches, start, now_ms))
+                        .await?;
+                }
+                Err(error) if error.is_loss() => {
+                    let offset = partition.end_offset().max(start);
+                    let lost = reader.lost_at(topic, partition.index, offset).await?;
+                    let lost = lost
+                        .filter(|_| is_only_replica || partition.has_no_records())
+                        .ok_or(error)?;
+                    tracing::error!(
+                        %partition, offsets = ?lost.offsets, error = %lost.cause,
+                        "the log continues after records that the archive has lost"
+                    );
+                    let end = lost.offsets.end;
+                    *self.catch_ups.skipped_at.lock() = Some(reader.point().id.sequence);
+                    self.write(move || replica.skip_archived(lost.offsets, start, now_ms)).await?;
+                    pieces = reader.read(topic, partition.index, end);
+                }
+                Err(error) => return Err(error.into()),
+            }
         }
-        Ok(true)
     }
 }
 

@@ -6,7 +6,7 @@ use archive::{Damage, Point};
 
 const MAX_NAMED_BACKUPS: usize = 10;
 
-/// Describes the damage of the newest point and of the backups. Other points expire by themselves.
+/// Describes the damage of the newest point and of the backups, or else that of earlier points.
 pub(super) fn describe(newest: &Point) -> Option<String> {
     let backups = newest.backups.iter();
     let backups: Vec<_> = backups
@@ -22,7 +22,14 @@ pub(super) fn describe(newest: &Point) -> Option<String> {
         (Some(damage), None) => ("newest restore point".to_owned(), damage),
         (Some(damage), Some(_)) => (format!("newest restore point and the {backup_list}"), damage),
         (None, Some((_, damage))) => (backup_list, *damage),
-        (None, None) => return None,
+        (None, None) => {
+            let oldest = newest.oldest.sequence;
+            let Some(damage) = newest.damage.iter().find(|it| it.last_point >= oldest) else {
+                return truncation(newest);
+            };
+            let first = oldest.max(*damage.points().start());
+            (format!("earlier restore points {first} to {}", damage.last_point), damage)
+        }
     };
     let records = records(newest, damage).unwrap_or_default();
     Some(format!("The {affected} cannot be restored completely: {}{records}", damage.reason))
@@ -40,6 +47,17 @@ pub(super) fn by_backup(newest: &Point) -> BTreeMap<String, String> {
 
 fn records(newest: &Point, damage: &Damage) -> Option<String> {
     let (topic, partition, offsets) = damage.object.records()?;
-    let (topic, first, last) = (&newest.topics.get(&topic)?.name, offsets.start(), offsets.end());
+    let topic = &newest.topics.get(&topic)?.name;
+    let first = offsets.start();
+    let last = offsets.end();
     Some(format!(" (offsets {first} to {last} of {topic}-{partition})"))
+}
+
+/// Describes the records that a leader has dropped from the archive within its retention.
+fn truncation(newest: &Point) -> Option<String> {
+    let (name, _) = newest.last_truncation().filter(|(_, at)| *at >= newest.oldest.sequence)?;
+    Some(format!(
+        "A leader lacks archived records, which new restore points omit: restore them from the backup \
+         {name}, or delete it"
+    ))
 }

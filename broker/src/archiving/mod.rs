@@ -43,12 +43,14 @@ mod stores;
 mod upload;
 
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use archive_api::Status;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
+use self::catch_up::CatchUps;
 use self::newest::Newest;
 use self::pacer::Pacer;
 use self::participant::Round;
@@ -74,6 +76,9 @@ pub(crate) struct Archiver {
     retention_checked_at: Mutex<Instant>,
     reads: Reads,
     restores: Restores,
+    catch_ups: CatchUps,
+    /// Whether the data directory is a copy, and no controller has claimed the archive since the start.
+    may_be_clone: AtomicBool,
     /// The controller's last report.
     status: Mutex<Status>,
     problems: report::Problems,
@@ -100,8 +105,15 @@ impl Archiver {
             copy_pacer: Pacer::default(),
             retention_checked_at: Mutex::new(Instant::now()),
             restores: Restores::default(),
+            catch_ups: CatchUps::default(),
+            may_be_clone: AtomicBool::new(false),
             status: Mutex::default(),
         }
+    }
+
+    /// Notes that the data directory is a copy, whose original may be using the archive.
+    pub(crate) fn yield_to_original(&self) {
+        self.may_be_clone.store(true, Ordering::Relaxed);
     }
 
     /// Runs the background tasks until `shutdown`.

@@ -124,8 +124,14 @@ impl Archiver {
         let previous = Arc::clone(&self.newest.previous.lock());
         for partition in self.partitions.view().online() {
             if partition.settings().tiering.is_some() {
-                let (topic, index) = (TopicId(partition.topic_id), partition.index);
-                partition.apply_entry(point.entry(topic, index), previous.entry(topic, index));
+                let topic = TopicId(partition.topic_id);
+                let index = partition.index;
+                let repairable = point.first_repairable(topic, index, partition.offloaded().end);
+                partition.apply_entry(
+                    point.entry(topic, index),
+                    previous.entry(topic, index),
+                    repairable,
+                );
             }
         }
         self.partitions.offload(self.settings.min_free_disk_percent);

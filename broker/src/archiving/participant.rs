@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use archive::{ArchiveError, Object, Report, TopicId};
 use archive_api::PointId;
@@ -83,6 +84,9 @@ impl Archiver {
             Request::Clock => Response::Time(self.cluster.clock.now_ms()),
             Request::Sync { newest, metadata_offset, status } => {
                 *self.status.lock() = *status;
+                if newest > 0 {
+                    self.may_be_clone.store(false, Ordering::Relaxed);
+                }
                 // The metadata identifies the point as this cluster's.
                 let waited = self.wait_for_metadata(metadata_offset).await;
                 self.newest.announce(newest);

@@ -38,7 +38,7 @@ impl Archiver {
         let is_useful = |entry: &&Entry| entry.chunks_end > position.offset.max(leader_log_start);
         let Some(entry) = entry.filter(is_useful) else { return };
         let now_ms = self.cluster.clock.now_ms();
-        let prefix = match archived_prefix(bucket, entry, now_ms).await {
+        let prefix = match self.readable_prefix(bucket, entry, now_ms).await {
             Ok(prefix) => ArchivedPrefix { start_offset: leader_log_start.max(0), ..prefix },
             Err(error) => return self.record_error(&error),
         };
@@ -46,6 +46,38 @@ impl Archiver {
             self.blocking(move |_| partition.resume_after(Some(&position), prefix, now_ms));
         if let Some(Err(error)) = resumed.await {
             self.record_error(&error);
+        }
+    }
+
+    /// Like [`archived_prefix`], but a damaged last chunk does not keep the replica from starting. It then
+    /// knows only the last leader epoch, and learns each producer's state from its next batch.
+    pub(super) async fn readable_prefix(
+        &self,
+        bucket: &Bucket,
+        entry: &Entry,
+        now_ms: i64,
+    ) -> Result<ArchivedPrefix, ArchiveError> {
+        match archived_prefix(bucket, entry, now_ms).await {
+            Err(error) if error.is_damage() && !error.is_transient() => {
+                // Objects are missing too if their point has expired, or their volume is not mounted.
+                let newest =
+                    bucket.newest_after(self.newest.get().id.sequence.saturating_sub(1)).await?;
+                let mut entries =
+                    newest.iter().flat_map(|it| it.topics.values()).flat_map(|it| &it.partitions);
+                if !entries.any(|current| current.chunks == entry.chunks) {
+                    return Err(error);
+                }
+                self.record_error(&error);
+                let last =
+                    EpochStart { epoch: entry.chunks_epoch, start_offset: entry.chunks_end - 1 };
+                Ok(ArchivedPrefix {
+                    start_offset: entry.start,
+                    end_offset: entry.chunks_end,
+                    epochs: if last.epoch < 0 { Vec::new() } else { vec![last] },
+                    producers: Producers::default(),
+                })
+            }
+            prefix => prefix,
         }
     }
 }

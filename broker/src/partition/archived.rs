@@ -118,8 +118,14 @@ impl Partition {
         matches(self.inner.lock().replica.log(), entry)
     }
 
-    /// Applies this partition's entries in the newest point and in an earlier one.
-    pub(crate) fn apply_entry(&self, entry: Option<&Entry>, earlier: Option<&Entry>) {
+    /// Applies this partition's entries in the newest point and in an earlier one. The segments from
+    /// `damaged_from` stay, because they may be the only good copy.
+    pub(crate) fn apply_entry(
+        &self,
+        entry: Option<&Entry>,
+        earlier: Option<&Entry>,
+        damaged_from: Option<i64>,
+    ) {
         let inner = &mut *self.inner.lock();
         let log = inner.replica.log_mut();
         // A crash may have lost the checkpoint of the log start.
@@ -131,7 +137,8 @@ impl Partition {
             (!entry.chunks.is_empty() && matches(log, entry)).then_some(entry.chunks_end)
         };
         inner.archive.archived_end = entry.and_then(matching_end);
-        inner.archive.confirmed_end = earlier.and_then(matching_end);
+        inner.archive.confirmed_end =
+            earlier.and_then(matching_end).map(|end| end.min(damaged_from.unwrap_or(end)));
     }
 
     /// Deletes the records before `offset`, which have exceeded a tiered topic's retention.

@@ -1,8 +1,10 @@
 //! Keeps a replica from leading while the archive has records that its log lacks.
 
+use std::ops::Range;
 use std::sync::Arc;
 
 use archive::{Entry, Point, TopicId};
+use planted_bugs::planted;
 use protocol::Uuid;
 use protocol::records::Batch;
 use quorum::image::PartitionImage;
@@ -37,20 +39,23 @@ impl Partitions {
         log: &Log,
         was_lost: bool,
     ) -> bool {
+        planted!(ArchiveCatchUpSkipped, return false);
         assigned.leader == self.node_id
             && match &*self.known_point.lock() {
                 KnownPoint::NoArchive => false,
-                KnownPoint::Unread => was_lost && log.end_offset() == 0,
-                KnownPoint::Read(point) => {
+                KnownPoint::Read(point) if point.id.sequence > 0 => {
                     point.entry(TopicId(topic), index).is_some_and(|entry| is_behind(log, entry))
                 }
+                // An empty location may be a mount point without its volume.
+                KnownPoint::Unread | KnownPoint::Read(_) => was_lost && log.end_offset() == 0,
             }
     }
 
     /// Withholds the role of an open replica that `assigned` elects, if it must catch up.
     pub(super) fn hold_if_behind(&self, partition: &Partition, assigned: &PartitionImage) {
         let inner = &mut *partition.inner.lock();
-        let (key, log) = ((partition.topic_id, partition.index), inner.replica.log());
+        let key = (partition.topic_id, partition.index);
+        let log = inner.replica.log();
         if !inner.replica.is_leader()
             && !inner.archive.is_restoring
             && self.must_catch_up(key, assigned, log, inner.archive.was_lost)
@@ -96,14 +101,36 @@ impl Partition {
         })
     }
 
-    /// Empties a log that ends before the archive's log start offset. Blocks.
+    /// Returns whether the log has records in neither tier.
+    pub(crate) fn has_no_records(&self) -> bool {
+        let inner = self.inner.lock();
+        inner.replica.log().start_offset() >= inner.replica.log().end_offset()
+    }
+
+    /// Continues the log after offsets that the archive has lost. Blocks.
     ///
     /// # Errors
     /// [`RestoreError`].
-    pub(crate) fn delete_all_records(self: &Arc<Self>, now_ms: i64) -> Result<(), RestoreError> {
+    pub(crate) fn skip_archived(
+        self: &Arc<Self>,
+        lost: Range<i64>,
+        start: i64,
+        now_ms: i64,
+    ) -> Result<(), RestoreError> {
+        if self.has_no_records() {
+            return self.restart_at(lost.end, now_ms);
+        }
+        self.inner.lock().replica.log_mut().drop_empty_epochs();
+        self.skip_lost(lost, start, now_ms)
+    }
+
+    /// Deletes all records, and continues the log at `end`. Blocks.
+    ///
+    /// # Errors
+    /// [`RestoreError`].
+    pub(crate) fn restart_at(self: &Arc<Self>, end: i64, now_ms: i64) -> Result<(), RestoreError> {
         self.inner.lock().archive.on_truncation(0);
         self.write_restored(|replica| {
-            let end = replica.log().end_offset();
             replica.log_mut().reset_to(end, now_ms)?;
             Ok(replica.start_restored_at(end, now_ms)?)
         })

@@ -7,7 +7,7 @@ use protocol::Str;
 use quorum::controller::Entropy;
 use quorum::identity::{Identity, METADATA_DIR};
 use quorum::node::{NodeConfig, QuorumNode};
-use storage::{BoundedDisk, Disk, EpochFile, LogDir, Reserve, ReservedDisk};
+use storage::{BoundedDisk, Disk, EpochFile, FolderMark, LogDir, Reserve, ReservedDisk};
 use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
@@ -94,6 +94,7 @@ impl Parts {
         let (tasks, shutdown) = &self.background;
         let metadata_disk: Arc<dyn Disk> = Arc::new(ReservedDisk(Arc::clone(&reserve)));
         distrust_copy(&*metadata_disk, &dir)?;
+        let is_copy = FolderMark::read(&*metadata_disk, &dir)? == FolderMark::Copy;
         let epoch_file = EpochFile::open(Arc::clone(&metadata_disk), &dir)?;
         let cluster_id = Str::from(identity.cluster_id.clone());
         let directories = self.directories(&identity, (log_dir, gate), &disk, &metadata_disk)?;
@@ -155,6 +156,9 @@ impl Parts {
                 self.lifecycle(&identity, &latest_image, &cluster, &partitions, previous);
             self.assemble(cluster, partitions, Arc::new(lifecycle))
         });
+        if is_copy && let Some(archiver) = &broker.archiver {
+            archiver.yield_to_original();
+        }
         Ok((broker, Threads { latest_image, metadata }))
     }
 

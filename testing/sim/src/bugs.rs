@@ -274,6 +274,8 @@ catalog! {
         UnknownBackupDropped: "A backup that the metadata lacks is deleted.",
         ClockJumpExpiresPoints: "Restore points expire by the wall clock alone.",
         ClockCorrectionIgnored: "Restore points stay in the future after a clock is corrected.",
+        ControllerClockTrusted: "The controller's clock dates restore points, whatever the others show.",
+        ArchiveCatchUpSkipped: "A replica leads without the archived records that its log lacks.",
         ChunkContentNotScrubbed: "A scrub does not verify the records of a chunk.",
         ArchiveNotRepaired: "A leader does not upload damaged objects again.",
         ArchiveDamageForgotten: "The restore points that name a damaged object are not marked.",

@@ -95,7 +95,8 @@ impl PointReader {
         let tails = entry.tail.into_iter().flat_map(|it| self.damaged.range(it.since..=it.until));
         let damage = tails.map(|(_, error)| error).min_by_key(|error| error.is_loss());
         let name = self.point.topics.get(&topic).map_or("", |topic| &topic.name);
-        let (point, partition) = (self.point.id.sequence, format!("{name}-{partition}"));
+        let point = self.point.id.sequence;
+        let partition = format!("{name}-{partition}");
         Err(until(end)(damage.cloned().unwrap_or(ArchiveError::Gap { point, partition, offset })))
     }
 }

@@ -14,6 +14,8 @@ struct Policy {
     locked: Option<String>,
     /// The keys that cannot be read until they are written again.
     cold: BTreeSet<String>,
+    /// The keys whose reads fail.
+    denied: BTreeSet<String>,
     /// Whether every write is sent twice, as after a lost response.
     repeats_writes: bool,
     ignores_conditions: bool,
@@ -53,6 +55,9 @@ impl Store for PolicyStore {
     }
 
     fn get<'a>(&'a self, key: &'a str, range: Option<Range<u64>>) -> StoreResult<'a, Bytes> {
+        if self.policy.lock().unwrap().denied.contains(key) {
+            return Box::pin(async { Err(StoreError::Failed("denied".to_owned())) });
+        }
         match self.policy.lock().unwrap().cold.contains(key) {
             true => Box::pin(async { Err(StoreError::Cold) }),
             false => self.inner.get(key, range),
@@ -77,7 +82,8 @@ impl Store for PolicyStore {
 }
 
 async fn archive_with(policy: Policy) -> (Archive, Arc<Mutex<Policy>>) {
-    let (mut archive, policy) = (Archive::new().await, Arc::new(Mutex::new(policy)));
+    let mut archive = Archive::new().await;
+    let policy = Arc::new(Mutex::new(policy));
     let inner = DirectoryStore::new(archive.dir.path());
     let store = PolicyStore { inner, policy: Arc::clone(&policy) };
     archive.bucket = Bucket::new("store", Arc::new(store));
@@ -166,4 +172,46 @@ async fn cold_objects_do_not_stop_new_points() {
     archive.commit(None, 0).await;
     policy.lock().unwrap().cold.clear();
     assert_eq!(archive.offsets(2).await, Ok(vec![0, 1, 2]));
+}
+
+#[tokio::test]
+async fn denied_points_stop_neither_new_points_nor_expiry() {
+    let (mut archive, policy) = archive_with(Policy::default()).await;
+    for _ in 0..6 {
+        archive.commit(None, 1_000).await;
+    }
+    policy.lock().unwrap().denied.extend([2, 3, 7].map(|it| Key::point(it).to_string()));
+    archive.commit(None, 0).await;
+    assert_eq!(archive.newest.oldest.sequence, 6);
+    assert_eq!(Selector::new(&archive.bucket).await.unwrap().newest().id.sequence, 6);
+
+    policy.lock().unwrap().denied.insert("owner".to_owned());
+    assert!(!archive.bucket.point(7).await.unwrap_err().is_damage(), "an outage is not damage");
+}
+
+#[tokio::test]
+async fn points_expire_although_they_become_cold_first() {
+    let (mut archive, policy) = archive_with(Policy::default()).await;
+    let mut next = None;
+    for sequence in 1..=30_u64 {
+        archive.commit(None, 1_000).await;
+        policy.lock().unwrap().cold.insert(Key::point(sequence.saturating_sub(2)).to_string());
+        archive.newest.oldest =
+            archive.bucket.expire(&archive.newest, 80, &mut next).await.unwrap();
+    }
+    assert!((14..=22).contains(&archive.newest.oldest.sequence), "{:?}", archive.newest.oldest);
+}
+
+#[tokio::test]
+async fn only_the_owner_replaces_a_damaged_owner_object() {
+    let mut archive = Archive::new().await;
+    archive.commit(None, 0).await;
+    let path = archive.dir.path().join("owner");
+    for is_missing in [true, false] {
+        if is_missing { std::fs::remove_file(&path) } else { std::fs::write(&path, "x") }.unwrap();
+        let other = archive.bucket.claim("b", "cluster").await;
+        assert!(matches!(other, Err(ArchiveError::OtherOwner { .. })), "{other:?}");
+        assert_eq!(archive.bucket.check_owner("a").await, Ok(()));
+        assert!(std::fs::read(&path).unwrap().starts_with(b"VLTA"));
+    }
 }

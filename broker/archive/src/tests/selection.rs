@@ -84,3 +84,17 @@ async fn lost_range_ends_at_the_next_intact_object() {
     let unmounted = reader.lost_at(TOPIC, 0, 0).await;
     assert!(matches!(unmounted, Err(ArchiveError::PointGone { .. })), "{unmounted:?}");
 }
+
+#[tokio::test]
+async fn partial_backup_is_not_replaced_by_an_earlier_point() {
+    let mut archive = Archive::new().await;
+    archive.commit(None, 1_000).await;
+    archive.commit(Some("behind"), 1_000).await;
+    let head = Head { point: archive.newest.clone(), damaged: Vec::new() };
+    archive.bucket.commit(&head.take_over(None)).await.unwrap();
+    let selector = Selector::new(&archive.bucket).await.unwrap();
+    let mut target = Target { backup: Some("superseded-2".into()), ..Target::default() };
+    assert!(matches!(selector.select(&target).await, Err(SelectError::PartialBackup { .. })));
+    target.allows_partial = true;
+    assert_eq!(selector.select(&target).await.unwrap().id.sequence, 2);
+}

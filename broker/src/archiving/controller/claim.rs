@@ -2,8 +2,11 @@
 //!
 //! The archive must have this cluster's id, and its newest point must be in the cluster's
 //! [`archive::Lineage`]. Otherwise the controller writes nothing until an administrator resumes the archive.
+//!
+//! A fresh copy of the disks knows the newest point too. It therefore lets the original write first.
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 
 use archive::{Bucket, Head, Point};
 use archive_api::admin::RESUME_KEY;
@@ -19,13 +22,6 @@ use crate::entropy::SystemEntropy;
 /// The number of intervals without a new point after which another writer counts as stopped.
 const QUIET_INTERVALS: u32 = 3;
 
-/// The newest point of an archive that another copy of the cluster has written to.
-#[derive(Debug, Clone, Copy)]
-pub(super) struct Superseded {
-    pub(super) sequence: u64,
-    first_seen_at: Instant,
-}
-
 impl Term<'_> {
     /// Confirms that the archive is this cluster's and usable, and reads its newest point.
     pub(super) async fn claim(&mut self, bucket: &Bucket) -> Result<String, ControllerError> {
@@ -39,7 +35,8 @@ impl Term<'_> {
             }
             None => {}
         }
-        self.superseded = None;
+        self.superseded_by = None;
+        self.archiver.may_be_clone.store(false, Ordering::Relaxed);
         Ok(identity.archive_id)
     }
 
@@ -58,11 +55,12 @@ impl Term<'_> {
 
     /// Checks the owner of the location, or claims an empty one. Returns whether it has points.
     async fn confirm_ownership(
-        &self,
+        &mut self,
         bucket: &Bucket,
         identity: &Identity,
     ) -> Result<bool, ControllerError> {
-        let (cluster, url) = (&self.archiver.cluster, bucket.url().to_owned());
+        let cluster = &self.archiver.cluster;
+        let url = bucket.url().to_owned();
         // An empty location may be a mount point without its volume, so nothing is written there.
         let has_newest =
             identity.url.is_some() && bucket.has_reached(self.newest.id.sequence).await?;
@@ -83,6 +81,7 @@ impl Term<'_> {
                 point = self.newest.id.sequence,
                 "writing a missing restore point again"
             );
+            self.scrubber.request_checks();
             bucket.commit(&self.newest).await?;
         }
         Ok(exists)
@@ -95,8 +94,24 @@ impl Term<'_> {
     }
 
     async fn continue_from(&mut self, bucket: &Bucket, head: Head) -> Result<(), ControllerError> {
+        // The head may name objects that no check has seen.
+        self.scrubber.restart_verification();
         if !self.lineage.includes(&head.point) || !self.lineage.may_include(head.sequence()) {
             return self.take_over(bucket, &head).await;
+        }
+        let sequence = head.sequence();
+        let committed = self.lineage.committed();
+        if sequence < committed {
+            // New points would take the numbers of the missing ones, which could then never return.
+            if !self.may_resume(&self.archiver.cluster.image(), sequence) {
+                let url = bucket.url().to_owned();
+                return Err(ControllerError::RolledBack { url, sequence, committed });
+            }
+            let own = Some(&head.point);
+            return self.commit(bucket, own, head.take_over(own), Instant::now()).await;
+        }
+        if self.archiver.may_be_clone.load(Ordering::Relaxed) && !self.is_quiet(sequence) {
+            return Err(ControllerError::CopiedDirectory(bucket.url().to_owned()));
         }
         let Some(damage) = head.damaged.first() else {
             self.set_newest(head.point, Instant::now());
@@ -108,17 +123,12 @@ impl Term<'_> {
 
     /// Continues after another history, if an administrator has asked for that and its writer has stopped.
     async fn take_over(&mut self, bucket: &Bucket, head: &Head) -> Result<(), ControllerError> {
-        let (image, sequence) = (self.current_image().await?, head.sequence());
+        let image = self.current_image().await?;
+        let sequence = head.sequence();
         if rows::lineage(&image) != self.lineage {
             return Err(ControllerError::OtherController);
         }
-        let known = self.superseded.filter(|known| known.sequence == sequence);
-        let superseded = known.unwrap_or(Superseded { sequence, first_seen_at: Instant::now() });
-        self.superseded = Some(superseded);
-        let quiet_period = self.archiver.settings.interval * QUIET_INTERVALS;
-        if rows::get(&image, RESUME_KEY) != Some(sequence)
-            || superseded.first_seen_at.elapsed() < quiet_period
-        {
+        if !self.may_resume(&image, sequence) {
             return Err(ControllerError::Superseded { url: bucket.url().to_owned(), sequence });
         }
         // These deletions belong to the restored metadata, and the names may have been reused since.
@@ -131,6 +141,19 @@ impl Term<'_> {
             "resumed the archive; a backup retains the state that this cluster lacks"
         );
         Ok(())
+    }
+
+    /// Reports that the archive is suspended at point `sequence`, and returns whether it may continue.
+    fn may_resume(&mut self, image: &MetadataImage, sequence: u64) -> bool {
+        self.superseded_by = Some(sequence);
+        self.is_quiet(sequence) && rows::get(image, RESUME_KEY) == Some(sequence)
+    }
+
+    /// Notes the archive's highest number, and returns whether any other writer has stopped.
+    fn is_quiet(&mut self, sequence: u64) -> bool {
+        self.observed_head.take_if(|(observed, _)| *observed != sequence);
+        let (_, since) = self.observed_head.get_or_insert((sequence, Instant::now()));
+        since.elapsed() >= self.archiver.settings.interval * QUIET_INTERVALS
     }
 
     /// Adds `point` to the lineage, and then to the archive. `parent` is the point that it continues.
@@ -158,5 +181,6 @@ impl Term<'_> {
     fn set_newest(&mut self, point: Point, dated_at: Instant) {
         self.newest = Arc::new(point);
         self.newest_at = dated_at;
+        self.scrubber.set_newest(&self.newest);
     }
 }

@@ -63,6 +63,17 @@ enum ControllerError {
          cluster from it"
     )]
     Superseded { url: String, sequence: u64 },
+    #[error(
+        "this node runs on a copy of its data directory, and writes to {0} only after three intervals \
+         in which the original has not"
+    )]
+    CopiedDirectory(String),
+    #[error(
+        "{url} ends at restore point {sequence}, but this cluster has written point {committed}: the \
+         store has lost objects, or is an older copy. Restore the missing objects. To continue without \
+         the later backups and tiered records, run `vltava backup resume`"
+    )]
+    RolledBack { url: String, sequence: u64, committed: u64 },
     #[error("another controller has begun a restore point")]
     OtherController,
 }
@@ -79,7 +90,10 @@ struct Term<'a> {
     newest_at: Instant,
     /// The lineage in the metadata, as this term last read or wrote it.
     lineage: Lineage,
-    superseded: Option<claim::Superseded>,
+    /// The newest point, if this cluster continues it only on request.
+    superseded_by: Option<u64>,
+    /// The highest number of a point while this term waits for another writer, and since when.
+    observed_head: Option<(u64, Instant)>,
     /// The successor of the oldest point.
     next_to_expire: Option<Times>,
     scrubber: scrubs::Scrubber,
@@ -121,7 +135,8 @@ impl<'a> Term<'a> {
             newest: Arc::default(),
             newest_at: Instant::now(),
             lineage: Lineage::default(),
-            superseded: None,
+            superseded_by: None,
+            observed_head: None,
             next_to_expire: None,
             scrubber: scrubs::Scrubber::new(archiver.settings.clone()),
             skewed_clocks: BTreeMap::new(),
@@ -142,7 +157,7 @@ impl<'a> Term<'a> {
         if let Some(bucket) = &self.archiver.stores.own {
             if self.archive_id.is_some() {
                 let pending = backups::pending(&self.archiver.cluster.image(), &self.newest);
-                self.scrubber.poll(bucket, &self.newest, pending);
+                self.scrubber.poll(bucket, pending);
             }
             if Instant::now() >= self.next_round || self.is_point_requested() {
                 self.begin_location_check(bucket).await;
@@ -258,8 +273,11 @@ impl<'a> Term<'a> {
             partial_reason: newest.partial_reason.clone(),
             error: self.error.clone(),
             sweep_error: self.sweeper.error(),
-            superseded_by: self.superseded.map(|superseded| superseded.sequence),
-            damage: damage::describe(newest),
+            superseded_by: self.superseded_by,
+            damage: [backups::describe_lost(image, newest), damage::describe(newest)]
+                .into_iter()
+                .flatten()
+                .reduce(|first, second| format!("{first}. {second}")),
             skewed_clocks: self.skewed_clocks.clone(),
             backups: backups::points(image, newest),
             damaged_backups: damage::by_backup(newest),

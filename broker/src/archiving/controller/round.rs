@@ -52,27 +52,32 @@ impl Term<'_> {
         let (cluster, settings) = (&self.archiver.cluster, &self.archiver.settings);
         let previous = Arc::clone(&self.newest);
         let findings = self.scrubber.findings();
-        let mut damage = previous.damage_with(bucket, &findings.damaged, &findings.intact).await;
+        let mut damage = previous.damage_with(bucket, findings.damaged, &findings.intact).await;
         let damaged = damage.iter().filter(|it| it.last_point == previous.id.sequence);
         let damaged: Vec<_> = damaged.map(|it| it.object.clone()).collect();
+        if !damaged.is_empty() {
+            self.scrubber.clear_verified();
+        }
 
         let ((mut participants, coordinators), clocks) =
             tokio::join!(self.cut(), self.compare_clocks());
         // Every leader change before the end of the cut is in this image.
         let barrier = cluster.controller.submit(ReadBarrier).await;
         let image = cluster.image();
-        let (time_ms, dated_at) = (cluster.clock.now_ms() + clocks.correction_ms, Instant::now());
+        let time_ms = clocks.origin_ms + cluster.clock.monotonic_ms() as i64;
+        let dated_at = Instant::now();
         self.skewed_clocks = clocks.skewed;
         // Without partitions, this only ends the round.
         let led = if barrier.is_ok() { &image } else { &Default::default() };
         let reports = self.upload(&mut participants, led, time_ms, &damaged).await;
         barrier?;
+        let has_truncated = reports.iter().any(|report| report.has_truncated);
         let repaired: BTreeSet<_> = reports.iter().flat_map(|it| it.repaired.clone()).collect();
         damage.retain(|it| !repaired.contains(&it.object.key()));
 
         let kept = backups::kept(&image, &previous).map(|(name, at, _)| (name.to_owned(), at));
         let mut new = backups::pending(&image, &previous);
-        new.retain(|backup| damaged.is_empty() && self.scrubber.verified().contains(backup));
+        new.retain(|backup| self.scrubber.verified().contains(backup));
         let own_sources = rows::topics(&image).filter(|(_, row)| row.source == Source::Own);
         let restore_sources = own_sources.map(|(_, row)| row.point).collect();
         let oldest =
@@ -107,7 +112,11 @@ impl Term<'_> {
             return Err(ControllerError::Disappeared(bucket.url().to_owned()));
         }
         self.commit(bucket, Some(&previous), point, dated_at).await?;
-        self.scrubber.acknowledge(&findings);
+        self.scrubber.acknowledge();
+        if has_truncated {
+            // Damage may be the reason that a leader could not catch up.
+            self.scrubber.request_checks();
+        }
         log_new_damage(&previous, &self.newest);
         Ok(())
     }

@@ -19,7 +19,8 @@ impl Archiver {
     }
 
     async fn read_batches(&self, partition: &Partition, offset: i64) -> Result<Bytes, ReadError> {
-        let (point, topic) = (self.newest.get(), TopicId(partition.topic_id));
+        let point = self.newest.get();
+        let topic = TopicId(partition.topic_id);
         let entry = point.entry(topic, partition.index);
         if entry.is_none_or(|entry| !(entry.start..entry.end).contains(&offset)) {
             return Ok(Bytes::new());
@@ -27,7 +28,8 @@ impl Archiver {
         let reader = PointReader::new(self.stores.get(archive_api::Source::Own)?, point).await?;
         let piece = reader.read(topic, partition.index, offset).try_next().await?;
         let is_compacted = partition.settings().compacted;
-        let (mut bytes, mut next_offset) = (BytesMut::new(), offset);
+        let mut bytes = BytesMut::new();
+        let mut next_offset = offset;
         for batch in piece.into_iter().flat_map(|piece| piece.batches) {
             let header = batch.header();
             // Without compaction, a gap stands for records that the archive has lost.

@@ -68,15 +68,25 @@ impl Uploader<'_> {
     async fn align(&self, upload: &mut Upload) -> Result<(), UploadError> {
         let (cut, log) = (upload.source.cut, &upload.source.log);
         let mut entry = upload.entry.clone();
+        let local_start = log.segments.first_offset();
         if entry.is_foreign {
-            let local_start = log.segments.first_offset();
-            entry.truncate_foreign(self.bucket, self.sequence, &log.epochs, local_start).await?;
+            entry
+                .truncate_to_local_start(self.bucket, self.sequence, &log.epochs, local_start)
+                .await?;
         }
         let had_records = entry.end > entry.start;
-        let has_diverged =
-            entry.truncate_to_match(self.bucket, self.sequence, &log.epochs, cut.end).await?;
+        let matched = entry.truncate_to_match(self.bucket, self.sequence, &log.epochs, cut.end);
+        let has_diverged = match matched.await {
+            Err(error) if error.is_damage() => {
+                entry
+                    .truncate_to_local_start(self.bucket, self.sequence, &log.epochs, local_start)
+                    .await?;
+                true
+            }
+            matched => matched?,
+        };
         entry.advance_start(self.bucket, self.sequence, cut.start).await?;
-        let lost = entry.chunks_end..log.segments.first_offset();
+        let lost = entry.chunks_end..local_start;
         if !lost.is_empty() && lost.end <= entry.truncated_from {
             // This replica removed its records when the archive still had them.
             let mut builder = ChunkBuilder::default();

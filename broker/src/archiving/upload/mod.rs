@@ -142,7 +142,8 @@ pub(super) async fn run(
     if let Some(error) = uploads.iter().find_map(|upload| upload.error.as_ref()) {
         archiver.record_error(error);
     }
-    let mut report = Report { tails, ..Report::default() };
+    let has_truncated = archiver.catch_ups.needs_backup(previous);
+    let mut report = Report { tails, has_truncated, ..Report::default() };
     for mut upload in uploads {
         report.repaired.append(&mut upload.repaired);
         let has_truncated = upload.has_truncated;

@@ -1,6 +1,6 @@
 //! Uploads the records of damaged objects again, from the leader's log.
 //!
-//! A chunk is written under its old key if it comes out with the same layout, which also repairs the
+//! A chunk is written under its old key if it comes out the same, which also repairs the
 //! earlier points and backups. Otherwise, new objects replace the damaged one from this point on.
 
 use std::sync::Arc;
@@ -37,26 +37,30 @@ impl Uploader<'_> {
     }
 
     async fn repair_chunk(&self, upload: &mut Upload, damaged: &Chunk) -> Result<(), UploadError> {
-        if !upload.has_offsets(damaged.start, damaged.end.min(upload.entry.chunks_end)) {
-            return Ok(());
+        if let Some(rewrite) = &upload.entry.rewrite
+            && rewrite.chunks.find(self.bucket, damaged).await?.is_some()
+        {
+            upload.entry.rewrite = None;
         }
-        let listed = upload.entry.chunks.chunk_at(self.bucket, damaged.start).await?;
-        let Some(old) = listed.filter(|chunk| chunk.key == damaged.key) else { return Ok(()) };
-        if !self.admit(old.bytes).await {
+        let Some(old) = upload.entry.chunks.find(self.bucket, damaged).await? else {
+            return Ok(());
+        };
+        if !upload.has_offsets(old.start, old.end) || !self.admit(old.bytes).await {
             return Ok(());
         }
         let Some(_permit) = self.reserve(old.bytes).await else { return Ok(()) };
         let mut cursor = self.cursor(upload, old.start, old.end).await?;
-        let (source, sequence, now_ms) = (Arc::clone(&upload.source), self.sequence, self.time_ms);
+        let source = Arc::clone(&upload.source);
+        let sequence = self.sequence;
+        let now_ms = self.time_ms;
         let read =
             self.archiver.blocking(move |_| source.chunk(&mut cursor, u64::MAX, sequence, now_ms));
         let (new, parts) = read.await.ok_or(UploadError::Stopping)??;
         // Only the last chunk's producer state is needed.
-        let has_same_layout = (new.start, new.end, new.bytes, new.index_bytes)
-            == (old.start, old.end, old.bytes, old.index_bytes)
+        let is_same = old.describes(&new)
             && (new.producer_bytes == old.producer_bytes || old.end < upload.entry.chunks_end);
         // A retention lock rejects the write.
-        if has_same_layout && self.bucket.put(&old.key, parts.clone()).await.is_ok() {
+        if is_same && self.bucket.put(&old.key, parts.clone()).await.is_ok() {
             upload.repaired.push(old.key.clone());
         } else if upload.is_compacted() {
             upload.entry.needs_rewrite = true;
@@ -69,6 +73,7 @@ impl Uploader<'_> {
     }
 
     async fn repair_page(&self, upload: &mut Upload, damaged: &Page) -> Result<(), UploadError> {
+        upload.entry.rewrite.take_if(|rewrite| rewrite.chunks.page(&damaged.key).is_some());
         // An earlier round may have replaced a part of it.
         let Some(page) = upload.entry.chunks.page(&damaged.key).cloned() else { return Ok(()) };
         if !upload.has_offsets(page.start(), page.end) {

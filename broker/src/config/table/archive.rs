@@ -18,10 +18,10 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
     ConfigDef {
         name: "archive.backup.verify.bytes",
         kind: Long,
-        default: Some("1073741824"),
+        default: Some("9223372036854775807"),
         valid: AtLeast(0),
         update: ReadOnly,
-        doc: "The most archived records whose checksums are verified before a backup is taken. For the other objects, only their existence is checked.",
+        doc: "The most archived records whose checksums are verified before a backup is taken. By default, all are. Beyond a lower limit, a backup checks only that its objects exist, and can include a corrupt one.",
     },
     ConfigDef {
         name: "archive.cache.bytes",

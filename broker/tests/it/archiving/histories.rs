@@ -51,7 +51,8 @@ async fn resume(client: &Client) {
 
 /// Restores `topic` from a backup under a new name, and returns its records.
 pub(super) async fn restored(cluster: &Cluster, topic: &str, backup: &str) -> Records {
-    let (client, copy) = (cluster.client(), format!("{topic}-of-{backup}"));
+    let client = cluster.client();
+    let copy = format!("{topic}-of-{backup}");
     let selection =
         TopicSelection { name: topic.into(), new_name: Some(copy.clone()), ..Default::default() };
     let target = Target { backup: Some(backup.into()), ..Target::default() };
@@ -63,7 +64,7 @@ pub(super) async fn restored(cluster: &Cluster, topic: &str, backup: &str) -> Re
     read(cluster, &copy).await
 }
 
-async fn backup_with_prefix(client: &Client, prefix: &str) -> String {
+pub(super) async fn backup_with_prefix(client: &Client, prefix: &str) -> String {
     let find = async || {
         let backups = status(client).await?.backups.into_iter();
         let backups = backups.filter(|(name, _)| name.starts_with(prefix));
@@ -76,7 +77,8 @@ async fn backup_with_prefix(client: &Client, prefix: &str) -> String {
 async fn older_copy_writes_nothing_and_the_original_continues() {
     let store = TempDir::new().unwrap();
     let mut cluster = start(1, store.path(), &[]).await;
-    let (client, base_ms) = (cluster.client(), now_ms() - 60_000);
+    let client = cluster.client();
+    let base_ms = now_ms() - 60_000;
     create(&client, "t", &TIERED).await.unwrap();
     write(&client, "t", 0..20, base_ms).await;
     offloaded(&cluster, "t").await;
@@ -84,8 +86,8 @@ async fn older_copy_writes_nothing_and_the_original_continues() {
     write(&client, "t", 20..40, base_ms).await;
     offloaded(&cluster, "t").await;
     cluster.stop(0).await;
-    let (late, points) =
-        (snapshot(&cluster), || store.path().join("points").read_dir().unwrap().count());
+    let late = snapshot(&cluster);
+    let points = || store.path().join("points").read_dir().unwrap().count();
     let points_before = points();
     cluster.lose_disk(0);
     copy_directory(early.path(), cluster.data_dir(0));
@@ -111,7 +113,8 @@ async fn resumed_archive_keeps_later_backups_and_topics() {
     for retention_ms in ["3600000", "1"] {
         let store = TempDir::new().unwrap();
         let mut cluster = start(1, store.path(), &[("archive.retention.ms", retention_ms)]).await;
-        let (client, base_ms) = (cluster.client(), now_ms() - 60_000);
+        let client = cluster.client();
+        let base_ms = now_ms() - 60_000;
         create(&client, "t", &TIERED).await.unwrap();
         write(&client, "t", 0..10, base_ms).await;
         offloaded(&cluster, "t").await;
@@ -149,7 +152,8 @@ async fn resumed_archive_keeps_later_backups_and_topics() {
 async fn partition_that_lost_its_only_replica_continues_after_the_archive() {
     let store = TempDir::new().unwrap();
     let mut cluster = start(1, store.path(), &[]).await;
-    let (client, base_ms) = (cluster.client(), now_ms() - 60_000);
+    let client = cluster.client();
+    let base_ms = now_ms() - 60_000;
     create(&client, "tiered", &TIERED).await.unwrap();
     create(&client, "plain", &[]).await.unwrap();
     write(&client, "tiered", 0..30, base_ms).await;
@@ -174,10 +178,21 @@ async fn partition_that_lost_its_only_replica_continues_after_the_archive() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn lost_partition_has_no_leader_until_the_store_responds() {
+    lose_partition_and_store(false).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lost_partition_has_no_leader_until_the_archive_is_mounted() {
+    lose_partition_and_store(true).await;
+}
+
+async fn lose_partition_and_store(appears_empty: bool) {
     let dir = TempDir::new().unwrap();
-    let (store, moved) = (dir.path().join("store"), dir.path().join("moved"));
+    let store = dir.path().join("store");
+    let moved = dir.path().join("moved");
     let mut cluster = start(1, &store, &[]).await;
-    let (client, base_ms) = (cluster.client(), now_ms() - 60_000);
+    let client = cluster.client();
+    let base_ms = now_ms() - 60_000;
     for topic in ["lost", "intact"] {
         create(&client, topic, &[]).await.unwrap();
         write(&client, topic, 0..10, base_ms).await;
@@ -186,7 +201,9 @@ async fn lost_partition_has_no_leader_until_the_store_responds() {
     cluster.stop(0).await;
     std::fs::remove_dir_all(cluster.data_dir(0).join("lost-0")).unwrap();
     std::fs::rename(&store, &moved).unwrap();
-    std::fs::write(&store, "").unwrap();
+    if !appears_empty {
+        std::fs::write(&store, "").unwrap();
+    }
     cluster.restart(0).await;
 
     write(&client, "intact", 10..15, base_ms).await;
@@ -195,7 +212,9 @@ async fn lost_partition_has_no_leader_until_the_store_responds() {
         ErrorCode(conn.fetch("lost", 0).await.error_code),
         ErrorCode::NOT_LEADER_OR_FOLLOWER
     );
-    std::fs::remove_file(&store).unwrap();
+    if !appears_empty {
+        std::fs::remove_file(&store).unwrap();
+    }
     std::fs::rename(&moved, &store).unwrap();
     write(&client, "lost", 10..15, base_ms).await;
     assert_eq!(read(&cluster, "lost").await, numbered(0..15));
@@ -206,7 +225,8 @@ async fn lost_partition_has_no_leader_until_the_store_responds() {
 async fn records_that_a_diverged_leader_lacks_become_a_backup() {
     let store = TempDir::new().unwrap();
     let mut cluster = start(1, store.path(), &[]).await;
-    let (client, base_ms) = (cluster.client(), now_ms() - 60_000);
+    let client = cluster.client();
+    let base_ms = now_ms() - 60_000;
     create(&client, "t", &[]).await.unwrap();
     write(&client, "t", 0..10, base_ms).await;
     let before = backup(&client, "before").await;
@@ -224,6 +244,65 @@ async fn records_that_a_diverged_leader_lacks_become_a_backup() {
     assert!(
         status(&client).await.unwrap().backups[&truncated].unwrap().sequence >= before.sequence
     );
+    let damage = eventually("it is reported", async || status(&client).await?.damage).await;
+    assert!(damage.contains("truncated-"), "{damage}");
     assert_eq!(restored(&cluster, "t", &truncated).await, numbered(0..10));
     cluster.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn current_copy_lets_the_original_write_first() {
+    let store = TempDir::new().unwrap();
+    let mut cluster = start(1, store.path(), &[("archive.interval.ms", "3600000")]).await;
+    let client = cluster.client();
+    let has_point = async || status(&client).await?.oldest_point;
+    eventually("the first point exists", has_point).await;
+    cluster.stop(0).await;
+    let before = newest_point(store.path()).await.id;
+    let copy = snapshot(&cluster);
+    cluster.lose_disk(0);
+    copy_directory(copy.path(), cluster.data_dir(0));
+    cluster.restart(0).await;
+
+    let is_waiting =
+        async || status(&client).await?.error.filter(|it| it.contains("a copy of its"));
+    eventually("the copy waits", is_waiting).await;
+    assert_eq!(newest_point(store.path()).await.id, before);
+    cluster.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn rolled_back_store_is_continued_only_with_its_objects_or_on_request() {
+    for objects_return in [true, false] {
+        let dir = TempDir::new().unwrap();
+        let [store, early, late] = ["store", "early", "late"].map(|name| dir.path().join(name));
+        let mut cluster = start(1, &store, &[]).await;
+        let client = cluster.client();
+        create(&client, "t", &[]).await.unwrap();
+        backup(&client, "first").await;
+        cluster.stop(0).await;
+        copy_directory(&store, &early);
+        cluster.restart(0).await;
+        write(&client, "t", 0..5, now_ms()).await;
+        backup(&client, "second").await;
+        backup(&client, "third").await;
+        cluster.stop(0).await;
+        std::fs::rename(&store, &late).unwrap();
+        std::fs::rename(&early, &store).unwrap();
+        cluster.restart(0).await;
+
+        superseding_point(&client).await;
+        if objects_return {
+            std::fs::rename(&store, &early).unwrap();
+            std::fs::rename(&late, &store).unwrap();
+            backup_with_prefix(&client, "second").await;
+        } else {
+            resume(&client).await;
+            let damage = status(&client).await.unwrap().damage.unwrap();
+            assert!(damage.contains("lost the backup second"), "{damage}");
+        }
+        backup(&client, "last").await;
+        assert_eq!(restored(&cluster, "t", "last").await, numbered(0..5));
+        cluster.end().await;
+    }
 }

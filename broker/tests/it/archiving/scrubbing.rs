@@ -1,6 +1,6 @@
 //! Missing and corrupt objects.
 
-use super::histories::restored;
+use super::histories::{backup_with_prefix, restored};
 use super::*;
 
 const DAMAGED: &str = "vltava_broker_problems{cause=\"archive_damaged\"";
@@ -22,7 +22,8 @@ async fn assert_restorable(store: &Path, id: PointId) {
 async fn new_backup_is_restorable_after_any_object_is_damaged() {
     let store = TempDir::new().unwrap();
     let cluster = start(1, store.path(), &[]).await;
-    let (client, base_ms) = (cluster.client(), now_ms() - 60_000);
+    let client = cluster.client();
+    let base_ms = now_ms() - 60_000;
     create(&client, "t", &[]).await.unwrap();
     create(&client, "table", &[("cleanup.policy", "compact")]).await.unwrap();
     let producer = crate::cluster::producer(&client);
@@ -121,7 +122,8 @@ async fn object_without_another_copy_is_reported_until_it_returns() {
 async fn damaged_newest_point_is_skipped() {
     let store = TempDir::new().unwrap();
     let mut cluster = start(1, store.path(), &[]).await;
-    let (client, base_ms) = (cluster.client(), now_ms() - 60_000);
+    let client = cluster.client();
+    let base_ms = now_ms() - 60_000;
     create(&client, "t", &TIERED).await.unwrap();
     let mut written = 0;
     for removes in [false, true] {
@@ -140,5 +142,90 @@ async fn damaged_newest_point_is_skipped() {
         assert_restorable(store.path(), backup(&client, &format!("after-{written}")).await).await;
         assert_eq!(read(&cluster, "t").await, numbered(0..written));
     }
+    cluster.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn damage_that_only_earlier_points_have_is_reported() {
+    for is_missing in [true, false] {
+        let store = TempDir::new().unwrap();
+        let scrub_ms = if is_missing { "3600000" } else { "1" };
+        let mut cluster = start(1, store.path(), &[("archive.scrub.interval.ms", scrub_ms)]).await;
+        let client = cluster.client();
+        create(&client, "t", &[]).await.unwrap();
+        backup(&client, "before").await;
+        let mut written = 0;
+        let tail = eventually("a point has a tail", async || {
+            write(&client, "t", written..written + 1, now_ms()).await;
+            written += 1;
+            newest_point(store.path()).await.tails.pop()
+        })
+        .await;
+        write(&client, "t", 0..50, now_ms()).await;
+        backup(&client, "after").await;
+        cluster.stop(0).await;
+        let path = store.path().join(tail.key.path());
+        if is_missing {
+            std::fs::remove_file(path).unwrap();
+        } else {
+            corrupt(&path);
+        }
+        cluster.restart(0).await;
+
+        let damage = eventually("it is reported", async || status(&client).await?.damage).await;
+        assert!(damage.contains("earlier restore points"), "{damage}");
+        assert!(damage.contains(tail.key.path()), "{damage}");
+        assert_restorable(store.path(), backup(&client, "new").await).await;
+        cluster.end().await;
+    }
+}
+
+/// Writes 100 records to `t`, and restarts the broker without its log and one chunk, which it returns.
+async fn lose_log_and_chunk(cluster: &mut Cluster, store: &Path, is_first: bool) -> archive::Chunk {
+    let client = cluster.client();
+    write(&client, "t", 0..100, now_ms() - 60_000).await;
+    backup(&client, "before").await;
+    cluster.stop(0).await;
+    let point = newest_point(store).await;
+    let entry = &point.topic_named("t").unwrap().1.partitions[0];
+    let offset = if is_first { 0 } else { entry.chunks_end - 1 };
+    let chunk = entry.chunks.chunk_at(&bucket(store), offset).await.unwrap().unwrap();
+    std::fs::remove_file(store.join(chunk.key.path())).unwrap();
+    std::fs::remove_dir_all(cluster.data_dir(0).join("t-0")).unwrap();
+    cluster.restart(0).await;
+    chunk
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lost_log_keeps_the_records_next_to_a_lost_chunk() {
+    for is_first in [true, false] {
+        let store = TempDir::new().unwrap();
+        let mut cluster = start(1, store.path(), &[]).await;
+        let client = cluster.client();
+        create(&client, "t", &[]).await.unwrap();
+        let lost = lose_log_and_chunk(&mut cluster, store.path(), is_first).await;
+
+        let mut kept = numbered(0..100);
+        kept.retain(|(offset, _)| !(lost.start..lost.end).contains(offset));
+        assert_eq!(read(&cluster, "t").await, kept);
+        assert_eq!(offset(&cluster, "t", LATEST).await, 100);
+        backup_with_prefix(&client, "truncated-").await;
+        let names_chunk =
+            async || status(&client).await?.damage.filter(|it| it.contains(lost.key.path()));
+        eventually("it is reported", names_chunk).await;
+        assert_restorable(store.path(), backup(&client, "after").await).await;
+        cluster.end().await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn lost_tiered_log_continues_after_a_lost_last_chunk() {
+    let store = TempDir::new().unwrap();
+    let mut cluster = start(1, store.path(), &[]).await;
+    create(&cluster.client(), "t", &TIERED).await.unwrap();
+    lose_log_and_chunk(&mut cluster, store.path(), false).await;
+
+    assert_eq!(offset(&cluster, "t", EARLIEST).await, 0);
+    assert_eq!(offset(&cluster, "t", LATEST).await, 100);
     cluster.end().await;
 }
