@@ -108,7 +108,15 @@ const SCENARIOS: &[(Scenario, &[Bug])] = &[
             UnreplicatedTombstonesExpire,
         ],
     ),
-    (UncleanArchive, &[ArchivedEpochsIgnored, LongestLogElected, UncleanElectionIgnoresLogs]),
+    (
+        UncleanArchive,
+        &[
+            ArchivedEpochsIgnored,
+            ArchiveCatchUpSkipped,
+            LongestLogElected,
+            UncleanElectionIgnoresLogs,
+        ],
+    ),
     (
         DamagedArchive,
         &[
@@ -117,6 +125,7 @@ const SCENARIOS: &[(Scenario, &[Bug])] = &[
             UnknownBackupDropped,
             ClockJumpExpiresPoints,
             ClockCorrectionIgnored,
+            ControllerClockTrusted,
             ChunkContentNotScrubbed,
             ArchiveNotRepaired,
             ArchiveDamageForgotten,

@@ -219,6 +219,8 @@ impl Plan {
         };
         Self {
             archive: Some(archive),
+            // All machines lose power together.
+            flush_before_ack: self.flush_before_ack || self.scenario == Scenario::DamagedArchive,
             // The recovered cluster uses the same addresses.
             absence: Absence::None,
             segment_ms: pick(&[300, 1_000]),

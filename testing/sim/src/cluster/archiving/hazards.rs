@@ -1,20 +1,24 @@
-//! Damages objects, sets wrong clocks, and writes restore points as a clone of the cluster would.
+//! Damages objects, sets wrong clocks, and writes restore points as a clone of the cluster would. Each
+//! of these is sometimes followed by a power failure of all machines.
 //!
 //! The brokers see the damage, while the checks still read the original objects. The leaders keep their
 //! segments in this scenario, so every record has a good copy.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
+use std::rc::Rc;
 
 use archive::Point;
 use archive_api::{PointId, admin};
+use quorum::MetadataImage;
 use sim_runtime::time::{Clock, now_ms};
 
 use super::admin::is_requested;
 use crate::cluster::admin::send;
 use crate::cluster::checks::points::{self, Points, Snapshot};
+use crate::cluster::machine::Crash;
 use crate::cluster::world::{Phase, World};
-use crate::cluster::{Scenario, pick, sleep_ms, trace};
+use crate::cluster::{Scenario, one_in, pick, sleep_ms, trace};
 
 const CLOCK_ERROR_MS: i64 = 3_600_000;
 /// Exceeds the drift of the clocks, and the age of the newest point of a healthy cluster.
@@ -23,6 +27,9 @@ const MAX_DATE_ERROR_MS: i64 = 10_000;
 const REACTION_MS: u64 = 1_500;
 /// The name of the backup that a clone takes.
 const CLONE_BACKUP: &str = "clone";
+const OWNER: &str = "owner";
+/// One in this many hazards is followed by a crash.
+const CRASH_ODDS: u32 = 8;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Defect {
@@ -41,7 +48,11 @@ struct Damaged {
 #[derive(Debug, Default)]
 pub(in crate::cluster) struct Hazards {
     damaged: RefCell<BTreeMap<String, Damaged>>,
+    /// The keys of all objects that have been damaged, even if they were repaired since.
+    ever_damaged: RefCell<BTreeSet<String>>,
     has_wrong_clock: Cell<bool>,
+    /// While only one clock is wrong, the number of consecutive points that a healthy cluster has misdated.
+    misdated_points: Cell<Option<usize>>,
     /// The last point of a clone, and whether the administrator has resumed after it.
     cloned: Cell<Option<(u64, bool)>>,
 }
@@ -51,9 +62,12 @@ impl Hazards {
         self.damaged.borrow().get(key).map(|damaged| damaged.defect)
     }
 
-    /// Returns whether the object was damaged.
-    pub(super) fn repair(&self, key: &str) -> bool {
-        self.damaged.borrow_mut().remove(key).is_some()
+    pub(super) fn was_damaged(&self, key: &str) -> bool {
+        self.ever_damaged.borrow().contains(key)
+    }
+
+    pub(super) fn repair(&self, key: &str) {
+        self.damaged.borrow_mut().remove(key);
     }
 
     /// Restores all objects, as from the bucket's versions.
@@ -66,13 +80,48 @@ impl Hazards {
     }
 }
 
-/// Damages an object of the newest point. A recovered cluster has no local copy of its tiered records.
-pub(in crate::cluster) fn damage_object(world: &World) {
-    let points = world.archives.own.points.borrow();
-    let Some(newest) = points.newest().filter(|_| world.archives.source.is_none()) else { return };
-    let keys: Vec<_> = newest.named.iter().filter(|key| key.starts_with("data/")).collect();
-    let Some(key) = fastrand::choice(keys) else { return };
-    let defect = pick(&[Defect::Missing, Defect::Corrupt, Defect::Corrupt, Defect::Unreadable]);
+/// Sometimes cuts the power of all machines, while they deal with a hazard.
+fn maybe_crash_all(world: &Rc<World>) {
+    if !one_in(CRASH_ODDS) {
+        return;
+    }
+    world.spawn(|world| {
+        if !world.last(fastrand::u64(..REACTION_MS)) {
+            return;
+        }
+        world.count("hazards with crashes");
+        for machine in &world.machines {
+            if let Some(process) = machine.process.get() {
+                machine.next_crash.set(Crash::Power);
+                process.signal_kill();
+            }
+        }
+    });
+}
+
+/// Picks the owner object, or an object of the newest point, a backup or another retained point.
+fn choose_object(points: &Points) -> Option<String> {
+    let newest = &points.newest()?.point;
+    let sequence = match fastrand::u8(..12) {
+        0 => return Some(OWNER.to_owned()),
+        1 | 2 => fastrand::choice(newest.backups.values())?.sequence,
+        3 | 4 => fastrand::u64(newest.oldest.sequence..=newest.id.sequence),
+        _ => newest.id.sequence,
+    };
+    let key = fastrand::choice(&points.get(sequence).named).cloned();
+    // The checks assume that each point continues its predecessor.
+    key.filter(|key| key.starts_with("data/") || sequence + 1 < newest.id.sequence)
+}
+
+/// Damages an object. A recovered cluster has no local copy of its tiered records.
+pub(in crate::cluster) fn damage_object(world: &Rc<World>) {
+    let key = choose_object(&world.archives.own.points.borrow());
+    let Some(key) = key.filter(|_| world.archives.source.is_none()) else { return };
+    let defect = match key.as_str() {
+        // An unreadable owner object cannot be distinguished from an outage.
+        OWNER => pick(&[Defect::Missing, Defect::Corrupt]),
+        _ => pick(&[Defect::Missing, Defect::Corrupt, Defect::Corrupt, Defect::Unreadable]),
+    };
     trace!("{key} is {defect:?}");
     world.count("damaged objects");
     let image = world.image();
@@ -81,16 +130,20 @@ pub(in crate::cluster) fn damage_object(world: &World) {
     });
     let damaged = Damaged { defect, earlier_backups: earlier_backups.collect() };
     world.archives.hazards.damaged.borrow_mut().entry(key.clone()).or_insert(damaged);
+    world.archives.hazards.ever_damaged.borrow_mut().insert(key);
+    maybe_crash_all(world);
 }
 
 /// Sets the clock of one or all machines wrong for a while.
-pub(in crate::cluster) fn set_wrong_clock(world: &World, machine: usize, duration_ms: u64) {
+pub(in crate::cluster) fn set_wrong_clock(world: &Rc<World>, machine: usize, duration_ms: u64) {
     let hazards = &world.archives.hazards;
     if hazards.has_wrong_clock.replace(true) {
         return;
     }
     world.count("wrong clocks");
     let affects_all = fastrand::bool();
+    let machine = world.controller().filter(|_| !one_in(4)).unwrap_or(machine);
+    hazards.misdated_points.set((!affects_all).then_some(0));
     let set = |wall_offset_ms| {
         for machine in world.machines.iter().filter(|it| affects_all || it.id == machine) {
             machine.clock.set(Clock { wall_offset_ms, ..machine.clock.get() });
@@ -100,14 +153,17 @@ pub(in crate::cluster) fn set_wrong_clock(world: &World, machine: usize, duratio
         }
     };
     set(pick(&[CLOCK_ERROR_MS, CLOCK_ERROR_MS, -CLOCK_ERROR_MS]));
+    maybe_crash_all(world);
     world.last(duration_ms);
     set(0);
+    hazards.misdated_points.set(None);
     hazards.has_wrong_clock.set(false);
 }
 
 /// Commits a point with a backup that the cluster does not know, and later resumes the archive.
-pub(in crate::cluster) fn run_clone(world: &World) {
-    let (archives, hazards) = (&world.archives, &world.archives.hazards);
+pub(in crate::cluster) fn run_clone(world: &Rc<World>) {
+    let archives = &world.archives;
+    let hazards = &world.archives.hazards;
     let newest = || archives.own.points.borrow().newest().map(|it| Point::clone(&it.point));
     let Some(mut point) = newest().filter(|_| archives.source.is_none()) else { return };
     if hazards.cloned.get().is_some_and(|(sequence, _)| sequence == point.id.sequence) {
@@ -126,6 +182,7 @@ pub(in crate::cluster) fn run_clone(world: &World) {
     points::check_written(world, &format!("points/{sequence:020}"));
     world.count("clones");
     hazards.cloned.set(Some((sequence, false)));
+    maybe_crash_all(world);
     sleep_ms(REACTION_MS);
     hazards.cloned.set(Some((sequence, true)));
     while world.phase.get() < Phase::Destroyed && newest().is_some_and(|it| it.id == point.id) {
@@ -136,7 +193,8 @@ pub(in crate::cluster) fn run_clone(world: &World) {
 
 /// Checks a new point against its predecessor and the hazards.
 pub(in crate::cluster) fn check_point(world: &World, points: &Points, snapshot: &Snapshot) {
-    let (hazards, point) = (&world.archives.hazards, &snapshot.point);
+    let hazards = &world.archives.hazards;
+    let point = &snapshot.point;
     let Some(previous) = points.newest().map(|newest| &newest.point) else { return };
     let sequence = point.id.sequence;
     if let Some((cloned, has_resumed)) = hazards.cloned.get().filter(|it| it.0 + 1 == sequence) {
@@ -157,12 +215,26 @@ pub(in crate::cluster) fn check_point(world: &World, points: &Points, snapshot: 
     }
 }
 
+/// Checks that the other brokers overrule one wrong clock. A single point proves nothing, because it may
+/// have been dated before they were all serving.
+pub(in crate::cluster) fn check_date(world: &World, image: &MetadataImage, point: &Point) {
+    let misdated = &world.archives.hazards.misdated_points;
+    let Some(count) = misdated.get() else { return };
+    let is_healthy = point.partial_reason.is_none()
+        && world.machines.iter().all(|machine| machine.is_serving.get())
+        && image.brokers().all(|broker| !broker.fenced);
+    let is_wrong = is_healthy && (point.id.time_ms - now_ms()).abs() > CLOCK_ERROR_MS / 2;
+    assert!(!is_wrong || count == 0, "one wrong clock dates point {}", point.id.sequence);
+    misdated.set(Some(usize::from(is_wrong)));
+}
+
 /// Describes damage that is neither repaired nor marked, or a date that is still wrong.
 pub(super) fn unmet_condition(world: &World) -> Option<String> {
     if world.plan.scenario != Scenario::DamagedArchive {
         return None;
     }
-    let (hazards, points) = (&world.archives.hazards, world.archives.own.points.borrow());
+    let hazards = &world.archives.hazards;
+    let points = world.archives.own.points.borrow();
     let newest = points.newest()?;
     let PointId { sequence, time_ms } = newest.point.id;
     if let Some(key) = hazards.damaged_object_of(newest) {

@@ -17,10 +17,12 @@ pub(super) mod recovery;
 pub(super) mod store;
 
 use std::cell::{Cell, RefCell};
+use std::collections::BTreeMap;
 use std::rc::Rc;
 
 use archive::Bucket;
 use archive_api::Source;
+use sim_runtime::Process;
 
 use super::checks::points::Points;
 use super::checks::tiers;
@@ -57,6 +59,8 @@ pub(super) struct Archives {
     restores: Cell<usize>,
     pub(super) service: Service,
     hazards: hazards::Hazards,
+    /// For each machine, the last point whose successor it has uploaded records for, and its process.
+    known_points: RefCell<BTreeMap<usize, (Process, u64)>>,
 }
 
 impl Archives {
@@ -67,6 +71,12 @@ impl Archives {
                 self.source.as_ref().expect("only a recovered cluster has a source")
             }
         }
+    }
+
+    /// Returns a point that the calling process, which runs on `machine`, has certainly read.
+    pub(super) fn known_point(&self, machine: usize) -> Option<u64> {
+        let (process, sequence) = *self.known_points.borrow().get(&machine)?;
+        (process == Process::current() && sequence > 0).then_some(sequence)
     }
 
     fn own_url(&self) -> &'static str {

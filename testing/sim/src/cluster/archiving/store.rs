@@ -259,6 +259,7 @@ pub(in crate::cluster) fn serve(world: &Rc<World>) {
 impl World {
     fn handle(&self, request: Request) {
         self.count("store requests");
+        self.record_known_point(&request);
         let (fate, latency_us) = (self.fate(&request), self.plan.archive().latency_us);
         let travel = || {
             thread::sleep(Duration::from_micros(fastrand::u64(100..latency_us / 2)));
@@ -291,6 +292,18 @@ impl World {
         request.reply_to.send(response).ok();
     }
 
+    fn record_known_point(&self, request: &Request) {
+        let Request { machine, key, operation, .. } = request;
+        // A repair writes chunks with earlier numbers.
+        if matches!(operation, Operation::Put { .. })
+            && let Some(name) = key.strip_suffix(".tail").or(key.strip_suffix(".page"))
+            && let Some(Ok(next)) = name.split(['/', '-']).nth(1).map(str::parse::<u64>)
+            && let Some(process) = self.machines[*machine].process.get()
+        {
+            self.archives.known_points.borrow_mut().insert(*machine, (process, next - 1));
+        }
+    }
+
     fn fate(&self, request: &Request) -> Fate {
         let service = &self.archives.service;
         if request.url != self.archives.own_url() && service.is_source_offline.get() {
@@ -320,8 +333,19 @@ impl World {
             assert!(is_read, "broker {machine} changes {key} in the archive of another cluster");
             return self.archives.get(Source::Recovery).objects.apply(key, operation);
         }
-        let (objects, hazards) = (&self.archives.own.objects, &self.archives.hazards);
-        if !is_read && hazards.repair(key) {
+        let objects = &self.archives.own.objects;
+        let hazards = &self.archives.hazards;
+        if matches!(operation, Operation::Put { may_replace: true, .. } | Operation::Delete) {
+            hazards.repair(key);
+        }
+        if let Operation::Put { content, may_replace: true } = operation
+            && hazards.was_damaged(key)
+            && let Ok(old) = objects.apply(key, &Operation::Get(None))
+        {
+            // A repair can be repeated or delayed, and may know other producers each time.
+            let records = self.archives.own.points.borrow().batch_bytes(key);
+            let length = records.unwrap_or(old.content.len());
+            assert!(content.starts_with(&old.content[..length]), "the repair of {key} changes it");
             objects.apply(key, &Operation::Delete)?;
         }
         let mut response = objects.apply(key, operation)?;

@@ -43,9 +43,9 @@ pub(in crate::cluster) struct Points {
     snapshots: BTreeMap<u64, Rc<Snapshot>>,
     /// The committed end offsets when the newest point was written.
     committed_ends: BTreeMap<Key, i64>,
-    /// The decoded objects, which never change. A chunk is cached with its end offset.
-    pages: BTreeMap<archive::Key, Vec<Chunk>>,
-    chunks: BTreeMap<(archive::Key, i64), Vec<Rc<Parsed>>>,
+    /// The decoded objects, which never change. They are cached with their offsets.
+    pages: BTreeMap<(archive::Key, i64, i64), Vec<Chunk>>,
+    chunks: BTreeMap<(archive::Key, i64, i64), Vec<Rc<Parsed>>>,
 }
 
 /// Runs a future that only reads the store directly, without letting other threads run.
@@ -71,6 +71,12 @@ impl Points {
     pub(in crate::cluster) fn topic_names(&self) -> Vec<String> {
         let topics = self.snapshots.values().flat_map(|it| it.point.topics.values());
         topics.map(|topic| topic.name.clone()).collect::<BTreeSet<_>>().into_iter().collect()
+    }
+
+    /// Returns the size of a chunk's batches.
+    pub(in crate::cluster) fn batch_bytes(&self, key: &str) -> Option<usize> {
+        let chunk = self.pages.values().flatten().find(|chunk| chunk.key.path() == key)?;
+        Some(chunk.bytes as usize)
     }
 
     /// Returns a retained point that needs an object.
@@ -115,12 +121,13 @@ impl Points {
     ) -> Result<Vec<Rc<Parsed>>, ArchiveError> {
         let mut found = Vec::new();
         for page in list.pages_from(i64::MIN) {
-            if !self.pages.contains_key(&page.key) {
-                self.pages.insert(page.key.clone(), page.load(bucket).await?);
+            let page_id = (page.key.clone(), page.start(), page.end);
+            if !self.pages.contains_key(&page_id) {
+                self.pages.insert(page_id.clone(), page.load(bucket).await?);
             }
             named.push(page.key.clone());
-            for chunk in &self.pages[&page.key] {
-                let id = (chunk.key.clone(), chunk.end);
+            for chunk in &self.pages[&page_id] {
+                let id = (chunk.key.clone(), chunk.start, chunk.end);
                 if !self.chunks.contains_key(&id) {
                     self.chunks.insert(id.clone(), read_chunk(bucket, chunk).await?);
                 }
@@ -136,6 +143,7 @@ async fn read_chunk(bucket: &Bucket, chunk: &Chunk) -> Result<Vec<Rc<Parsed>>, A
     let mut found = Vec::new();
     for block in chunk.index(bucket).await?.blocks {
         let batches = batches(bucket.block(&chunk.key, &block).await?).flatten();
+        let batches = batches.filter(|it| it.header().next_offset() > chunk.start);
         found.extend(batches.filter(|it| it.header().base_offset < block.end).map(Parsed::new));
     }
     Ok(found)
@@ -181,6 +189,7 @@ pub(in crate::cluster) fn check_written(world: &World, key: &str) {
         }
     }
     check_retention(world, points, point);
+    hazards::check_date(world, &checker.metadata.newest().cloned().unwrap_or_default(), point);
     hazards::check_point(world, points, &snapshot);
     match &point.partial_reason {
         Some(reason) => {
@@ -250,9 +259,12 @@ fn check_retention(world: &World, points: &Points, point: &Point) {
         let age_ms = (elapsed_ms() - expired.written_ms) as i64;
         assert!(age_ms * 101 >= retention_ms * 100, "point {sequence} expires one of {age_ms} ms");
     }
-    for (name, id) in point.backups.iter().filter(|(name, _)| is_requested(name)) {
+    for (name, id) in &point.backups {
         let backup = points.snapshots.get(&id.sequence).map_or(point, |it| &it.point);
-        assert_eq!(backup.partial_reason, None, "the backup {name} is partial");
+        let is_complete = backup.partial_reason.is_none();
+        assert!(is_complete || !is_requested(name), "the backup {name} is partial");
+        let is_kept = |complete| point.backups.values().any(|id| *id == complete);
+        assert!(backup.last_complete.is_none_or(is_kept), "no complete backup precedes {name}");
     }
 }
 

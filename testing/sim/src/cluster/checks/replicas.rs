@@ -124,6 +124,9 @@ pub(super) fn check(
         Some(epoch) => {
             if is_elected {
                 world.count("elections");
+                if before.is_none_or(|before| before.leads_in.is_none()) {
+                    tiers::check_caught_up(world, machine, key, &content, &name);
+                }
                 history.check_new_leader(epoch, &content, &name);
             }
             assert!(high_watermark >= checked_end, "the high watermark of {name} decreases");

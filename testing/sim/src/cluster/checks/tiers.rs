@@ -10,7 +10,7 @@ use quorum::image::{RESTORING_PREFIX, TopicImage};
 use storage::Log;
 use transactions::TRANSACTIONS_TOPIC;
 
-use super::history::History;
+use super::history::{History, LogContent};
 use super::{Checker, is_compacted};
 use crate::cluster::world::World;
 use crate::cluster::{DATA_TOPIC, Key};
@@ -32,6 +32,29 @@ pub(super) fn check_offloaded(world: &World, history: &History, log: &Log, name:
     let known: BTreeSet<i64> = log.producers().states().map(|state| state.producer_id).collect();
     let mut producers = history.contents.before(local_start).map(|it| it.header().producer_id);
     assert_eq!(producers.find(|id| !known.contains(id)), None, "{name} has forgotten a producer");
+}
+
+/// Checks that a new leader's log is not a shorter prefix of the archive, as its broker knows that.
+pub(super) fn check_caught_up(
+    world: &World,
+    machine: usize,
+    key: Key,
+    log: &LogContent,
+    name: &dyn Display,
+) {
+    let points = world.archives.own.points.borrow();
+    let Some(known) = world.archives.known_point(machine) else { return };
+    let Some(newest) = points.newest() else { return };
+    let continues_log = |sequence| {
+        let snapshot = points.get(sequence);
+        let batches = snapshot.partitions.get(&key).map_or(&[][..], Vec::as_slice);
+        batches.windows(2).any(|pair| match log.batches.last() {
+            Some(last) => pair[0].batch.bytes() == last.bytes(),
+            None => log.end == 0,
+        })
+    };
+    let is_behind = (known..=newest.point.id.sequence).all(continues_log);
+    assert!(!is_behind, "{name} leads with {} records, although point {known} has more", log.end);
 }
 
 /// Starts the histories of a topic that is being restored with the content of its restore point.
