@@ -66,6 +66,7 @@ impl Damage {
 pub(super) fn object(error: &ArchiveError) -> Option<&str> {
     match error {
         ArchiveError::Store { object, .. }
+        | ArchiveError::Inaccessible { object, .. }
         | ArchiveError::Missing { object }
         | ArchiveError::Corrupt { object, .. }
         | ArchiveError::Cold { object }
