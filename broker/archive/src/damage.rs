@@ -83,7 +83,7 @@ impl Object {
 }
 
 impl Damage {
-    pub(crate) fn new(object: Object, last_point: u64, error: &ArchiveError) -> Self {
+    pub fn new(object: Object, last_point: u64, error: &ArchiveError) -> Self {
         let first_point = object.key().sequence().unwrap_or(last_point);
         Self { object, first_point, last_point, reason: error.to_string() }
     }

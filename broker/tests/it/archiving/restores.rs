@@ -438,7 +438,8 @@ async fn recovery_rejects_a_tiered_chunk_that_is_known_to_be_corrupt() {
     append_point(store.path(), |point| {
         let topic = point.topic_named("t").unwrap().0;
         let object = Object::Chunk { topic, partition: 0, chunk };
-        point.damage.push(Damage { object, last_point: point.id.sequence, reason: String::new() });
+        let error = archive::ArchiveError::Missing { object: object.key().to_string() };
+        point.damage.push(Damage::new(object, point.id.sequence, &error));
     })
     .await;
     let new_store = TempDir::new().unwrap();
