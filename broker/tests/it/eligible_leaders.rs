@@ -157,8 +157,9 @@ impl Cluster {
         let started = Instant::now();
         for id in [1, 2] {
             let file = self.data_dir(id).join("recovery-point-offset-checkpoint");
-            let expected = format!("t 0 {RECORDS}\n");
-            while !std::fs::read_to_string(&file).is_ok_and(|text| text.contains(&expected)) {
+            let expected = format!("t 0 {RECORDS}");
+            let is_listed = |text: String| text.lines().any(|line| line.trim_end() == expected);
+            while !std::fs::read_to_string(&file).is_ok_and(is_listed) {
                 assert!(started.elapsed() < TIMEOUT);
                 tokio::time::sleep(Duration::from_millis(100)).await;
             }

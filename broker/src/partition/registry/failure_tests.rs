@@ -86,7 +86,7 @@ fn failed_sync_is_never_acknowledged_and_prevents_clean_shutdown() {
     hosted.close(5).unwrap_err();
     drop((partition, hosted));
     let points = std::fs::read_to_string(dir.path().join("recovery-point-offset-checkpoint"));
-    assert_eq!(points.unwrap(), "0\n1\nt 0 1\n");
+    assert_eq!(points.unwrap().trim_end(), "0\n1\nt 0 1");
     assert!(!LogDir::open(Arc::new(OsDisk), dir.path()).unwrap().was_clean());
 }
 

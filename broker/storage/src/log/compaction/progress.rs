@@ -6,6 +6,7 @@ use crate::log::LogShared;
 use crate::{Disk, DiskError};
 
 const FILE: &str = "compacted-offset";
+const CHECKSUM_PREFIX: &str = "crc=";
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub(in crate::log) struct Progress {
@@ -22,13 +23,19 @@ impl Progress {
     }
 }
 
-/// Reads the file, which has two numbers, or one if they are equal.
+/// Reads the file, which has two numbers, or one if they are equal. Earlier releases wrote no checksum.
 pub(in crate::log) fn read(disk: &dyn Disk, dir: &Path) -> Result<Progress, DiskError> {
-    let text = disk.read_file(&dir.join(FILE))?.unwrap_or_default();
-    let numbers = std::str::from_utf8(&text).unwrap_or_default().split_whitespace();
-    let mut numbers = numbers.map_while(|number| number.parse().ok());
+    let content = disk.read_file(&dir.join(FILE))?.unwrap_or_default();
+    let text = String::from_utf8_lossy(&content);
+    let mut numbers = text.split_whitespace().map_while(|number| number.parse().ok());
     let to = numbers.next().unwrap_or(0);
-    Ok(Progress { to, superseded_by: numbers.next().unwrap_or(to) })
+    let progress = Progress { to, superseded_by: numbers.next().unwrap_or(to) };
+    if text.contains(CHECKSUM_PREFIX) && text != format(progress) {
+        // Too high an offset would let tombstones expire before they have removed their keys.
+        tracing::warn!(log = %dir.display(), "{FILE} is damaged; compacting the whole log again");
+        return Ok(Progress::default());
+    }
+    Ok(progress)
 }
 
 pub(in crate::log) fn write(
@@ -36,12 +43,12 @@ pub(in crate::log) fn write(
     dir: &Path,
     progress: Progress,
 ) -> Result<(), DiskError> {
-    let Progress { to, superseded_by } = progress;
-    let text = match to == superseded_by {
-        true => format!("{to}\n"),
-        false => format!("{to} {superseded_by}\n"),
-    };
-    disk.write_file_atomically(&dir.join(FILE), text.as_bytes())
+    disk.write_file_atomically(&dir.join(FILE), format(progress).as_bytes())
+}
+
+fn format(Progress { to, superseded_by }: Progress) -> String {
+    let numbers = format!("{to} {superseded_by}");
+    format!("{numbers} {CHECKSUM_PREFIX}{:08x}\n", crc_fast::crc32_iscsi(numbers.as_bytes()))
 }
 
 /// Advances the checkpoint, only in memory if the disk is full. A stale value only causes extra
@@ -99,4 +106,23 @@ pub(in crate::log) fn redo_from(
         shared.set_compacted(next);
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::OsDisk;
+
+    #[test]
+    fn ignores_file_with_a_changed_digit() {
+        let dir = tempfile::tempdir().unwrap();
+        let read_text = |text: &str| {
+            std::fs::write(dir.path().join(FILE), text).unwrap();
+            read(&OsDisk, dir.path()).unwrap()
+        };
+        let progress = Progress { to: 120, superseded_by: 120 };
+        assert_eq!(read_text("120\n"), progress);
+        assert_eq!(read_text(&format(progress)), progress);
+        assert_eq!(read_text(&format(progress).replacen('1', "9", 1)), Progress::default());
+    }
 }
