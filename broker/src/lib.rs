@@ -57,6 +57,7 @@
 //!   a record, so a replaced disk is never treated as new.
 //! - `metadata.reserve`: 4 MiB that is released to the metadata log when the disk is full.
 //! - `folder-mark` detects a copied directory, and `.write-failed` requests a repair at startup.
+//! - `scrub-position`: the segment at which the scrubber continues after a restart.
 //! - `archived-below-N` is per partition, and shows that earlier segments are in the archive.
 //! - `first-segment-N` is per partition, and shows that no segment from that offset was deleted.
 //! - `compacted-offset`, `.index` and `.timeindex` are per partition, and are rebuilt if missing.

@@ -3,12 +3,14 @@
 //! | module | purpose |
 //! |---|---|
 //! | [`scrubber`] | verifies all segments periodically, at a bounded rate |
+//! | [`position`] | saves the scrubber's position across restarts |
 //! | [`repairer`] | repairs and reports the damage that the scrubber or any reader has found |
 //! | [`sources`] | reads the missing batches from the other replicas and the archive |
 //!
 //! `storage` detects, records and replaces damage. A replica keeps its role during a repair, and only
 //! the damaged offsets are unavailable.
 
+mod position;
 mod repairer;
 mod scrubber;
 mod sources;

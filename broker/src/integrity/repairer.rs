@@ -10,8 +10,8 @@ use protocol::Uuid;
 use storage::log::{Damage, Repair};
 use tokio::time::{Instant, sleep, timeout};
 
-use super::DirectoryContext;
 use super::sources::Sources;
+use super::{DirectoryContext, scrubber};
 use crate::partition::{Partition, RepairError};
 
 /// The pause between two searches for damaged logs, which also is the first retry delay.
@@ -45,6 +45,7 @@ pub(super) async fn run(context: DirectoryContext) {
     let mut pending = BTreeMap::new();
     while !context.shutdown.is_cancelled() {
         let damaged = context.blocking(|context| {
+            scrubber::scrub_suspects(context);
             let with_damage = |it: Arc<Partition>| Some((it.damage()?, it));
             Vec::from_iter(context.partitions().into_iter().filter_map(with_damage))
         });
@@ -124,7 +125,12 @@ impl Pending {
         let is_unrepairable =
             matches!(outcome, Outcome::NoCopy { is_final } if *is_final || has_retried);
         self.partition.set_unrepairable(is_unrepairable);
-        let Some(first) = self.damage.first() else { return };
+        let partition = self.partition.to_string();
+        let Some(first) = self.damage.first() else {
+            let message =
+                format!("In {partition}, a file is wrong or missing, and its repair fails.");
+            return context.services.metrics.damage.set(&partition, has_retried.then_some(message));
+        };
         let state = match is_unrepairable {
             true => "No replica or archive has an intact copy",
             false => "The repair has not succeeded yet",
@@ -133,7 +139,7 @@ impl Pending {
             1 => String::new(),
             count => format!(", as are {} later ranges", count - 1),
         };
-        let (partition, offsets) = (self.partition.to_string(), describe(&first.offsets));
+        let offsets = describe(&first.offsets);
         let path = first.path.display();
         let message = format!("In {partition}, {offsets} are damaged ({path}){more}. {state}.");
         context.services.metrics.damage.set(&partition, Some(message));
@@ -155,17 +161,22 @@ async fn attempt(context: &DirectoryContext, partition: &Arc<Partition>) -> Opti
         context.shutdown.run_until_cancelled(sleep(FLUSH_CHECK)).await?;
     }
     let mut sources = Sources::new(&context.services, partition);
-    let (mut from, mut has_repaired) = (i64::MIN, false);
+    let mut from = i64::MIN;
+    let mut has_repaired = false;
+    let mut has_failed = false;
     while let Some(mut repair) =
         step(context, partition, move |it, _, _| Ok(it.plan_repair(from))).await?
     {
         from = repair.offsets().end;
         context.shutdown.run_until_cancelled(sources.fill(repair.patches())).await?;
-        has_repaired |= rewrite(context, partition, repair).await?;
+        match rewrite(context, partition, repair).await {
+            Some(is_replaced) => has_repaired |= is_replaced,
+            None => has_failed = true,
+        }
     }
     Some(if has_repaired {
         Outcome::Progress
-    } else if !is_prepared || sources.has_unavailable {
+    } else if has_failed || !is_prepared || sources.has_unavailable {
         Outcome::Blocked
     } else {
         Outcome::NoCopy { is_final: sources.is_empty() }
@@ -177,7 +188,8 @@ async fn rewrite(
     partition: &Arc<Partition>,
     mut repair: Repair,
 ) -> Option<bool> {
-    let (path, defect) = (repair.path().to_owned(), repair.defect());
+    let path = repair.path().to_owned();
+    let defect = repair.defect();
     let copied_bytes: usize = repair.patches().iter().map(|patch| patch.bytes()).sum();
     let work = |it: &Arc<Partition>, now_ms, is_stopped: &dyn Fn() -> bool| {
         it.repair(repair, now_ms, is_stopped)

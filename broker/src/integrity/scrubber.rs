@@ -1,11 +1,13 @@
 //! Verifies all segments of a log directory once per `log.scrub.period.ms`.
 
-use std::sync::Arc;
+use std::collections::BTreeMap;
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use tokio::time::{Instant, sleep};
 
 use super::DirectoryContext;
+use super::position::{self, Position};
 use crate::partition::Partition;
 
 const PERIOD_CONFIG: &str = "log.scrub.period.ms";
@@ -14,6 +16,8 @@ const RATE_CONFIG: &str = "log.scrub.max.bytes.per.second";
 const MIN_BYTES_PER_SECOND: f64 = 4.0 * 1024.0 * 1024.0;
 /// The delay of the first pass, and the longest time until a new period applies.
 const CHECK_INTERVAL: Duration = Duration::from_secs(5);
+/// The least time between two saves of the position.
+const SAVE_INTERVAL: Duration = Duration::from_secs(1);
 
 pub(super) async fn run(context: DirectoryContext) {
     let mut started: Option<Instant> = None;
@@ -35,22 +39,19 @@ pub(super) async fn run(context: DirectoryContext) {
 
 /// Runs one pass. Returns `None` unless it has verified every segment.
 async fn scrub_all(context: &DirectoryContext) -> Option<()> {
-    let (mut segments, total_bytes) = context.blocking(list_segments).await?;
-    // A broker that restarts often must not scrub the same segments every time.
-    let first = fastrand::usize(..segments.len().max(1));
-    segments.rotate_left(first);
+    let (segments, total_bytes) = context.blocking(list_segments).await?;
     let mut is_complete = true;
-    for (partition, base_offset) in segments {
+    let mut saved_at = Instant::now();
+    for (position, partition) in segments {
+        let Some(partition) = partition.upgrade() else { continue };
         let needed = total_bytes as f64 / period(context)?.as_secs_f64();
         let rate = needed.max(MIN_BYTES_PER_SECOND).min(setting(context, RATE_CONFIG) as f64);
-        let scrub = move |context: &DirectoryContext| {
-            let count = |bytes| _ = context.services.metrics.integrity.scrubbed_bytes.inc_by(bytes);
-            let is_stopped = || context.shutdown.is_cancelled();
-            partition.scrub(base_offset, rate, &count, &is_stopped).inspect_err(|error| {
-                tracing::error!(%partition, "cannot verify a segment: {error}");
-            })
-        };
-        is_complete &= context.blocking(scrub).await?.is_ok();
+        let offset = position.base_offset;
+        if saved_at.elapsed() >= SAVE_INTERVAL {
+            context.blocking(move |context| save(context, &position)).await?;
+            saved_at = Instant::now();
+        }
+        is_complete &= context.blocking(move |it| scrub(it, &partition, offset, rate)).await?;
         if context.shutdown.is_cancelled() {
             return None;
         }
@@ -58,15 +59,49 @@ async fn scrub_all(context: &DirectoryContext) -> Option<()> {
     is_complete.then_some(())
 }
 
-/// Returns each segment's partition and base offset, and the total size.
-fn list_segments(context: &DirectoryContext) -> (Vec<(Arc<Partition>, i64)>, u64) {
-    let (mut segments, mut total_bytes) = (Vec::new(), 0);
+/// Verifies the segments in which readers have met a disk error, such as a missing file. Blocks.
+pub(super) fn scrub_suspects(context: &DirectoryContext) {
+    for partition in context.partitions() {
+        // Reads keep failing until known damage is repaired.
+        if let Some(offset) = partition.take_suspect_offset()
+            && partition.damage().is_none()
+        {
+            scrub(context, &partition, offset, setting(context, RATE_CONFIG) as f64);
+        }
+    }
+}
+
+/// Verifies the segment that begins at `offset`. Returns whether it could be read. Blocks.
+fn scrub(context: &DirectoryContext, partition: &Partition, offset: i64, rate: f64) -> bool {
+    let count = |bytes| _ = context.services.metrics.integrity.scrubbed_bytes.inc_by(bytes);
+    let result = partition.scrub(offset, rate, &count, &|| context.shutdown.is_cancelled());
+    result
+        .inspect_err(|error| tracing::error!(%partition, "cannot verify a segment: {error}"))
+        .is_ok()
+}
+
+fn save(context: &DirectoryContext, position: &Position) {
+    let log_dir = &context.directory.log_dir;
+    if let Err(error) = position.save(&**log_dir.disk(), log_dir.path()) {
+        tracing::warn!("cannot save the scrubber's position: {error}");
+    }
+}
+
+/// Returns the segments of a pass, and their total size. A pass takes days, so it must not keep the
+/// files of a deleted partition open.
+fn list_segments(context: &DirectoryContext) -> (Vec<(Position, Weak<Partition>)>, u64) {
+    let mut segments = BTreeMap::new();
+    let mut total_bytes = 0;
     for partition in context.partitions() {
         let (base_offsets, bytes) = partition.segments();
-        segments.extend(base_offsets.into_iter().map(|base| (Arc::clone(&partition), base)));
+        for base_offset in base_offsets {
+            let position = Position { partition: partition.to_string(), base_offset };
+            segments.insert(position, Arc::downgrade(&partition));
+        }
         total_bytes += bytes;
     }
-    (segments, total_bytes)
+    let log_dir = &context.directory.log_dir;
+    (position::resume(&**log_dir.disk(), log_dir.path(), segments), total_bytes)
 }
 
 /// Returns `None` if scrubbing is off.

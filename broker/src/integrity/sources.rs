@@ -2,12 +2,11 @@
 
 use bytes::Bytes;
 use planted_bugs::planted;
-use protocol::ErrorCode;
 use storage::log::Patch;
 
 use super::Integrity;
 use crate::partition::Partition;
-use crate::replication::copy::{CopyError, fetch_copy};
+use crate::replication::copy::fetch_copy;
 
 /// The limit on the batches that one rewrite holds in memory. A larger range takes several.
 const MAX_PATCH_BYTES: usize = 128 * 1024 * 1024;
@@ -58,25 +57,37 @@ impl<'a> Sources<'a> {
                     self.fill_from(source, patch, budget).await;
                 }
             }
+            if patch.bytes() < budget {
+                self.confirm(patch).await;
+            }
             budget = budget.saturating_sub(patch.bytes());
         }
     }
 
-    /// Adds batches until `source` has no more, or the patch reaches `max_bytes`.
-    async fn fill_from(
-        &mut self,
-        source: Source,
-        patch: &mut Patch,
-        max_bytes: usize,
-    ) -> Option<()> {
-        let needed = |patch: &Patch| patch.next_offset().filter(|_| patch.bytes() < max_bytes);
-        needed(patch)?;
-        if let Some(anchor) = patch.anchor() {
-            patch.matches(self.read(source, anchor).await?).then_some(())?;
+    /// Asks each copy for the batches that the damaged headers name.
+    async fn confirm(&mut self, patch: &mut Patch) {
+        for source in self.available.clone() {
+            for offset in patch.unconfirmed() {
+                let Some(records) = self.read(source, offset).await else { break };
+                patch.confirm(records);
+            }
         }
-        loop {
-            let records = self.read(source, needed(patch)?).await?;
-            patch.add(records).then_some(())?;
+    }
+
+    /// Adds batches until `source` has no more, or the patch reaches `max_bytes`.
+    async fn fill_from(&mut self, source: Source, patch: &mut Patch, max_bytes: usize) {
+        let mut anchor = patch.anchor();
+        while let Some(offset) = patch.next_offset()
+            && patch.bytes() < max_bytes
+        {
+            if let Some(anchor) = anchor.take()
+                && !self.read(source, anchor).await.is_some_and(|records| patch.matches(records))
+            {
+                return;
+            }
+            if !self.read(source, offset).await.is_some_and(|records| patch.add(records)) {
+                return;
+            }
         }
     }
 
@@ -96,15 +107,10 @@ impl<'a> Sources<'a> {
     }
 
     async fn read_replica(&self, id: i32, offset: i64) -> Option<Bytes> {
-        let (cluster, partition) = (&self.services.cluster, self.partition);
+        let cluster = &self.services.cluster;
+        let partition = self.partition;
         match fetch_copy(&cluster.peers, cluster.node_id, id, partition, offset).await {
             Ok(records) => Some(records),
-            Err(CopyError::Replica(
-                ErrorCode::KAFKA_STORAGE_ERROR
-                | ErrorCode::CORRUPT_MESSAGE
-                | ErrorCode::OFFSET_OUT_OF_RANGE
-                | ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE,
-            )) => Some(Bytes::new()),
             Err(error) => {
                 tracing::debug!(%partition, replica = id, offset, "cannot read a copy: {error}");
                 None

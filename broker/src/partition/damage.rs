@@ -33,6 +33,18 @@ impl Partition {
         self.directory.read().repair_needed.notify_one();
     }
 
+    /// Requests a scrub of the segment in which a read of `offset` has met a disk error.
+    pub(super) fn suspect(&self, offset: i64) {
+        *self.suspect_offset.lock() = Some(offset);
+        self.request_repair();
+    }
+
+    /// Returns the base offset of the [suspect](Partition::suspect) segment, once.
+    pub(crate) fn take_suspect_offset(&self) -> Option<i64> {
+        let offset = self.suspect_offset.lock().take()?;
+        Some(self.inner.lock().replica.log().bound(offset).segment_base)
+    }
+
     /// Requests a repair for a request that has met damage, and returns its error. Clients
     /// retry it silently for as long as a repair may succeed.
     pub(super) fn damage_error(&self) -> ErrorCode {
@@ -66,6 +78,7 @@ impl Partition {
     pub(crate) fn prepare_repair(self: &Arc<Self>, now_ms: i64) -> Result<bool, RepairError> {
         let mut inner = self.inner.lock();
         let log = inner.replica.log_mut();
+        log.restore_dir(&self.topic_id.to_string())?;
         if log.repair_needs_roll() {
             log.roll(now_ms)?;
         }
@@ -77,9 +90,11 @@ impl Partition {
         Ok(!needs_flush)
     }
 
-    /// See [`storage::Log::plan_repair`].
+    /// See [`storage::Log::plan_repair`]. Blocks.
     pub(crate) fn plan_repair(&self, from: i64) -> Option<Repair> {
-        self.inner.lock().replica.log().plan_repair(from)
+        let mut repair = self.inner.lock().replica.log().plan_repair(from)?;
+        repair.read_remnants();
+        Some(repair)
     }
 
     /// Rewrites a segment without blocking appends. Returns whether it was replaced. Blocks.
@@ -117,7 +132,8 @@ impl Partition {
         let Some(scrub) = inner.replica.log().plan_scrub(base_offset) else { return Ok(()) };
         let has_copies = inner.replica.assignment().replicas.len() > 1;
         drop(inner);
-        let (rate, read) = (|| bytes_per_second, Arc::new(AtomicU64::new(0)));
+        let rate = || bytes_per_second;
+        let read = Arc::new(AtomicU64::new(0));
         let throttler = Throttler::new(&rate, Arc::clone(&read));
         let result = scrub.run(has_copies, &mut |bytes| {
             count(bytes);

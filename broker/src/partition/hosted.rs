@@ -60,6 +60,8 @@ pub(crate) struct Partition {
     pub(super) read_failed: AtomicBool,
     /// Whether every other copy is known to lack some damaged records.
     pub(super) is_unrepairable: AtomicBool,
+    /// See [`Partition::suspect`].
+    pub(super) suspect_offset: Mutex<Option<i64>>,
     /// Notified when a follower's log start offset changes.
     pub(super) log_start_changed: Notify,
 }
@@ -167,6 +169,7 @@ impl Partition {
             isr_expansion_needed: AtomicBool::new(false),
             read_failed: AtomicBool::new(false),
             is_unrepairable: AtomicBool::new(false),
+            suspect_offset: Mutex::new(None),
             log_start_changed: Notify::new(),
         }
     }

@@ -256,6 +256,9 @@ impl Partition {
         match read.and_then(|read| out.take(read, aborted, has_empty_batch, cached)) {
             Ok(is_complete) => out.must_block = !is_complete,
             Err(error) => {
+                if matches!(&error, ReadError::Disk(error) if !error.is_transient()) {
+                    self.suspect(request.range.offset);
+                }
                 // The records must not be returned without the aborted transaction list.
                 (out.error, out.slice) = (self.read_failed(&error), LogSlice::default());
             }

@@ -9,6 +9,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use protocol::messages::FetchRequest;
 use protocol::messages::fetch_request::{FetchPartition, FetchTopic, ReplicaState};
+use protocol::messages::fetch_response::PartitionData;
 use protocol::{ErrorCode, Records};
 
 use super::fetcher::FETCH_VERSION;
@@ -28,7 +29,8 @@ pub(crate) enum CopyError {
     Replica(ErrorCode),
 }
 
-/// Fetches the batches from `offset` from the replica on the broker `source`.
+/// Fetches the batches from `offset` from the replica on the broker `source`. They are empty if it has no
+/// intact batch there.
 pub(crate) async fn fetch_copy(
     peers: &Peers,
     node_id: i32,
@@ -54,10 +56,36 @@ pub(crate) async fn fetch_copy(
         peers.call(source, Channel::Repair, FETCH_VERSION, &request, COPY_TIMEOUT).await?;
     let data = response.responses.into_iter().flat_map(|topic| topic.partitions).next();
     let data = data.ok_or(CopyError::Replica(ErrorCode(response.error_code)))?;
-    ErrorCode(data.error_code).ok().map_err(CopyError::Replica)?;
+    records_of(data)
+}
+
+fn records_of(data: PartitionData) -> Result<Bytes, CopyError> {
+    match ErrorCode(data.error_code) {
+        ErrorCode::NONE
+        | ErrorCode::CORRUPT_MESSAGE
+        | ErrorCode::OFFSET_OUT_OF_RANGE
+        | ErrorCode::OFFSET_MOVED_TO_TIERED_STORAGE => {}
+        // A replica that is offline returns this error without offsets, and may have the records.
+        ErrorCode::KAFKA_STORAGE_ERROR if data.high_watermark >= 0 => {}
+        error => return Err(CopyError::Replica(error)),
+    }
     Ok(match data.records {
         Records::Bytes(bytes) => bytes,
         // Only outgoing responses use segments.
         Records::Null | Records::Segments(_) => Bytes::new(),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn offline_replica_does_not_count_as_damaged() {
+        let error_code = ErrorCode::KAFKA_STORAGE_ERROR.0;
+        let response =
+            |high_watermark| PartitionData { error_code, high_watermark, ..Default::default() };
+        assert!(records_of(response(7)).unwrap().is_empty());
+        assert!(records_of(response(-1)).is_err());
+    }
 }

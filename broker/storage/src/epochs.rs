@@ -115,8 +115,7 @@ impl LeaderEpochs {
 
     /// The epoch that `offset` was written under.
     pub fn epoch_of(&self, offset: i64) -> Option<i32> {
-        let count = self.entries.partition_point(|e| e.start_offset <= offset);
-        count.checked_sub(1).map(|i| self.entries[i].epoch)
+        epoch_of(&self.entries, offset)
     }
 
     /// Returns the largest known epoch not above `epoch` and its end offset, or `None` if undefined
@@ -159,6 +158,11 @@ impl LeaderEpochs {
             Self { entries: other.entries.clone(), version: self.version + 1, begun: other.begun };
     }
 
+    /// Makes the next flush write the file again.
+    pub(crate) fn mark_dirty(&mut self) {
+        self.version += 1;
+    }
+
     /// Removes all entries when the log is reset.
     pub(crate) fn clear(&mut self) {
         *self = Self { entries: Vec::new(), version: self.version + 1, begun: false };
@@ -190,6 +194,12 @@ impl LeaderEpochs {
         }
         out
     }
+}
+
+/// Returns the epoch that `offset` was written under.
+pub(crate) fn epoch_of(epochs: &[EpochStart], offset: i64) -> Option<i32> {
+    let count = epochs.partition_point(|e| e.start_offset <= offset);
+    count.checked_sub(1).map(|i| epochs[i].epoch)
 }
 
 fn parse(content: &str) -> Option<LeaderEpochs> {

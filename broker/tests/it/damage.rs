@@ -160,3 +160,27 @@ async fn sole_replica_is_repaired_from_the_archive() {
     assert_healed(&cluster, &original).await;
     cluster.end().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn read_that_meets_a_shortened_index_starts_its_repair() {
+    let mut cluster = start(1, &[NO_SCRUBBING, ("log.index.interval.bytes", "100")]).await;
+    cluster.stop(0).await;
+    cluster.restart(0).await;
+    let mut conn = Conn::connect(cluster.addrs[0]).await;
+    fs::write(segments(cluster.data_dir(0))[0].with_extension("index"), []).unwrap();
+    let is_served = async || (!conn.fetch("t", 7).await.records.is_empty()).then_some(());
+    eventually("the records are served", is_served).await;
+    cluster.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn directory_that_is_deleted_under_a_running_leader_is_recreated() {
+    let mut cluster = start(1, &[("log.scrub.period.ms", "300")]).await;
+    let original = log(&cluster, 0);
+    fs::remove_dir_all(cluster.data_dir(0).join("t-0")).unwrap();
+    assert_healed(&cluster, &original).await;
+    cluster.stop(0).await;
+    cluster.restart(0).await;
+    assert_eq!(read(&cluster, "t").await.len() as i64, RECORDS);
+    cluster.end().await;
+}

@@ -1,18 +1,24 @@
 //! `.txnindex`: the aborted transactions whose markers are in a segment. `read_committed` consumers
 //! filter records by this list, so a missing entry exposes aborted data.
 //!
+//! Kafka's format has no checksum, so an index with entries has one in a `.txncrc` file. It is checked
+//! whenever the index is read from the device. An index that contradicts it is rebuilt from the batches,
+//! which also makes an outdated checksum harmless.
+//!
 //! Source: Kafka's `TransactionIndex` and `AbortedTxn`.
 
+use std::io::{self, IoSlice};
 use std::path::PathBuf;
 use std::sync::Arc;
 
 use planted_bugs::planted;
-use protocol::records::{BatchHeader, TransactionMarker};
+use protocol::records::{BatchHeader, RecordsError, TransactionMarker};
 
 use super::Log;
 use super::error::{OpenError, ReadError};
 use super::index::{Entry, SparseIndex};
-use super::segment::Segment;
+use super::integrity::Defect;
+use super::segment::{ABORTED_CHECKSUM_SUFFIX, Segment};
 use super::snapshot::segments_from;
 use crate::producers::{EndedTransaction, Producers};
 use crate::{Disk, DiskError, OpenMode};
@@ -86,6 +92,15 @@ pub(super) struct AbortedIndex {
     has_file: bool,
     /// The minimum first offset of all entries.
     first_offset: i64,
+    /// The checksum that the entries should have.
+    checksum: u32,
+}
+
+/// Returns the wrapping sum of the entries' CRCs, which an append or a truncation can update.
+fn checksum(entries: &[AbortedTransaction]) -> u32 {
+    let mut bytes = Vec::new();
+    entries.iter().for_each(|entry| entry.put(&mut bytes));
+    bytes.chunks(AbortedTransaction::BYTES).map(crc_fast::crc32_iscsi).fold(0, u32::wrapping_add)
 }
 
 impl AbortedIndex {
@@ -95,6 +110,7 @@ impl AbortedIndex {
             state: AbortedState::Known,
             has_file: false,
             first_offset: i64::MAX,
+            checksum: 0,
         }
     }
 
@@ -116,6 +132,7 @@ impl AbortedIndex {
         };
         (new.has_file, new.state) = (true, AbortedState::Stale);
         let mut last = base_offset - 1;
+        let mut computed = 0_u32;
         for bytes in content.chunks(AbortedTransaction::BYTES) {
             let entry = AbortedTransaction::get(bytes);
             let is_entry = bytes.len() == AbortedTransaction::BYTES && bytes[..2] == [0, 0];
@@ -124,11 +141,21 @@ impl AbortedIndex {
             }
             last = entry.last_offset;
             new.first_offset = new.first_offset.min(entry.first_offset);
+            computed = computed.wrapping_add(crc_fast::crc32_iscsi(bytes));
         }
-        if let Some(entries) = SparseIndex::load(disk.clone(), path)? {
-            (new.entries, new.state) = (entries, AbortedState::Known);
+        let stored = disk.read_file(&new.checksum_path())?;
+        if stored.is_some_and(|stored| *stored != computed.to_be_bytes()) {
+            tracing::warn!("rebuilding {}, which does not match its checksum", path.display());
+        } else if let Some(entries) = SparseIndex::load(disk.clone(), path)? {
+            new.entries = entries;
+            new.state = AbortedState::Known;
+            new.checksum = computed;
         }
         Ok(new)
+    }
+
+    fn checksum_path(&self) -> PathBuf {
+        self.entries.path().with_extension(ABORTED_CHECKSUM_SUFFIX.trim_start_matches('.'))
     }
 
     pub(super) fn state(&self) -> AbortedState {
@@ -154,12 +181,19 @@ impl AbortedIndex {
 
     pub(super) fn push(&mut self, transaction: AbortedTransaction) -> Result<(), DiskError> {
         self.entries.push(transaction)?;
+        self.checksum = self.checksum.wrapping_add(checksum(&[transaction]));
         self.first_offset = self.first_offset.min(transaction.first_offset);
         Ok(())
     }
 
+    /// Returns the entries, or an error if they do not match their checksum. Blocks.
     pub(super) fn all(&mut self) -> Result<Vec<AbortedTransaction>, DiskError> {
-        self.entries.all()
+        let entries = self.entries.all()?;
+        if checksum(&entries) != self.checksum {
+            let source = io::Error::new(io::ErrorKind::InvalidData, "its checksum is wrong");
+            return Err(DiskError::new("read", self.entries.path(), source));
+        }
+        Ok(entries)
     }
 
     /// Removes a file that another process has left.
@@ -170,11 +204,17 @@ impl AbortedIndex {
     /// Persists the file, if required. An incomplete index is not written, since it would appear
     /// complete.
     pub(super) fn seal(&mut self) -> Result<(), DiskError> {
-        if self.has_file && self.state == AbortedState::Known {
-            self.entries.seal()
-        } else {
-            Ok(())
+        if !self.has_file || self.state != AbortedState::Known {
+            return Ok(());
         }
+        self.entries.seal()?;
+        let disk = self.entries.disk();
+        if self.entries.last().is_none() {
+            return disk.remove(&self.checksum_path());
+        }
+        let file = disk.open(&self.checksum_path(), OpenMode::Create)?;
+        file.write_at(&mut [IoSlice::new(&self.checksum.to_be_bytes())], 0)?;
+        file.sync()
     }
 
     pub(super) fn close(&mut self) {
@@ -184,27 +224,56 @@ impl AbortedIndex {
     /// Drops the transactions whose markers are at or after `offset`, which reopens them.
     pub(super) fn truncate(&mut self, offset: i64) -> Result<(), DiskError> {
         planted!(AbortIndexNotTruncated, return Ok(()));
+        // If this fails, the checksum stays wrong, and the index is rebuilt.
+        let mut dropped = self.entries.all().unwrap_or_default();
+        dropped.retain(|entry| entry.last_offset >= offset);
         self.entries.truncate(|entry| entry.last_offset < offset)?;
+        self.checksum = self.checksum.wrapping_sub(checksum(&dropped));
         if self.entries.last().is_none() {
             self.first_offset = i64::MAX;
         }
         Ok(())
     }
 
-    /// Adds the transactions that overlap the range to `found`. Returns `false` if that would
-    /// block.
+    /// Returns the transactions that overlap the range, or `None` if `cached` and that would block.
     fn find(
         &mut self,
         (from, to): (i64, i64),
         cached: bool,
-        found: &mut Vec<AbortedTransaction>,
-    ) -> Result<bool, DiskError> {
-        self.entries.visit_from(from, cached, |entry| {
-            if entry.first_offset < to {
-                found.push(*entry);
-            }
+    ) -> Result<Option<Vec<AbortedTransaction>>, DiskError> {
+        let mut found = Vec::new();
+        let is_in_memory = self.entries.visit_from(from, true, |entry| {
+            found.push(*entry);
             entry.stable_offset < to
-        })
+        })?;
+        if !is_in_memory {
+            if cached {
+                return Ok(None);
+            }
+            found = self.all()?;
+        }
+        found.retain(|entry| entry.last_offset >= from && entry.first_offset < to);
+        Ok(Some(found))
+    }
+}
+
+impl Segment {
+    /// Reads the transaction index, and records a defect if it turns out to be wrong or missing.
+    pub(super) fn read_aborted<T>(
+        &self,
+        read: impl FnOnce(&mut AbortedIndex) -> Result<T, DiskError>,
+    ) -> Result<T, ReadError> {
+        use io::ErrorKind::{InvalidData, NotFound, UnexpectedEof};
+        if self.integrity().defect != Some(Defect::TransactionIndex) {
+            let result = read(&mut self.lock_indexes()?.aborted);
+            let kind = result.as_ref().err().map(|error| error.source.kind());
+            if !matches!(kind, Some(InvalidData | NotFound | UnexpectedEof)) || self.is_removed() {
+                return Ok(result?);
+            }
+            self.integrity().add_defect(Defect::TransactionIndex);
+        }
+        let reason = RecordsError::Header("its transaction index is wrong");
+        Err(ReadError::Corrupt { path: self.path().to_owned(), position: 0, reason })
     }
 }
 
@@ -277,9 +346,9 @@ impl AbortedSearch {
         let mut found = Vec::new();
         for segment in &self.segments {
             self.check_decided(segment)?;
-            let mut indexes = segment.lock_indexes()?;
-            if !indexes.aborted.find((self.from, self.to), cached, &mut found)? {
-                return Ok(None);
+            match segment.read_aborted(|index| index.find((self.from, self.to), cached))? {
+                Some(transactions) => found.extend(transactions),
+                None => return Ok(None),
             }
         }
         Ok(Some(found))
@@ -334,7 +403,7 @@ impl Log {
         let first = self.segments.iter().find(has_file).map_or(i64::MAX, |s| s.base_offset());
         let first = first.min(self.first_txn_index_base);
         for segment in &self.segments {
-            let is_listed = segment.base_offset() >= first;
+            let is_listed = segment.base_offset() >= first || segment.end_offset() > first;
             let is_closed = !Arc::ptr_eq(segment, self.active());
             segment.aborted(|list| {
                 let is_new = is_listed && !list.has_file();

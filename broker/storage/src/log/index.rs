@@ -4,7 +4,7 @@
 //! Recovery rebuilds lost entries. Lookups use plain reads, not `mmap`.
 
 use std::io::IoSlice;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use crate::{Disk, DiskError, DiskFile, OpenMode};
@@ -110,6 +110,14 @@ impl<E: Entry> SparseIndex<E> {
             None => None,
         };
         Ok(Some(Self { disk, path, reader: None, written, pending: Vec::new(), last }))
+    }
+
+    pub(super) fn disk(&self) -> &dyn Disk {
+        &*self.disk
+    }
+
+    pub(super) fn path(&self) -> &Path {
+        &self.path
     }
 
     pub(super) fn last(&self) -> Option<E> {

@@ -11,7 +11,7 @@ use thiserror::Error;
 
 use super::Log;
 use super::error::ReadError;
-use crate::epochs::EpochStart;
+use crate::epochs::{EpochStart, epoch_of};
 
 /// The limit on a segment's untrusted ranges, and on its damaged ones. Further ranges are merged.
 const MAX_RANGES: usize = 256;
@@ -77,6 +77,8 @@ pub(super) struct Integrity {
     pub(super) undecided: Option<Range<i64>>,
     /// Whether a repair has moved batches, so that positions from before it are wrong.
     pub(super) has_moved_batches: bool,
+    /// Whether a scrub has recorded bytes that the device cannot read as damage.
+    pub(super) has_unreadable_bytes: bool,
 }
 
 impl Integrity {
@@ -93,6 +95,7 @@ impl Integrity {
             defect: None,
             undecided: None,
             has_moved_batches: false,
+            has_unreadable_bytes: false,
         }
     }
 
@@ -181,14 +184,16 @@ impl Integrity {
         self.damage.insert(first, new);
     }
 
+    /// Records a defect. A wrong transaction index takes precedence, because readers must not use it.
+    pub(super) fn add_defect(&mut self, defect: Defect) {
+        if self.defect != Some(Defect::TransactionIndex) {
+            self.defect = Some(defect);
+        }
+    }
+
     pub(super) fn needs_repair(&self) -> bool {
         !self.damage.is_empty() || self.defect.is_some()
     }
-}
-
-/// Returns the epoch that `offset` was written under.
-pub(super) fn epoch_of(epochs: &[EpochStart], offset: i64) -> Option<i32> {
-    epochs.iter().rfind(|it| it.start_offset <= offset).map(|it| it.epoch)
 }
 
 impl Log {

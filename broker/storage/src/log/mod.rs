@@ -15,6 +15,7 @@ mod hot;
 mod index;
 mod integrity;
 mod invariant;
+mod lost_dir;
 mod offload;
 mod open;
 mod patch;
@@ -28,8 +29,10 @@ mod shared;
 mod snapshot;
 mod timestamps;
 mod truncate;
+mod unreadable;
 mod verify;
 mod walk;
+mod writer;
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;

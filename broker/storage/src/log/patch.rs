@@ -4,15 +4,19 @@
 //! that this log expects. That expectation may itself derive from the damaged batches if an epoch
 //! begins among them. The copy must then agree on the first batch after the damage, which implies that
 //! it agrees on all earlier ones.
+//!
+//! In a compacted log, a damaged range includes the gaps around its batches. Replicas with damage in
+//! neighboring batches therefore share a gap, and none can show that it is empty. The remnants of the
+//! damaged headers then name the batches to fetch. They count only if a copy confirms each of them.
 
+use std::collections::BTreeMap;
 use std::ops::Range;
 
 use bytes::Bytes;
 use protocol::records::{Batch, BatchHeader, batches};
 
 use super::Log;
-use super::integrity::epoch_of;
-use crate::epochs::EpochStart;
+use crate::epochs::{EpochStart, epoch_of};
 
 /// The replacement for a damaged range, or for its first offsets.
 #[derive(Debug)]
@@ -24,6 +28,8 @@ pub struct Patch {
     anchor: Option<i64>,
     epochs: Vec<EpochStart>,
     log_end: i64,
+    /// The base offsets in the damaged headers, each with the copy that has confirmed it.
+    pub(super) remnants: BTreeMap<i64, Option<Batch>>,
 }
 
 impl Patch {
@@ -41,6 +47,7 @@ impl Patch {
             anchor: (begins_epoch && intact_from < log.end_offset).then_some(intact_from),
             epochs,
             log_end: log.end_offset,
+            remnants: BTreeMap::new(),
         }
     }
 
@@ -93,6 +100,38 @@ impl Patch {
             self.next_offset = header.next_offset().min(self.offsets.end);
         }
         self.next_offset > before
+    }
+
+    /// Returns the offsets for [`Patch::confirm`], which can complete a patch that no copy can continue.
+    pub fn unconfirmed(&self) -> Vec<i64> {
+        if self.next_offset().is_none() {
+            return Vec::new();
+        }
+        self.remnants.iter().filter(|(_, copy)| copy.is_none()).map(|(base, _)| *base).collect()
+    }
+
+    /// Adds the batches of a copy's `records` that the damaged headers name.
+    pub fn confirm(&mut self, records: Bytes) {
+        for batch in batches(records).map_while(Result::ok) {
+            let header = *batch.header();
+            if self.has_expected_epoch(&header)
+                && header.next_offset() <= self.offsets.end
+                && let Some(copy) = self.remnants.get_mut(&header.base_offset)
+                && batch.verify_crc().is_ok()
+            {
+                *copy = Some(batch);
+            }
+        }
+        if self.remnants.is_empty() || self.remnants.values().any(Option::is_none) {
+            return;
+        }
+        for batch in std::mem::take(&mut self.remnants).into_values().flatten() {
+            if batch.header().next_offset() > self.next_offset {
+                self.bytes += batch.header().size();
+                self.batches.push(batch);
+            }
+        }
+        self.next_offset = self.offsets.end;
     }
 
     /// Returns the size of the collected batches.

@@ -148,7 +148,8 @@ impl Log {
         now_ms: i64,
     ) -> Result<Replay, OpenError> {
         let (mut producers, from) = self.producers_as_of(latest_start, now_ms)?;
-        let (mut aborted, mut skipped) = (vec![Vec::new(); count], Vec::new());
+        let mut aborted = vec![Vec::new(); count];
+        let mut skipped = Vec::new();
         let segments = self.segments[..count].iter().enumerate();
         for (at, segment) in segments.filter(|(_, segment)| segment.end_offset() > from) {
             let mut verifier = Verifier::new(segment).skipping_trusted().near(from)?;

@@ -290,7 +290,7 @@ fn is_trusted(segment: &Segment, range: &Range<u64>) -> bool {
 fn in_memory(segment: &Segment, range: Range<u64>) -> Result<bool, DiskError> {
     let last = range.clone().next_back();
     for at in range.clone().step_by(PROBE_EVERY_BYTES).chain(last) {
-        if segment.file().read_cached_at(&mut [0], at)?.is_none() {
+        if segment.file().read_cached_at(&mut [0], at)? != Some(1) {
             segment.integrity().distrust(range.start..range.end + READ_AHEAD_BYTES);
             return Ok(false);
         }

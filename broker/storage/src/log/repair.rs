@@ -15,25 +15,27 @@ use std::sync::Arc;
 
 use bytes::BytesMut;
 use planted_bugs::planted;
-use protocol::records::{
-    Batch, BatchHeader, empty_batches, patch_base_offset, patch_partition_leader_epoch,
-};
+use protocol::records::{Batch, empty_batches, patch_partition_leader_epoch};
 
 use super::aborted::AbortedState;
 use super::compaction::progress;
 use super::error::{OpenError, ReadError};
-use super::integrity::{Damage, Defect, epoch_of};
+use super::integrity::{Damage, Defect};
 use super::patch::Patch;
 use super::segment::{INDEX_SUFFIXES, LOG_SUFFIX, Segment, file_name};
 use super::shared::{DirGuard, LogShared};
+use super::unreadable::SkipUnreadable;
 use super::verify::{Item, Verifier};
+use super::walk::{Source, Walk};
+use super::writer::{SegmentWriter, WRITE_BYTES};
 use super::{AbortedTransaction, Log};
+use crate::epochs::epoch_of;
 use crate::{Disk, DiskError};
 
 /// The work directory inside the log's directory.
 pub(super) const WORK_DIR: &str = "repairing";
-/// Bytes per write.
-const WRITE_BYTES: usize = 1024 * 1024;
+/// The most batches of one damaged range that are fetched by their own headers.
+const MAX_REMNANTS: usize = 16;
 
 /// A planned repair of one segment.
 #[derive(Debug)]
@@ -43,6 +45,8 @@ pub struct Repair {
     shared: Arc<LogShared>,
     index_interval_bytes: u32,
     old: Arc<Segment>,
+    /// The defect at planning time.
+    defect: Option<Defect>,
     patches: Vec<Patch>,
     /// The log's truncation count at planning time.
     truncations: u64,
@@ -72,7 +76,10 @@ impl Log {
     /// Plans the repair of the first closed, durable segment from the offset `from` that needs one.
     #[doc(hidden)]
     pub fn plan_repair(&self, from: i64) -> Option<Repair> {
-        let mut later = self.segments.iter().filter(|it| it.base_offset() >= from && !self.failed);
+        if self.failed {
+            return None;
+        }
+        let mut later = self.segments.iter().filter(|it| it.base_offset() >= from);
         let old = later.find(|it| it.integrity().needs_repair() && self.is_replaceable(it))?;
         let all = self.damage();
         let patch = |damage: &Damage| {
@@ -89,6 +96,7 @@ impl Log {
             shared: Arc::clone(&self.shared),
             index_interval_bytes: self.config.index_interval_bytes,
             old: Arc::clone(old),
+            defect: old.integrity().defect,
             patches: all.iter().filter(|damage| damage.path == old.path()).map(patch).collect(),
             truncations: self.truncations,
         })
@@ -256,7 +264,7 @@ impl Repair {
 
     /// Returns a fault that needs no other copy, such as a wrong index.
     pub fn defect(&self) -> Option<Defect> {
-        self.old.integrity().defect
+        self.defect
     }
 
     fn has_wrong_txn_index(&self) -> bool {
@@ -268,6 +276,16 @@ impl Repair {
         &mut self.patches
     }
 
+    /// Reads the remnants of the damaged headers, for [`Patch::unconfirmed`]. Blocks.
+    pub fn read_remnants(&mut self) {
+        let all = self.old.integrity().damage.clone();
+        for patch in &mut self.patches {
+            let damage = all.iter().find(|damage| damage.offsets == patch.offsets);
+            let bases = damage.and_then(|damage| remnants(&self.old, damage));
+            patch.remnants = bases.into_iter().flatten().map(|base| (base, None)).collect();
+        }
+    }
+
     /// Writes the new segment. Returns `None` if it would be no better, or if `is_stopped`. Blocks.
     ///
     /// # Errors
@@ -275,7 +293,10 @@ impl Repair {
     pub fn rewrite(self, is_stopped: &dyn Fn() -> bool) -> Result<Option<Repaired>, ReadError> {
         let shared = Arc::clone(&self.shared);
         let has_effect = self.defect().is_some() || self.patches.iter().any(Patch::has_effect);
-        let Some(_guard) = shared.lock_dir().filter(|_| has_effect) else { return Ok(None) };
+        if !has_effect {
+            return Ok(None);
+        }
+        let Some(_guard) = shared.lock_dir() else { return Ok(None) };
         let work = self.dir.join(WORK_DIR);
         self.disk.remove_dir(&work)?;
         self.disk.create_dir(&work)?;
@@ -300,8 +321,11 @@ impl Repair {
         is_stopped: &dyn Fn() -> bool,
     ) -> Result<Option<(Segment, bool)>, ReadError> {
         let new = Segment::create(&self.disk, work, self.old.base_offset())?;
-        let mut output = Output::new(&new, self.index_interval_bytes);
-        let mut verifier = Verifier::new(&self.old);
+        let mut output = SegmentWriter::new(&new, self.index_interval_bytes);
+        let skipping = SkipUnreadable { disk: &*self.disk, segment: &self.old };
+        let has_unreadable_bytes = self.old.integrity().has_unreadable_bytes;
+        let source: &dyn Source = if has_unreadable_bytes { &skipping } else { self.old.file() };
+        let mut verifier = Verifier::reading(&self.old, source);
         let mut has_moved_batches = false;
         while let Some(item) = verifier.next()? {
             if is_stopped() {
@@ -309,17 +333,21 @@ impl Repair {
             }
             match item {
                 Item::Batch(position, header) => {
-                    output.push(header, &verifier.read(position, &header)?)?;
+                    output.push(&verifier.read(position, &header)?)?;
                 }
-                Item::Damage(damage) => self.replace(damage, &mut output)?,
+                Item::Damage(damage) => {
+                    if let Some(rest) = self.replace(damage, &mut verifier, &mut output)? {
+                        keep(source, rest, &mut output)?;
+                    }
+                }
             }
             has_moved_batches |= output.position() != verifier.position();
         }
         let old = self.old.integrity().clone();
-        output.finish(old.end_offset, epoch_of(&old.epochs, old.end_offset - 1))?;
+        finish(output, old.end_offset, epoch_of(&old.epochs, old.end_offset - 1))?;
         // A wrong index is rebuilt later, from the batches.
         if !self.has_wrong_txn_index() {
-            new.replace_aborted(&self.disk, &self.old.aborted(|list| list.all())?)?;
+            new.replace_aborted(&self.disk, &self.old.read_aborted(|list| list.all())?)?;
         }
         let (state, has_file) = self.old.aborted(|list| (list.state(), list.has_file()));
         new.aborted(|list| {
@@ -335,83 +363,82 @@ impl Repair {
         Ok(Some((new, has_moved_batches)))
     }
 
-    /// Writes the patch for `damage`, and the old bytes unless it is complete.
-    fn replace(&self, mut damage: Damage, output: &mut Output<'_>) -> Result<(), DiskError> {
-        if let Some(patch) = self.patches.iter().find(|patch| patch.offsets == damage.offsets) {
-            for batch in &patch.batches {
-                output.push(*batch.header(), batch.bytes())?;
-                damage.offsets.start = batch.header().next_offset();
-            }
-            if patch.next_offset().is_none() {
-                return Ok(());
-            }
+    /// Writes the patch for `damage`, and returns the part that stays damaged.
+    fn replace(
+        &self,
+        mut damage: Damage,
+        verifier: &mut Verifier<'_>,
+        output: &mut SegmentWriter<'_>,
+    ) -> Result<Option<Damage>, ReadError> {
+        let Some(patch) = self.patches.iter().find(|patch| patch.offsets == damage.offsets) else {
+            return Ok(Some(damage));
+        };
+        for batch in &patch.batches {
+            output.push(batch.bytes())?;
+            damage.offsets.start = batch.header().next_offset();
         }
-        output.keep(&self.old, damage)
+        if patch.next_offset().is_none() {
+            return Ok(None);
+        }
+        // Intact batches between two faults count as damaged until a patch leads up to them.
+        while let Some((position, header)) = verifier.find_within(&damage)? {
+            output.push(&verifier.read(position, &header)?)?;
+            damage.bytes.start = position + header.size() as u64;
+            damage.offsets.start = header.next_offset();
+        }
+        Ok((!damage.offsets.is_empty()).then_some(damage))
     }
 }
 
-/// Buffers the writes to the new segment.
-struct Output<'a> {
-    segment: &'a Segment,
-    index_interval_bytes: u32,
-    waiting: Vec<u8>,
-    headers: Vec<BatchHeader>,
+/// Returns the base offsets in the headers of `damage`, if those account for all of its bytes.
+fn remnants(segment: &Segment, damage: &Damage) -> Option<Vec<i64>> {
+    let mut walk = Walk::new(segment.file(), damage.bytes.start, damage.bytes.end);
+    let mut bases = Vec::new();
+    let mut left = damage.offsets.clone();
+    while let Some(header) = walk.peek().ok()? {
+        if !left.contains(&header.base_offset) || bases.len() == MAX_REMNANTS {
+            return None;
+        }
+        bases.push(header.base_offset);
+        left.start = header.next_offset();
+        walk.skip(&header);
+    }
+    // A segment never ends with a gap, so its file must have been shortened.
+    let is_shortened = damage.bytes.end == segment.len() && left.start != left.end;
+    (!is_shortened).then_some(bases)
 }
 
-impl<'a> Output<'a> {
-    fn new(segment: &'a Segment, index_interval_bytes: u32) -> Self {
-        Self { segment, index_interval_bytes, waiting: Vec::new(), headers: Vec::new() }
+/// Copies damaged bytes, which may be the only trace of their records.
+fn keep(old: &dyn Source, damage: Damage, output: &mut SegmentWriter<'_>) -> Result<(), DiskError> {
+    output.flush()?;
+    let start = output.position();
+    for at in damage.bytes.clone().step_by(WRITE_BYTES) {
+        let mut chunk = vec![0; WRITE_BYTES.min((damage.bytes.end - at) as usize)];
+        let filled = old.fill_at(&mut chunk, at)?;
+        output.segment.append_all(&chunk[..filled], &[], 0)?;
     }
+    let bytes = start..output.position();
+    let integrity = &mut *output.segment.integrity();
+    integrity.len = bytes.end;
+    integrity.end_offset = damage.offsets.end;
+    integrity.add_damage(Damage { bytes, ..damage });
+    Ok(())
+}
 
-    fn position(&self) -> u64 {
-        self.segment.len() + self.waiting.len() as u64
-    }
-
-    fn push(&mut self, header: BatchHeader, batch: &[u8]) -> Result<(), DiskError> {
-        self.headers.push(header);
-        self.waiting.extend_from_slice(batch);
-        if self.waiting.len() >= WRITE_BYTES { self.write() } else { Ok(()) }
-    }
-
-    fn write(&mut self) -> Result<(), DiskError> {
-        self.segment.append_all(&self.waiting, &self.headers, self.index_interval_bytes)?;
-        self.waiting.clear();
-        self.headers.clear();
-        Ok(())
-    }
-
-    /// Copies damaged bytes, which may be the only trace of their records.
-    fn keep(&mut self, old: &Segment, damage: Damage) -> Result<(), DiskError> {
-        self.write()?;
-        let start = self.position();
-        for at in damage.bytes.clone().step_by(WRITE_BYTES) {
-            self.waiting.resize(WRITE_BYTES.min((damage.bytes.end - at) as usize), 0);
-            old.file().fill_at(&mut self.waiting, at)?;
-            self.write()?;
+/// Ends the segment where the next one begins, even if the copy has compacted its last records.
+fn finish(
+    mut output: SegmentWriter<'_>,
+    end_offset: i64,
+    epoch: Option<i32>,
+) -> Result<(), DiskError> {
+    output.flush()?;
+    let segment = output.segment;
+    for batch in empty_batches(segment.end_offset()..end_offset, segment.max_timestamp()) {
+        let mut batch = BytesMut::from(&batch[..]);
+        if let Some(head) = batch.first_chunk_mut() {
+            patch_partition_leader_epoch(head, epoch.unwrap_or(-1));
         }
-        let bytes = start..self.position();
-        let integrity = &mut *self.segment.integrity();
-        integrity.len = bytes.end;
-        integrity.end_offset = damage.offsets.end;
-        integrity.add_damage(Damage { bytes, ..damage });
-        Ok(())
+        output.push(&batch)?;
     }
-
-    /// The segment ends where the next one begins, even if the copy has compacted its last records.
-    fn finish(mut self, end_offset: i64, epoch: Option<i32>) -> Result<(), DiskError> {
-        self.write()?;
-        let mut offset = self.segment.end_offset();
-        for batch in empty_batches(offset..end_offset, self.segment.max_timestamp()) {
-            let mut batch = BytesMut::from(&batch[..]);
-            if let Some(head) = batch.first_chunk_mut() {
-                patch_base_offset(head, offset);
-                patch_partition_leader_epoch(head, epoch.unwrap_or(-1));
-            }
-            if let Ok(header) = BatchHeader::parse(&batch) {
-                offset = header.next_offset();
-                self.push(header, &batch)?;
-            }
-        }
-        self.write()
-    }
+    output.flush()
 }

@@ -8,7 +8,7 @@ use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 
 use planted_bugs::planted;
-use protocol::records::{BatchHeader, RecordsError, TransactionMarker};
+use protocol::records::{BatchHeader, TransactionMarker};
 use rustix::fs::{OFlags, fcntl_setfl};
 
 use super::aborted::AbortedState;
@@ -17,11 +17,11 @@ use super::index::{OffsetEntry, TimeEntry};
 use super::integrity::Defect;
 use super::segment::Segment;
 use super::shared::LogShared;
+use super::unreadable::SkipUnreadable;
 use super::verify::{Item, Verifier};
 use super::walk::Source;
 use super::{AbortedTransaction, Log};
 use crate::buffered::BufferedFile;
-use crate::log_dir::METADATA_FILE;
 use crate::{Disk, DiskError, DiskFailure, OpenMode};
 
 /// The alignment of direct I/O.
@@ -50,7 +50,8 @@ impl Log {
     pub fn plan_scrub(&self, base_offset: i64) -> Option<Scrub> {
         let at = self.segments.binary_search_by_key(&base_offset, |it| it.base_offset()).ok()?;
         let segment = Arc::clone(&self.segments[at]);
-        let (disk, shared) = (Arc::clone(&self.disk), Arc::clone(&self.shared));
+        let disk = Arc::clone(&self.disk);
+        let shared = Arc::clone(&self.shared);
         let is_closed = at + 1 < self.segments.len();
         (!self.failed && segment.len() > 0).then_some(Scrub { disk, shared, segment, is_closed })
     }
@@ -70,25 +71,28 @@ impl Scrub {
         proceed: &mut dyn FnMut(u64) -> bool,
     ) -> Result<(), ReadError> {
         planted!(SegmentsNotScrubbed, return Ok(()));
-        let file = self.open_uncached()?;
-        let uncached = Uncached::new(file.as_ref().and_then(Option::as_deref), self.segment.file());
+        let file = match self.disk.open(self.segment.path(), OpenMode::Read) {
+            Err(error) if error.failure == DiskFailure::NotFound => None,
+            file => Some(file?),
+        };
+        let raw = file.as_ref().and_then(|file| file.raw());
+        let skipping = SkipUnreadable { disk: &*self.disk, segment: &self.segment };
+        let uncached = Uncached {
+            direct: raw.filter(|raw| fcntl_setfl(raw, OFlags::DIRECT).is_ok()),
+            file: self.segment.file(),
+            cached: if has_copies { &skipping } else { self.segment.file() },
+            buffer: RefCell::default(),
+        };
         // The verifier comes first, so that it notices a truncation while the indexes are read.
         let mut verifier = Verifier::reading(&self.segment, &uncached);
         let result = self.verify(&mut verifier, proceed);
         if self.is_gone() {
             return Ok(());
         }
-        match result {
-            Err(ReadError::Disk(error)) if has_copies && self.affects_only_segment(&error) => {
-                verifier.report_rest(RecordsError::Header("the file cannot be read"));
-                Err(error.into())
-            }
-            Ok(()) if file.is_none() => {
-                verifier.report_defect(Defect::Deleted);
-                Ok(())
-            }
-            result => result,
+        if result.is_ok() && file.is_none() {
+            verifier.report_defect(Defect::Deleted);
         }
+        result
     }
 
     /// Returns whether the segment has damaged batches or a wrong index.
@@ -96,23 +100,8 @@ impl Scrub {
         self.segment.integrity().needs_repair()
     }
 
-    /// Returns whether `error` is a bad sector or a lost file. A repair cannot fix a whole device.
-    fn affects_only_segment(&self, error: &DiskError) -> bool {
-        let neighbor = self.segment.path().with_file_name(METADATA_FILE);
-        !error.is_transient() && self.disk.read_file(&neighbor).is_ok()
-    }
-
     fn is_gone(&self) -> bool {
         self.shared.is_released() || self.segment.is_removed()
-    }
-
-    /// Returns `None` if the file is missing, and else a handle for direct I/O if that is supported.
-    fn open_uncached(&self) -> Result<Option<Option<Arc<File>>>, DiskError> {
-        match self.disk.open(self.segment.path(), OpenMode::Read) {
-            Ok(file) => Ok(Some(file.raw().filter(|raw| fcntl_setfl(raw, OFlags::DIRECT).is_ok()))),
-            Err(error) if error.failure == DiskFailure::NotFound => Ok(None),
-            Err(error) => Err(error),
-        }
     }
 
     fn verify(
@@ -122,7 +111,7 @@ impl Scrub {
     ) -> Result<(), ReadError> {
         let mut indexes = match IndexCheck::new(&self.segment) {
             Ok(indexes) => Some(indexes),
-            Err(error) if error.is_transient() => return Err(error.into()),
+            Err(ReadError::Disk(error)) if error.is_transient() => return Err(error.into()),
             Err(_) => {
                 verifier.report_defect(Defect::UnreadableIndex);
                 None
@@ -155,8 +144,9 @@ impl Scrub {
 /// Reads past the page cache, which can hide damage and which consumers need for other data.
 #[derive(Debug)]
 struct Uncached<'a> {
-    direct: Option<&'a File>,
-    cached: &'a BufferedFile,
+    direct: Option<Arc<File>>,
+    file: &'a BufferedFile,
+    cached: &'a dyn Source,
     buffer: RefCell<Buffer>,
 }
 
@@ -167,12 +157,6 @@ struct Buffer {
     /// The filled part of `memory`.
     filled: Range<usize>,
     position: u64,
-}
-
-impl<'a> Uncached<'a> {
-    fn new(direct: Option<&'a File>, cached: &'a BufferedFile) -> Self {
-        Self { direct, cached, buffer: RefCell::default() }
-    }
 }
 
 impl Buffer {
@@ -195,8 +179,8 @@ impl Buffer {
 impl Source for Uncached<'_> {
     fn fill_at(&self, buf: &mut [u8], position: u64) -> Result<usize, DiskError> {
         let buffer = &mut *self.buffer.borrow_mut();
-        if let Some(file) = self.direct
-            && position + buf.len() as u64 <= self.cached.buffer_start()
+        if let Some(file) = &self.direct
+            && position + buf.len() as u64 <= self.file.buffer_start()
             && (buffer.get(position, buf.len()).is_some() || buffer.load(file, position).is_ok())
             && let Some(bytes) = buffer.get(position, buf.len())
         {
@@ -225,14 +209,17 @@ struct IndexCheck {
 }
 
 impl IndexCheck {
-    fn new(segment: &Segment) -> Result<Self, DiskError> {
+    fn new(segment: &Segment) -> Result<Self, ReadError> {
+        let aborted = segment.read_aborted(|index| match index.state() {
+            AbortedState::Known => index.all().map(Some),
+            AbortedState::Missing | AbortedState::Stale => Ok(None),
+        })?;
         let indexes = &mut *segment.lock_indexes()?;
-        let is_known = indexes.aborted.state() == AbortedState::Known;
         Ok(Self {
             base_offset: segment.base_offset(),
             offsets: indexes.offsets.all()?.into(),
             times: indexes.times.all()?.into(),
-            aborted: is_known.then(|| indexes.aborted.all()).transpose()?.map(VecDeque::from),
+            aborted: aborted.map(VecDeque::from),
             last_indexed: -1,
             max_timestamp: -1,
             open: HashMap::new(),
@@ -272,7 +259,8 @@ impl IndexCheck {
     /// segments leave only bounds for an entry's offsets.
     fn has_right_abort(&mut self, header: &BatchHeader, marker: Option<TransactionMarker>) -> bool {
         let Some(entries) = &mut self.aborted else { return true };
-        let (id, offset) = (header.producer_id, header.base_offset);
+        let id = header.producer_id;
+        let offset = header.base_offset;
         let entry = entries.front().copied().filter(|it| it.last_offset <= header.last_offset());
         if !header.is_control() {
             if header.is_transactional() && header.record_count > 0 {

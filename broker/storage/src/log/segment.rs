@@ -28,8 +28,9 @@ pub(crate) const LOG_SUFFIX: &str = ".log";
 pub(super) const INDEX_SUFFIX: &str = ".index";
 pub(super) const TIME_INDEX_SUFFIX: &str = ".timeindex";
 pub(super) const ABORTED_INDEX_SUFFIX: &str = ".txnindex";
-pub(super) const INDEX_SUFFIXES: [&str; 3] =
-    [INDEX_SUFFIX, TIME_INDEX_SUFFIX, ABORTED_INDEX_SUFFIX];
+pub(super) const ABORTED_CHECKSUM_SUFFIX: &str = ".txncrc";
+pub(super) const INDEX_SUFFIXES: [&str; 4] =
+    [INDEX_SUFFIX, TIME_INDEX_SUFFIX, ABORTED_INDEX_SUFFIX, ABORTED_CHECKSUM_SUFFIX];
 
 /// `<20 digits><suffix>`.
 pub(crate) fn file_name(base_offset: i64, suffix: &str) -> String {

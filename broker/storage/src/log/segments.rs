@@ -11,14 +11,14 @@ use super::aborted::{AbortedState, first_txn_index_base};
 use super::compaction::swap;
 use super::config::LogConfig;
 use super::error::OpenError;
-use super::integrity::{Damage, epoch_of};
+use super::integrity::Damage;
 use super::offload::archived_below;
 use super::open::{OpenState, RecoveryReport};
 use super::read::position_of;
 use super::segment::{INDEX_SUFFIXES, LOG_SUFFIX, Segment, file_name};
 use super::verify::{Item, MAX_SEGMENT_OFFSETS, Verifier};
 use super::{first_segment, repair};
-use crate::epochs::EpochStart;
+use crate::epochs::{EpochStart, epoch_of};
 use crate::{Disk, DiskError};
 
 /// The polynomial of CRC-32C, in reversed bit order.
@@ -144,7 +144,8 @@ fn record_lost_end(segment: &Segment, offsets: Range<i64>, tail: Option<Damage>)
         Some(tail) => (tail.bytes.start, tail.reason),
         None => (segment.len(), RecordsError::Header("the file or its end is missing")),
     };
-    let (path, bytes) = (segment.path().to_owned(), start..segment.len());
+    let path = segment.path().to_owned();
+    let bytes = start..segment.len();
     let integrity = &mut *segment.integrity();
     // The scan did not know where the tail ends.
     integrity.damage.retain(|damage| damage.bytes.start < start);
@@ -231,6 +232,14 @@ impl Opener<'_> {
                 return Err(scanned.into_error());
             }
             scanned.extend_to(recovery_point);
+        }
+        let is_intact = scanned.segment.integrity().damage.is_empty();
+        if scanned.is_verified && is_intact && next.is_some() {
+            // No flush writes the rebuilt indexes of a closed segment. A full disk leaves them in memory.
+            match scanned.segment.seal() {
+                Err(error) if error.is_transient() => {}
+                sealed => sealed?,
+            }
         }
         self.check_txn_index(&scanned, false)?;
         if !self.state.clean && next == Some(recovery_point) {
@@ -371,7 +380,12 @@ impl Opener<'_> {
             let expected = epoch_of(self.epochs, header.base_offset);
             expected.is_none_or(|epoch| epoch == header.partition_leader_epoch)
         };
+        let indexed_timestamp = segment.max_timestamp();
         let end = segment.index_tail(self.config.index_interval_bytes, has_expected_epoch)?;
+        if segment.max_timestamp() > indexed_timestamp {
+            // A complete time index ends with the maximum, by which retention deletes the segment.
+            return Ok(None);
+        }
         // The recovery point of a log without records is 0.
         let expected = next.unwrap_or_else(|| recovery_point.max(base));
         let Some(end_offset) = end.filter(|end| *end == expected) else { return Ok(None) };
@@ -400,7 +414,9 @@ impl Opener<'_> {
         let max_end = next.filter(|_| !unflushed);
         self.expect(&segment, max_end.unwrap_or_else(|| base.saturating_add(MAX_SEGMENT_OFFSETS)));
         let mut verifier = Verifier::new(&segment).with_boundary(next.unwrap_or(recovery_point));
-        let (mut end_offset, mut tail, mut has_markers) = (base, None, false);
+        let mut end_offset = base;
+        let mut tail = None;
+        let mut has_markers = false;
         while tail.is_none()
             && let Some(item) = verifier.next()?
         {
@@ -427,7 +443,10 @@ impl Opener<'_> {
     /// Decides whether a segment's transaction index must be rebuilt.
     fn check_txn_index(&self, scanned: &Scanned, unflushed: bool) -> Result<(), DiskError> {
         let segment = &scanned.segment;
-        let is_damaged = !segment.integrity().damage.is_empty();
+        let damage_end = segment.integrity().damage.last().map(|damage| damage.bytes.end);
+        let is_damaged = damage_end.is_some();
+        // A lost end may include whole segments, whose markers this file never listed.
+        let has_lost_end = damage_end == Some(segment.len());
         if is_damaged && !unflushed {
             // Only the file knows the markers in the damage.
             segment.load_aborted(self.disk)?;
@@ -439,7 +458,7 @@ impl Opener<'_> {
             if scanned.has_markers && !list.has_file() {
                 list.require_file();
                 list.set_state(AbortedState::Stale);
-            } else if is_damaged && unflushed {
+            } else if has_lost_end || (is_damaged && unflushed) {
                 list.set_state(AbortedState::Missing);
             }
         });

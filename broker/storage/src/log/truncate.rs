@@ -326,9 +326,13 @@ impl Log {
             return index + 1 < self.segments.len()
                 && self.is_expired(index + 1, retention_ms, now_ms);
         }
+        let modified_ms = || segment.file().inner().modified_ms().ok().flatten();
+        let needs_repair = segment.integrity().needs_repair();
         let newest = match segment.max_timestamp() {
-            0.. => Some(segment.max_timestamp()),
-            _ => segment.file().inner().modified_ms().ok().flatten(),
+            ..0 => modified_ms(),
+            // The maximum may lack the damaged batches, and a deletion spreads to the intact replicas.
+            timestamp if needs_repair => modified_ms().max(Some(timestamp)),
+            timestamp => Some(timestamp),
         };
         newest.is_some_and(|newest| now_ms.saturating_sub(newest) > retention_ms)
     }

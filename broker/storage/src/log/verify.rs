@@ -55,6 +55,12 @@ struct Cursor {
     disputed_epoch: Option<i32>,
 }
 
+impl Cursor {
+    fn new(position: u64, next_offset: i64) -> Self {
+        Self { position, next_offset, disputed_epoch: None }
+    }
+}
+
 enum Checked {
     /// The batch, and the cursor after it.
     Intact(BatchHeader, Cursor),
@@ -76,6 +82,8 @@ pub(super) struct Verifier<'a> {
     skips_trusted: bool,
     /// An offset at which some batch is known to end.
     boundary: i64,
+    /// Whether the walk has passed a gap in the offsets, as only a compacted log has them.
+    has_passed_gap: bool,
 }
 
 impl<'a> Verifier<'a> {
@@ -89,16 +97,16 @@ impl<'a> Verifier<'a> {
     /// Like [`Verifier::new`], but reads another view of the file, and so makes no bytes trusted.
     pub(super) fn reading(segment: &'a Segment, source: &'a dyn Source) -> Self {
         let expected = segment.integrity().clone();
-        let next_offset = segment.base_offset();
         Self {
             segment,
             walk: Walk::new(source, 0, expected.len),
             known: expected.damage.iter().cloned().collect(),
             expected,
-            cursor: Cursor { position: 0, next_offset, disputed_epoch: None },
+            cursor: Cursor::new(0, segment.base_offset()),
             intact_from: None,
             skips_trusted: false,
             boundary: i64::MIN,
+            has_passed_gap: false,
         }
     }
 
@@ -121,8 +129,8 @@ impl<'a> Verifier<'a> {
             let Some((indexed, position)) = self.segment.entry_before(before)? else { break };
             let reaches = |it: &&Damage| it.offsets.start <= offset && it.bytes.end > position;
             if let Some(damage) = self.known.iter().find(reaches) {
-                let (position, next_offset) = (damage.bytes.start, damage.offsets.start);
-                self.skip_to(Cursor { position, next_offset, disputed_epoch: None }, position);
+                let start = Cursor::new(damage.bytes.start, damage.offsets.start);
+                self.skip_to(start, start.position);
                 break;
             }
             if let Checked::Intact(header, next) = self.check(Cursor { position, ..self.cursor })?
@@ -161,7 +169,7 @@ impl<'a> Verifier<'a> {
         if position >= self.expected.len {
             return Ok(None);
         }
-        match self.check(self.cursor)? {
+        match self.check_next()? {
             Checked::Intact(header, next) => {
                 if next.disputed_epoch.is_some() {
                     self.report_defect(Defect::LeaderEpochs);
@@ -172,7 +180,8 @@ impl<'a> Verifier<'a> {
             Checked::Bad { reason, suspect } => {
                 let end = self.end_of_damage(suspect)?;
                 let path = self.segment.path().to_owned();
-                let (offsets, bytes) = (next_offset..end.next_offset, position..end.position);
+                let offsets = next_offset..end.next_offset;
+                let bytes = position..end.position;
                 let damage = Damage { path, offsets, bytes, reason };
                 self.record(|integrity| integrity.add_damage(damage.clone()));
                 Ok(Some(self.pass(damage)))
@@ -231,15 +240,23 @@ impl<'a> Verifier<'a> {
     }
 
     pub(super) fn report_defect(&self, defect: Defect) {
-        self.record(|integrity| integrity.defect = Some(defect));
+        self.record(|integrity| integrity.add_defect(defect));
     }
 
-    /// Records the bytes from the cursor on as damaged.
-    pub(super) fn report_rest(&self, reason: RecordsError) {
-        let offsets = self.cursor.next_offset..self.expected.end_offset;
-        let bytes = self.cursor.position..self.expected.len;
-        let path = self.segment.path().to_owned();
-        self.record(|integrity| integrity.add_damage(Damage { path, offsets, bytes, reason }));
+    /// Searches `damage` for an intact batch that begins with its first offset.
+    pub(super) fn find_within(
+        &mut self,
+        damage: &Damage,
+    ) -> Result<Option<(u64, BatchHeader)>, DiskError> {
+        let first = damage.offsets.start;
+        let found = self.find_batch(damage.bytes.clone(), &(first..first + 1))?;
+        Ok(found.filter(|(position, header)| {
+            let end = position + header.size() as u64;
+            // Damaged offsets must keep some bytes, or they would look like a gap after a restart.
+            let is_last = end == damage.bytes.end && header.next_offset() == damage.offsets.end;
+            (is_last || (end < damage.bytes.end && header.next_offset() <= damage.offsets.end))
+                && self.expected.epoch_of(first) == Some(header.partition_leader_epoch)
+        }))
     }
 
     fn record(&self, update: impl FnOnce(&mut Integrity)) {
@@ -257,10 +274,50 @@ impl<'a> Verifier<'a> {
 
     fn pass(&mut self, damage: Damage) -> Item {
         self.record_intact();
-        let (position, next_offset) = (damage.bytes.end, damage.offsets.end);
-        self.skip_to(Cursor { position, next_offset, disputed_epoch: None }, position);
-        self.known.retain(|later| later.bytes.end > position || later.offsets.end > next_offset);
+        let end = Cursor::new(damage.bytes.end, damage.offsets.end);
+        self.skip_to(end, end.position);
+        self.known.retain(|it| it.bytes.end > end.position || it.offsets.end > end.next_offset);
         Item::Damage(damage)
+    }
+
+    /// Checks the batch at the cursor. A misdirected write of later batches looks like a gap, so the
+    /// first gap of a walk is examined further.
+    fn check_next(&mut self) -> Result<Checked, DiskError> {
+        let checked = self.check(self.cursor)?;
+        if let Checked::Intact(header, next) = &checked
+            && header.base_offset > self.cursor.next_offset
+            && !self.has_passed_gap
+        {
+            planted!(HeadersUnchecked, return Ok(checked));
+            if let Some(position) = self.find_skipped(*next)? {
+                let reason = RecordsError::Header("batches with lower offsets follow it");
+                return Ok(Checked::Bad { reason, suspect: position - 1 });
+            }
+            self.has_passed_gap = true;
+        }
+        Ok(checked)
+    }
+
+    /// Follows the headers from `run`. If they soon end in damage, returns the position of a batch after
+    /// that whose offsets they have already passed.
+    fn find_skipped(&mut self, mut run: Cursor) -> Result<Option<u64>, DiskError> {
+        let goal = self.expected.len.min(run.position + CONFIRMING_BYTES);
+        // The last header may be misplaced without the rest of its batch, so its length proves nothing.
+        let mut last = run;
+        while run.position < goal {
+            match self.header_at(run.position)? {
+                Some(header) if header.base_offset >= run.next_offset => {
+                    last = run;
+                    run = Cursor::new(run.position + header.size() as u64, header.next_offset());
+                }
+                _ => {
+                    let bytes = last.position..run.position + CONFIRMING_BYTES;
+                    let passed = self.cursor.next_offset..last.next_offset;
+                    return Ok(self.find_batch(bytes, &passed)?.map(|(position, _)| position));
+                }
+            }
+        }
+        Ok(None)
     }
 
     /// Checks the batch at `at` and compares it with its neighbors.
@@ -270,9 +327,9 @@ impl<'a> Verifier<'a> {
             Ok(header) => header,
             Err(reason) => return bad(reason, at.position),
         };
-        let (end, epoch) = (at.position + header.size() as u64, header.partition_leader_epoch);
-        let mut next =
-            Cursor { position: end, next_offset: header.next_offset(), disputed_epoch: None };
+        let end = at.position + header.size() as u64;
+        let epoch = header.partition_leader_epoch;
+        let mut next = Cursor::new(end, header.next_offset());
         planted!(HeadersUnchecked, return Ok(Checked::Intact(header, next)));
         if header.base_offset > at.next_offset {
             let reason = RecordsError::Header("its offsets overlap those of the next batch");
@@ -284,8 +341,13 @@ impl<'a> Verifier<'a> {
                 && (at.next_offset..next.next_offset).contains(&successor.base_offset)
             {
                 let count = next.next_offset - header.base_offset;
-                let is_only_suspect = successor.base_offset == at.next_offset + count;
-                return bad(reason, if is_only_suspect { at.position } else { end });
+                if successor.base_offset == at.next_offset + count {
+                    return bad(reason, at.position);
+                }
+                // A partial repair leaves the damaged original after its replacement.
+                if self.check_alone(end, at.next_offset)?.is_ok() {
+                    return bad(reason, end);
+                }
             }
         }
         let expected = self.expected.epoch_of(header.base_offset);
@@ -353,29 +415,35 @@ impl<'a> Verifier<'a> {
         self.walk.source().fill_at(&mut delta, start + LAST_OFFSET_DELTA_AT)?;
         let continuation = first.saturating_add(i64::from(i32::from_be_bytes(delta)) + 1);
         // In a compacted log, gaps hide the continuation. The bad batch's header may still be right.
-        let header = self.header_at(start)?.filter(|header| header.base_offset >= first);
+        let header = self.header_at(start)?;
         let offsets = first..self.expected.end_offset;
         let mut from = suspect + 1;
-        while let Some((position, next_offset)) = self.find_header(from, &offsets)? {
-            let candidate = Cursor { position, next_offset, disputed_epoch: None };
+        let mut fallback = Cursor::new(self.expected.len, self.expected.end_offset);
+        while let Some((position, found)) = self.find_batch(from..self.expected.len, &offsets)? {
+            let next_offset = found.base_offset;
+            let candidate = Cursor::new(position, next_offset);
             let is_continuation = next_offset == continuation;
             let is_successor = header.is_some_and(|header| {
                 position == start + header.size() as u64 && next_offset >= header.next_offset()
             });
-            let needed = if is_continuation { 1 } else { CONFIRMING_BYTES };
+            let is_certain =
+                is_continuation || (is_successor && self.find_skipped(candidate)?.is_none());
+            let needed = if is_certain { 1 } else { CONFIRMING_BYTES };
             let goal = self.expected.len.min(position + needed);
             let mut run = candidate;
             while let Checked::Intact(_, next) = self.check(run)? {
                 if next.position >= goal {
-                    let is_certain = is_continuation || is_successor;
                     return if is_certain { Ok(candidate) } else { self.confirm(candidate) };
+                }
+                if next.next_offset == self.boundary && self.boundary < offsets.end {
+                    // After the recovery point, a torn write may end the run.
+                    fallback = self.confirm(candidate)?;
                 }
                 run = next;
             }
             from = run.position + 1;
         }
-        let (position, next_offset) = (self.expected.len, self.expected.end_offset);
-        Ok(Cursor { position, next_offset, disputed_epoch: None })
+        Ok(fallback)
     }
 
     /// Returns `first`, the first batch after damage, unless a gap follows it. The damage may then have
@@ -387,29 +455,32 @@ impl<'a> Verifier<'a> {
             .filter(|end| end - self.segment.base_offset() < MAX_SEGMENT_OFFSETS);
         let next = self.header_at(position)?.map(|next| next.base_offset);
         Ok(match next.or(end).filter(|next| *next > header.next_offset()) {
-            Some(next_offset) => Cursor { position, next_offset, disputed_epoch: None },
+            Some(next_offset) => Cursor::new(position, next_offset),
             None => first,
         })
     }
 
-    /// Returns the first position from `from` that parses as a header within `offsets`, and its base
-    /// offset.
-    fn find_header(
-        &self,
-        mut from: u64,
+    /// Returns the first batch with a valid CRC that begins within `positions` and `offsets`.
+    fn find_batch(
+        &mut self,
+        positions: Range<u64>,
         offsets: &Range<i64>,
-    ) -> Result<Option<(u64, i64)>, DiskError> {
+    ) -> Result<Option<(u64, BatchHeader)>, DiskError> {
         let mut chunk = vec![0; SEARCH_CHUNK_BYTES];
-        while from < self.expected.len {
+        let mut from = positions.start;
+        while from < positions.end {
             let filled = self.walk.source().fill_at(&mut chunk, from)?;
             if filled < BATCH_OVERHEAD {
                 break;
             }
-            for (bytes, position) in chunk[..filled].windows(BATCH_OVERHEAD).zip(from..) {
+            for (bytes, position) in
+                chunk[..filled].windows(BATCH_OVERHEAD).zip(from..positions.end)
+            {
                 if let Ok(header) = BatchHeader::parse(bytes)
                     && offsets.contains(&header.base_offset)
+                    && self.check_alone(position, offsets.start)?.is_ok()
                 {
-                    return Ok(Some((position, header.base_offset)));
+                    return Ok(Some((position, header)));
                 }
             }
             from += (filled - BATCH_OVERHEAD + 1) as u64;

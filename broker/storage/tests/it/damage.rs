@@ -4,11 +4,12 @@ use std::fs;
 use std::ops::Range;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use protocol::records::{Batch, BatchBuilder, Compression, TransactionMarker, batches};
-use storage::log::{CompactionRules, KeyOffsets, OpenState, Read, ReadError};
-use storage::{Log, LogConfig};
+use storage::log::{CompactionRules, HotBudget, KeyOffsets, OpenState, Read, ReadError};
+use storage::{BoundedDisk, Log, LogConfig, OsDisk};
 use tempfile::TempDir;
 
 use crate::support::{batch, fill, join, open, small, try_open};
@@ -140,9 +141,13 @@ fn repair(log: &mut Log, source: Option<&Log>) {
     let mut from = i64::MIN;
     while let Some(mut repair) = log.plan_repair(from) {
         from = repair.offsets().end;
+        repair.read_remnants();
         for patch in repair.patches() {
             if patch.anchor().is_none_or(|anchor| patch.matches(read(anchor))) {
                 while patch.next_offset().is_some_and(|offset| patch.add(read(offset))) {}
+            }
+            for offset in patch.unconfirmed() {
+                patch.confirm(read(offset));
             }
         }
         if let Some(repaired) = repair.rewrite(&|| false).unwrap() {
@@ -403,6 +408,8 @@ fn scrub_finds_wrong_transaction_index() {
     write_aborted(dir.path()).close().unwrap();
     // The producer id of the only entry.
     flip(&files(dir.path(), "txnindex")[0], 9 * 8);
+    // Earlier releases wrote no checksum.
+    fs::remove_file(&files(dir.path(), "txncrc")[0]).unwrap();
     let mut log = reopen(dir.path(), clean(10));
     scrub(&log);
     repair(&mut log, None);
@@ -451,4 +458,202 @@ fn repairs_from_a_replica_that_has_compacted_the_range() {
         Vec::from_iter(batches.filter(|batch| batch.header().record_count > 0))
     };
     assert_eq!(records(&repaired), records(&log));
+}
+
+#[test]
+fn wrong_transaction_index_never_exposes_aborted_records() {
+    let intact = tempfile::tempdir().unwrap();
+    write_aborted(intact.path()).close().unwrap();
+    let faults: [fn(&Path); 2] = [|path| flip(path, 9 * 8), |path| fs::write(path, []).unwrap()];
+    for fault in faults {
+        let dir = copy_of(intact.path());
+        fault(&files(dir.path(), "txnindex")[0]);
+        assert_eq!(aborted(&reopen(dir.path(), clean(10)), 0..10).unwrap(), [(7, 5)]);
+
+        let dir = copy_of(intact.path());
+        let mut log = reopen(dir.path(), clean(10));
+        fault(&files(dir.path(), "txnindex")[0]);
+        // The second search finds the file in the page cache.
+        assert!(aborted(&log, 0..10).is_err() && aborted(&log, 0..10).is_err());
+        repair(&mut log, None);
+        assert_eq!(aborted(&log, 0..10).unwrap(), [(7, 5)]);
+    }
+}
+
+/// Writes one segment with a batch of the same size at each of `offsets`.
+fn closed_at(offsets: impl IntoIterator<Item = i64>) -> TempDir {
+    let dir = tempfile::tempdir().unwrap();
+    let mut log = open(dir.path(), small());
+    for offset in offsets {
+        let mut bytes = batch(&["value"], offset).bytes().to_vec();
+        bytes[..8].copy_from_slice(&offset.to_be_bytes());
+        bytes[12..16].fill(0);
+        log.append_as_follower(&Batch::parse(&bytes.into()).unwrap(), 0).unwrap();
+    }
+    log.close().unwrap();
+    dir
+}
+
+/// Zeroes the batch with this index in a log from [`closed_at`].
+fn erase(dir: &Path, index: usize) {
+    let size = batch(&["value"], 0).bytes().len();
+    overwrite(&files(dir, "log")[0], index * size, &vec![0; size]);
+}
+
+fn assert_repair_each_other(dirs: &[TempDir; 2], intact: &Path, end: i64) {
+    let original = reopen(intact, clean(end));
+    let [mut first, mut second] = dirs.each_ref().map(|dir| reopen(dir.path(), clean(end)));
+    [&first, &second].into_iter().for_each(scrub);
+    for _ in 0..2 {
+        repair(&mut first, Some(&second));
+        repair(&mut second, Some(&first));
+    }
+    assert_healed(first, &original);
+    assert_healed(second, &original);
+}
+
+#[test]
+fn compacted_replicas_with_damage_in_neighboring_batches_repair_each_other() {
+    let intact = closed_at((0..=90).step_by(10));
+    for (first, second) in [(&[20][..], &[30][..]), (&[20, 40], &[30]), (&[80], &[70, 90])] {
+        let dirs = [first, second].map(|offsets| {
+            let dir = copy_of(intact.path());
+            for offset in offsets {
+                damage(dir.path(), *offset);
+            }
+            dir
+        });
+        assert_repair_each_other(&dirs, intact.path(), 91);
+    }
+}
+
+#[test]
+fn intact_batch_between_two_lost_writes_repairs_another_replica() {
+    let intact = closed_at(0..20);
+    let dirs = [copy_of(intact.path()), copy_of(intact.path())];
+    for (dir, index) in [(0, 3), (0, 4), (0, 10), (1, 7)] {
+        erase(dirs[dir].path(), index);
+    }
+    assert_repair_each_other(&dirs, intact.path(), 20);
+}
+
+#[test]
+fn partly_repaired_range_does_not_grow_after_a_restart() {
+    let dir = closed_at((0..=90).step_by(10));
+    let source = closed_at([0, 10, 20]);
+    damage(dir.path(), 20);
+    let mut log = reopen(dir.path(), clean(91));
+    scrub(&log);
+    log.roll(0).unwrap();
+    log.flush().unwrap();
+    let mut plan = log.plan_repair(0).unwrap();
+    plan.patches()[0].add(fetch(&reopen(source.path(), clean(21)), 11, 500).unwrap());
+    log.take_repaired(&plan.rewrite(&|| false).unwrap().unwrap(), 0).unwrap();
+    log.close().unwrap();
+    let log = reopen(dir.path(), clean(91));
+    scrub(&log);
+    assert_eq!(damaged_offsets(&log), Vec::from_iter(21..30));
+}
+
+#[test]
+fn misdirected_write_of_later_batches_is_not_a_gap() {
+    let intact = closed_at(0..20);
+    let original = reopen(intact.path(), clean(20));
+    let content = fs::read(&files(intact.path(), "log")[0]).unwrap();
+    let size = content.len() / 20;
+    for (source, extra_bytes) in [(12, 0), (12, 40), (6, 0)] {
+        let dir = copy_of(intact.path());
+        let misplaced = &content[source * size..][..3 * size + extra_bytes];
+        overwrite(&files(dir.path(), "log")[0], 3 * size, misplaced);
+        let mut log = reopen(dir.path(), clean(20));
+        assert!(contents(&log).1.starts_with(&[3, 4, 5]), "{source} {extra_bytes}");
+        repair(&mut log, Some(&original));
+        assert_healed(log, &original);
+    }
+}
+
+#[test]
+fn recovery_keeps_durable_batches_between_damage_and_a_torn_end() {
+    let dir = closed_at(0..20);
+    for index in [3, 4, 19] {
+        erase(dir.path(), index);
+    }
+    let log = reopen(dir.path(), OpenState { clean: false, ..clean(15) });
+    assert_eq!((log.end_offset(), damaged_offsets(&log)), (19, vec![3, 4]));
+}
+
+#[test]
+fn shortened_segment_does_not_expire_by_the_age_of_its_first_batches() {
+    let dir = closed();
+    let path = &files(dir.path(), "log")[0];
+    let first = layout(path).remove(0).0;
+    fs::write(path, &fs::read(path).unwrap()[first]).unwrap();
+    let mut log = reopen(dir.path(), clean(END));
+    log.set_config(LogConfig { retention_ms: 1_000, ..small() });
+    assert_eq!(log.apply_retention(END, 1_002).unwrap(), 0);
+}
+
+#[test]
+fn repairs_in_several_steps_a_segment_that_was_deleted_while_closed() {
+    let intact = closed();
+    let original = reopen(intact.path(), clean(END));
+    let [dir, partial] = [(); 2].map(|()| copy_of(intact.path()));
+    damage(partial.path(), 10);
+    let disk = Arc::new(BoundedDisk::new(Arc::new(OsDisk), 1));
+    let (mut log, _) =
+        Log::open(disk, dir.path(), small(), clean(END), HotBudget::new(0), 0).unwrap();
+    fs::remove_file(&files(dir.path(), "log")[0]).unwrap();
+    scrub(&log);
+    assert_eq!(damaged_offsets(&log)[0], 0);
+    repair(&mut log, Some(&reopen(partial.path(), clean(END))));
+    assert!(damaged_offsets(&log)[0] > 0);
+    repair(&mut log, Some(&original));
+    assert_healed(log, &original);
+}
+
+#[test]
+fn read_notices_that_a_trusted_file_was_shortened() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut log = open(dir.path(), LogConfig::default());
+    fill(&mut log, 0, 400);
+    let path = &files(dir.path(), "log")[0];
+    fs::write(path, &fs::read(path).unwrap()[..layout(path)[300].0.start]).unwrap();
+    assert_eq!(batches(fetch(&log, 0, 1 << 20).unwrap()).count(), 300);
+    assert_eq!(damaged_offsets(&log), Vec::from_iter(300..400));
+}
+
+#[test]
+fn emptied_time_index_does_not_expire_newer_records() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut log = open(dir.path(), small());
+    log.append(&batch(&["newest"], 5_000), 0, None, 0).unwrap();
+    fill(&mut log, 1, 40);
+    log.close().unwrap();
+    let path = &files(dir.path(), "timeindex")[0];
+    let before = fs::read(path).unwrap();
+    fs::write(path, []).unwrap();
+    let mut log = reopen(dir.path(), clean(40));
+    assert_eq!(fs::read(path).unwrap(), before);
+    log.set_config(LogConfig { retention_ms: 1_000, ..small() });
+    assert_eq!(log.apply_retention(40, 5_000).unwrap(), 0);
+}
+
+#[test]
+fn segment_that_is_lost_with_all_its_files_regains_its_aborted_transactions() {
+    let intact = tempfile::tempdir().unwrap();
+    let source = write_aborted(intact.path());
+    let dir = tempfile::tempdir().unwrap();
+    let mut log = open(dir.path(), small());
+    for batch in contents(&source).0 {
+        log.append_as_follower(&batch, 0).unwrap();
+        log.roll(0).unwrap();
+    }
+    log.close().unwrap();
+    for extension in ["log", "index", "timeindex", "txnindex", "txncrc", "snapshot"] {
+        fs::remove_file(dir.path().join(format!("{:020}.{extension}", 6))).unwrap();
+    }
+    let mut log = reopen(dir.path(), clean(10));
+    assert!(aborted(&log, 0..6).is_err());
+    repair(&mut log, Some(&source));
+    assert_eq!(aborted(&log, 0..10).unwrap(), [(7, 5)]);
 }

@@ -5,7 +5,7 @@ use std::sync::atomic::Ordering;
 
 use bytes::Bytes;
 use planted_bugs::planted;
-use protocol::records::{Batch, BatchHeader, RecordsError, Retained};
+use protocol::records::{Batch, RecordsError, Retained};
 
 use super::batches::SegmentBatches;
 use super::outcomes::{Marker, Outcomes};
@@ -14,11 +14,9 @@ use super::{Closed, Compaction, KeyOffsets, swap};
 use crate::DiskError;
 use crate::log::aborted::AbortedIndex;
 use crate::log::segment::Segment;
+use crate::log::writer::SegmentWriter;
 use crate::log::{AbortedTransaction, ReadError};
 use crate::producers::{LastBatch, Producers};
-
-/// Write buffer size.
-const WRITE_BYTES: usize = 1024 * 1024;
 
 /// A group of segments and the one that takes their place: see [`crate::Log::take_compacted`].
 #[derive(Debug)]
@@ -265,10 +263,7 @@ impl Compaction {
 }
 
 struct Output<'a> {
-    segment: &'a Segment,
-    index_interval_bytes: u32,
-    waiting: Vec<u8>,
-    headers: Vec<BatchHeader>,
+    writer: SegmentWriter<'a>,
     /// The latest batch, if it was dropped entirely.
     dropped: Option<Batch>,
     /// The leader epoch of the batch before.
@@ -277,8 +272,11 @@ struct Output<'a> {
 
 impl<'a> Output<'a> {
     fn new(segment: &'a Segment, index_interval_bytes: u32) -> Self {
-        let (waiting, headers) = (Vec::new(), Vec::new());
-        Self { segment, index_interval_bytes, waiting, headers, dropped: None, epoch: None }
+        Self {
+            writer: SegmentWriter::new(segment, index_interval_bytes),
+            dropped: None,
+            epoch: None,
+        }
     }
 
     fn add(&mut self, batch: Batch, left: Option<Bytes>) -> Result<(), ReadError> {
@@ -289,32 +287,18 @@ impl<'a> Output<'a> {
             None => self.dropped = Some(batch),
             Some(left) => {
                 self.dropped = None;
-                self.push(&left)?;
+                self.writer.push(&left)?;
             }
         }
-        Ok(())
-    }
-
-    fn push(&mut self, batch: &Bytes) -> Result<(), DiskError> {
-        // Cannot fail, since the batch was just parsed or built.
-        self.headers.extend(BatchHeader::parse(batch));
-        self.waiting.extend_from_slice(batch);
-        if self.waiting.len() >= WRITE_BYTES { self.write() } else { Ok(()) }
-    }
-
-    fn write(&mut self) -> Result<(), DiskError> {
-        self.segment.append_all(&self.waiting, &self.headers, self.index_interval_bytes)?;
-        self.waiting.clear();
-        self.headers.clear();
         Ok(())
     }
 
     /// The segment ends where the next one begins, whether that offset has a record or not.
     fn finish(mut self) -> Result<(), DiskError> {
         if let Some(last) = self.dropped.take() {
-            self.push(&last.offsets_alone())?;
+            self.writer.push(&last.offsets_alone())?;
         }
-        self.write()
+        self.writer.flush()
     }
 }
 
