@@ -24,10 +24,12 @@ pub(crate) struct Broker {
     subject: Subject,
     pub(crate) disk: Disk,
     child: Option<Child>,
-    log: PathBuf,
+    pub(crate) log: PathBuf,
     clock: Option<Clock>,
     /// Whether it starts with an authorizer and a SASL listener.
     pub(crate) has_authentication: bool,
+    /// The scenario's additional settings.
+    pub(crate) settings: &'static [&'static str],
 }
 
 /// A per-broker wall clock.
@@ -47,6 +49,7 @@ impl Broker {
             log: dir.join(format!("broker-{id}.log")),
             clock: None,
             has_authentication: false,
+            settings: &[],
         })
     }
 
@@ -82,6 +85,9 @@ impl Broker {
             command.args(clock.environment());
         }
         command.arg(broker.get_program()).args(broker.get_args());
+        if let Subject::Vltava(_) = self.subject {
+            command.args(self.settings.iter().flat_map(|setting| ["--set", setting]));
+        }
         let log = File::options().create(true).append(true).open(&self.log)?;
         self.child = Some(spawn(command, &log)?);
         Ok(())

@@ -107,7 +107,12 @@ impl Cluster {
         })
     }
 
-    fn wait(&mut self, description: &str, attempt: impl Fn(&Self) -> Result<()>) -> Result<()> {
+    /// Retries `attempt` until it succeeds. Fails on a timeout, or if a broker exits.
+    pub(crate) fn wait(
+        &mut self,
+        description: &str,
+        attempt: impl Fn(&Self) -> Result<()>,
+    ) -> Result<()> {
         let end = Instant::now() + RESPONSE_TIMEOUT;
         loop {
             for broker in &mut self.brokers {

@@ -7,13 +7,14 @@
 //! | `query` | leader, coordinator and controller lookups |
 //! | `load`, `drivers/`, `driver` | clients under test: librdkafka, Java, and the crate `client` |
 //! | `copies` | the transactional workload |
+//! | `segments` | segment files, and the comparison of replicas |
 //! | `scenario` | scenarios, one file per family |
 //! | `run` | one scenario from an empty cluster to its verdict |
 //! | `history`, `check` | client history and consistency checks |
 //! | `report` | `docs/reference/fault-tests.md` |
 //!
 //! This crate must not depend on the broker's code, only on the client under test. It observes the
-//! cluster over the network, as a user does.
+//! cluster over the network, as a user does, and reads only files in Kafka's formats.
 #![allow(clippy::print_stdout)] // a command line tool
 
 mod broker;
@@ -30,6 +31,7 @@ mod query;
 mod report;
 mod run;
 mod scenario;
+mod segments;
 mod tool;
 
 use std::path::{Path, PathBuf};

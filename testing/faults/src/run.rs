@@ -10,6 +10,7 @@ use crate::cluster::{Cluster, PARTITIONS};
 use crate::command::Subject;
 use crate::load::{Drivers, Guarantees, Load};
 use crate::scenario::Scenario;
+use crate::segments;
 
 /// Workload duration before the fault and after recovery.
 const SETTLE_SECONDS: u64 = 3;
@@ -56,13 +57,20 @@ impl Run {
         let mut cluster = Cluster::new(first, setup.brokers, scenario.disk, dir)?;
         for broker in &mut cluster.brokers {
             broker.has_authentication = scenario.has_authentication;
+            broker.settings = scenario.settings;
             if scenario.has_fake_clock {
                 broker.with_clock(dir)?;
             }
         }
         cluster.start_missing()?;
         cluster.wait_until_ready().context("before any fault")?;
-        let load = Load::start(&cluster, &setup.drivers, dir, scenario.guarantees)?;
+        let load = Load::start(
+            &cluster,
+            &setup.drivers,
+            dir,
+            scenario.guarantees,
+            scenario.records_per_second,
+        )?;
         let random = fastrand::Rng::with_seed(setup.seed);
         let subject = setup.subject.clone();
         let (notes, problems) = (Vec::new(), Vec::new());
@@ -74,12 +82,17 @@ impl Run {
             run.problem(format!("after the fault: {error:#}"));
         }
         run.load_for(SETTLE_SECONDS)?;
-        run.check_history()
+        run.check_history(scenario)
     }
 
-    fn check_history(mut self) -> Result<Outcome> {
+    fn check_history(mut self, scenario: &Scenario) -> Result<Outcome> {
         let history = self.load.finish(&self.cluster)?;
         let result = check::check(&history);
+        if scenario.compares_replicas
+            && let Err(error) = self.cluster.wait("identical replicas", segments::compare_replicas)
+        {
+            self.problems.push(format!("at the end: {error:#}"));
+        }
         // The last two of three brokers must shut down even without a quorum.
         for id in 0..self.cluster.size() {
             if let Err(error) = self.cluster.terminate(id) {

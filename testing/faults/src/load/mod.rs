@@ -19,10 +19,10 @@ use crate::history::{Client, Event, History, TransactionEnd};
 
 pub(crate) use drivers::Drivers;
 use process::Process;
-pub(crate) use settings::{DELIVERY_TIMEOUT_MS, Guarantees, REQUEST_TIMEOUT_MS, quoted};
-use settings::{
-    PER_SECOND, java_consumes, java_produces, librdkafka_consumes, librdkafka_produces,
+pub(crate) use settings::{
+    DELIVERY_TIMEOUT_MS, Guarantees, PER_SECOND, REQUEST_TIMEOUT_MS, quoted,
 };
+use settings::{java_consumes, java_produces, librdkafka_consumes, librdkafka_produces};
 
 /// Time for the group to read the remaining records, allowing for a session timeout.
 const READ_TIMEOUT: Duration = Duration::from_secs(45);
@@ -51,6 +51,7 @@ impl Load {
         drivers: &Drivers,
         dir: &Path,
         guarantees: Guarantees,
+        records_per_second: u32,
     ) -> Result<Self> {
         let mut load = Self {
             drivers: drivers.clone(),
@@ -62,8 +63,9 @@ impl Load {
             followers: Vec::new(),
             administrator: None,
         };
-        let (count, rate, all) =
-            (PARTITIONS.to_string(), PER_SECOND.to_string(), cluster.bootstrap());
+        let count = PARTITIONS.to_string();
+        let rate = records_per_second.to_string();
+        let all = cluster.bootstrap();
         for (name, settings) in [("librdkafka", librdkafka_produces()), ("java", java_produces())] {
             let mut command = load.drivers.named(cluster, name);
             command.args(["produce", name, &all, TOPIC, &count, &rate]);

@@ -2,8 +2,8 @@
 
 use crate::driver::Role;
 
-/// Records per second per producer.
-pub(super) const PER_SECOND: u32 = 100;
+/// Records per second per producer, unless a scenario states another rate.
+pub(crate) const PER_SECOND: u32 = 100;
 /// Quoted in the report.
 pub(crate) const DELIVERY_TIMEOUT_MS: u32 = 60_000;
 /// The only way for clients to detect a paused broker.

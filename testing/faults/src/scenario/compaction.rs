@@ -13,12 +13,12 @@ use crate::disk::DiskKind;
 use crate::run::Run;
 
 /// Compaction's working directory inside the partition directory.
-const WORK: &str = "compacting";
+pub(super) const WORK: &str = "compacting";
 /// Maximum wait for a compaction to start.
 const TIMEOUT: Duration = Duration::from_secs(60);
 const POLL_INTERVAL: Duration = Duration::from_micros(200);
 /// Time a process may keep running after SIGSTOP.
-const STOP_TIME: Duration = Duration::from_millis(2);
+pub(super) const STOP_TIME: Duration = Duration::from_millis(2);
 /// Maximum delay between detecting a compaction and interrupting it.
 const LATEST_MS: u64 = 10;
 

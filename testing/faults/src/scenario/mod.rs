@@ -4,6 +4,7 @@
 mod clock;
 mod compaction;
 mod control;
+mod damage;
 mod disk;
 mod kill;
 mod link;
@@ -16,7 +17,7 @@ use anyhow::Result;
 
 use crate::check::Rule;
 use crate::disk::DiskKind;
-use crate::load::Guarantees;
+use crate::load::{Guarantees, PER_SECOND};
 use crate::run::Run;
 
 /// A fault, its cluster requirements and its expected effect.
@@ -34,6 +35,12 @@ pub(crate) struct Scenario {
     /// Whether the cluster begins with an earlier release.
     pub(crate) starts_on_older_release: bool,
     pub(crate) guarantees: Guarantees,
+    /// Additional broker settings, which only Vltava gets.
+    pub(crate) settings: &'static [&'static str],
+    /// The rate of each producer.
+    pub(crate) records_per_second: u32,
+    /// Whether the replicas' files must have the same records at the end.
+    pub(crate) compares_replicas: bool,
     /// Part of the short set.
     pub(crate) short: bool,
     /// Whether a write that exhausts its retries fails the run.
@@ -59,6 +66,9 @@ impl Scenario {
             has_authentication: false,
             starts_on_older_release: false,
             guarantees: Guarantees::Full,
+            settings: &[],
+            records_per_second: PER_SECOND,
+            compares_replicas: false,
             short: false,
             forbids_failed_writes: false,
             expected_violation: None,
@@ -101,6 +111,7 @@ pub(crate) fn all() -> Vec<Scenario> {
         partition::ALL,
         link::ALL,
         disk::ALL,
+        damage::ALL,
         compaction::ALL,
         clock::ALL,
     ];
