@@ -1,4 +1,4 @@
-//! Damages the segments and indexes of stopped machines, and checks that every copy heals.
+//! Damages the segments, indexes and snapshots of stopped machines, and checks that every copy heals.
 //!
 //! Only committed, checkpointed records are damaged, and only while another replica has them intact.
 //! Until a replica has healed, the checks read the original batches instead of the damaged ones, so
@@ -33,7 +33,9 @@ enum Kind {
     ShortenedSegment,
     MissingSegment,
     WrongTimeIndex,
+    FlippedIndexBit,
     MissingIndex,
+    FlippedSnapshotBit,
 }
 
 /// Damage that may not have been repaired yet.
@@ -44,8 +46,12 @@ pub(super) struct Injury {
     path: PathBuf,
     /// The batches of the segment, up to the last one that could be damaged.
     original: Vec<Batch>,
-    /// The offsets of the damaged batches.
+    /// The offsets of the damaged batches, and of the gaps around them.
     offsets: Range<i64>,
+    /// The base offset of the only damaged batch, if its header is intact.
+    flipped: Option<i64>,
+    /// Whether a consumer reads the damage. Otherwise, the scrubber may have to find it.
+    is_read: bool,
     healed_when: Healed,
 }
 
@@ -55,6 +61,8 @@ enum Healed {
     Contains(Bytes),
     /// The files with this extension lack these bytes. Compaction may change what replaces them.
     Lacks(&'static str, Bytes),
+    /// Intact segments cover these offsets again.
+    Covers(Range<i64>),
 }
 
 impl Injury {
@@ -68,7 +76,19 @@ impl Injury {
             && match &self.healed_when {
                 Healed::Contains(bytes) => contains("log", bytes),
                 Healed::Lacks(extension, bytes) => !contains(extension, bytes),
+                Healed::Covers(offsets) => is_covered(disk, dir, offsets),
             }
+    }
+
+    /// Returns whether this damage keeps its replica from serving as the good copy for `other`.
+    fn conflicts_with(&self, other: &Self) -> bool {
+        let overlaps =
+            self.offsets.start < other.offsets.end && other.offsets.start < self.offsets.end;
+        // Without its header, nothing tells a damaged batch from the compacted gaps around it.
+        let shares_only_gap = self.flipped.zip(other.flipped).is_some_and(|(own, needed)| {
+            own != needed && self.original.iter().any(|it| it.header().base_offset == needed)
+        });
+        overlaps && !shares_only_gap
     }
 }
 
@@ -102,6 +122,13 @@ impl World {
         all
     }
 
+    /// Returns the machine, partition and offset of random damage for a consumer to read.
+    pub(super) fn damage_to_read(&self) -> Option<(usize, Key, i64)> {
+        let injuries = self.injuries.borrow();
+        let injury = fastrand::choice(injuries.iter())?;
+        injury.is_read.then_some((injury.machine, injury.key, injury.offsets.start))
+    }
+
     /// Describes damage that has not been repaired, if there is any.
     pub(super) fn unhealed_damage(&self) -> Option<String> {
         let mut injuries = self.injuries.borrow_mut();
@@ -113,12 +140,12 @@ impl World {
     /// Damages a random segment, if that leaves a good copy of each record.
     fn damage(&self, machine: &Machine) -> Option<()> {
         self.unhealed_damage();
-        let (disk, image) = (machine.disk.borrow(), self.image());
+        let disk = machine.disk.borrow();
         let checkpoints = data_dir().join("recovery-point-offset-checkpoint");
         let ((topic, index), flushed) =
             fastrand::choice(checkpoint::read(&*disk, &checkpoints).ok()?)?;
-        let (key, dir) =
-            ((image.topic(&topic)?.id, index), data_dir().join(format!("{topic}-{index}")));
+        let key = (self.image().topic(&topic)?.id, index);
+        let dir = data_dir().join(format!("{topic}-{index}"));
         let committed = |id| Some(self.checker.borrow().replicas.get(&(id, key))?.high_watermark);
         let limit = flushed.min(committed(machine.id)?);
 
@@ -139,7 +166,16 @@ impl World {
         let targets = &original[..original.len().checked_sub(usize::from(!is_closed))?];
         let has_mark = disk.list(&dir).ok()?.iter().any(|name| name.starts_with("first-segment"));
         let kind = match pick(&Kind::ALL) {
-            _ if !is_closed || is_compacted(&topic) => Kind::FlippedRecordBit,
+            // A wrong base offset within a compacted gap cannot be detected.
+            Kind::FlippedHeaderBit | Kind::MisdirectedWrite if is_compacted(&topic) => {
+                Kind::FlippedRecordBit
+            }
+            kind @ (Kind::FlippedHeaderBit | Kind::LostWrite | Kind::MisdirectedWrite)
+                if !is_compacted(&topic) =>
+            {
+                kind
+            }
+            _ if !is_closed => Kind::FlippedRecordBit,
             Kind::MissingSegment if at == 0 && !has_mark => Kind::ShortenedSegment,
             kind => kind,
         };
@@ -164,55 +200,45 @@ impl World {
             }
             None => 0..0,
         };
-        let overlaps =
-            |it: &Injury| it.offsets.start < offsets.end && offsets.start < it.offsets.end;
-        let has_good_copy = |id: usize| {
-            let injuries = self.injuries.borrow();
-            let mut own = injuries.iter().filter(|it| (it.machine, it.key) == (id, key));
-            id != machine.id && committed(id) >= Some(offsets.end) && !own.any(overlaps)
+        let flipped = changed.first().filter(|_| kind == Kind::FlippedRecordBit);
+        let healed_when = match flipped {
+            _ if !is_compacted(&topic) => Healed::Contains(content.slice(..len)),
+            Some((_, bytes)) => Healed::Lacks("log", bytes.clone()),
+            None => Healed::Covers(base_offset(path)..base_offset(segments.get(at + 1)?)),
         };
-        (0..self.machines.len()).any(has_good_copy).then_some(())?;
-
-        let mut healed_when = match changed.first() {
-            Some((_, bytes)) if is_compacted(&topic) => Healed::Lacks("log", bytes.clone()),
-            _ => Healed::Contains(content.slice(..len)),
-        };
-        match kind {
-            Kind::MissingSegment => {
-                disk.remove(path).ok()?;
-                for extension in ["index", "timeindex", "txnindex"].iter().filter(|_| one_in(2)) {
-                    disk.remove(&path.with_extension(extension)).ok()?;
-                }
-            }
-            Kind::MissingIndex => {
-                disk.remove(&path.with_extension(pick(&["index", "timeindex", "txnindex"])))
-                    .ok()?;
-            }
-            Kind::WrongTimeIndex => {
-                let entry = Bytes::from_static(&[1; 12]);
-                write(&disk, &path.with_extension("timeindex"), &entry);
-                healed_when = Healed::Lacks("timeindex", entry);
-            }
-            _ => write(&disk, path, &damaged),
-        }
-        disk.sync_dir(&dir).expect("the disk has just been reset");
-        trace!("{kind:?} in {} on {}, at {offsets:?}", path.display(), machine.id);
-        self.count("damaged segments");
-        let (machine, path) = (machine.id, path.clone());
-        self.injuries.borrow_mut().push(Injury {
-            machine,
+        let mut injury = Injury {
+            machine: machine.id,
             key,
-            path,
+            path: path.clone(),
+            flipped: flipped.map(|(header, _)| header.base_offset),
+            is_read: !is_compacted(&topic) && fastrand::bool(),
             original,
             offsets,
             healed_when,
-        });
+        };
+        let has_good_copy = |id: usize| {
+            let injuries = self.injuries.borrow();
+            let mut own = injuries.iter().filter(|it| (it.machine, it.key) == (id, key));
+            id != machine.id
+                && committed(id) >= Some(injury.offsets.end)
+                && !own.any(|it| it.conflicts_with(&injury))
+        };
+        if !(0..self.machines.len()).any(has_good_copy) {
+            return None;
+        }
+        if let Some(healed_when) = kind.store(&disk, path, &damaged) {
+            injury.healed_when = healed_when;
+        }
+        disk.sync_dir(&dir).expect("the disk has just been reset");
+        trace!("{kind:?} in {} on {}, at {:?}", path.display(), machine.id, injury.offsets);
+        self.count("damaged segments");
+        self.injuries.borrow_mut().push(injury);
         Some(())
     }
 }
 
 impl Kind {
-    const ALL: [Self; 8] = [
+    const ALL: [Self; 10] = [
         Self::FlippedRecordBit,
         Self::FlippedHeaderBit,
         Self::LostWrite,
@@ -220,8 +246,43 @@ impl Kind {
         Self::ShortenedSegment,
         Self::MissingSegment,
         Self::WrongTimeIndex,
+        Self::FlippedIndexBit,
         Self::MissingIndex,
+        Self::FlippedSnapshotBit,
     ];
+
+    /// Changes the files of the segment `path`, whose new content is `damaged`. Returns the sign of an
+    /// index's repair.
+    fn store(self, disk: &SimDisk, path: &Path, damaged: &[u8]) -> Option<Healed> {
+        const INDEXES: [&str; 3] = ["index", "timeindex", "txnindex"];
+        let remove = |extension| {
+            disk.remove(&path.with_extension(extension)).expect("the disk has just been reset");
+        };
+        match self {
+            Self::MissingSegment => {
+                remove("log");
+                let loses_all = one_in(2);
+                let others = INDEXES.into_iter().chain(["txncrc", "snapshot"]);
+                others.filter(|_| loses_all || one_in(2)).for_each(remove);
+            }
+            Self::MissingIndex => remove(pick(&INDEXES)),
+            Self::WrongTimeIndex => {
+                let entry = Bytes::from_static(&[1; 12]);
+                write(disk, &path.with_extension("timeindex"), &entry);
+                return Some(Healed::Lacks("timeindex", entry));
+            }
+            Self::FlippedIndexBit => {
+                flip_bit(disk, &path.with_extension("index"));
+                return Some(Healed::Lacks(
+                    "txnindex",
+                    flip_bit(disk, &path.with_extension("txnindex"))?,
+                ));
+            }
+            Self::FlippedSnapshotBit => drop(flip_bit(disk, &path.with_extension("snapshot"))),
+            _ => write(disk, path, damaged),
+        }
+        None
+    }
 
     /// Returns a segment's `content` with damage in `targets`, its first batches. A misdirected write
     /// has bytes of `other`.
@@ -229,10 +290,12 @@ impl Kind {
         let index = fastrand::choice(0..targets.len())?;
         let start: usize = targets[..index].iter().map(|batch| batch.bytes().len()).sum();
         let end = start + targets[index].bytes().len();
+        let len: usize = targets.iter().map(|batch| batch.bytes().len()).sum();
         let position = fastrand::usize(start..end);
         let block_start = position - position % BLOCK_BYTES;
-        let block = block_start..content.len().min(block_start + BLOCK_BYTES);
-        let (mut damaged, bit) = (content.to_vec(), 1 << fastrand::u8(..8));
+        let block = block_start..len.min(block_start + BLOCK_BYTES);
+        let mut damaged = content.to_vec();
+        let bit = 1 << fastrand::u8(..8);
         match self {
             Self::FlippedRecordBit => {
                 damaged[fastrand::choice(start + BATCH_OVERHEAD..end)?] ^= bit;
@@ -245,10 +308,36 @@ impl Kind {
             }
             Self::ShortenedSegment => damaged.truncate(pick(&[start, position])),
             Self::MissingSegment => damaged.clear(),
-            Self::WrongTimeIndex | Self::MissingIndex => {}
+            Self::WrongTimeIndex
+            | Self::FlippedIndexBit
+            | Self::MissingIndex
+            | Self::FlippedSnapshotBit => {}
         }
         Some(damaged)
     }
+}
+
+/// Flips a random bit, and returns the new content unless the file is empty or missing.
+fn flip_bit(disk: &SimDisk, path: &Path) -> Option<Bytes> {
+    let mut content = read(disk, path).to_vec();
+    *fastrand::choice(&mut content)? ^= 1 << fastrand::u8(..8);
+    write(disk, path, &content);
+    Some(content.into())
+}
+
+/// Returns whether the closed segments that have `offsets` are intact and contiguous.
+fn is_covered(disk: &SimDisk, dir: &Path, offsets: &Range<i64>) -> bool {
+    let segments = files(disk, dir, "log");
+    let is_intact = |pair: &[PathBuf]| {
+        let range = base_offset(&pair[0])..base_offset(&pair[1]);
+        let end = batches(read(disk, &pair[0])).try_fold(range.start, |end, batch| {
+            let batch = batch.ok().filter(|batch| batch.verify_crc().is_ok())?;
+            (batch.header().base_offset >= end).then(|| batch.header().next_offset())
+        });
+        range.end <= offsets.start || range.start >= offsets.end || end == Some(range.end)
+    };
+    segments.first().is_some_and(|first| base_offset(first) <= offsets.start)
+        && segments.windows(2).all(is_intact)
 }
 
 /// Returns whether a compaction or a repair is replacing files, which a crash may undo.

@@ -160,7 +160,6 @@ const RARE: &[Bug] = &[
     LostMetadataAccepted,
     CopyMistakenForOriginal,
     UnreadableLogReplaced,
-    UnverifiedBytesServed,
     DeposedShareLeaderWrites,
     TruncationIgnoredByShareGroup,
 ];

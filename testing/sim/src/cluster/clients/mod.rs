@@ -11,6 +11,7 @@ mod member;
 mod offsets;
 mod payload;
 mod producer;
+mod rereader;
 mod subscriber;
 mod transactor;
 mod worker;
@@ -22,7 +23,7 @@ use std::rc::Rc;
 use sim_runtime::Process;
 
 use super::world::World;
-use super::{DATA_TOPIC, Key, admin, pick};
+use super::{DATA_TOPIC, Key, Scenario, admin, pick};
 pub(super) use auditor::{check_restored_offsets, read_all};
 pub(super) use connection::Client;
 pub(super) use offsets::fetch_all_offsets;
@@ -64,6 +65,9 @@ pub(super) fn start(world: &Rc<World>) {
     spawn(world, None, offsets::monitor);
     spawn(world, None, offsets::commit_standalone);
     spawn(world, None, offsets::commit_expiring);
+    if plan.scenario == Scenario::Damage {
+        spawn(world, None, rereader::run);
+    }
     if plan.has_queue() {
         admin::configure_queue(world);
         for number in 0..2 * plan.data_partitions {
