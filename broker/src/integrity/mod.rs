@@ -4,6 +4,7 @@
 //! |---|---|
 //! | [`scrubber`] | verifies all segments periodically, at a bounded rate |
 //! | [`position`] | saves the scrubber's position across restarts |
+//! | [`suspects`] | verifies a segment that has a read error or was deleted |
 //! | [`repairer`] | repairs and reports the damage that the scrubber or any reader has found |
 //! | [`sources`] | reads the missing batches from the other replicas and the archive |
 //!
@@ -14,6 +15,7 @@ mod position;
 mod repairer;
 mod scrubber;
 mod sources;
+mod suspects;
 
 use std::sync::Arc;
 
@@ -44,6 +46,7 @@ impl Integrity {
                 shutdown: shutdown.clone(),
             };
             tasks.push(tokio::spawn(scrubber::run(context.clone())));
+            tasks.push(tokio::spawn(suspects::run(context.clone())));
             tasks.push(tokio::spawn(repairer::run(context)));
         }
         for task in tasks {

@@ -10,8 +10,8 @@ use protocol::Uuid;
 use storage::log::{Damage, Repair};
 use tokio::time::{Instant, sleep, timeout};
 
+use super::DirectoryContext;
 use super::sources::Sources;
-use super::{DirectoryContext, scrubber};
 use crate::partition::{Partition, RepairError};
 
 /// The pause between two searches for damaged logs, which also is the first retry delay.
@@ -45,7 +45,6 @@ pub(super) async fn run(context: DirectoryContext) {
     let mut pending = BTreeMap::new();
     while !context.shutdown.is_cancelled() {
         let damaged = context.blocking(|context| {
-            scrubber::scrub_suspects(context);
             let with_damage = |it: Arc<Partition>| Some((it.damage()?, it));
             Vec::from_iter(context.partitions().into_iter().filter_map(with_damage))
         });

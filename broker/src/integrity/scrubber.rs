@@ -45,7 +45,7 @@ async fn scrub_all(context: &DirectoryContext) -> Option<()> {
     for (position, partition) in segments {
         let Some(partition) = partition.upgrade() else { continue };
         let needed = total_bytes as f64 / period(context)?.as_secs_f64();
-        let rate = needed.max(MIN_BYTES_PER_SECOND).min(setting(context, RATE_CONFIG) as f64);
+        let rate = needed.max(MIN_BYTES_PER_SECOND).min(max_rate(context));
         let offset = position.base_offset;
         if saved_at.elapsed() >= SAVE_INTERVAL {
             context.blocking(move |context| save(context, &position)).await?;
@@ -59,20 +59,17 @@ async fn scrub_all(context: &DirectoryContext) -> Option<()> {
     is_complete.then_some(())
 }
 
-/// Verifies the segments in which readers have met a disk error, such as a missing file. Blocks.
-pub(super) fn scrub_suspects(context: &DirectoryContext) {
-    for partition in context.partitions() {
-        // Reads keep failing until known damage is repaired.
-        if let Some(offset) = partition.take_suspect_offset()
-            && partition.damage().is_none()
-        {
-            scrub(context, &partition, offset, setting(context, RATE_CONFIG) as f64);
-        }
-    }
+pub(super) fn max_rate(context: &DirectoryContext) -> f64 {
+    setting(context, RATE_CONFIG) as f64
 }
 
 /// Verifies the segment that begins at `offset`. Returns whether it could be read. Blocks.
-fn scrub(context: &DirectoryContext, partition: &Partition, offset: i64, rate: f64) -> bool {
+pub(super) fn scrub(
+    context: &DirectoryContext,
+    partition: &Partition,
+    offset: i64,
+    rate: f64,
+) -> bool {
     let count = |bytes| _ = context.services.metrics.integrity.scrubbed_bytes.inc_by(bytes);
     let result = partition.scrub(offset, rate, &count, &|| context.shutdown.is_cancelled());
     result

@@ -36,7 +36,25 @@ impl Partition {
     /// Requests a scrub of the segment in which a read of `offset` has met a disk error.
     pub(super) fn suspect(&self, offset: i64) {
         *self.suspect_offset.lock() = Some(offset);
-        self.request_repair();
+    }
+
+    /// Suspects the segment with the last record if its file is gone. Blocks.
+    pub(crate) fn check_last_segment_exists(&self) {
+        let (last_offset, path) = {
+            let inner = self.inner.lock();
+            let log = inner.replica.log();
+            let last_offset = log.end_offset() - 1;
+            if last_offset < log.local_start_offset() {
+                return;
+            }
+            (
+                last_offset,
+                log.dir().join(format!("{:020}.log", log.bound(last_offset).segment_base)),
+            )
+        };
+        if matches!(self.directory().log_dir.disk().exists(&path), Ok(false)) {
+            self.suspect(last_offset);
+        }
     }
 
     /// Returns the base offset of the [suspect](Partition::suspect) segment, once.
@@ -104,6 +122,7 @@ impl Partition {
         now_ms: i64,
         is_stopped: &dyn Fn() -> bool,
     ) -> Result<bool, RepairError> {
+        let delete_retention_ms = self.settings().delete_retention_ms();
         let Some(repaired) = repair.rewrite(is_stopped)? else { return Ok(false) };
         let mut inner = self.inner.lock();
         if !inner.replica.log_mut().take_repaired(&repaired, now_ms)? {
@@ -111,6 +130,13 @@ impl Partition {
         }
         inner.archive.log_version += 1;
         observe!(replica(Changed, (self.topic_id, self.index), &inner.replica));
+        if repaired.may_lack_tombstones(now_ms.saturating_sub(delete_retention_ms)) {
+            tracing::warn!(
+                partition = %self,
+                "the copy was compacted differently, so a deleted key may have returned to this \
+                 replica; to rule that out, reassign it to another broker"
+            );
+        }
         Ok(true)
     }
 

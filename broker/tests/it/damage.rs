@@ -175,12 +175,13 @@ async fn read_that_meets_a_shortened_index_starts_its_repair() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn directory_that_is_deleted_under_a_running_leader_is_recreated() {
-    let mut cluster = start(1, &[("log.scrub.period.ms", "300")]).await;
+    let mut cluster = start(1, &[NO_SCRUBBING]).await;
     let original = log(&cluster, 0);
     fs::remove_dir_all(cluster.data_dir(0).join("t-0")).unwrap();
+    write(&cluster.client(), RECORDS..RECORDS + 1).await;
     assert_healed(&cluster, &original).await;
     cluster.stop(0).await;
     cluster.restart(0).await;
-    assert_eq!(read(&cluster, "t").await.len() as i64, RECORDS);
+    assert_eq!(read(&cluster, "t").await.len() as i64, RECORDS + 1);
     cluster.end().await;
 }

@@ -94,6 +94,8 @@ pub(super) struct AbortedIndex {
     first_offset: i64,
     /// The checksum that the entries should have.
     checksum: u32,
+    /// Whether a lookup has missed the page cache. That starts a read whose result is not verified yet.
+    is_unverified: bool,
 }
 
 /// Returns the wrapping sum of the entries' CRCs, which an append or a truncation can update.
@@ -111,6 +113,7 @@ impl AbortedIndex {
             has_file: false,
             first_offset: i64::MAX,
             checksum: 0,
+            is_unverified: false,
         }
     }
 
@@ -242,15 +245,18 @@ impl AbortedIndex {
         cached: bool,
     ) -> Result<Option<Vec<AbortedTransaction>>, DiskError> {
         let mut found = Vec::new();
-        let is_in_memory = self.entries.visit_from(from, true, |entry| {
-            found.push(*entry);
-            entry.stable_offset < to
-        })?;
+        let is_in_memory = !self.is_unverified
+            && self.entries.visit_from(from, true, |entry| {
+                found.push(*entry);
+                entry.stable_offset < to
+            })?;
         if !is_in_memory {
+            self.is_unverified = true;
             if cached {
                 return Ok(None);
             }
             found = self.all()?;
+            self.is_unverified = false;
         }
         found.retain(|entry| entry.last_offset >= from && entry.first_offset < to);
         Ok(Some(found))
@@ -380,7 +386,10 @@ impl Log {
         let Some((first, last)) = first.zip(last) else { return Ok(()) };
         let start = self.segments[first].base_offset();
         let replay = self.replay_producers(start, last + 1, now_ms)?;
-        self.record_skipped(&replay.skipped);
+        // The producers' state does not come from this replay, so writes continue.
+        for (at, undecided) in &replay.skipped {
+            self.segments[*at].mark_undecided(undecided.clone());
+        }
         let complete = replay.skipped.first().map_or(usize::MAX, |(at, _)| *at);
         for (at, (segment, entries)) in self.segments.iter().zip(&replay.aborted).enumerate() {
             if !is_stale(segment) {

@@ -28,8 +28,9 @@ pub struct Patch {
     anchor: Option<i64>,
     epochs: Vec<EpochStart>,
     log_end: i64,
-    /// The base offsets in the damaged headers, each with the copy that has confirmed it.
-    pub(super) remnants: BTreeMap<i64, Option<Batch>>,
+    /// The base offsets and leader epochs in the damaged headers, each with the copy that has confirmed
+    /// it. The epoch that the log expects may derive from the damage, so it is not enough.
+    pub(super) remnants: BTreeMap<(i64, i32), Option<Batch>>,
 }
 
 impl Patch {
@@ -107,7 +108,11 @@ impl Patch {
         if self.next_offset().is_none() {
             return Vec::new();
         }
-        self.remnants.iter().filter(|(_, copy)| copy.is_none()).map(|(base, _)| *base).collect()
+        self.remnants
+            .iter()
+            .filter(|(_, copy)| copy.is_none())
+            .map(|((base, _), _)| *base)
+            .collect()
     }
 
     /// Adds the batches of a copy's `records` that the damaged headers name.
@@ -116,7 +121,8 @@ impl Patch {
             let header = *batch.header();
             if self.has_expected_epoch(&header)
                 && header.next_offset() <= self.offsets.end
-                && let Some(copy) = self.remnants.get_mut(&header.base_offset)
+                && let Some(copy) =
+                    self.remnants.get_mut(&(header.base_offset, header.partition_leader_epoch))
                 && batch.verify_crc().is_ok()
             {
                 *copy = Some(batch);

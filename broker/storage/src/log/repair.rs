@@ -60,6 +60,14 @@ pub struct Repaired {
     has_moved_batches: bool,
 }
 
+impl Repaired {
+    /// Returns whether the patch differs from the damaged batches, in a segment from before
+    /// `horizon_ms`. One of the two logs may then have dropped a tombstone that the other still needed.
+    pub fn may_lack_tombstones(&self, horizon_ms: i64) -> bool {
+        self.has_moved_batches && (0..horizon_ms).contains(&self.new.max_timestamp())
+    }
+}
+
 impl Log {
     /// Returns whether a repair has to wait for [`Log::roll`] and a flush.
     #[doc(hidden)]
@@ -390,8 +398,8 @@ impl Repair {
     }
 }
 
-/// Returns the base offsets in the headers of `damage`, if those account for all of its bytes.
-fn remnants(segment: &Segment, damage: &Damage) -> Option<Vec<i64>> {
+/// Returns the base offsets and leader epochs in the headers of `damage`, if those account for all of its bytes.
+fn remnants(segment: &Segment, damage: &Damage) -> Option<Vec<(i64, i32)>> {
     let mut walk = Walk::new(segment.file(), damage.bytes.start, damage.bytes.end);
     let mut bases = Vec::new();
     let mut left = damage.offsets.clone();
@@ -399,7 +407,7 @@ fn remnants(segment: &Segment, damage: &Damage) -> Option<Vec<i64>> {
         if !left.contains(&header.base_offset) || bases.len() == MAX_REMNANTS {
             return None;
         }
-        bases.push(header.base_offset);
+        bases.push((header.base_offset, header.partition_leader_epoch));
         left.start = header.next_offset();
         walk.skip(&header);
     }

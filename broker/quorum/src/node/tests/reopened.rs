@@ -119,7 +119,7 @@ fn open_fails_with_a_changed_epoch() {
     let disk = disk();
     open(&disk, config(0, &[0])).handle(0, Input::Tick, &mut Count(0)).unwrap();
     let path = Path::new("/data/m").join(STATE_FILE_NAME);
-    let state = String::from_utf8(disk.read_file(&path).unwrap().unwrap()).unwrap();
+    let state = String::from_utf8(disk.read_file(&path).unwrap().unwrap().to_vec()).unwrap();
     let changed = state.replace("\"epoch\":", "\"epoch\":9");
     disk.write_file_atomically(&path, changed.as_bytes()).unwrap();
     assert!(rejected(&disk).contains("checksum is wrong"));
