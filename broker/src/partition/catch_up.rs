@@ -40,14 +40,18 @@ impl Partitions {
         was_lost: bool,
     ) -> bool {
         planted!(ArchiveCatchUpSkipped, return false);
+        // The location may be a mount point without its volume, or an older copy of the store.
+        let has_lost_all = was_lost && log.end_offset() == 0;
         assigned.leader == self.node_id
             && match &*self.known_point.lock() {
                 KnownPoint::NoArchive => false,
-                KnownPoint::Read(point) if point.id.sequence > 0 => {
-                    point.entry(TopicId(topic), index).is_some_and(|entry| is_behind(log, entry))
+                KnownPoint::Unread => has_lost_all,
+                KnownPoint::Read(point) => {
+                    has_lost_all
+                        || point
+                            .entry(TopicId(topic), index)
+                            .is_some_and(|entry| is_behind(log, entry))
                 }
-                // An empty location may be a mount point without its volume.
-                KnownPoint::Unread | KnownPoint::Read(_) => was_lost && log.end_offset() == 0,
             }
     }
 

@@ -101,11 +101,12 @@ impl Term<'_> {
         }
         let sequence = head.sequence();
         let committed = self.lineage.committed();
-        if sequence < committed {
+        let readable = head.point.id.sequence;
+        if readable < committed {
             // New points would take the numbers of the missing ones, which could then never return.
             if !self.may_resume(&self.archiver.cluster.image(), sequence) {
                 let url = bucket.url().to_owned();
-                return Err(ControllerError::RolledBack { url, sequence, committed });
+                return Err(ControllerError::RolledBack { url, sequence: readable, committed });
             }
             let own = Some(&head.point);
             return self.commit(bucket, own, head.take_over(own), Instant::now()).await;
@@ -117,6 +118,10 @@ impl Term<'_> {
             self.set_newest(head.point, Instant::now());
             return Ok(());
         };
+        // A point that is only inaccessible for a moment may have a backup.
+        if !self.is_quiet(sequence) {
+            return Err(ControllerError::DamagedHead(damage.reason.clone()));
+        }
         tracing::error!(error = damage.reason, "continuing from an earlier restore point");
         self.commit(bucket, Some(&head.point), head.skip_damaged(), Instant::now()).await
     }

@@ -69,11 +69,13 @@ enum ControllerError {
     )]
     CopiedDirectory(String),
     #[error(
-        "{url} ends at restore point {sequence}, but this cluster has written point {committed}: the \
+        "the last readable restore point of {url} is {sequence}, but this cluster has written point {committed}: the \
          store has lost objects, or is an older copy. Restore the missing objects. To continue without \
          the later backups and tiered records, run `vltava backup resume`"
     )]
     RolledBack { url: String, sequence: u64, committed: u64 },
+    #[error("the newest restore point is skipped if it stays unreadable for three intervals: {0}")]
+    DamagedHead(String),
     #[error("another controller has begun a restore point")]
     OtherController,
 }

@@ -26,6 +26,8 @@ use crate::archiving::settings::Settings;
 
 /// The number of intervals between two checks of the known damage.
 const RECHECK_INTERVALS: u32 = 10;
+/// The rate at which earlier points are read while records are not scrubbed.
+const HISTORY_BYTES_PER_SECOND: u64 = 4 << 20;
 
 /// The results that no point has yet.
 #[derive(Debug, Clone, Default)]
@@ -90,6 +92,8 @@ pub(super) struct Scrubber {
     scrubbed_ms: Option<i64>,
     /// Whether the records must be read before their interval has passed.
     is_content_suspect: bool,
+    /// The number of damaged objects that the last reading of all records found.
+    last_damaged: Option<usize>,
 }
 
 /// The state that the checks share with the controller.
@@ -116,6 +120,7 @@ impl Scrubber {
             verified: BTreeSet::new(),
             scrubbed_ms: None,
             is_content_suspect: false,
+            last_damaged: None,
         }
     }
 
@@ -178,7 +183,10 @@ impl Scrubber {
         }
         if self.history.is_due() {
             let counts = std::mem::take(&mut self.counts);
-            let rate = self.settings.scrub_bytes_per_second;
+            let rate = match self.settings.scrub_bytes_per_second {
+                0 => HISTORY_BYTES_PER_SECOND,
+                rate => rate,
+            };
             let pass = Arc::clone(&self.shared).check_history(bucket.clone(), counts, rate);
             self.history.start(self.settings.sweep_interval(), pass);
         }
@@ -187,7 +195,9 @@ impl Scrubber {
     fn poll_content(&mut self, bucket: &Bucket, newest: &Point) {
         if let Some(damaged) = self.content.take_result() {
             self.scrubbed_ms = Some(newest.steady_ms());
-            self.is_content_suspect |= may_overflow(damaged);
+            // Another pass cannot help with damage that no repair has changed.
+            let has_changed = self.last_damaged.replace(damaged) != Some(damaged);
+            self.is_content_suspect |= has_changed && may_overflow(damaged);
         }
         let age_ms = self.scrubbed_ms(newest).map_or(i64::MAX, |at| newest.steady_ms() - at);
         let is_due = self.is_content_suspect || age_ms >= self.settings.scrub_interval_ms;

@@ -18,10 +18,10 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
     ConfigDef {
         name: "archive.backup.verify.bytes",
         kind: Long,
-        default: Some("9223372036854775807"),
+        default: Some("17179869184"),
         valid: AtLeast(0),
         update: ReadOnly,
-        doc: "The most archived records whose checksums are verified before a backup is taken. By default, all are. Beyond a lower limit, a backup checks only that its objects exist, and can include a corrupt one.",
+        doc: "The most archived records whose checksums are verified before a backup is taken. Beyond this limit, a backup checks only that its objects exist, and the next scrub reports a corrupt one.",
     },
     ConfigDef {
         name: "archive.cache.bytes",

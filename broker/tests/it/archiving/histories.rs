@@ -41,7 +41,7 @@ async fn superseding_point(client: &Client) -> u64 {
     eventually("the later history is reported", async || status(client).await?.superseded_by).await
 }
 
-async fn resume(client: &Client) {
+pub(super) async fn resume(client: &Client) {
     let sequence = superseding_point(client).await;
     admin::check(&client.admin().request(None, &admin::resume(sequence)).await.unwrap()).unwrap();
     let has_resumed =

@@ -1,6 +1,6 @@
 //! Missing and corrupt objects.
 
-use super::histories::{backup_with_prefix, restored};
+use super::histories::{backup_with_prefix, restored, resume};
 use super::*;
 
 const DAMAGED: &str = "vltava_broker_problems{cause=\"archive_damaged\"";
@@ -139,9 +139,40 @@ async fn damaged_newest_point_is_skipped() {
             corrupt(&path);
         }
         cluster.restart(0).await;
+        // If the kill interrupted the next commit, the metadata shows that this point was complete.
+        let is_suspended = eventually("the archive continues or waits", async || {
+            let status = status(&client).await?;
+            let is_suspended = status.superseded_by.is_some();
+            (is_suspended || status.newest_point.is_some()).then_some(is_suspended)
+        });
+        if is_suspended.await {
+            resume(&client).await;
+        }
         assert_restorable(store.path(), backup(&client, &format!("after-{written}")).await).await;
         assert_eq!(read(&cluster, "t").await, numbered(0..written));
     }
+    cluster.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn several_unreadable_points_suspend_the_archive() {
+    let store = TempDir::new().unwrap();
+    let mut cluster = start(1, store.path(), &[]).await;
+    let client = cluster.client();
+    backup(&client, "first").await;
+    let second = backup(&client, "second").await.sequence;
+    backup(&client, "third").await;
+    cluster.kill(0).await;
+    let sequences = second..=newest_point(store.path()).await.id.sequence;
+    let paths = Vec::from_iter(sequences.map(|it| store.path().join(format!("points/{it:020}"))));
+    paths.iter().for_each(|path| corrupt(path));
+    cluster.restart(0).await;
+    eventually("the archive waits", async || status(&client).await?.superseded_by).await;
+
+    // Flipping the bit again restores them.
+    paths.iter().rev().for_each(|path| corrupt(path));
+    eventually("the backup is listed", async || *status(&client).await?.backups.get("third")?)
+        .await;
     cluster.end().await;
 }
 
