@@ -63,6 +63,8 @@ enum Healed {
     Lacks(&'static str, Bytes),
     /// Intact segments cover these offsets again.
     Covers(Range<i64>),
+    /// The segment has only intact batches, or is gone.
+    Intact,
 }
 
 impl Injury {
@@ -77,6 +79,8 @@ impl Injury {
                 Healed::Contains(bytes) => contains("log", bytes),
                 Healed::Lacks(extension, bytes) => !contains(extension, bytes),
                 Healed::Covers(offsets) => is_covered(disk, dir, offsets),
+                Healed::Intact => batches(read(disk, &self.path))
+                    .all(|batch| batch.is_ok_and(|it| it.verify_crc().is_ok())),
             }
     }
 
@@ -103,6 +107,22 @@ impl World {
                 }
             });
         }
+    }
+
+    /// Notes that a log's last segment is about to be shortened. If the journal then restores its end,
+    /// the bytes in between are damaged.
+    pub(super) fn expect_hole(&self, machine: &Machine, key: Key, path: &Path) {
+        let intact = batches(read(&machine.disk.borrow(), path)).map_while(Result::ok);
+        self.injuries.borrow_mut().push(Injury {
+            machine: machine.id,
+            key,
+            path: path.to_owned(),
+            original: intact.take_while(|batch| batch.verify_crc().is_ok()).collect(),
+            offsets: 0..0,
+            flipped: None,
+            is_read: false,
+            healed_when: Healed::Intact,
+        });
     }
 
     /// Returns the original batches of a replica's damaged segments, each with the offsets at which a

@@ -212,7 +212,6 @@ impl Plan {
     fn with_archive(self) -> Self {
         let unclean = self.scenario == Scenario::UncleanArchive;
         let tests_cuts = self.scenario == Scenario::RestorePoints;
-        let is_damaged = self.scenario == Scenario::DamagedArchive;
         let transacts = tests_cuts || (!unclean && fastrand::bool());
         let archive = match self.scenario {
             Scenario::DamagedArchive => ArchivePlan::new(tests_cuts).without_eviction(),
@@ -220,15 +219,12 @@ impl Plan {
         };
         Self {
             archive: Some(archive),
-            // All machines lose power together.
-            flush_before_ack: self.flush_before_ack || is_damaged,
             // The recovered cluster uses the same addresses.
             absence: Absence::None,
             segment_ms: pick(&[300, 1_000]),
             unclean,
             min_isr: if unclean { 1 } else { self.min_isr },
-            // The limit also applies to the local log, which must keep a copy of each damaged object.
-            retention_bytes: if !transacts && one_in(3) && !is_damaged { 3_000 } else { -1 },
+            retention_bytes: if !transacts && one_in(3) { 3_000 } else { -1 },
             trims: !transacts && one_in(3),
             producers: 1,
             groups: self.groups[..1].to_vec(),

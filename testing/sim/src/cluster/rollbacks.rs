@@ -64,11 +64,18 @@ impl World {
         }
         self.damage_in_outage(id, "damaged disks", |machine| {
             let disk = &*machine.disk.borrow();
-            let partition = format!("{DATA_TOPIC}-{}", fastrand::i32(0..self.plan.data_partitions));
             match fastrand::u8(..4) {
                 0 => flip_bit(disk, &data_dir().join(pick(&journal::FILE_NAMES))),
                 1 => shorten(disk, &data_dir().join(pick(&journal::FILE_NAMES))),
-                2 => shorten(disk, &last_log(disk, &data_dir().join(partition))),
+                2 => {
+                    let index = fastrand::i32(0..self.plan.data_partitions);
+                    let (key, _) = self.partition(DATA_TOPIC, index).expect("it is never deleted");
+                    let path = last_log(disk, &data_dir().join(format!("{DATA_TOPIC}-{index}")));
+                    if path.extension().is_some() {
+                        self.expect_hole(machine, key, &path);
+                        shorten(disk, &path);
+                    }
+                }
                 _ => flip_bit(disk, &last_log(disk, &data_dir().join(METADATA_DIR))),
             }
         });

@@ -82,7 +82,7 @@ impl Hazards {
 
 /// Sometimes cuts the power of all machines, while they deal with a hazard.
 fn maybe_crash_all(world: &Rc<World>) {
-    if !one_in(CRASH_ODDS) {
+    if !one_in(CRASH_ODDS) || world.plan.survives_only_one_crash() {
         return;
     }
     world.spawn(|world| {
@@ -116,7 +116,13 @@ fn choose_object(points: &Points) -> Option<String> {
 /// Damages an object. A recovered cluster has no local copy of its tiered records.
 pub(in crate::cluster) fn damage_object(world: &Rc<World>) {
     let key = choose_object(&world.archives.own.points.borrow());
-    let Some(key) = key.filter(|_| world.archives.source.is_none()) else { return };
+    let Some(key) = key else { return };
+    // A size limit also applies to the local log, so a chunk may be the only copy of its records.
+    let may_be_only_copy =
+        world.plan.retention_bytes >= 0 && (key.ends_with("chunk") || key.ends_with("page"));
+    if world.archives.source.is_some() || may_be_only_copy {
+        return;
+    }
     let defect = match key.as_str() {
         // An unreadable owner object cannot be distinguished from an outage.
         OWNER => pick(&[Defect::Missing, Defect::Corrupt]),
