@@ -53,10 +53,11 @@ impl Watched {
         let is_recent =
             |(base, at): (i64, Instant)| base == base_offset && at.elapsed() < RESCRUB_DELAY;
         // Reads keep failing until known damage is repaired.
-        if partition.damage().is_some() || self.fruitless.is_some_and(is_recent) {
+        if partition.needs_repair(base_offset) || self.fruitless.is_some_and(is_recent) {
             return;
         }
         scrubber::scrub(context, partition, base_offset, scrubber::max_rate(context));
-        self.fruitless = partition.damage().is_none().then(|| (base_offset, Instant::now()));
+        let is_intact = !partition.needs_repair(base_offset);
+        self.fruitless = is_intact.then(|| (base_offset, Instant::now()));
     }
 }

@@ -38,6 +38,11 @@ impl Partition {
         *self.suspect_offset.lock() = Some(offset);
     }
 
+    /// Returns whether the segment that begins at `base_offset` is known to be damaged.
+    pub(crate) fn needs_repair(&self, base_offset: i64) -> bool {
+        self.inner.lock().replica.log().plan_scrub(base_offset).is_some_and(|it| it.needs_repair())
+    }
+
     /// Suspects the segment with the last record if its file is gone. Blocks.
     pub(crate) fn check_last_segment_exists(&self) {
         let (last_offset, path) = {

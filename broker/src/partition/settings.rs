@@ -111,9 +111,10 @@ impl TopicSettings {
         };
         // The broker's default policy may change, but must not compact a log that starts in the archive.
         let is_tiered = topic.is_tiered() && !is_internal(&topic.name);
+        let is_suspended = text(RETENTION_SUSPENDED).eq_ignore_ascii_case("true");
         let compaction = (has_policy("compact") && !is_tiered).then(|| CompactionRules {
             min_dirty_ratio: text("min.cleanable.dirty.ratio").trim().parse().unwrap_or(0.5),
-            min_lag_ms: long("min.compaction.lag.ms"),
+            min_lag_ms: if is_suspended { i64::MAX } else { long("min.compaction.lag.ms") },
             max_lag_ms: long("max.compaction.lag.ms"),
             delete_retention_ms: long("delete.retention.ms"),
         });
@@ -125,8 +126,7 @@ impl TopicSettings {
         let is_importing = !import_source.is_empty();
         // A partial copy has other segments than its source, so retention could delete records that
         // the source still has. The importer advances the log start offset instead.
-        let is_suspended = is_importing || text(RETENTION_SUSPENDED).eq_ignore_ascii_case("true");
-        let retention = |key: &str| if is_suspended { -1 } else { long(key) };
+        let retention = |key: &str| if is_suspended || is_importing { -1 } else { long(key) };
         Self {
             log: LogConfig {
                 segment_bytes: long("segment.bytes").clamp(MIN_SEGMENT_BYTES, MAX_SEGMENT_BYTES)

@@ -3,13 +3,17 @@
 use std::fs;
 use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
+use std::time::Duration;
 
 use client::{Client, ProducerRecord};
 use protocol::ErrorCode;
+use protocol::messages::OffsetFetchRequest;
 use protocol::records::batches;
 
 use crate::archiving::{create, eventually, metric, read};
 use crate::cluster::{in_sync, producer};
+use crate::groups;
+use crate::support::TestBroker;
 use crate::test_cluster::Cluster;
 use crate::wire::{Conn, batch, decode};
 
@@ -184,4 +188,30 @@ async fn directory_that_is_deleted_under_a_running_leader_is_recreated() {
     cluster.restart(0).await;
     assert_eq!(read(&cluster, "t").await.len() as i64, RECORDS + 1);
     cluster.end().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn coordinator_does_not_load_a_damaged_offset() {
+    const OFFSET: i64 = 0x0102_0304_0506;
+    let mut broker =
+        TestBroker::start(&[NO_SCRUBBING, ("offsets.topic.num.partitions", "1")]).await;
+    broker.create(&[("t", 1)]).await;
+    let mut conn = groups::find(&broker, "g").await;
+    for (group, offset) in [("g", OFFSET), ("later", 1)] {
+        let commit = groups::commit(group, None, "t", offset);
+        assert_eq!(groups::commit_code(&mut conn, &commit, 9).await, ErrorCode::NONE);
+    }
+    // This empties the journal, which would restore the bytes.
+    broker.restart().await;
+    let path = broker.dir.path().join("__consumer_offsets-0/00000000000000000000.log");
+    let at = fs::read(&path).unwrap().windows(8).position(|it| it == OFFSET.to_be_bytes()).unwrap();
+    fs::File::options().write(true).open(&path).unwrap().write_all_at(&[1], at as u64).unwrap();
+    broker.restart().await;
+
+    let mut conn = broker.connect().await;
+    let request = OffsetFetchRequest { group_id: "g".into(), topics: None, ..Default::default() };
+    for _ in 0..20 {
+        assert_ne!(ErrorCode(conn.call(&request, 5).await.error_code), ErrorCode::NONE);
+        tokio::time::sleep(Duration::from_millis(50)).await;
+    }
 }

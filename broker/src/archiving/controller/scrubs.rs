@@ -94,6 +94,8 @@ pub(super) struct Scrubber {
     is_content_suspect: bool,
     /// The number of damaged objects that the last reading of all records found.
     last_damaged: Option<usize>,
+    /// The number of damaged objects that the newest point listed at the last poll.
+    last_listed: usize,
 }
 
 /// The state that the checks share with the controller.
@@ -121,6 +123,7 @@ impl Scrubber {
             scrubbed_ms: None,
             is_content_suspect: false,
             last_damaged: None,
+            last_listed: 0,
         }
     }
 
@@ -199,6 +202,10 @@ impl Scrubber {
             let has_changed = self.last_damaged.replace(damaged) != Some(damaged);
             self.is_content_suspect |= has_changed && may_overflow(damaged);
         }
+        // Repairs free the list for the objects that did not fit.
+        let listed = newest.damage.len();
+        let has_shrunk = listed < std::mem::replace(&mut self.last_listed, listed);
+        self.is_content_suspect |= has_shrunk && self.last_damaged.is_some_and(may_overflow);
         let age_ms = self.scrubbed_ms(newest).map_or(i64::MAX, |at| newest.steady_ms() - at);
         let is_due = self.is_content_suspect || age_ms >= self.settings.scrub_interval_ms;
         let rate = self.settings.scrub_bytes_per_second;

@@ -289,7 +289,7 @@ pub(super) const CONFIGS: &[ConfigDef] = &[
         default: Some("false"),
         valid: Any,
         update: ClusterWide,
-        doc: "Not in Kafka. Whether retention.ms and retention.bytes are suspended, so that the topic only grows. A restore sets it if they would delete restored records, and `vltava backup resume-retention` removes it.",
+        doc: "Not in Kafka. Whether retention and compaction are suspended, so that the topic only grows. A restore sets it if retention would delete restored records, and `vltava backup resume-retention` removes it.",
     },
     ConfigDef {
         name: "segment.bytes",

@@ -270,10 +270,11 @@ impl Segment {
             self.max_timestamp_offset.store(header.last_offset(), Ordering::Relaxed);
         }
         let indexes = &mut *self.indexes.lock();
-        if indexes.since_last > u64::from(interval) {
-            // Positions fit: a segment is closed before 2^31 bytes, and one batch cannot exceed
-            // that.
-            indexes.offsets.push(OffsetEntry { relative_offset, position: position as u32 })?;
+        // Only the repair of several lost segments exceeds 4 GiB. Readers walk the batches after that.
+        if indexes.since_last > u64::from(interval)
+            && let Ok(position) = u32::try_from(position)
+        {
+            indexes.offsets.push(OffsetEntry { relative_offset, position })?;
             self.update_time_index(indexes)?;
             indexes.since_last = 0;
         }

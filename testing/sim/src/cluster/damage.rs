@@ -127,12 +127,19 @@ impl World {
 
     /// Returns the original batches of a replica's damaged segments, each with the offsets at which a
     /// read starts with it.
-    pub(super) fn undamaged_batches(&self, machine: usize, key: Key) -> Vec<(Range<i64>, Batch)> {
+    pub(super) fn undamaged_batches(
+        &self,
+        machine: usize,
+        key: Key,
+        log_end: i64,
+    ) -> Vec<(Range<i64>, Batch)> {
         let mut injuries = self.injuries.borrow_mut();
         let is_here = |it: &Injury| (it.machine, it.key) == (machine, key);
         injuries.retain(|it| !is_here(it) || !it.is_healed(&self.machines[machine].disk.borrow()));
         let mut all = Vec::new();
-        for injury in injuries.iter().filter(|it| is_here(it)) {
+        for injury in injuries.iter_mut().filter(|it| is_here(it)) {
+            // Other batches may replace those that were truncated.
+            injury.original.retain(|batch| batch.header().next_offset() <= log_end);
             let mut start = base_offset(&injury.path);
             for batch in &injury.original {
                 let end = batch.header().next_offset();

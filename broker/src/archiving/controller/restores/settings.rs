@@ -11,8 +11,9 @@ use quorum::record::ConfigResource;
 
 use super::{Planned, StartError, time_of};
 
-/// Producers that survived the disaster still use ids that the lost object had allocated.
-const PRODUCER_ID_MARGIN: i64 = 1 << 40;
+/// Producers that survived the disaster still use ids that the lost object had allocated. New
+/// ids therefore start at the point's time, multiplied by this.
+const PRODUCER_IDS_PER_MS: i64 = 1 << 10;
 
 /// Returns the settings, and a warning if they are not those of `point`.
 pub(super) async fn read(
@@ -35,15 +36,17 @@ pub(super) async fn read(
         "ACLs, users and quotas are not restored and configs are {origin}, because {cause}; correct \
          them before you run `vltava backup resume-retention`"
     );
-    Ok((safe_to_reuse(records), Some(warning)))
+    Ok((safe_to_reuse(records, point.id.time_ms), Some(warning)))
 }
 
-fn safe_to_reuse(earlier: Vec<MetadataRecord>) -> Vec<MetadataRecord> {
+fn safe_to_reuse(earlier: Vec<MetadataRecord>, time_ms: i64) -> Vec<MetadataRecord> {
     let mut kept = Vec::new();
-    let mut next_producer_id = PRODUCER_ID_MARGIN;
+    let mut next_producer_id = time_ms.saturating_mul(PRODUCER_IDS_PER_MS);
     for record in earlier {
         match record {
-            MetadataRecord::ProducerIds { next_producer_id: next } => next_producer_id += next,
+            MetadataRecord::ProducerIds { next_producer_id: next } => {
+                next_producer_id = next_producer_id.max(next)
+            }
             // The tables of ACLs, credentials and quotas are stored under reserved broker ids.
             MetadataRecord::Config { resource: ConfigResource::Broker(Some(_)), .. } => {}
             record => kept.push(record),
@@ -88,7 +91,7 @@ mod tests {
         };
         let ids = |next_producer_id| MetadataRecord::ProducerIds { next_producer_id };
         let acl = config(Some(i32::MIN + 1));
-        let kept = safe_to_reuse(vec![ids(7), acl, config(None)]);
-        assert_eq!(kept, [config(None), ids(7 + PRODUCER_ID_MARGIN)]);
+        let kept = safe_to_reuse(vec![ids(7), acl, config(None)], 9);
+        assert_eq!(kept, [config(None), ids(9 * PRODUCER_IDS_PER_MS)]);
     }
 }

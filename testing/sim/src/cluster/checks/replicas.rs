@@ -88,7 +88,7 @@ pub(super) fn check(
     let checked_end = continues.map_or(0, |before| before.high_watermark);
     let range =
         if reads_all { local_start..end } else { checked_end.max(local_start)..high_watermark };
-    let undamaged = world.undamaged_batches(machine, key);
+    let undamaged = world.undamaged_batches(machine, key, end);
     let batches = world.machines[machine].inspect(|| read(log, range, &undamaged));
     let batches = match batches {
         Ok(batches) => batches,
