@@ -33,6 +33,7 @@ impl Partitions {
             end_offset,
             committed_offset: replica.high_watermark().offset.max(incomplete.unwrap_or(0)),
             integrity,
+            last_damaged: log.damage().last().map(|damage| damage.offsets.end - 1),
             was_alone,
         }
     }

@@ -203,14 +203,25 @@ impl<'a> Comparison<'a> {
         planted!(EligibleLogPreferred, return eligible);
         let successors = self.reported.iter().copied().filter(|it| it.log.supersedes(eligible.log));
         let best = self.most_recent(successors).unwrap_or(eligible);
-        if self.image.is_active(best.id) {
+        if self.can_replicate(best) {
             return best;
         }
-        // A broker with a full disk leads only if it has committed records that the others lack.
-        let writable = self.intact_eligible().filter(|it| {
-            self.image.is_active(it.id) && !it.log.lacks_committed_records_of(best.log)
-        });
-        self.most_recent(writable).unwrap_or(best)
+        // It leads only if it has committed records that the others lack.
+        let usable = self
+            .intact_eligible()
+            .filter(|it| self.can_replicate(*it) && !it.log.lacks_committed_records_of(best.log));
+        self.most_recent(usable).unwrap_or(best)
+    }
+
+    /// Returns `false` if the replica's disk is full, or if it has a damaged record that was not
+    /// replicated. No follower could copy past that record.
+    fn can_replicate(&self, replica: Reported<'a>) -> bool {
+        let is_replicated = |offset| {
+            let mut others = self.reported.iter().filter(|it| it.id != replica.id);
+            offset < replica.log.committed_offset
+                || others.any(|it| it.log.shares_record(replica.log, offset))
+        };
+        self.image.is_active(replica.id) && replica.log.last_damaged.is_none_or(is_replicated)
     }
 
     /// Breaks ties in favour of a writable disk, an original log and the order of the assignment.

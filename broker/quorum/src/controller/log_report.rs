@@ -16,6 +16,8 @@ pub struct LogReport {
     /// An offset below which all records were committed. It exceeds the end if they are missing.
     pub committed_offset: i64,
     pub integrity: Integrity,
+    /// The last offset that is known to be damaged.
+    pub last_damaged: Option<i64>,
     /// Whether this replica's disk shows that it last led without another replica in sync.
     pub was_alone: bool,
 }
@@ -57,7 +59,12 @@ impl LogReport {
     /// Returns whether this log has the last record of `other`, and therefore all earlier ones.
     fn extends(&self, other: &Self) -> bool {
         let last = other.end_offset - 1;
-        last < 0 || self.epoch_at(last).is_some_and(|epoch| other.epoch_at(last) == Some(epoch))
+        last < 0 || self.shares_record(other, last)
+    }
+
+    /// Returns whether both logs have the same record at `offset`.
+    pub(super) fn shares_record(&self, other: &Self, offset: i64) -> bool {
+        self.epoch_at(offset).is_some_and(|epoch| other.epoch_at(offset) == Some(epoch))
     }
 
     /// Returns whether this log certainly lacks a record that `other` knows to be committed.

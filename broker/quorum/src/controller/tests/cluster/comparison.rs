@@ -17,6 +17,7 @@ fn log(epochs: &[(i32, i64)], end_offset: i64, committed_offset: i64) -> LogRepo
         end_offset,
         committed_offset,
         integrity,
+        last_damaged: None,
         was_alone: false,
     }
 }
@@ -132,6 +133,15 @@ fn timeout_applies_only_if_enough_replicas_could_commit() {
     assert_eq!(alone, Err(Blocked::Comparing(vec![1, 2])));
     assert_eq!(world.compare(&[(0, of_length(5)), (1, of_length(5))], TIMEOUT), Ok(0));
     assert_eq!(world.roles("t"), (0, vec![0], vec![2]));
+}
+
+#[test]
+fn longer_log_does_not_lead_with_a_damaged_record_that_only_it_has() {
+    for (damaged, expected) in [(4, 0), (5, 2)] {
+        let longer = LogReport { last_damaged: Some(damaged), ..of_length(9) };
+        let logs = [(0, longer), (1, of_length(5)), (2, of_length(5))];
+        assert_eq!(crashed(2).compare(&logs, Duration::ZERO), Ok(expected));
+    }
 }
 
 #[test]
