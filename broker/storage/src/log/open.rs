@@ -155,6 +155,10 @@ impl Log {
             failed: false,
         };
         if !state.is_new {
+            // Recovery may have removed segments below the log start, which a truncation can lower again.
+            if first_segment != Some(log.segments[0].base_offset()) {
+                log.move_first_segment(None)?;
+            }
             log.shared.set_compacted(progress::read(&*log.disk, &log.dir)?.up_to(end_offset));
             log.has_epochs_file |= epochs.is_some();
             let epochs = epochs.filter(|_| !log.rejects_epochs_file());

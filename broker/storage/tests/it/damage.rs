@@ -657,3 +657,11 @@ fn segment_that_is_lost_with_all_its_files_regains_its_aborted_transactions() {
     repair(&mut log, Some(&source));
     assert_eq!(aborted(&log, 0..10).unwrap(), [(7, 5)]);
 }
+
+#[test]
+fn segments_that_recovery_removes_do_not_count_as_lost() {
+    let dir = closed();
+    // The log start was checkpointed, but the last records before it were not flushed.
+    drop(reopen(dir.path(), OpenState { start_offset: END + 5, ..OpenState::default() }));
+    assert!(reopen(dir.path(), OpenState::default()).damage().is_empty());
+}
