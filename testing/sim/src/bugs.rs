@@ -299,11 +299,6 @@ catalog! {
         AbortedVisible: "Consumers receive the records of aborted transactions.",
     }
 
-    /// Bugs in Streams that few seeds detect.
-    STREAMS_RARE {
-        TornRestoreAccepted: "A task runs on a transaction that it has read from only some changelogs.",
-    }
-
     /// Bugs in Streams that only declared apps expose.
     STREAMS_JOBS {
         RoutesIgnored: "A worker reads an input directly although another one has rerouted it.",

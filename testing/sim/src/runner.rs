@@ -131,7 +131,6 @@ pub fn planted_bugs() -> Vec<(Bug, Simulation)> {
         (bugs::TABLES, Simulation::Quorum),
         (bugs::CONNECT_GROUP, Simulation::Connect),
         (bugs::STREAMS, Simulation::Streams),
-        (bugs::STREAMS_RARE, Simulation::Streams),
         (bugs::STREAMS_JOBS, Simulation::StreamsJobs),
     ];
     let others = components.into_iter();

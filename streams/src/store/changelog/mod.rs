@@ -30,7 +30,6 @@ mod progress;
 mod reader;
 
 use super::meta::{Progress, layout_variable, log_start_variable};
-use crate::platform::planted;
 use bytes::Bytes;
 use header::Header;
 pub(crate) use progress::{durable_progress, is_progress_key, transient_progress};
@@ -161,7 +160,6 @@ pub(crate) struct Restored {
 pub(crate) fn finish(names: &[Str], mut readers: Vec<ChangelogReader>) -> Restored {
     let unfinished = unfinished_commit(names, &readers);
     let is_torn = unfinished.is_none() && partial_commit(names, &readers).is_some();
-    planted!(TornRestoreAccepted, is_torn => false);
     let mut restored = Restored { is_torn, ..Restored::default() };
     let mut keys = Vec::new();
     for (store, reader) in readers.iter_mut().enumerate() {

@@ -90,6 +90,17 @@ fn incomplete_commit_is_not_applied() {
     assert_eq!(restore(&all).1.unfinished, None);
 }
 
+/// A zombie commits between the next owner's reads of two changelogs.
+#[test]
+fn transaction_that_only_one_changelog_had_is_torn() {
+    const PROGRESS: &str = "vltava.progress.";
+    let mut log = commit(1, 7, &[(0, "x", "1"), (1, "y", "1"), (1, PROGRESS, "p")]);
+    assert!(!restore(&log).1.is_torn);
+    log.retain(|record| record.store == 1);
+    let (_, restored) = restore(&log);
+    assert!(restored.is_torn && restored.unfinished.is_none());
+}
+
 #[test]
 fn compensation_rolls_back_unfinished_commit() {
     let mut log = commit(1, 7, &[(0, "x", "1")]);

@@ -26,17 +26,6 @@ fn results_are_exact_across_faults_edits_and_resets() {
     assert!(total.cleaned > 1_000 && total.standby_records > 1_000, "{total:?}");
 }
 
-/// In this seed, a zombie commits between the next owner's reads of two changelogs.
-#[test]
-fn does_not_run_on_part_of_a_transaction() {
-    let seed = 1_000_430;
-    assert_eq!(run(seed, None, false).err(), None);
-    assert!(
-        run(seed, Some(sim::bugs::TornRestoreAccepted), false).is_err(),
-        "the seed no longer has this race; find one with `cargo xtask sim --bugs --bug TornRestoreAccepted`"
-    );
-}
-
 #[test]
 fn detects_injected_bugs() {
     for &bug in sim::bugs::STREAMS {
