@@ -39,7 +39,7 @@ enum Kind {
 }
 
 /// Damage that may not have been repaired yet.
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 pub(super) struct Injury {
     machine: usize,
     key: Key,
@@ -55,7 +55,7 @@ pub(super) struct Injury {
     healed_when: Healed,
 }
 
-#[derive(Debug)]
+#[derive(Debug, Clone)]
 enum Healed {
     /// The log has these bytes again.
     Contains(Bytes),
@@ -123,6 +123,11 @@ impl World {
             is_read: false,
             healed_when: Healed::Intact,
         });
+    }
+
+    /// Returns the damage that a copy of a machine's disk has too.
+    pub(super) fn injuries_of(&self, machine: usize) -> Vec<Injury> {
+        self.injuries.borrow().iter().filter(|it| it.machine == machine).cloned().collect()
     }
 
     /// Returns the original batches of a replica's damaged segments, each with the offsets at which a

@@ -23,12 +23,14 @@ impl World {
         let machine = &self.machines[id];
         let process = machine.process.get();
         let snapshot = machine.disk.borrow().copy(fastrand::u64(..));
+        let injuries = self.injuries_of(id);
         if !self.last(fastrand::u64(100..2_000)) || machine.process.get() != process {
             return;
         }
         self.damage_in_outage(id, "restored snapshots", |machine| {
             let current = machine.disk.replace(snapshot.clone());
             snapshot.pass_for(&current);
+            self.injuries.borrow_mut().extend(injuries);
             // Nothing reveals that a voter's snapshot lacks metadata.
             if id < self.plan.controllers {
                 copy_dir(&current, &snapshot, &data_dir().join(METADATA_DIR));
@@ -47,12 +49,16 @@ impl World {
             return;
         }
         let copy = self.machines[id].disk.borrow().copy(fastrand::u64(..));
+        let injuries = self.injuries_of(id);
         let lag_ms = fastrand::u64(100..500);
         self.disconnect(host(leader), host(lagging), lag_ms + 50);
         admin::move_leader(self, DATA_TOPIC, 0, leader);
         if self.last(lag_ms) && self.is_replaceable(id) {
             self.stop(leader, Crash::Power, 2 * BROKER_SESSION_MS, |_| {});
-            self.lose_in_outage(id, "restored voters", |machine| drop(machine.disk.replace(copy)));
+            self.lose_in_outage(id, "restored voters", |machine| {
+                machine.disk.replace(copy);
+                self.injuries.borrow_mut().extend(injuries);
+            });
         }
     }
 
