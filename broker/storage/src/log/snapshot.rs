@@ -6,7 +6,7 @@ use bytes::Bytes;
 
 use super::read::{copy, position_of};
 use super::segment::Segment;
-use super::verify::Verifier;
+use super::verify::{Item, Verifier};
 use super::{AbortedSearch, AbortedTransaction, Log, ReadError};
 
 /// The segments of a log at one time. Unlike [`Log::read`], it also reads below the log start. All
@@ -54,12 +54,17 @@ impl LogSnapshot {
             let mut verifier = Verifier::new(segment).near(from)?;
             let found = verifier.next_batch(from)?.filter(|(position, _)| *position < end);
             let Some((start, first)) = found else { continue };
-            let mut limit = start + max_bytes as u64;
-            if limit < end {
-                limit = segment.boundary_before(limit, false)?.unwrap_or(limit);
+            // The cut must not depend on the index, or a repair of the archive could not reproduce it.
+            let limit = end.min(start + max_bytes as u64);
+            let mut cut = start + first.size() as u64;
+            while cut < limit
+                && let Some(next) = verifier.header_at(cut)?
+                && cut + next.size() as u64 <= limit
+                && let Some(Item::Batch(..)) = verifier.next()?
+            {
+                cut = verifier.position();
             }
-            let limit = verifier.intact_until(limit.max(start + first.size() as u64).min(end))?;
-            return copy(segment, start, (limit - start) as usize);
+            return copy(segment, start, (cut - start) as usize);
         }
         Ok(Bytes::new())
     }

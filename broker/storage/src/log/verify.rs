@@ -400,7 +400,7 @@ impl<'a> Verifier<'a> {
         }
     }
 
-    fn header_at(&mut self, position: u64) -> Result<Option<BatchHeader>, DiskError> {
+    pub(super) fn header_at(&mut self, position: u64) -> Result<Option<BatchHeader>, DiskError> {
         self.walk.seek(position);
         match self.walk.peek() {
             Err(WalkError::Disk(error)) => Err(error),
