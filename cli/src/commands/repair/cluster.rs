@@ -25,6 +25,8 @@ const MIN_VOTERS: usize = 3;
 const NO_QUORUM: &str = "the metadata quorum is unreachable or has no leader. Start its voters, and \
      run `vltava repair DATA_DIR` on those that do not start. If a majority has lost its disks, run \
      `vltava repair DATA_DIR --sole-voter` on one that has not";
+const ABSENT_VOTER_REMEDY: &str = "Start it and repeat this command, or remove it from \
+     controller.quorum.voters. If it is running, check that it does not lead a second quorum.";
 const TIMEOUT_MS: i32 = 30_000;
 /// A replica of the metadata that has not fetched for this long is offline.
 const SILENCE_MS: i64 = 5_000;
@@ -95,21 +97,20 @@ impl Plan {
         }
     }
 
-    /// Finds running nodes that are `configured` as voters, but have no vote.
+    /// Finds the nodes that are `configured` as voters, but have no vote.
     fn add_missing_voters(&mut self, quorum: &PartitionData, configured: &BTreeSet<i32>) {
         for &id in configured {
-            let mut observers = quorum.observers.iter().filter(|it| it.replica_id == id);
-            let Some(observer) = observers.find(|it| is_online(quorum, it)) else { continue };
-            if quorum.current_voters.iter().all(|voter| voter.replica_id != id) {
-                self.items.push(Item {
-                    problem: format!(
-                        "Node {id} does not vote, so the quorum tolerates no failure."
-                    ),
-                    remedy: "Add it as a voter.".to_owned(),
-                    loss: None,
-                });
-                self.steps.push(Step::AddVoter(observer.clone().into()));
+            if quorum.current_voters.iter().any(|voter| voter.replica_id == id) {
+                continue;
             }
+            let problem = format!("Node {id} does not vote, so the quorum tolerates no failure.");
+            let mut observers = quorum.observers.iter().filter(|it| it.replica_id == id);
+            let Some(observer) = observers.find(|it| is_online(quorum, it)) else {
+                self.add_manual(problem, ABSENT_VOTER_REMEDY);
+                continue;
+            };
+            self.items.push(Item { problem, remedy: "Add it as a voter.".to_owned(), loss: None });
+            self.steps.push(Step::AddVoter(observer.clone().into()));
         }
     }
 
