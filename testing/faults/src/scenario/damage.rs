@@ -257,7 +257,14 @@ impl Damage {
         let is_logged = std::io::read_to_string(log)?.lines().any(is_repair);
         ensure!(is_logged, "{:?} in {path} is not repaired", self.kind);
         if let Some(original) = &self.original {
-            let is_restored = fs::read(&self.path)?.starts_with(original);
+            // A lost segment can return as several, split at the offsets of producer snapshots.
+            let mut content = fs::read(&self.path)?;
+            for later in segments::list(&self.path.with_file_name(""))? {
+                if later > self.path && content.len() < original.len() {
+                    content.extend(fs::read(later)?);
+                }
+            }
+            let is_restored = content.starts_with(original);
             ensure!(is_restored, "{path} has other bytes after the repair of {:?}", self.kind);
         }
         Ok(())
