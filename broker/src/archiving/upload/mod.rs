@@ -44,7 +44,10 @@ enum UploadError {
     Read(#[from] ReadError),
     #[error("the log has a corrupt batch: {0}")]
     Corrupt(#[from] RecordsError),
-    #[error("offsets {from} to {to} are neither in the log nor in the archive")]
+    #[error(
+        "offsets {from} to {to} are neither in the log nor in the archive; to continue without them, \
+         delete them with kafka-delete-records"
+    )]
     Missing { from: i64, to: i64 },
     #[error("compaction may have removed a tombstone before it was archived")]
     Compacted,

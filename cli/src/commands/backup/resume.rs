@@ -37,7 +37,11 @@ fn observe(status: &Status, sequence: u64) -> Observed<bool> {
     match status.superseded_by {
         Some(newest) if newest > sequence => Observed::Finished(false),
         None if has_resumed => Observed::Finished(true),
-        None => Observed::InProgress("Waiting for the next complete restore point".to_owned()),
+        None => {
+            let reason =
+                status.backup_delay_reason().map(|it| format!(": {it}")).unwrap_or_default();
+            Observed::InProgress(format!("Waiting for the next complete restore point{reason}"))
+        }
         Some(_) => {
             Observed::InProgress("Checking that no other copy writes to the archive".to_owned())
         }

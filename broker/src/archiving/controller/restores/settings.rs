@@ -45,7 +45,7 @@ fn safe_to_reuse(earlier: Vec<MetadataRecord>, time_ms: i64) -> Vec<MetadataReco
     for record in earlier {
         match record {
             MetadataRecord::ProducerIds { next_producer_id: next } => {
-                next_producer_id = next_producer_id.max(next)
+                next_producer_id = next_producer_id.max(next);
             }
             // The tables of ACLs, credentials and quotas are stored under reserved broker ids.
             MetadataRecord::Config { resource: ConfigResource::Broker(Some(_)), .. } => {}
