@@ -100,18 +100,20 @@ impl World {
 
     /// Waits until any second replica would reveal a loss. An election that times out relies on that.
     fn becomes_comparable(&self) -> bool {
+        if self.plan.compares_all_logs {
+            return true;
+        }
         let is_in_sync = || unmet_cluster_condition(self).is_none();
-        while !self.plan.compares_all_logs {
+        loop {
             // The brokers need a moment to record a change of the ISR.
             let was_in_sync = is_in_sync();
             if !self.last(200) {
                 return false;
             }
             if was_in_sync && is_in_sync() {
-                break;
+                return true;
             }
         }
-        true
     }
 
     fn lose_in_outage(
