@@ -28,6 +28,8 @@ const MAGIC_1: &[u8; 4] = b"VMF1";
 const MAGIC: &[u8; 4] = b"VMF2";
 /// Header size, including the checksum.
 const HEAD_BYTES: usize = 12;
+/// The size of the offset and the epoch, which follow the header.
+const FIELD_BYTES: usize = 12;
 /// Maximum payload size, to bound reads after a corrupt length.
 const MAX_PAYLOAD_BYTES: usize = 512 * 1024 * 1024;
 
@@ -138,7 +140,7 @@ fn parts(bytes: &[u8]) -> Result<(u64, i32, &[u8], usize), &'static str> {
     const TRUNCATED_HEADER: &str = "the file ends within a frame's header";
     let (head, rest) = bytes.split_at_checked(HEAD_BYTES).ok_or(TRUNCATED_HEADER)?;
     let fields = match &head[..4] {
-        magic if magic == MAGIC => 12,
+        magic if magic == MAGIC => FIELD_BYTES,
         magic if magic == MAGIC_1 => 8,
         _ => return Err("no frame begins here"),
     };
@@ -193,6 +195,16 @@ pub(super) fn tail(rest: &[u8]) -> Tail {
     }
     // Without a later frame, there is no evidence that the last one was synced.
     if damaged.is_none_or(lacks_sector) { tail } else { Tail::Damaged }
+}
+
+/// Returns whether all of the broken last frame `rest` is present. It was then damaged after its write,
+/// and may have been acknowledged.
+pub(super) fn was_written_completely(rest: &[u8]) -> bool {
+    let Some((head, body)) = rest.split_first_chunk::<HEAD_BYTES>() else { return false };
+    let payload_len = body.len().saturating_sub(FIELD_BYTES) as u32;
+    let has_length = head[4..8] == payload_len.to_be_bytes();
+    let has_checksum = head[8..] == checksum(&[body]).to_be_bytes();
+    (has_length || has_checksum) && !lacks_sector(rest) && !rest.ends_with(&[0, 0])
 }
 
 fn next_magic(bytes: &[u8]) -> Option<usize> {

@@ -83,6 +83,8 @@ pub struct MetadataLog {
     compaction_retry_bytes: u64,
     /// Set after a failed sync. The file's state is unknown, so all appends fail.
     poisoned: bool,
+    /// Whether opening removed a damaged last frame, which may have been acknowledged.
+    pub(crate) has_lost_frame: bool,
 }
 
 /// The metadata log cannot be read or written.

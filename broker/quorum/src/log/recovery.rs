@@ -69,10 +69,9 @@ pub(super) fn open(
     }
     let base = names.iter().filter_map(|name| offset_of(name, ".log")).max();
     check_no_file_missing(dir, newest, base)?;
-    let recovered = match base {
-        None => None,
-        Some(base) => read_log(&*disk, dir, base, &mut recovery)?.matching_snapshot(snapshot_id),
-    };
+    let recovered = base.map(|base| read_log(&*disk, dir, base, &mut recovery)).transpose()?;
+    let has_lost_frame = recovered.as_ref().is_some_and(|log| log.has_lost_frame);
+    let recovered = recovered.and_then(|log| log.matching_snapshot(snapshot_id));
     let base_offset = base.filter(|_| recovered.is_some()).unwrap_or(snapshot_id.offset);
     remove_leftovers(&*disk, dir, &names, base.unwrap_or(0), snapshot_id.offset)?;
     let recovered = match recovered {
@@ -107,6 +106,7 @@ pub(super) fn open(
         compact_from_bytes,
         compaction_retry_bytes: 0,
         poisoned: false,
+        has_lost_frame,
         dir: dir.to_owned(),
         disk,
     };
@@ -160,11 +160,19 @@ struct RecoveredLog {
     /// The frames. [`RecoveredLog::matching_snapshot`] keeps only those after the snapshot.
     tail: Vec<Frame>,
     next_offset: u64,
+    has_lost_frame: bool,
 }
 
 impl RecoveredLog {
     fn empty(file: Arc<dyn DiskFile>, next_offset: u64) -> Self {
-        Self { file, end: 0, marks: VecDeque::new(), tail: Vec::new(), next_offset }
+        Self {
+            file,
+            end: 0,
+            marks: VecDeque::new(),
+            tail: Vec::new(),
+            next_offset,
+            has_lost_frame: false,
+        }
     }
 
     /// Keeps the log only if a frame ends at the snapshot's offset and epoch. Otherwise it is left
@@ -202,7 +210,8 @@ fn read_log(
             frame::Decoded::End => break,
             frame::Decoded::Invalid(why) => match frame::tail(rest) {
                 Tail::Torn => {
-                    // The append that a crash interrupted; it was never acknowledged.
+                    // Usually an append that a crash interrupted, which was never acknowledged.
+                    recovered.has_lost_frame = frame::was_written_completely(rest);
                     recovery.truncated_bytes = rest.len() as u64;
                     recovered.file.truncate(at as u64)?;
                     break;

@@ -89,7 +89,7 @@ impl QuorumNode {
         if let Some(missing) = missing(found.as_ref(), &opened.log) {
             return Err(OpenError::NotWhole { dir: dir.to_owned(), missing });
         }
-        let saved = persist_bootstrap_mode(&*disk, dir, found, bootstrap, &opened)?;
+        let saved = persist_initial_state(&*disk, dir, found, bootstrap, &opened)?;
         let first_voters = config.initial_voters.iter().copied().filter(|_| !saved.join_only);
         let mut voters = VoterHistory::new(opened.voters, VoterSet::new(first_voters));
         for frame in &opened.tail {
@@ -158,8 +158,8 @@ pub(super) fn missing(state: Option<&SavedState>, log: &MetadataLog) -> Option<S
     }
 }
 
-/// Decides whether this directory may bootstrap a cluster, and persists that first.
-fn persist_bootstrap_mode(
+/// Decides whether this directory may bootstrap a cluster and may vote, and persists that first.
+fn persist_initial_state(
     disk: &dyn Disk,
     dir: &Path,
     found: Option<SavedState>,
@@ -171,7 +171,14 @@ fn persist_bootstrap_mode(
     let predates_quorum = found.is_none() && opened.log.next_offset() > 0;
     let is_join_only =
         bootstrap == Founding::Forbidden && !predates_quorum && !names_voters(opened);
-    let state = SavedState { join_only: state.join_only || is_join_only, ..state };
+    if opened.log.has_lost_frame {
+        tracing::error!(
+            dir = %dir.display(),
+            "removed the damaged last change from the metadata log; it is lost unless another node has it"
+        );
+    }
+    let recovering = state.recovering || opened.log.has_lost_frame;
+    let state = SavedState { join_only: state.join_only || is_join_only, recovering, ..state };
     if found != Some(state) {
         state_file::write(disk, dir, &state)?;
     }

@@ -115,6 +115,29 @@ fn rejected(disk: &SimDisk) -> String {
 }
 
 #[test]
+fn voter_abstains_after_its_last_frame_is_damaged_but_not_after_a_torn_write() {
+    for is_torn in [false, true] {
+        let disks: Vec<SimDisk> = (0..3).map(|_| disk()).collect();
+        let mut nodes =
+            Vec::from_iter((0..3).map(|id| open(&disks[id], config(id as i32, &[0, 1, 2]))));
+        run_until(&mut nodes, &mut 0, |nodes| nodes.iter().all(|node| node.image().offset() > 1));
+        drop(nodes);
+        let path = Path::new("/data/m/00000000000000000000.log");
+        let mut bytes = disks[0].read_file(path).unwrap().unwrap().to_vec();
+        let at = bytes.len() - 5;
+        if is_torn {
+            bytes[at..].fill(0);
+        } else {
+            bytes[at] ^= 1;
+        }
+        disks[0].write_file_atomically(path, &bytes).unwrap();
+        for _ in 0..2 {
+            assert_eq!(open(&disks[0], config(0, &[0, 1, 2])).is_recovering(), !is_torn);
+        }
+    }
+}
+
+#[test]
 fn open_fails_with_a_changed_epoch() {
     let disk = disk();
     open(&disk, config(0, &[0])).handle(0, Input::Tick, &mut Count(0)).unwrap();
