@@ -207,8 +207,11 @@ impl<'a> Comparison<'a> {
             return best;
         }
         // It leads only if it has committed records that the others lack.
-        let usable = self
-            .intact_eligible()
+        let continues_eligible =
+            |it: &Reported<'a>| self.intact_eligible().any(|other| it.log.supersedes(other.log));
+        let complete =
+            self.intact_eligible().chain(self.reported.iter().copied().filter(continues_eligible));
+        let usable = complete
             .filter(|it| self.can_replicate(*it) && !it.log.lacks_committed_records_of(best.log));
         self.most_recent(usable).unwrap_or(best)
     }

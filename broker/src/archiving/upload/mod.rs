@@ -45,8 +45,8 @@ enum UploadError {
     #[error("the log has a corrupt batch: {0}")]
     Corrupt(#[from] RecordsError),
     #[error(
-        "offsets {from} to {to} are neither in the log nor in the archive; to continue without them, \
-         delete them with kafka-delete-records"
+        "offsets {from} to {to} are neither in the log nor in the archive; restore the archive's lost \
+         objects, or run kafka-delete-records past offset {to}, which also deletes all earlier records"
     )]
     Missing { from: i64, to: i64 },
     #[error("compaction may have removed a tombstone before it was archived")]

@@ -142,6 +142,10 @@ fn longer_log_does_not_lead_with_a_damaged_record_that_only_it_has() {
         let logs = [(0, longer), (1, of_length(5)), (2, of_length(5))];
         assert_eq!(crashed(2).compare(&logs, Duration::ZERO), Ok(expected));
     }
+    // The eligible replica is outdated too.
+    let longest = LogReport { last_damaged: Some(8), ..of_length(9) };
+    let logs = [(0, of_length(5)), (1, of_length(7)), (2, longest)];
+    assert_eq!(crashed(1).compare(&logs, Duration::ZERO), Ok(1));
 }
 
 #[test]
