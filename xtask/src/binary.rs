@@ -7,28 +7,24 @@ use std::sync::{Mutex, PoisonError};
 use anyhow::Result;
 
 use crate::process::{cargo, command, run};
-use crate::workspace::{self, Package};
+use crate::workspace;
 
 const LTO: &str = "CARGO_PROFILE_RELEASE_LTO";
 /// Enables every feature of the binary.
 pub(crate) const FULL: &str = "--features=vltava/full";
-/// Enables the features of the binary other than the optional connectors.
-const BASIC: &str = "--features=vltava/javascript,vltava/kerberos,vltava/kubernetes,vltava/registry,vltava/rest,vltava/tools";
+/// Enables the features of the binary except the connectors, which take long to compile, and
+/// Kerberos, which changes a library under the broker and the client.
+const CORE: &str =
+    "--features=vltava/javascript,vltava/kubernetes,vltava/registry,vltava/rest,vltava/tools";
 
-/// Returns the Cargo arguments that select everything except the optional connectors.
-pub(crate) fn basic_selection() -> Result<Vec<String>> {
-    let mut excluded = workspace::packages(&workspace::root())?;
-    excluded.retain(Package::is_optional_connector);
-    let excluded = excluded.iter().map(|package| format!("--exclude={}", package.name));
-    Ok([BASIC.to_owned(), "--workspace".to_owned()].into_iter().chain(excluded).collect())
-}
-
-/// A way to build the binary. All but [`Build::Basic`] enable every feature.
+/// A way to build the binary.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Build {
-    /// The binary that the unit tests build: [`Build::Test`] without the optional connectors.
+    /// The binary of the README's `cargo run`, without optional components.
     Basic,
-    /// Unoptimised, with debug assertions. Shares its libraries with the unit tests.
+    /// Unoptimised, with the features in [`CORE`].
+    Core,
+    /// Unoptimised. This and the following builds enable every feature.
     Test,
     /// Optimised, as by `cargo install`.
     Release,
@@ -42,8 +38,7 @@ impl Build {
     /// Returns the Cargo arguments that select the build's profile and packages.
     pub(crate) fn arguments(self) -> &'static [&'static str] {
         match self {
-            // Selecting examples makes Cargo resolve features as `cargo test` does.
-            Self::Basic | Self::Test => &["--profile=test", "--examples"],
+            Self::Basic | Self::Core | Self::Test => &[],
             Self::Release | Self::Distributed => &["--release", "--package=vltava"],
             Self::ReleaseWithFailPoints => &[
                 "--release",
@@ -66,20 +61,19 @@ impl Build {
     /// overwrite. Only the first call runs Cargo.
     pub(crate) fn binary(self) -> Result<PathBuf> {
         static BUILT: Mutex<Vec<Build>> = Mutex::new(Vec::new());
-        let (profile, variant) = match self {
-            Self::Basic => ("debug", "basic"),
-            Self::Test => ("debug", "full"),
-            Self::Release | Self::Distributed => ("release", "full"),
-            Self::ReleaseWithFailPoints => ("release", "fail-points"),
+        let (profile, variant, features) = match self {
+            Self::Basic => ("debug", "basic", None),
+            Self::Core => ("debug", "core", Some(CORE)),
+            Self::Test => ("debug", "full", Some(FULL)),
+            Self::Release | Self::Distributed => ("release", "full", Some(FULL)),
+            Self::ReleaseWithFailPoints => ("release", "fail-points", Some(FULL)),
         };
         let profile_dir = workspace::target_dir().join(profile);
         let dir = profile_dir.join(variant);
         let mut built = BUILT.lock().unwrap_or_else(PoisonError::into_inner);
         if !built.contains(&self) {
-            let selection =
-                if self == Self::Basic { basic_selection()? } else { vec![FULL.to_owned()] };
             let build = ["build", "--locked", "--bin=vltava"];
-            run(self.cargo().args(build).args(self.arguments()).args(selection))?;
+            run(self.cargo().args(build).args(self.arguments()).args(features))?;
             let partial = dir.join(format!("partial-{}", std::process::id()));
             std::fs::create_dir_all(&dir)?;
             run(command("strip").arg("-o").arg(&partial).arg(profile_dir.join("vltava")))?;
@@ -87,30 +81,5 @@ impl Build {
             built.push(self);
         }
         Ok(dir.join("vltava"))
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use std::collections::BTreeSet;
-
-    use super::*;
-    use crate::process::output;
-
-    /// Returns each library of a test build with its features.
-    fn libraries(selection: &[String]) -> Result<BTreeSet<String>> {
-        let tree = ["tree", "--locked", "--prefix=none", "--color=never", "--format={p} {f}"];
-        let tree = output(cargo().args(tree).args(selection))?;
-        let libraries = tree.lines().filter(|line| !line.starts_with("vltava "));
-        Ok(libraries.map(|line| line.trim_end_matches(" (*)").trim_end().to_owned()).collect())
-    }
-
-    #[test]
-    fn optional_connectors_do_not_change_the_features_of_other_libraries() -> Result<()> {
-        let basic = libraries(&basic_selection()?)?;
-        let full = libraries(&[FULL.to_owned()])?;
-        let rebuilt: Vec<_> = basic.difference(&full).collect();
-        assert!(rebuilt.is_empty(), "add the connector to testing/unification: {rebuilt:#?}");
-        Ok(())
     }
 }

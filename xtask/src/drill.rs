@@ -37,6 +37,6 @@ pub(crate) fn run(args: &Args) -> Result<()> {
             .envs(args.soak.map(|minutes| ("SOAK_MINUTES", minutes.to_string())))
             .env("PATH", peers::node::search_path()?)
             .env("PROMETHEUS", conda("prometheus", "2.34.0")?.join("prometheus"))
-            .env("VLTAVA", Build::Basic.binary()?),
+            .env("VLTAVA", Build::Core.binary()?),
     )
 }

@@ -87,8 +87,8 @@ pub(crate) fn run_faults(args: &Args) -> Result<()> {
 pub(crate) fn run_harness(arguments: &[impl AsRef<OsStr>]) -> Result<()> {
     let kafka = peers::kafka::install()?;
     let python = peers::python::install_librdkafka()?;
-    let vltava = Build::Basic.binary()?;
-    run(cargo().args(["build", "--locked", "--bin=faults"]).args(Build::Test.arguments()))?;
+    let vltava = Build::Core.binary()?;
+    run(cargo().args(["build", "--locked", "--bin=faults"]))?;
     let bin_dir = workspace::target_dir().join("debug");
     run(command(bin_dir.join("faults"))
         .arg("run")

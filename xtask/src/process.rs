@@ -33,10 +33,10 @@ pub(crate) fn cargo() -> Command {
 
 /// Returns the command that runs every crate's test target called `name`. Further arguments go to
 /// the test harness.
-pub(crate) fn suite(name: &str, features: &[&str]) -> Command {
+pub(crate) fn suite(name: &str, options: &[&str]) -> Command {
     let mut cargo = cargo();
     cargo.args(["test", "--locked", "--no-fail-fast", "--test", name]);
-    cargo.args(features.iter().map(|feature| format!("--features={feature}")));
+    cargo.args(options);
     cargo.arg("--").env("RUST_LIB_BACKTRACE", "0");
     cargo
 }

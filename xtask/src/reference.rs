@@ -10,7 +10,7 @@ use k8s_openapi::apiextensions_apiserver::pkg::apis::apiextensions::v1::{
 
 use crate::binary::Build;
 use crate::crds::write_or_check;
-use crate::process::{command, output};
+use crate::process::{cargo, command, output};
 use crate::workspace;
 
 /// Writes `docs/reference/*.md` or, with `check`, verifies that the pages are up to date.
@@ -19,8 +19,7 @@ use crate::workspace;
 /// If a page cannot be generated or written, or, with `check`, is stale.
 pub(crate) fn run(check: bool) -> Result<()> {
     let dir = workspace::root().join("docs/reference");
-    // This also builds the examples that print pages.
-    let vltava = Build::Basic.binary()?;
+    let vltava = Build::Core.binary()?;
     let mut cli = String::from("# Command line\n\nGenerated from `vltava --help`.\n");
     help(&mut cli, &vltava, &[])?;
     write_or_check(&dir.join("cli.md"), &cli, check, "generate")?;
@@ -32,8 +31,8 @@ pub(crate) fn run(check: bool) -> Result<()> {
 
 /// Runs an example that prints a page, so that `xtask` need not depend on its package.
 fn run_example(example: &str) -> Result<String> {
-    let program = workspace::target_dir().join("debug/examples").join(example);
-    let page = output(&mut command(program)).with_context(|| format!("failed to run {example}"))?;
+    let run = ["run", "--locked", "--quiet", "--example", example];
+    let page = output(cargo().args(run)).with_context(|| format!("failed to run {example}"))?;
     Ok(format!("{page}\n"))
 }
 

@@ -37,22 +37,36 @@ pub(crate) struct Package {
 }
 
 impl Package {
-    /// Returns whether only the optional connectors and cloud stores of the binary use this package.
-    pub(crate) fn is_optional_connector(&self) -> bool {
-        self.dir.strip_prefix(root()).is_ok_and(is_optional_connector_path)
+    /// Returns whether the basic tier omits this package.
+    pub(crate) fn is_optional(&self) -> bool {
+        self.dir.strip_prefix(root()).is_ok_and(is_optional_path)
     }
 }
 
-/// Returns whether a path, relative to the root, is part of the optional connectors or of
-/// the cloud stores, which share their feature.
-pub(crate) fn is_optional_connector_path(path: &Path) -> bool {
-    let dirs = [
-        "common/object-stores",
-        "connect/connectors",
-        "connect/file-formats",
-        "connect/file-layout",
-    ];
-    dirs.iter().any(|dir| path.starts_with(dir))
+/// The components that the default binary lacks, and the tools that only the extended tier uses.
+const OPTIONAL_DIRS: &[&str] = &[
+    "common/formats",
+    "common/javascript",
+    "common/kerberos",
+    "common/object-stores",
+    "common/schema-parser",
+    "connect/connectors",
+    "connect/file-formats",
+    "connect/file-layout",
+    "connect/java",
+    "connect/javascript",
+    "crds/strimzi",
+    "operator",
+    "services/registry",
+    "services/rest-proxy",
+    "streams/formats",
+    "testing/bench",
+    "testing/faults",
+];
+
+/// Returns whether a path, relative to the root, is in a package that the basic tier omits.
+pub(crate) fn is_optional_path(path: &Path) -> bool {
+    OPTIONAL_DIRS.iter().any(|dir| path.starts_with(dir))
 }
 
 fn parent_dir<'de, D: Deserializer<'de>>(deserializer: D) -> Result<PathBuf, D::Error> {

@@ -50,9 +50,7 @@ const SUBJECT_WEIGHT: usize = 10;
 /// Returns the directories that `stage` exists to test.
 fn subjects(stage: Stage) -> &'static [&'static str] {
     match stage {
-        Stage::Features => {
-            &["common/object-stores/", "connect/connectors/", "connect/file-", "cli/src/plugins.rs"]
-        }
+        Stage::Features => &["cli/src/plugins.rs", "crds/"],
         Stage::Faults => &["broker/", "streams/src/runtime/"],
         Stage::Clients => &[
             "broker/src/api/",
@@ -77,7 +75,9 @@ fn owner(path: &str) -> Option<Stage> {
 /// Returns how strongly changes to `paths` affect `stage`, or zero if they cannot.
 fn impact<'a>(paths: impl Iterator<Item = &'a str>, stage: Stage) -> usize {
     let is_subject = |path: &str| {
-        owner(path) == Some(stage) || subjects(stage).iter().any(|dir| path.starts_with(dir))
+        owner(path) == Some(stage)
+            || subjects(stage).iter().any(|dir| path.starts_with(dir))
+            || (stage == Stage::Features && workspace::is_optional_path(path.as_ref()))
     };
     let affecting = paths.filter(|path| affects(path, stage));
     affecting.map(|path| if is_subject(path) { SUBJECT_WEIGHT } else { 1 }).sum()
@@ -102,7 +102,7 @@ fn affects(path: &str, stage: Stage) -> bool {
         });
     }
     let is_tested_with_features =
-        path.starts_with("cli/") || workspace::is_optional_connector_path(path.as_ref());
+        path.starts_with("cli/") || workspace::is_optional_path(path.as_ref());
     if stage == Stage::Features && is_tested_with_features {
         return true;
     }
@@ -119,7 +119,7 @@ fn affects(path: &str, stage: Stage) -> bool {
         Stage::Faults => under(KUBERNETES) || under(&["connect/", "services/"]),
         Stage::Clients | Stage::Connect | Stage::Console => under(KUBERNETES),
         Stage::Connectors => under(KUBERNETES) || under(&["streams/"]),
-        Stage::Features => under(KUBERNETES) || under(&["e2e/"]),
+        Stage::Features => under(&["e2e/"]),
         _ => false,
     };
     !is_unrelated && !under(CHECKED_ELSEWHERE)
@@ -173,7 +173,10 @@ mod tests {
 
     #[test]
     fn leaves_affect_only_their_stages() {
-        assert_eq!(affected("operator/src/run.rs"), [Stage::Kubernetes, Stage::Rollouts]);
+        assert_eq!(
+            affected("operator/src/run.rs"),
+            [Stage::Features, Stage::Kubernetes, Stage::Rollouts]
+        );
         assert_eq!(affected("connect/connectors/jms/src/tests.rs"), [Stage::Features]);
         assert_eq!(affected("e2e/tests/kubernetes/main.rs"), [Stage::Kubernetes]);
         assert_eq!(affected("services/console/src/lib.rs"), [Stage::Kubernetes]);

@@ -45,6 +45,7 @@ pub(super) fn estimate(stage: Stage, recorded: Option<Duration>) -> Duration {
         // These run regardless of the budget.
         Stage::Build
         | Stage::Unit
+        | Stage::Components
         | Stage::Generated
         | Stage::Laptop
         | Stage::Simulation

@@ -34,12 +34,12 @@ const MAX_OVERRUN: Duration = Duration::from_mins(15);
 
 #[derive(Debug, Default, clap::Args)]
 pub(crate) struct Args {
-    /// Add the extended tier: lints, optional connectors, real databases, peer clients and kind.
-    /// Installs them on Debian, and needs root
+    /// Add the extended tier: optional components, the simulation, lints, real databases, peer
+    /// clients and kind. Installs them on Debian, and needs root
     #[arg(long, group = "selection")]
     all: bool,
-    /// Run smoke, lint and api. Then run the other extended stages that the changes since their last
-    /// pass affect most, within the budget
+    /// Run generated, smoke, simulation, lint and api. Then run the other extended stages that the
+    /// changes since their last pass affect most, within the budget
     #[arg(long, group = "selection")]
     affected: bool,
     /// With --affected, consider the changes since this revision instead
@@ -67,9 +67,7 @@ impl Args {
     fn required_stages(&self) -> Vec<Stage> {
         self.stages(|stage| match self {
             Self { all: true, .. } => true,
-            Self { affected: true, .. } => {
-                stage == Stage::Build || !stage.is_basic() && !stage.is_optional()
-            }
+            Self { affected: true, .. } => !stage.is_basic() && !stage.is_optional(),
             Self { only, .. } if !only.is_empty() => only.contains(&stage),
             _ => stage.is_basic(),
         })
@@ -118,14 +116,14 @@ fn run_required(xtask: &Path, stages: &[Stage], keep_cluster: bool) -> Result<Re
         .transpose()?;
     // The stages on kind share one image. Only the smoke test needs no optional connector.
     let needs_connectors = stages.iter().any(|stage| stage.uses_kind() && stage.is_optional());
-    let image = if needs_connectors { Build::Test } else { Build::Basic };
+    let image = if needs_connectors { Build::Test } else { Build::Core };
     let mut kind = Session::new(CLUSTER, Set::Short, image, keep_cluster);
 
     let commit = affected::clean_head();
     let mut jobs = None;
     let mut report = Report::new();
     for (index, &stage) in stages.iter().enumerate() {
-        if report.get(&Stage::Build).is_some_and(Outcome::is_failure) {
+        if report.iter().any(|(stage, outcome)| stage.is_build() && outcome.is_failure()) {
             report.insert(stage, Outcome::Skipped("the build failed"));
             continue;
         }
@@ -133,7 +131,8 @@ fn run_required(xtask: &Path, stages: &[Stage], keep_cluster: bool) -> Result<Re
         if !stage.uses_kind() {
             kind.close();
         }
-        if stage != Stage::Build && jobs.is_none() {
+        // A background job would hold the lock on the target directory while a build waits for it.
+        if stage > Stage::Generated && jobs.is_none() {
             jobs = Some(start_background_stages(xtask, &stages[index..])?);
         }
         let outcome = if let Some(job) = jobs.as_mut().and_then(|jobs| jobs.remove(&stage)) {
@@ -216,11 +215,15 @@ mod tests {
     use super::*;
 
     #[test]
-    fn ci_always_runs_smoke_lint_and_api_and_considers_every_other_stage() {
+    fn ci_runs_or_considers_every_stage() {
         let basic = Args::default().required_stages();
         assert!(basic.iter().all(|stage| stage.tools().is_empty()));
         let ci = Args { affected: true, ..Args::default() };
-        assert_eq!(ci.required_stages(), [Stage::Build, Stage::Smoke, Stage::Lint, Stage::Api]);
+        let always = ci.required_stages().into_iter().map(|stage| stage.to_string());
+        assert_eq!(
+            always.collect::<Vec<_>>(),
+            ["components", "generated", "smoke", "simulation", "lint", "api"]
+        );
         let considered = [basic, ci.required_stages(), ci.optional_stages()].concat();
         let all = Args { all: true, ..Args::default() }.required_stages();
         assert_eq!(BTreeSet::from_iter(considered), BTreeSet::from_iter(all));

@@ -7,7 +7,7 @@ use clap::ValueEnum;
 use test_install::conda;
 
 use super::{api, lint, unit};
-use crate::binary::{Build, basic_selection};
+use crate::binary::Build;
 use crate::packages::{MICROMAMBA, Tool};
 use crate::process::{command, run, suite};
 use crate::{chart, cluster, connectors, faults, generated, harness, kubernetes, peers};
@@ -15,17 +15,17 @@ use crate::{chart, cluster, connectors, faults, generated, harness, kubernetes, 
 /// A group of tests. Stages run in this order.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, ValueEnum)]
 pub(super) enum Stage {
-    /// Compile the tests and the binary, without the optional connectors
+    /// Compile the default binary and its tests
     Build,
-    /// The unit, property and integration tests of those crates
+    /// The unit, property and integration tests of the default binary's crates
     Unit,
-    /// Check that generated code, YAML and reference pages are current
-    Generated,
     /// `vltava up` with the README, the quick starts, the examples, large input and crashes
     Laptop,
-    /// Simulate clusters from fixed seeds, with and without planted bugs
-    Simulation,
-    /// The tests of the optional connectors, and of the binary with all features and with none
+    /// Compile the binary with the operator and the other components, except the connectors
+    Components,
+    /// Check that generated code, YAML and reference pages are current
+    Generated,
+    /// The tests of the optional components, and of the binary with all features
     Features,
     /// Kill, partition and restart brokers and Streams workers under load
     Faults,
@@ -43,6 +43,8 @@ pub(super) enum Stage {
     Kubernetes,
     /// The scenarios on kind that restart a cluster repeatedly, or recover it
     Rollouts,
+    /// Simulate clusters from fixed seeds, with and without planted bugs
+    Simulation,
     /// rustfmt, Clippy on all targets, script checks and dependency licences
     Lint,
     /// Compare the public API of every product crate with the previous release
@@ -55,16 +57,34 @@ const SMOKE_TEST: &str = "pipeline::";
 const ROLLOUT_TESTS: [&str; 4] = ["archive::", "java::", "scenarios::", "security::"];
 /// The test of the `laptop` suite that needs Python. [`Stage::Clients`] runs it.
 const PYTHON_TEST: &str = "dashboard";
+/// The test of the `laptop` suite that needs optional components. [`Stage::Features`] runs it.
+const JAVASCRIPT_TEST: &str = "embedded_tests";
+/// Optimises the crates in which the simulation spends its time.
+const SIMULATION_PROFILE: &str = "--config=testing/sim/profile.toml";
 
 impl Stage {
     /// Returns whether the README's command runs the stage. It then needs only Rust and a C compiler.
     pub(super) fn is_basic(self) -> bool {
-        self <= Self::Simulation
+        self <= Self::Laptop
     }
 
     /// Returns whether CI runs the stage only if it is affected and there is time for it.
     pub(super) fn is_optional(self) -> bool {
-        !self.is_basic() && !matches!(self, Self::Smoke | Self::Lint | Self::Api)
+        let always_runs = matches!(
+            self,
+            Self::Components
+                | Self::Generated
+                | Self::Smoke
+                | Self::Simulation
+                | Self::Lint
+                | Self::Api
+        );
+        !self.is_basic() && !always_runs
+    }
+
+    /// Returns whether the stage only compiles what later stages run.
+    pub(super) fn is_build(self) -> bool {
+        matches!(self, Self::Build | Self::Components)
     }
 
     pub(super) fn uses_kind(self) -> bool {
@@ -81,6 +101,7 @@ impl Stage {
         match self {
             Self::Build
             | Self::Unit
+            | Self::Components
             | Self::Generated
             | Self::Laptop
             | Self::Simulation
@@ -103,22 +124,26 @@ impl Stage {
 
     pub(super) fn run(self, kind: &mut kubernetes::Session) -> Result<()> {
         match self {
-            // Afterwards, the stages that always run need not wait for a background compilation.
             Self::Build => {
-                harness::compile(&basic_selection()?)?;
-                e2e("laptop", Build::Basic)?;
-                e2e("kubernetes", Build::Basic).map(drop)
+                harness::compile(&unit::basic_selection()?)?;
+                e2e("laptop", Build::Basic).map(drop)
             }
             Self::Unit => unit::run_basic(),
+            Self::Laptop => {
+                let skipped = ["--skip", PYTHON_TEST, "--skip", JAVASCRIPT_TEST];
+                run(e2e("laptop", Build::Basic)?.args(skipped))
+            }
+            // Afterwards, the stages that always run need not wait for a background compilation.
+            Self::Components => e2e("kubernetes", Build::Core).map(drop),
             Self::Generated => generated::check(),
-            Self::Laptop => run(e2e("laptop", Build::Basic)?.args(["--skip", PYTHON_TEST])),
-            Self::Simulation => run(&mut suite("simulation", &["sim/hooks"])),
-            Self::Features => unit::run_features(),
+            Self::Features => {
+                unit::run_features().and(run(e2e("laptop", Build::Test)?.arg(JAVASCRIPT_TEST)))
+            }
             Self::Faults => {
                 // The control run loses records on purpose, which proves that the checker works.
                 faults::run_harness(&["--brokers=1", "--control", "--scenario=control-truncated"])?;
                 faults::run_harness(&["--brokers=3", "--set=short"])?;
-                run(e2e("crashes", Build::Basic)?
+                run(e2e("crashes", Build::Core)?
                     .env("KAFKA_CLASSPATH", peers::kafka::install()?.classpath()))
             }
             Self::Clients => {
@@ -153,6 +178,9 @@ impl Stage {
                 kind.test(&others.flat_map(|test| ["--skip", test]).collect::<Vec<_>>())
             }
             Self::Rollouts => kind.test(&ROLLOUT_TESTS),
+            Self::Simulation => {
+                run(&mut suite("simulation", &["--features=sim/hooks", SIMULATION_PROFILE]))
+            }
             Self::Lint => lint::run(),
             Self::Api => api::check(),
         }

@@ -1,9 +1,11 @@
-//! `test = false` and `doctest = false` save build time, but must not hide a test.
+//! `test = false`, `doctest = false` and `debug-assertions = false` save build time, but must not
+//! hide a test or an assertion.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
+use e2e::kubectl::repository;
 use pulldown_cmark::{CodeBlockKind, Event, Parser, Tag};
 
 use crate::workspace::metadata;
@@ -83,4 +85,24 @@ fn libraries_with_doctests_run_them() -> Result<()> {
 #[test]
 fn libraries_with_unit_tests_run_them() -> Result<()> {
     check_libraries("test", has_unit_test)
+}
+
+#[test]
+fn packages_with_debug_assertions_enable_them() -> Result<()> {
+    fn has_assertion(source: &str) -> bool {
+        ["debug_assert!", "debug_assert_eq!", "debug_assert_ne!", "debug_assertions"]
+            .iter()
+            .any(|name| source.contains(name))
+    }
+    let manifest = fs::read_to_string(repository("Cargo.toml"))?;
+    let mut ignored = Vec::new();
+    for package in metadata()?["packages"].as_array().context("no packages")? {
+        let name = package["name"].as_str().context("no name")?;
+        if !manifest.contains(&format!("\n{name}.debug-assertions = true")) {
+            let path = Path::new(package["manifest_path"].as_str().context("no manifest")?);
+            find_sources(&path.with_file_name("src"), has_assertion, &mut ignored)?;
+        }
+    }
+    ensure!(ignored.is_empty(), "enable debug assertions in Cargo.toml for {ignored:#?}");
+    Ok(())
 }

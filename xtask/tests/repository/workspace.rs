@@ -81,21 +81,35 @@ fn the_default_binary_has_no_cloud_clients() -> Result<()> {
     Ok(())
 }
 
-#[test]
-fn a_workspace_build_enables_no_test_hooks() -> Result<()> {
+/// Features that change what the product does.
+const HOOKS: [&str; 5] = ["enabled", "fuzz", "fuzzing", "planted", "simulation"];
+
+/// Fails if a build of `selection` enables one of `forbidden` in a package of the workspace.
+fn ensure_disabled(selection: &str, forbidden: &[&str]) -> Result<()> {
     let tree = cargo(&[
         "tree",
+        selection,
         "--features=vltava/full",
         "--edges=normal",
-        "--depth=0",
-        "--format={p} {f}",
+        "--format={p}|{f}",
     ])?;
     ensure!(tree.contains("storage v"), "{tree}");
-    for (package, features) in tree.lines().filter_map(|line| line.rsplit_once(") ")) {
-        let is_hook = |feature| {
-            ["enabled", "fuzz", "fuzzing", "planted", "simulation", "testing"].contains(&feature)
-        };
-        ensure!(!features.split(',').any(is_hook), "{package} has the features {features}");
+    // Only the lines of our packages end with a path in parentheses.
+    for (package, features) in tree.lines().filter_map(|line| line.rsplit_once(")|")) {
+        let mut enabled = features.split([',', ' ']);
+        ensure!(!enabled.any(|name| forbidden.contains(&name)), "{package}) has {features}");
     }
     Ok(())
+}
+
+#[test]
+fn a_workspace_build_enables_no_test_hooks() -> Result<()> {
+    ensure_disabled("--workspace", &HOOKS)
+}
+
+/// A workspace build has `storage/testing`, which only adds a module, to share its libraries with
+/// the tests.
+#[test]
+fn the_installed_binary_has_no_test_support() -> Result<()> {
+    ensure_disabled("--package=vltava", &[&HOOKS[..], &["testing"]].concat())
 }
