@@ -30,6 +30,7 @@ mod archive;
 mod bootstrap;
 mod brokers;
 mod connect_worker;
+mod data_problems;
 mod desired;
 mod display;
 mod drops;
@@ -323,11 +324,18 @@ fn report_exit(engine: &mut Engine, end: Option<&ExitReason>, is_ephemeral: bool
                 return ExitCode::FAILURE;
             }
             let totals = platform.as_ref().and_then(once::totals).unwrap_or_default();
-            let mut text = format!("done: all input is processed{totals}");
-            if !is_ephemeral && platform.as_ref().is_some_and(once::has_read_nothing) {
-                text.push_str(&format!("\nthere was no new input; to start afresh, {rerun}"));
+            let problems = platform.as_ref().map(data_problems::open).unwrap_or_default();
+            let mut lines = Vec::new();
+            if problems.is_empty() {
+                lines.push(format!("done: all input is processed{totals}"));
             }
-            display.finish(&text);
+            if !is_ephemeral && platform.as_ref().is_some_and(once::has_read_nothing) {
+                lines.push(format!("there was no new input; to start afresh, {rerun}"));
+            }
+            if !problems.is_empty() {
+                lines.extend(data_problems::describe(&problems, &totals, is_ephemeral));
+            }
+            display.finish(&lines.join("\n"));
             ExitCode::SUCCESS
         }
         Some(ExitReason::Drained { stalled }) => {

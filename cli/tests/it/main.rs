@@ -11,6 +11,7 @@ mod console;
 mod containers;
 #[cfg(feature = "kubernetes")]
 mod convert;
+mod data_problems;
 mod edits;
 mod event_time;
 mod examples;

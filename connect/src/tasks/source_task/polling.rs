@@ -14,6 +14,7 @@ use crate::api::{ConnectError, SourceBatch, SourceTask, SourceTaskContext};
 use crate::kafka::OffsetStore;
 use crate::providers::Redactor;
 use crate::tasks::failure::{BACKOFF, wait};
+use crate::tasks::problem_writer;
 use crate::tasks::reporting::Reporter;
 use crate::tasks::stall::Step;
 use crate::tasks::supervision::Supervision;
@@ -151,7 +152,12 @@ impl SourceLoop {
         if !has_written_all {
             return Ok(());
         }
-        progress.polled(count, self.task.at_end());
+        let at_end = self.task.at_end();
+        if at_end && count == 0 {
+            // No commit may follow, and an idle connector's status must list its problems.
+            Box::pin(problem_writer::save_before_commit()).await;
+        }
+        progress.polled(count, at_end);
         progress.begin(Step::Commit);
         writer.end_batch().await?;
         if count == 0 && self.task.is_waiting_for_source() {

@@ -1,0 +1,51 @@
+//! Data problems in `vltava up`.
+
+use crate::process::{Example, Process};
+
+/// A sink that skips every record, because lines are not JSON.
+const SINK: &str = "apiVersion: vltava.dev/v1alpha1
+kind: Connector
+metadata: {name: copy}
+spec:
+  connectRef: {name: demo}
+  class: FileStreamSink
+  config:
+    topics: lines
+    file: copy.txt
+    key.converter: org.apache.kafka.connect.storage.StringConverter
+    value.converter: org.apache.kafka.connect.json.JsonConverter
+    errors.tolerance: all
+";
+
+/// Replaces the app of the word count example. It drops every line, because lines have no key.
+const APP: &str = "apiVersion: vltava.dev/v1alpha1
+kind: StreamsApp
+metadata: {name: keys}
+spec:
+  clusterRef: {name: demo}
+  sources: [{name: lines, topic: lines}]
+  pipelines:
+  - name: per-key
+    from: lines
+    steps:
+    - {name: by-key, groupByKey: {}}
+    - {name: counts, count: {}}
+    to: {topic: word-counts}
+";
+
+#[test]
+fn once_ends_with_open_problems_of_this_and_earlier_runs() {
+    let example = Example::copy("wordcount");
+    example.write("copy.yaml", SINK);
+    example.write("app.yaml", APP);
+    example.write("lines.txt", "one\ntwo\nthree\n");
+    let args = ["-f", example.dir(), "--data-dir", &example.data_dir(), "--once"];
+    for _ in 0..2 {
+        let (status, stderr) = Process::up(args).wait();
+        assert!(status.success() && !stderr.contains("all input is processed"), "{stderr}");
+        let summary = "done: 2 open data problems (RecordsSkipped in Connector/copy, NullKeys in \
+                       StreamsApp/keys)";
+        let last_line = stderr.lines().rfind(|line| line.contains(summary));
+        assert!(last_line.is_some_and(|line| line.contains("`vltava dismiss`")), "{stderr}");
+    }
+}
