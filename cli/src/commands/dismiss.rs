@@ -8,7 +8,7 @@ use std::time::Duration;
 use anyhow::{Context, ensure};
 use clap::Args;
 use http_client::rest::{Request, Response};
-use reqwest::{Method, Url, redirect};
+use reqwest::{Method, StatusCode, Url, redirect};
 
 use crate::properties;
 
@@ -49,6 +49,11 @@ pub(crate) async fn run(args: DismissArgs) -> anyhow::Result<ExitCode> {
         let response = request.send(&client, worker.as_str(), usize::MAX).await;
         let Response { status, body, .. } =
             response.with_context(|| format!("the request to {origin} failed"))?;
+        ensure!(
+            status != StatusCode::NOT_FOUND || args.connector.is_some(),
+            "{origin} is not the admin port of a Streams app (it returned {status}); for a Connect \
+             worker, add --connector NAME"
+        );
         let body = String::from_utf8_lossy(&body);
         ensure!(status.is_success(), "{origin} returned {status}: {}", body.trim());
         writeln!(std::io::stdout().lock(), "{origin}: dismissed")?;

@@ -1,6 +1,6 @@
-//! Data problems in `vltava up`.
+//! Data problems in `vltava up` and `vltava dismiss`.
 
-use crate::process::{Example, Process};
+use crate::process::{Example, Process, vltava};
 
 /// A sink that skips every record, because lines are not JSON.
 const SINK: &str = "apiVersion: vltava.dev/v1alpha1
@@ -48,4 +48,14 @@ fn once_ends_with_open_problems_of_this_and_earlier_runs() {
         let last_line = stderr.lines().rfind(|line| line.contains(summary));
         assert!(last_line.is_some_and(|line| line.contains("`vltava dismiss`")), "{stderr}");
     }
+}
+
+#[test]
+fn dismiss_suggests_connector_flag_for_connect_worker() {
+    let up = Process::up(["--ephemeral"]);
+    let line = up.wait_for("Connect http://");
+    let url = line.split_whitespace().find(|word| word.starts_with("http://")).unwrap();
+    let output = vltava(&["dismiss", url]);
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(!output.status.success() && stderr.contains("add --connector NAME"), "{stderr}");
 }
