@@ -15,7 +15,7 @@ use tokio::time::timeout;
 const TIMEOUT: Duration = Duration::from_secs(60);
 const POLL: Duration = Duration::from_millis(20);
 
-async fn turn_transactions_off(cluster: &Cluster) {
+pub(crate) async fn turn_transactions_off(cluster: &Cluster) {
     const SAFE_DOWNGRADE: i8 = 2;
     let config = ConnectionConfig {
         client_id: "test".to_owned(),
