@@ -30,7 +30,6 @@ pub(crate) mod ignored;
 mod key;
 pub(crate) mod keys;
 mod markdown;
-mod nearest;
 mod offset_reset;
 mod properties;
 mod schema;

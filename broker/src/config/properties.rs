@@ -2,12 +2,12 @@
 
 use std::collections::BTreeMap;
 
+use protocol::suggest::nearest_key;
 use thiserror::Error;
 
 use super::accepted::{Property, listener_config};
 use super::ignored;
 use super::keys::{broker_config, broker_configs};
-use super::nearest::nearest;
 use super::schema::check_supported;
 
 /// All errors found in a broker's properties.
@@ -77,7 +77,7 @@ fn validation_error(
     };
     let Some(def) = broker_config(name) else {
         let names = broker_configs().map(|def| def.name);
-        let hint = nearest(name, names).map_or_else(
+        let hint = nearest_key(name, names).map_or_else(
             || "the configs of a broker are listed in docs/reference/config.md".to_owned(),
             |suggestion| format!("did you mean `{suggestion}`?"),
         );

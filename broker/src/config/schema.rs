@@ -1,6 +1,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use protocol::suggest::nearest_key;
 use quorum::controller::{ConfigError, ConfigSchema};
 use quorum::image::ConfigMap;
 use quorum::record::ConfigResource;
@@ -13,7 +14,6 @@ use super::error::ValueError;
 use super::keys::{
     self, broker_config, broker_configs, group_config, group_configs, topic_config, topic_configs,
 };
-use super::nearest::nearest;
 use super::{conflicts, group_rules, tiering};
 
 /// A topic config that the controller would reject.
@@ -152,9 +152,15 @@ fn find(resource: &ConfigResource, key: &str) -> Option<&'static ConfigDef> {
 fn dynamic_config(resource: &ConfigResource, key: &str) -> Result<&'static ConfigDef, ConfigError> {
     let Some(def) = find(resource, key) else {
         let (kind, suggestion) = match resource {
-            ConfigResource::Topic(_) => ("topic", nearest(key, topic_configs().map(|d| d.name))),
-            ConfigResource::Broker(_) => ("broker", nearest(key, broker_configs().map(|d| d.name))),
-            ConfigResource::Group(_) => ("group", nearest(key, group_configs().map(|d| d.name))),
+            ConfigResource::Topic(_) => {
+                ("topic", nearest_key(key, topic_configs().map(|d| d.name)))
+            }
+            ConfigResource::Broker(_) => {
+                ("broker", nearest_key(key, broker_configs().map(|d| d.name)))
+            }
+            ConfigResource::Group(_) => {
+                ("group", nearest_key(key, group_configs().map(|d| d.name)))
+            }
         };
         return Err(ConfigError::Unknown { kind, key: key.to_owned(), nearest: suggestion });
     };

@@ -42,8 +42,6 @@ mod producer;
 pub mod properties;
 pub mod secret;
 mod share;
-#[doc(hidden)]
-pub mod suggest;
 mod types;
 
 pub use admin::{
@@ -81,3 +79,5 @@ pub use futures_util::future::BoxFuture;
 /// A topic name and partition index.
 pub use protocol::TopicPartition;
 pub use protocol::records::Compression;
+#[doc(hidden)]
+pub use protocol::suggest;

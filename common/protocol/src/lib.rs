@@ -12,6 +12,7 @@
 //! * [`frame`]: length prefix and headers around a message.
 //! * [`records`]: record batches (format v2).
 //! * [`Str`], [`Uuid`], [`TopicPartition`], [`ErrorCode`]: small value types.
+//! * `suggest`: suggestions for misspelt names, for the broker and the clients. Not public API.
 //!
 //! Invariants:
 //!
@@ -32,6 +33,8 @@ pub mod latest;
 mod message;
 pub mod records;
 mod str;
+#[doc(hidden)]
+pub mod suggest;
 mod topic_partition;
 mod uuid;
 

@@ -231,7 +231,7 @@ fn rejects_invalid_spec_with_location() {
         ),
         (
             with_steps("inn", json!([])),
-            "pipelines[0].from: there is no source, table or pipeline `inn`, there are in, orders, rows",
+            "pipelines[0].from: there is no source, table or pipeline `inn`; did you mean `in`?",
         ),
         (with_steps("order", json!([])), "did you mean `orders`?"),
     ];
@@ -258,14 +258,14 @@ fn sinks_and_tests_must_match_output_types() {
     app.pipelines[0].to = part(json!({"topic": "out"}));
     app.tests = serde_json::from_value(json!([{"name": "t",
         "input": [{"from": "nobody", "value": "x"}, {"from": "in", "value": 1}],
-        "expect": [{"to": "ouput", "key": "a"}, {"to": "out", "key": "a", "value": "1"}]}]))
+        "expect": [{"to": "results", "key": "a"}, {"to": "out", "key": "a", "value": "1"}]}]))
     .unwrap();
     assert_eq!(
         problems(&app),
         [
             "tests[0].input[0].from: there is no source or table `nobody`, there are in, orders, rows",
             "tests[0].input[1].value: 1 is not a string; write \"1\"",
-            "tests[0].expect[0].to: there is no written topic `ouput`, there is only `out`",
+            "tests[0].expect[0].to: there is no written topic `results`, there is only `out`",
             "tests[0].expect[1].value: \"1\" is not a long",
         ]
     );

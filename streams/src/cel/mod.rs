@@ -42,7 +42,7 @@ mod user;
 mod zone_text;
 
 pub(crate) use budget::{Budget, deep_size};
-pub(crate) use check::{closest, convert, infer};
+pub(crate) use check::{convert, infer};
 pub(crate) use duration::parse_duration;
 pub use functions::{FUNCTIONS, Function};
 pub use op::EvalError;

@@ -25,10 +25,11 @@ pub(crate) use step::{Ending, Operator, StepCompiler};
 pub(crate) use time_unit::TimeUnitCheck;
 
 use crate::Format;
-use crate::cel::{Expression, Scope, UserFunction, closest};
+use crate::cel::{Expression, Scope, UserFunction};
 use crate::topology::{GlobalRows, GraphBuilder, NodeId, TopologyError, check_name};
 use crate::types::ResultType;
 use app_spec::AppSpec;
+use client::suggest::nearest;
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
@@ -197,7 +198,7 @@ pub(crate) fn unknown<'n>(
     name: &str,
     candidates: impl Iterator<Item = &'n str> + Clone,
 ) -> String {
-    if let Some(suggestion) = closest(name, candidates.clone()) {
+    if let Some(suggestion) = nearest(name, candidates.clone()) {
         return format!("there is no {what} `{name}`; did you mean `{suggestion}`?");
     }
     let candidates: Vec<&str> = candidates.collect();

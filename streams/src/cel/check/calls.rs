@@ -1,6 +1,6 @@
 //! Checks calls of built-in functions.
 
-use super::{Checked, Checker, closest};
+use super::{Checked, Checker};
 use crate::Value;
 use crate::cel::Problem;
 use crate::cel::budget::{deep_size, shallow_size};
@@ -11,6 +11,7 @@ use crate::cel::pattern::Pattern;
 use crate::cel::show::show;
 use crate::cel::types::Type;
 use cel::common::ast::{CallExpr, Expr, IdedExpr, ListExpr, LiteralValue};
+use client::suggest::nearest;
 use regex::{Regex, RegexBuilder};
 
 /// Memory limit per compiled pattern.
@@ -101,7 +102,7 @@ impl Checker<'_> {
             .clone()
             .find(|(candidate, _)| candidate.rsplit('.').next() == name.rsplit('.').next());
         let suggestion = exact.or_else(|| {
-            let suggestion = closest(name, usages.clone().map(|(candidate, _)| candidate))?;
+            let suggestion = nearest(name, usages.clone().map(|(candidate, _)| candidate))?;
             usages.clone().find(|(candidate, _)| *candidate == suggestion)
         });
         let text = match (suggestion, exact) {

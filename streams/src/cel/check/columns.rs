@@ -1,7 +1,8 @@
 //! Finds reads of columns that a CSV source does not declare.
 
-use super::{Checker, closest};
+use super::Checker;
 use cel::common::ast::{Expr, IdedExpr};
+use client::suggest::nearest;
 
 impl Checker<'_> {
     /// Records a problem if `row` is a variable with declared columns, and `name` is not one.
@@ -12,7 +13,7 @@ impl Checker<'_> {
         if is_shadowed || columns.iter().any(|column| column == name) {
             return;
         }
-        let hint = match closest(name, columns.iter().map(String::as_str)) {
+        let hint = match nearest(name, columns.iter().map(String::as_str)) {
             Some(suggestion) => format!("did you mean `{suggestion}`?"),
             None => format!("csv.columns lists {}", columns.join(", ")),
         };

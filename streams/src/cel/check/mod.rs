@@ -23,7 +23,7 @@ use super::{MAX_DEPTH, Problem, Scope, times};
 use crate::Value;
 use crate::value::{integer, names};
 use cel::common::ast::{CallExpr, EntryExpr, Expr, IdedExpr, LiteralValue, MapExpr, SourceInfo};
-use client::suggest::edit_distance;
+use client::suggest::nearest;
 use optionals::{NO_OPTIONAL_ENTRIES, is_optional};
 use std::sync::Arc;
 
@@ -188,7 +188,7 @@ impl<'a> Checker<'a> {
             "agg" | "aggregate" => {
                 "; `agg` is known only in aggregate's and reduce's expressions".to_owned()
             }
-            _ => closest(name, names.iter().copied())
+            _ => nearest(name, names.iter().copied())
                 .map_or(String::new(), |suggestion| format!("; did you mean `{suggestion}`?")),
         };
         let names = match names.as_slice() {
@@ -681,20 +681,4 @@ fn start_of(info: &SourceInfo, expr: &IdedExpr) -> Option<u32> {
         (Some(offset), Some(first)) => Some(offset.min(first)),
         (offset, first) => offset.or(first),
     }
-}
-
-/// Returns the closest known name.
-pub(crate) fn closest<'n>(
-    name: &str,
-    candidates: impl Iterator<Item = &'n str>,
-) -> Option<&'n str> {
-    /// Maximum edit distance for a suggestion.
-    const MAX_TYPOS: usize = 2;
-    candidates
-        .map(|candidate| {
-            (edit_distance(&name.to_lowercase(), &candidate.to_lowercase()), candidate)
-        })
-        .filter(|(typos, candidate)| *typos <= MAX_TYPOS && *typos * 2 < candidate.len())
-        .min_by_key(|(typos, _)| *typos)
-        .map(|(_, candidate)| candidate)
 }

@@ -5,10 +5,24 @@ const MAX_EDITS: usize = 2;
 
 /// Returns the candidate closest to `word`, if it is a plausible typo.
 pub fn nearest<'a>(word: &str, candidates: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+    nearest_within(MAX_EDITS.min(word.chars().count() / 2), word, candidates)
+}
+
+/// Like [`nearest`], for config keys. They are long, and a mistake can be a whole part, such as a
+/// missing `log.`.
+pub fn nearest_key<'a>(key: &str, keys: impl IntoIterator<Item = &'a str>) -> Option<&'a str> {
+    nearest_within((key.chars().count() / 3).max(1), key, keys)
+}
+
+fn nearest_within<'a>(
+    allowed: usize,
+    word: &str,
+    candidates: impl IntoIterator<Item = &'a str>,
+) -> Option<&'a str> {
     let length = word.chars().count();
-    let allowed = MAX_EDITS.min(length / 2);
     candidates
         .into_iter()
+        // This also bounds the cost of a very long word.
         .filter(|candidate| candidate.chars().count().abs_diff(length) <= allowed)
         .map(|candidate| {
             (edit_distance(&word.to_lowercase(), &candidate.to_lowercase()), candidate)
@@ -19,7 +33,7 @@ pub fn nearest<'a>(word: &str, candidates: impl IntoIterator<Item = &'a str>) ->
 }
 
 /// Returns the Levenshtein distance in characters.
-pub fn edit_distance(a: &str, b: &str) -> usize {
+fn edit_distance(a: &str, b: &str) -> usize {
     let b: Vec<char> = b.chars().collect();
     let mut row: Vec<usize> = (0..=b.len()).collect();
     for (i, from) in a.chars().enumerate() {
@@ -45,5 +59,14 @@ mod tests {
         assert_eq!(nearest("Replicas", fields), Some("replicas"));
         assert_eq!(nearest("retention", fields), None);
         assert_eq!(nearest("x", ["y"]), None);
+    }
+
+    #[test]
+    fn allows_more_edits_in_config_keys() {
+        let keys = ["log.retention.ms", "log.retention.bytes", "num.partitions"];
+        assert_eq!(nearest_key("log.retentoin.ms", keys), Some("log.retention.ms"));
+        assert_eq!(nearest_key("retention.ms", keys), Some("log.retention.ms"));
+        assert_eq!(nearest_key("zzz", keys), None);
+        assert_eq!(nearest_key(&"log.retention.ms".repeat(50), keys), None);
     }
 }
