@@ -10,7 +10,7 @@ mod wire;
 use std::time::Duration;
 
 use super::{AccessMode, DbFuture, Dialect, Session};
-use crate::cell::SqlType;
+use crate::cell::{Cell, SqlType};
 use crate::semantic::Semantic;
 use crate::table::TableName;
 use crate::time::Zone;
@@ -20,6 +20,17 @@ const MAX_NAME_CHARS: usize = 64;
 
 /// Maximum scale of MySQL's `DECIMAL`.
 const MAX_SCALE: i32 = 30;
+
+/// Selects a table's rows in `information_schema`, given its [`table_parameters`].
+const IS_TABLE: &str = "TABLE_SCHEMA = COALESCE(?, DATABASE()) AND TABLE_NAME = ?";
+
+fn table_parameters(table: &TableName) -> Vec<Cell> {
+    let schema = match table.parts() {
+        [.., schema, _] => Cell::Text(schema.into()),
+        _ => Cell::Null,
+    };
+    vec![schema, Cell::Text(table.name().to_owned().into())]
+}
 
 #[derive(Debug)]
 pub(super) struct MySql;

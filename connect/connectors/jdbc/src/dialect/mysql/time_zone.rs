@@ -1,5 +1,6 @@
 //! Compares the session's time zone, in which a `TIMESTAMP` is written, with the sink's.
 
+use super::{IS_TABLE, table_parameters};
 use crate::cell::Cell;
 use crate::dialect::Session;
 use crate::error::DbError;
@@ -16,19 +17,17 @@ pub(super) async fn shifts_instants(
     column: &str,
     zone: &Zone,
 ) -> Result<bool, DbError> {
-    let sql = "SELECT 1 FROM information_schema.COLUMNS
-         WHERE TABLE_SCHEMA = COALESCE(?, DATABASE()) AND TABLE_NAME = ? AND COLUMN_NAME = ?
-           AND DATA_TYPE = 'timestamp' AND (FROM_UNIXTIME(?) <> ? OR FROM_UNIXTIME(?) <> ?)";
-    let schema = match table.parts() {
-        [.., schema, _] => Cell::Text(schema.into()),
-        _ => Cell::Null,
-    };
-    let name = Cell::Text(table.name().to_owned().into());
-    let mut parameters = vec![schema, name, Cell::Text(column.to_owned().into())];
+    let sql = format!(
+        "SELECT 1 FROM information_schema.COLUMNS
+         WHERE {IS_TABLE} AND COLUMN_NAME = ?
+           AND DATA_TYPE = 'timestamp' AND (FROM_UNIXTIME(?) <> ? OR FROM_UNIXTIME(?) <> ?)"
+    );
+    let mut parameters = table_parameters(table);
+    parameters.push(Cell::Text(column.to_owned().into()));
     let now = jiff::Timestamp::now().as_second();
     for seconds in [now, now - HALF_YEAR_SECONDS] {
         parameters.push(Cell::Int(seconds));
         parameters.push(Cell::WallClock(zone.wall_clock(seconds * SECOND_US)));
     }
-    Ok(!session.rows(sql, &parameters).await?.is_empty())
+    Ok(!session.rows(&sql, &parameters).await?.is_empty())
 }

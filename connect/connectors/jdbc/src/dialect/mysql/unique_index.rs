@@ -1,5 +1,6 @@
 //! Looks for the unique index that an upsert needs to find its row.
 
+use super::{IS_TABLE, table_parameters};
 use crate::cell::Cell;
 use crate::dialect::Session;
 use crate::error::DbError;
@@ -12,19 +13,14 @@ pub(super) async fn is_missing(
     table: &TableName,
     keys: &[String],
 ) -> Result<bool, DbError> {
-    let is_table = "TABLE_SCHEMA = COALESCE(?, DATABASE()) AND TABLE_NAME = ?";
     let placeholders = vec!["?"; keys.len()].join(",");
     let sql = format!(
-        "SELECT 1 FROM information_schema.TABLES WHERE {is_table} AND TABLE_TYPE <> 'VIEW' AND NOT EXISTS (
-             SELECT 1 FROM information_schema.STATISTICS WHERE {is_table} AND NON_UNIQUE = 0
+        "SELECT 1 FROM information_schema.TABLES WHERE {IS_TABLE} AND TABLE_TYPE <> 'VIEW' AND NOT EXISTS (
+             SELECT 1 FROM information_schema.STATISTICS WHERE {IS_TABLE} AND NON_UNIQUE = 0
              GROUP BY INDEX_NAME HAVING SUM(COLUMN_NAME IN ({placeholders})) = COUNT(*))"
     );
-    let schema = match table.parts() {
-        [.., schema, _] => Cell::Text(schema.into()),
-        _ => Cell::Null,
-    };
-    let name = Cell::Text(table.name().to_owned().into());
-    let mut parameters = vec![schema.clone(), name.clone(), schema, name];
+    let mut parameters = table_parameters(table);
+    parameters.extend(table_parameters(table));
     parameters.extend(keys.iter().map(|key| Cell::Text(key.into())));
     Ok(!session.rows(&sql, &parameters).await?.is_empty())
 }
