@@ -426,7 +426,8 @@ impl Partitions {
             tracing::error!(
                 topic = %topic.name, partition = index,
                 "partition is offline: its latest records may be lost, and no other replica can \
-                 replace them; stop the broker and run `vltava repair` to continue without them"
+                 replace them; stop the broker and run `vltava repair` to continue without them. \
+                 If an older copy has replaced its directory, move the original back instead"
             );
             return Slot::Offline;
         }

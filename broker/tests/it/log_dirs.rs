@@ -486,6 +486,28 @@ async fn logs_moved_by_hand_after_a_crash_keep_their_journaled_records() {
 }
 
 #[tokio::test]
+async fn older_copy_of_an_only_log_is_offline_after_a_crash_until_the_original_returns() {
+    let root = TempDir::new().unwrap();
+    let root = root.path();
+    let dirs = crash_with_journaled_records(root).await;
+    let log = root.join(format!("{}/t-0", dirs[0]));
+    copy(&log, &root.join("original"));
+    std::fs::write(log.join("00000000000000000000.log"), "").unwrap();
+
+    let broker = start(root).await;
+    let mut conn = Conn::connect(broker.addr()).await;
+    assert_ne!(conn.produce("t", 0, "z").await, ErrorCode::NONE);
+    broker.shutdown().await.unwrap();
+    let repair = Repair::plan(&root.join("a"), &[root.join("b")], MetadataAction::Keep).unwrap();
+    assert!(matches!(repair.problems(), [Problem::ShortLog(_)]), "{:?}", repair.problems());
+    drop(repair);
+
+    std::fs::remove_dir_all(&log).unwrap();
+    std::fs::rename(root.join("original"), log).unwrap();
+    assert_all_have(root, "x,y").await;
+}
+
+#[tokio::test]
 async fn only_log_that_is_missing_after_a_crash_is_offline_until_it_returns_or_is_repaired() {
     let root = TempDir::new().unwrap();
     let root = root.path();

@@ -17,8 +17,8 @@
 //!   length. Entries of a file thus leave no gap, and agree where they overlap.
 //! - While the journal has entries for a file, the file only grows or is deleted by retention.
 //!   Truncation, compaction and the removal or move of a log first drain them ([`Handle`]). Replay
-//!   therefore needs no rules for these operations, and keeps the entries of a log whose directory
-//!   is missing ([`orphans`]).
+//!   therefore needs no rules for these operations, and keeps the entries of a log that is missing
+//!   or ends before them ([`orphans`]).
 //! - While the journal has entries, older releases reject the directory ([`version`]).
 //! - One commit is written at a time, so only the last one can be torn.
 //! - A failed write, sync or checkpoint fails the log directory.

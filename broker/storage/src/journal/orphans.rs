@@ -1,9 +1,12 @@
-//! Keeps the entries of logs whose directories are missing at replay.
+//! Keeps the entries of logs that are missing or outdated at replay.
 //!
-//! The broker drains a log's entries before it removes or moves the log. An entry without a
-//! directory therefore means that an administrator has taken the directory away, and it may hold the
-//! only copy of acknowledged records. Replay saves such entries in `orphaned-entries/<log>`, in the
-//! journal's format, before it empties the journal.
+//! The broker drains a log's entries before it truncates, removes or moves the log, and an entry
+//! starts within the durable part of its segment. No crash therefore leaves an entry without a
+//! directory, or beyond the end of its log. An administrator has taken the directory away or replaced
+//! it with an older copy, or the disk has lost the log's end.
+//!
+//! The entries may be the only copy of acknowledged records. Replay saves all entries of such a log in
+//! `orphaned-entries/<log>`, in the journal's format, before it empties the journal.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -28,6 +31,10 @@ impl Orphans {
         self.0.entry(log.to_owned()).or_insert_with(FileBuilder::with_first_commit);
     }
 
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_empty()
+    }
+
     /// Adds an entry if its log was added.
     pub(super) fn collect(&mut self, entry: &StoredEntry<'_>) {
         if let Some(file) = self.0.get_mut(log_name(entry)) {
@@ -41,7 +48,7 @@ impl Orphans {
             file.end_commit();
             write(disk, dir, &log, &file.content, journal)?;
             tracing::warn!(
-                "{} is missing, but the journal has records of it: keeping them in {}",
+                "{} is missing or ends before the journal's records of it: keeping them in {}",
                 dir.join(&log).display(),
                 dir.join(DIR_NAME).display()
             );

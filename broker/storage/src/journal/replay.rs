@@ -120,6 +120,18 @@ fn skip_corruption(read: Result<(), DiskError>, may_skip: bool) -> Result<(), Di
     }
 }
 
+/// Returns whether the log has a segment after `segment`. Neither needs to exist.
+fn has_later_segment(disk: &dyn Disk, segment: &Path) -> Result<bool, DiskError> {
+    let Some(dir) = segment.parent() else { return Ok(false) };
+    let is_later = |name: &String| name.ends_with(LOG_SUFFIX) && dir.join(name).as_path() > segment;
+    match disk.list(dir) {
+        Ok(names) => Ok(names.iter().any(is_later)),
+        Err(error) if error.failure == DiskFailure::NotFound => Ok(false),
+        Err(error) if error.source.kind() == ErrorKind::NotADirectory => Ok(false),
+        Err(error) => Err(error),
+    }
+}
+
 struct Replay<'a> {
     disk: &'a dyn Disk,
     dir: &'a Path,
@@ -154,11 +166,11 @@ impl<'a> Replay<'a> {
     }
 
     /// Applies the files, each with its first sequence number and the older one first.
-    fn run(&mut self, readers: Vec<(Option<u64>, &mut Reader)>) -> Result<(), DiskError> {
+    fn run(&mut self, mut readers: Vec<(Option<u64>, &mut Reader)>) -> Result<(), DiskError> {
         let mut previous: Option<(u64, PathBuf)> = None;
         let mut newest_file = None;
-        for (first, reader) in readers {
-            if let (Some((last, path)), Some(first)) = (&previous, first)
+        for (first, reader) in &mut readers {
+            if let (Some((last, path)), Some(first)) = (&previous, *first)
                 && last.saturating_add(1) < first
                 && !self.may_skip
             {
@@ -178,7 +190,17 @@ impl<'a> Replay<'a> {
             }
         }
         self.sync()?;
-        if let Some(journal) = newest_file {
+        if let Some(journal) = newest_file
+            && !self.orphans.is_empty()
+        {
+            // The original log may also lack the entries that its older copy has accepted.
+            for (_, reader) in readers {
+                let read = reader.read_commits(|commit| {
+                    commit.entries.iter().for_each(|entry| self.orphans.collect(entry));
+                    Ok(())
+                });
+                skip_corruption(read, self.may_skip)?;
+            }
             std::mem::take(&mut self.orphans).save(self.disk, self.dir, &journal)?;
         }
         if self.written_bytes > 0 {
@@ -196,22 +218,33 @@ impl<'a> Replay<'a> {
         entry: &StoredEntry<'_>,
         modified_ms: Option<i64>,
     ) -> Result<(), DiskError> {
+        let log = orphans::log_name(entry);
         if !self.segments.contains_key(entry.path) {
-            let file = self.open_segment(self.dir.join(entry.relative_path()))?;
-            let log = orphans::log_name(entry);
-            if file.is_none() && !self.disk.exists(&self.dir.join(log))? {
+            let path = self.dir.join(entry.relative_path());
+            let file = self.open_segment(path.clone())?;
+            let is_orphan = match file {
+                Some(_) => false,
+                // The segment may have been created after its directory was copied.
+                None if self.may_skip => !self.disk.exists(&self.dir.join(log))?,
+                None => !has_later_segment(self.disk, &path)?,
+            };
+            if is_orphan {
                 self.orphans.add_log(log);
             }
             let segment = file.map(|file| Segment { file, modified_ms, is_evicted: false });
             self.segments.insert(entry.path.to_owned(), segment);
         }
-        let Some(Some(segment)) = self.segments.get_mut(entry.path) else {
-            self.orphans.collect(entry);
-            return Ok(());
-        };
-        if self.may_skip && !segment.agrees_with(entry)? {
-            // The segment was replaced between the copies of the two files. Later entries could
-            // happen to continue it.
+        let Some(Some(segment)) = self.segments.get_mut(entry.path) else { return Ok(()) };
+        // A gap in an earlier segment is damage, which leaves the log's end intact and is repaired.
+        let is_orphan = !self.may_skip
+            && segment.ends_before(entry)?
+            && !has_later_segment(self.disk, segment.file.path())?;
+        if is_orphan {
+            self.orphans.add_log(log);
+        }
+        if is_orphan || (self.may_skip && !segment.agrees_with(entry)?) {
+            // The segment is from another moment than the journal. Later entries could happen to
+            // continue it.
             let path = segment.file.path().display();
             tracing::warn!("skipping the journal's entries for {path}: they do not continue it");
             segment.backdate();
@@ -276,11 +309,16 @@ impl Segment {
         Ok(buffer)
     }
 
+    /// Returns whether the entry would leave a gap.
+    fn ends_before(&self, entry: &StoredEntry<'_>) -> Result<bool, DiskError> {
+        // Most entries follow one that was just written, and need no system call.
+        Ok(self.file.len() < entry.position && self.file.file().inner().len()? < entry.position)
+    }
+
     /// Returns whether the entry leaves no gap, and changes only bytes that were never written.
     fn agrees_with(&self, entry: &StoredEntry<'_>) -> Result<bool, DiskError> {
         let agrees = |(present, new): (&u8, &u8)| present == new || *present == 0;
-        Ok(entry.position <= self.file.file().inner().len()?
-            && self.read(entry)?.iter().zip(entry.bytes).all(agrees))
+        Ok(!self.ends_before(entry)? && self.read(entry)?.iter().zip(entry.bytes).all(agrees))
     }
 
     /// Returns whether the disk has the entry's bytes. The page cache would also have those whose

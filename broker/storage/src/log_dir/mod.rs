@@ -238,6 +238,10 @@ impl LogDir {
         self.release_log(&name)?;
         let has_replayed = self.replay_orphans(&name)?;
         if !has_replayed {
+            // Only the entries show that the log is outdated.
+            if self.known.lock().outdated.contains(&name) {
+                self.mark_incomplete(topic, partition, 0)?;
+            }
             self.discard_orphaned_entries(topic, partition, now_ms)?;
         }
         let mut exists = self.disk.exists(&dir)?;

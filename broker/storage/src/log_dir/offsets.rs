@@ -30,8 +30,11 @@ pub(super) struct Checkpoints {
     pub(super) incomplete: BTreeMap<PartitionName, i64>,
     /// Whether `incomplete` has changed since its file was written.
     is_incomplete_dirty: bool,
-    /// The logs that were missing when the journal had entries of them ([`super::orphans`]).
+    /// The logs whose journal entries could not be applied ([`super::orphans`]).
     pub(super) orphaned: BTreeSet<PartitionName>,
+    /// Those of `orphaned` that are present, but which the entries do not continue. They count as
+    /// incomplete. Each start determines them again, because the original may have returned.
+    pub(super) outdated: BTreeSet<PartitionName>,
     pub(super) open: BTreeMap<PartitionName, Arc<LogShared>>,
     /// Partitions opened by this process, to which the last shutdown's state no longer applies.
     pub(super) opened: BTreeSet<PartitionName>,
@@ -70,6 +73,11 @@ impl Checkpoints {
         let was_incomplete = self.incomplete.remove(name).is_some();
         self.is_incomplete_dirty |= was_incomplete;
         was_incomplete
+    }
+
+    pub(super) fn forget_orphans(&mut self, name: &PartitionName) {
+        self.orphaned.remove(name);
+        self.outdated.remove(name);
     }
 
     pub(super) fn forget(&mut self, name: &PartitionName) {

@@ -1,8 +1,9 @@
 //! Applies [orphaned journal entries](crate::journal::orphans) when their log returns.
 //!
 //! The log may return to the same log directory or to another one of the node, at any later start.
-//! Until then it counts as lost ([`LogDir::has_lost`]). Its file of entries stays until one of these
-//! events, so it is never applied to a later log of the same name:
+//! Until then it counts as lost ([`LogDir::has_lost`]), or as incomplete ([`LogDir::incomplete_log`])
+//! if an older copy is in its place. Its file of entries stays until one of these events, so it is
+//! never applied to a log that has accepted other records:
 //!
 //! - The log is opened with all its entries. The file is removed.
 //! - The log is recreated, removed, set aside, or opened although the entries do not continue it.
@@ -43,7 +44,7 @@ impl LogDir {
         Ok(())
     }
 
-    /// Returns whether journal entries are kept for a log that was missing at replay.
+    /// Returns whether journal entries are kept for a log that was missing or outdated at replay.
     pub fn has_orphaned_entries(&self, topic: &str, partition: i32) -> bool {
         self.known.lock().orphaned.contains(&(topic.to_owned(), partition))
     }
@@ -69,10 +70,10 @@ impl LogDir {
         self.disk.rename(&self.orphans_file(&name), &kept_in.join(log_name(&name)))?;
         self.disk.sync_dir(&kept_in)?;
         self.disk.sync_dir(&self.orphans_dir())?;
-        self.known.lock().orphaned.remove(&name);
+        self.known.lock().forget_orphans(&name);
         tracing::warn!(
             topic, partition, kept_in = %kept_in.display(),
-            "discarding the journal's records of a log whose directory was missing"
+            "discarding the journal's records of a log whose directory was missing or outdated"
         );
         Ok(Some(kept_in))
     }
@@ -90,7 +91,7 @@ impl LogDir {
     }
 
     /// Applies a log's orphaned entries, if it has returned. Returns whether it now has them all. A
-    /// log that they do not continue is marked as incomplete.
+    /// log that they do not continue counts as incomplete.
     pub(super) fn replay_orphans(&self, name: &PartitionName) -> Result<bool, DiskError> {
         if !self.has_orphaned_entries(&name.0, name.1) || !self.has_segments(name)? {
             return Ok(false);
@@ -99,7 +100,7 @@ impl LogDir {
         self.known.lock().opened.insert(name.clone());
         let is_complete = journal::replay_orphans(&*self.disk, &self.path, &log_name(name))?;
         if !is_complete {
-            self.mark_incomplete(&name.0, name.1, 0)?;
+            self.known.lock().outdated.insert(name.clone());
         }
         Ok(is_complete)
     }
@@ -124,7 +125,7 @@ impl LogDir {
     pub(super) fn remove_orphans(&self, name: &PartitionName) -> Result<(), DiskError> {
         self.disk.remove(&self.orphans_file(name))?;
         self.disk.sync_dir(&self.orphans_dir())?;
-        self.known.lock().orphaned.remove(name);
+        self.known.lock().forget_orphans(name);
         Ok(())
     }
 

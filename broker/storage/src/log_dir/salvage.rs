@@ -166,10 +166,13 @@ impl LogDir {
     /// Returns the last known high watermark of a log that may lack its latest records.
     pub fn incomplete_log(&self, topic: &str, partition: i32) -> Option<i64> {
         let known = self.known.lock();
-        if known.incomplete.is_empty() {
+        if known.incomplete.is_empty() && known.outdated.is_empty() {
             return None;
         }
-        known.incomplete.get(&(topic.to_owned(), partition)).copied()
+        let name = (topic.to_owned(), partition);
+        let high_watermark = known.high_watermarks.get(&name).copied().unwrap_or(0);
+        let outdated = known.outdated.contains(&name).then_some(high_watermark);
+        known.incomplete.get(&name).copied().max(outdated)
     }
 
     /// Replaces the topic id of a log that is not open.
@@ -184,7 +187,8 @@ impl LogDir {
     }
 
     pub fn has_incomplete_logs(&self) -> bool {
-        !self.known.lock().incomplete.is_empty()
+        let known = self.known.lock();
+        !known.incomplete.is_empty() || !known.outdated.is_empty()
     }
 
     /// Records that a log has caught up, or that its loss was accepted. The next checkpoint makes that

@@ -339,6 +339,108 @@ fn returning_log_gets_its_entries_or_is_incomplete() {
     }
 }
 
+/// Replaces the first log with `older` after a power loss, and restarts. Keeps the original in `away`.
+fn restart_with_older_copy(fixture: &Fixture, older: &[u8]) -> LogDir {
+    let root = fixture.root.path();
+    fixture.dir.release();
+    fs::rename(root.join("t-0"), root.join("away")).unwrap();
+    fs::create_dir(root.join("t-0")).unwrap();
+    fs::copy(root.join("away/partition.metadata"), root.join("t-0/partition.metadata")).unwrap();
+    fs::write(segment(root, 0), older).unwrap();
+    let dir = LogDir::open(Arc::new(OsDisk), root).unwrap();
+    assert!(dir.incomplete_log("t", 0).is_some());
+    dir
+}
+
+fn restart_with_original(dir: &LogDir) -> LogDir {
+    dir.mark_clean(0).unwrap();
+    dir.release();
+    fs::remove_dir_all(dir.path().join("t-0")).unwrap();
+    fs::rename(dir.path().join("away"), dir.path().join("t-0")).unwrap();
+    LogDir::open(Arc::new(OsDisk), dir.path()).unwrap()
+}
+
+fn shorten(path: &Path, len: u64) {
+    fs::File::options().write(true).open(path).unwrap().set_len(len).unwrap();
+}
+
+#[test]
+fn original_gets_the_entries_that_start_beyond_an_older_copy() {
+    let fixture = Fixture::with_commits(3, JournalLimits::default());
+    let root = fixture.root.path();
+    shorten(&segment(root, 0), fixture.synced_len);
+    restart_with_older_copy(&fixture, &[]).release();
+    assert_eq!(fs::metadata(segment(root, 0)).unwrap().len(), 0);
+
+    let dir = LogDir::open(Arc::new(OsDisk), root).unwrap();
+    assert!(dir.incomplete_log("t", 0).is_some());
+    let dir = restart_with_original(&dir);
+    assert_eq!(dir.incomplete_log("t", 0), None);
+    assert_eq!(open_log(&dir, 0).end_offset(), 4);
+    assert!(!dir.has_orphaned_entries("t", 0));
+}
+
+/// Returns a log with the journaled offsets 1 and 3, each after a synced one in its segment, and the
+/// synced length of the second segment.
+fn with_two_segments() -> (Fixture, u64) {
+    let mut fixture = Fixture::with_commits(1, JournalLimits::default());
+    let log = &mut fixture.logs[0];
+    let first_len = log.size();
+    log.roll(0).unwrap();
+    append(log, "second");
+    log.flush().unwrap();
+    let synced_len = log.size() - first_len;
+    assert!(fixture.commit());
+    (fixture, synced_len)
+}
+
+#[test]
+fn original_gets_all_entries_if_an_older_copy_lacks_a_segment() {
+    let (fixture, synced_len) = with_two_segments();
+    let root = fixture.root.path();
+    shorten(&segment(root, 0), fixture.synced_len);
+    shorten(&root.join("t-0/00000000000000000002.log"), synced_len);
+    let older = fs::read(segment(root, 0)).unwrap();
+    let dir = restart_with_original(&restart_with_older_copy(&fixture, &older));
+    assert_eq!(dir.incomplete_log("t", 0), None);
+    assert_eq!(offsets(&read_all(&open_log(&dir, 0), 0, 1 << 20)), [0, 1, 2, 3]);
+}
+
+#[test]
+fn older_copy_that_has_accepted_records_never_gets_the_entries() {
+    let fixture = Fixture::with_commits(3, JournalLimits::default());
+    let root = fixture.root.path();
+    let dir = restart_with_older_copy(&fixture, &[]);
+    let mut log = open_log(&dir, 0);
+    // The log now ends exactly where the first entry starts.
+    append(&mut log, "other");
+    log.flush().unwrap();
+    assert_eq!(log.size(), fixture.synced_len);
+    dir.release();
+
+    let dir = LogDir::open(Arc::new(OsDisk), root).unwrap();
+    assert!(dir.incomplete_log("t", 0).is_some());
+    assert_eq!(open_log(&dir, 0).end_offset(), 1);
+    assert_eq!(storage::discarded::list(&OsDisk, root).unwrap().len(), 1);
+}
+
+#[test]
+fn deleted_or_shortened_earlier_segment_leaves_no_orphans() {
+    for is_deleted in [false, true] {
+        let (fixture, _) = with_two_segments();
+        let root = fixture.root.path();
+        fixture.dir.release();
+        if is_deleted {
+            fs::remove_file(segment(root, 0)).unwrap();
+        } else {
+            shorten(&segment(root, 0), 0);
+        }
+        let dir = LogDir::open(Arc::new(OsDisk), root).unwrap();
+        assert!(!dir.has_orphaned_entries("t", 0));
+        assert_eq!(dir.incomplete_log("t", 0), None);
+    }
+}
+
 #[test]
 fn recreated_log_does_not_get_the_entries_of_a_missing_one() {
     let fixture = Fixture::with_commits(3, JournalLimits::default());
