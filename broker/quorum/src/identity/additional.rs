@@ -46,22 +46,23 @@ impl Identity {
         dir: &Path,
         entropy: &mut dyn Entropy,
     ) -> Result<Identity, IdentityError> {
-        let path = dir.join(FILE_NAME);
         let mark = FolderMark::read(disk, dir)?;
-        let mut identity = Identity { directory_id: entropy.uuid(), ..self.clone() };
-        if let Some(found) = self.read_further(disk, dir)? {
-            if mark == FolderMark::Copy {
-                copy::remove(disk, dir)?;
-                tracing::warn!(
-                    "{} looks like a copy: its replicas must catch up from other brokers before \
-                     they rejoin the ISR",
-                    dir.display()
-                );
-            } else {
-                identity = found;
+        let identity = match self.read_further(disk, dir)? {
+            Some(found) if mark != FolderMark::Copy => found,
+            found => {
+                if found.is_some() {
+                    copy::remove(disk, dir)?;
+                    tracing::warn!(
+                        "{} looks like a copy: its replicas must catch up from other brokers before \
+                         they rejoin the ISR",
+                        dir.display()
+                    );
+                }
+                let identity = Identity { directory_id: entropy.uuid(), ..self.clone() };
+                disk.write_file_atomically(&dir.join(FILE_NAME), identity.to_text().as_bytes())?;
+                identity
             }
-        }
-        disk.write_file_atomically(&path, identity.to_text().as_bytes())?;
+        };
         if mark != FolderMark::Original {
             FolderMark::write(disk, dir)?;
         }
@@ -88,6 +89,8 @@ mod tests {
         let file = dir.join(FILE_NAME);
         let new = Identity { directory_id: Uuid([7; 16]), ..old.clone() };
         let text = std::fs::read_to_string(&file).unwrap();
+        assert_eq!(first.establish_further(&OsDisk, dir, &mut Count(0)).unwrap(), old);
+        assert_eq!(std::fs::read_to_string(&file).unwrap(), text);
         let edited = text.replace(&old.directory_id.to_string(), &new.directory_id.to_string());
         std::fs::write(&file, edited).unwrap();
         let rejected = first.check_further(&OsDisk, dir).unwrap_err().to_string();
