@@ -104,13 +104,13 @@ impl Identity {
                 Contents::New | Contents::Replica => Ok(found),
             };
         }
+        if contents != Contents::New && disk.exists(&metadata)? {
+            return Err(IdentityError::Missing(dir.to_owned()));
+        }
+        // A repair must not give the old identity to the new metadata.
+        copy::remove(disk, dir)?;
         if contents != Contents::New {
-            if disk.exists(&metadata)? {
-                return Err(IdentityError::Missing(dir.to_owned()));
-            }
             sync_ancestors(disk, dir);
-            // A repair must not give the old identity to the new metadata.
-            copy::remove(disk, dir)?;
             directory::create(disk, &metadata)?;
         }
         let identity = Identity {
@@ -118,7 +118,6 @@ impl Identity {
             node_id,
             directory_id: entropy.uuid(),
         };
-        copy::remove(disk, dir)?;
         disk.write_file_atomically(&path, identity.to_text().as_bytes())?;
         Ok(identity)
     }
