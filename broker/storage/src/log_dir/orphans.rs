@@ -114,7 +114,7 @@ impl LogDir {
         let path = self.orphans_file(name);
         let modified_ms = self.disk.open(&path, OpenMode::Read)?.modified_ms()?;
         match self.discard_orphaned_entries(&name.0, name.1, modified_ms.unwrap_or(0)) {
-            Err(error) if error.is_transient() => {
+            Err(error) if error.is_transient() && error.failure == DiskFailure::Full => {
                 tracing::warn!("removing {} without keeping a copy: {error}", path.display());
                 self.remove_orphans(name)
             }
