@@ -2,8 +2,11 @@
 //!
 //! Polling backs off while a file is idle, so that hundreds of idle connectors use little CPU.
 
+use std::fs::{File, Metadata};
+use std::hash::{DefaultHasher, Hash, Hasher};
 use std::os::unix::fs::MetadataExt;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 /// Minimum poll interval.
@@ -14,24 +17,27 @@ const MAX_WAIT: Duration = Duration::from_secs(1);
 /// The poll interval is the idle time divided by this.
 const IDLE_DIVISOR: u32 = 10;
 
-/// A fingerprint of file metadata. Empty if the file is missing or inaccessible.
+/// A fingerprint of file metadata. All missing or inaccessible files have the same one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Stamp(Option<[u64; 7]>);
+pub struct Stamp(u64);
 
 impl Stamp {
     pub fn of(path: &Path) -> Stamp {
-        let unsigned = i64::cast_unsigned;
-        Stamp(std::fs::metadata(path).ok().map(|file| {
-            [
-                file.dev(),
-                file.ino(),
-                file.len(),
-                unsigned(file.mtime()),
-                unsigned(file.mtime_nsec()),
-                unsigned(file.ctime()),
-                unsigned(file.ctime_nsec()),
-            ]
-        }))
+        Stamp::with_open_files(path, &[])
+    }
+
+    /// Also covers open files, which the path no longer names after a rotation.
+    pub(super) fn with_open_files(path: &Path, files: &[Arc<File>]) -> Stamp {
+        let fields = |file: Metadata| {
+            let times = [file.mtime(), file.mtime_nsec(), file.ctime(), file.ctime_nsec()];
+            (file.dev(), file.ino(), file.len(), times)
+        };
+        let mut hasher = DefaultHasher::new();
+        std::fs::metadata(path).ok().map(fields).hash(&mut hasher);
+        for file in files {
+            file.metadata().ok().map(fields).hash(&mut hasher);
+        }
+        Stamp(hasher.finish())
     }
 }
 

@@ -13,7 +13,7 @@ use std::time::{Duration, Instant, SystemTime};
 const COMPARED_BYTES: usize = 1 << 10;
 
 /// Idle time after which a file counts as completely written.
-const QUIET_PERIOD: Duration = Duration::from_secs(2);
+pub(super) const QUIET_PERIOD: Duration = Duration::from_secs(2);
 
 /// Maximum duration of an in-place copy. A slower copy is read twice.
 const MAX_COPY_DURATION: Duration = Duration::from_secs(30);

@@ -2,6 +2,9 @@
 //!
 //! `position` is as in Kafka. `checksum` is an extension that covers the preceding bytes. It is
 //! prefixed with the position, so it is ignored if a user changes only the position.
+//!
+//! `inode` and `previous` identify the file and its predecessor after a rotation. They apply only to
+//! a file that also matches its checksum.
 
 use serde_json::Value;
 
@@ -9,6 +12,8 @@ use crate::api::OffsetMap;
 
 pub const POSITION: &str = "position";
 const CHECKSUM: &str = "checksum";
+const INODE: &str = "inode";
+const PREVIOUS: &str = "previous";
 
 /// The position from which reading resumes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
@@ -39,9 +44,60 @@ impl FileOffset {
     }
 }
 
+/// The files to which an offset refers.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+pub(super) struct Origin {
+    pub(super) inode: Option<u64>,
+    /// The end of the previous file, while that is watched for late writes.
+    pub(super) previous: Option<Bookmark>,
+}
+
+/// A position in a rotated file, stored as `inode:position:checksum`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) struct Bookmark {
+    pub(super) inode: u64,
+    pub(super) position: u64,
+    pub(super) checksum: u32,
+}
+
+impl Origin {
+    pub(super) fn read(offset: &OffsetMap) -> Origin {
+        let text = |key: &str| offset.get(key).and_then(Value::as_str);
+        let previous = text(PREVIOUS).and_then(|text| {
+            let mut parts = text.split(':');
+            Some(Bookmark {
+                inode: parts.next()?.parse().ok()?,
+                position: parts.next()?.parse().ok()?,
+                checksum: u32::from_str_radix(parts.next()?, 16).ok()?,
+            })
+        });
+        Origin { inode: text(INODE).and_then(|text| text.parse().ok()), previous }
+    }
+
+    pub(super) fn add_to(self, mut offset: OffsetMap) -> OffsetMap {
+        if let Some(inode) = self.inode {
+            // An inode can exceed the range of Connect's integers.
+            offset.insert(INODE.to_owned(), inode.to_string().into());
+        }
+        if let Some(Bookmark { inode, position, checksum }) = self.previous {
+            offset.insert(PREVIOUS.to_owned(), format!("{inode}:{position}:{checksum:08x}").into());
+        }
+        offset
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn origin_is_optional_and_round_trips() {
+        let offset = FileOffset { position: 14, checksum: Some(1) }.write();
+        assert_eq!(Origin::read(&offset), Origin::default());
+        let previous = Some(Bookmark { inode: 7, position: 9, checksum: 0x1f2e });
+        let origin = Origin { inode: Some(u64::MAX), previous };
+        assert_eq!(Origin::read(&origin.add_to(offset)), origin);
+    }
 
     #[test]
     fn checksum_applies_only_to_its_position() {

@@ -11,10 +11,10 @@ use serde_json::json;
 
 use super::FILE;
 use super::changes::{SHORTEST_WAIT, Stamp, Unchanged};
-use super::offset::FileOffset;
+use super::offset::{FileOffset, Origin};
 use super::source::{BATCH_SIZE, ENCODING, FILENAME, FileStreamSourceConnector, TOPIC};
 use super::text;
-use super::text_reader::{Line, Seen, TextReader};
+use super::text_reader::{Line, Seen, Skipped, TextReader};
 use crate::api::config::Config;
 use crate::api::{
     ConnectError, ConnectRecord, Connector, OffsetMap, Schema, SchemaAndValue, SourceBatch,
@@ -35,6 +35,7 @@ pub(super) struct FileStreamSourceTask {
     unchanged: Option<Unchanged>,
     /// The resume position if a stop interrupts a read.
     offset: FileOffset,
+    origin: Origin,
     path: PathBuf,
     /// Whether the file is no longer being written.
     is_finished: bool,
@@ -52,6 +53,7 @@ impl FileStreamSourceTask {
             seen: None,
             unchanged: None,
             offset: FileOffset::default(),
+            origin: Origin::default(),
             path: PathBuf::new(),
             is_finished,
         }
@@ -59,7 +61,7 @@ impl FileStreamSourceTask {
 
     fn open(&self) -> TextReader {
         let FileOffset { position, checksum } = self.offset;
-        TextReader::new(&self.path, self.encoding, position, checksum)
+        TextReader::new(&self.path, self.encoding, position, checksum).with_origin(self.origin)
     }
 
     async fn read(&mut self) -> Result<Vec<Line>, ConnectError> {
@@ -84,22 +86,18 @@ impl FileStreamSourceTask {
         });
         let (mut reader, stamp, result) =
             work.await.map_err(|e| ConnectError::fatal(format!("the reader failed: {e}")))?;
+        for skipped in reader.take_skipped() {
+            self.report(skipped);
+        }
         let (lines, seen) = result.map_err(|e| ConnectError::fatal(e.to_string()))?;
         self.offset = FileOffset { position: reader.position(), checksum: reader.checksum() };
+        self.origin = reader.origin();
         if !was_garbled && let Some(garbled) = reader.garbled() {
             let message = format!(
                 "{garbled}; U+FFFD takes the place of wrong bytes, also in later lines; set \
                  'encoding' if the file has another one"
             );
             data_problem::report("InvalidText", &self.file, message);
-        }
-        if let (Some(rotated), Some(position)) = (reader.take_rotated(), reader.replaced_at()) {
-            let message = format!(
-                "the file was replaced before its end was read; append what follows byte \
-                 {position} of {} to the new file",
-                rotated.display()
-            );
-            data_problem::report("RecordsSkipped", &self.file, message);
         }
         self.reader = Some(reader);
         let is_idle = matches!(seen, Seen::End { .. } | Seen::Missing);
@@ -108,14 +106,42 @@ impl FileStreamSourceTask {
         Ok(lines)
     }
 
+    fn report(&self, skipped: Skipped) {
+        let (reason, message) = match skipped {
+            Skipped::Bytes { file, position } => {
+                let file = file.map_or_else(
+                    || "the old file, which was moved or deleted,".to_owned(),
+                    |file| file.display().to_string(),
+                );
+                let message = format!(
+                    "the file was replaced before its end was read; append what follows byte \
+                     {position} of {file} to the new file"
+                );
+                ("RecordsSkipped", message)
+            }
+            Skipped::Unknown { position } => {
+                let message = format!(
+                    "the file was rotated and then compressed or removed while the task was \
+                     stopped; append anything that follows its byte {position}, and any later \
+                     rotated files, to the new file"
+                );
+                ("RecordsMayBeSkipped", message)
+            }
+        };
+        data_problem::report(reason, &self.file, message);
+    }
+
     /// Waits for the next check of an idle file and returns whether it changed.
     async fn has_changed(&self, unchanged: Unchanged) -> Result<bool, ConnectError> {
         tokio::time::sleep(unchanged.wait(Instant::now())).await;
-        if self.unterminated_length().is_some() {
+        let Some(reader) = &self.reader else { return Ok(true) };
+        if self.unterminated_length().is_some() || reader.has_file_to_close(Instant::now()) {
             return Ok(true);
         }
         let path = self.path.clone();
-        let stamp = tokio::task::spawn_blocking(move || Stamp::of(&path)).await;
+        let files = reader.open_files();
+        let stamp =
+            tokio::task::spawn_blocking(move || Stamp::with_open_files(&path, &files)).await;
         let stamp = stamp.map_err(|e| ConnectError::fatal(format!("the reader failed: {e}")))?;
         Ok(stamp != unchanged.stamp)
     }
@@ -133,8 +159,10 @@ impl FileStreamSourceTask {
     fn to_batch(&self, lines: Vec<Line>, timestamp_ms: i64) -> SourceBatch {
         let offset = |line: &Line| FileOffset { position: line.end, checksum: line.checksum };
         let offsets: Vec<_> = lines.iter().map(offset).collect();
-        let offsets =
-            SourceOffsets::new(Arc::clone(&self.partition), move |index| offsets[index].write());
+        let origin = self.origin;
+        let offsets = SourceOffsets::new(Arc::clone(&self.partition), move |index| {
+            origin.add_to(offsets[index].write())
+        });
         let records = lines.into_iter().map(|line| ConnectRecord {
             topic: self.topic.clone(),
             value: SchemaAndValue::new(Schema::string(), Value::String(line.text)),
@@ -170,6 +198,7 @@ impl SourceTask for FileStreamSourceTask {
             if let Some(offset) = context.offsets.offset(&self.partition) {
                 self.offset = FileOffset::read(&offset)
                     .ok_or_else(|| ConnectError::fatal("the stored offset has no position"))?;
+                self.origin = Origin::read(&offset);
             }
             self.reader = Some(self.open());
             Ok(())

@@ -1,3 +1,4 @@
+use std::io::Write;
 use std::path::Path;
 
 use super::super::{FileStreamSourceConnector, FinishedFileSourceConnector};
@@ -194,4 +195,31 @@ async fn reads_replacement_after_unread_lines_of_old_file() {
     assert!(!task.at_end(), "the new file was not read yet");
     assert_eq!(poll_until(&mut task, 1).await, ["three"]);
     assert!(task.at_end());
+}
+
+#[tokio::test]
+async fn idle_task_reads_and_reports_late_writes_to_rotated_file() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("in.txt");
+    let rotated = dir.path().join("in.txt.1");
+    std::fs::write(&path, "one\n").unwrap();
+    let mut writer = std::fs::File::options().append(true).open(&path).unwrap();
+    let mut task = started(dir.path(), None).await;
+    assert_eq!(poll_until(&mut task, 1).await, ["one"]);
+    std::fs::rename(&path, &rotated).unwrap();
+    std::fs::write(&path, "").unwrap();
+    for _ in 0..2 {
+        assert!(task.poll().await.unwrap().is_empty());
+    }
+    writer.write_all(b"two\n").unwrap();
+    assert_eq!(poll_until(&mut task, 1).await, ["two"]);
+    std::fs::write(&path, "three\n").unwrap();
+    assert_eq!(poll_until(&mut task, 1).await, ["three"]);
+
+    writer.write_all(b"late\n").unwrap();
+    let problems = data_problem::Collector::default();
+    assert!(problems.scope(task.poll()).await.unwrap().is_empty());
+    let problem = problems.take().remove(0);
+    assert_eq!(problem.reason, "RecordsSkipped");
+    assert!(problem.message.contains("byte 8 of"), "{}", problem.message);
 }

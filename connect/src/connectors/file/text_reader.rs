@@ -4,26 +4,40 @@
 //! file is read from the start, which is reported in the log and task status. See
 //! [`super::identity`] for replacement detection and [`super::text`] for decoding.
 //!
-//! * `file`: tracks the open file.
+//! * `rotation`: decides which open file to read.
+//! * `file`: applies those decisions, and finds skipped bytes.
+//! * `handle`: an open file.
+//! * `siblings`: rotated files in the same directory.
 //! * `outcome`: read results.
 
 mod file;
+mod handle;
 mod outcome;
+mod rotation;
+#[cfg(test)]
+mod rotation_tests;
+mod siblings;
 
 use std::fs::File;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::{Instant, SystemTime};
 
 use bytes::{Bytes, BytesMut};
 use encoding_rs::{Encoding, UTF_8};
-use file::Opened;
+use file::Predecessor;
+use handle::Handle;
 use protocol::Str;
+use rotation::Rotation;
 
 use super::changes::Stamp;
 use super::identity::Identity;
 use super::look::{lines_before, read_at};
+use super::offset::Origin;
 use super::text::{DECISIVE_BYTES, TextFormat};
 
+pub(super) use outcome::Skipped;
 pub use outcome::{Line, ReadError, Seen};
 
 /// Maximum bytes scanned to find a line number for a warning. Later lines are reported by position.
@@ -39,7 +53,14 @@ pub const CHUNK_BYTES: usize = 64 << 10;
 #[derive(Debug)]
 pub struct TextReader {
     path: PathBuf,
-    file: Option<File>,
+    rotation: Rotation,
+    /// The files to which the position refers.
+    origin: Origin,
+    predecessor: Option<Predecessor>,
+    /// The newest modification time of the open files when the path last named one of them.
+    last_write: Option<SystemTime>,
+    /// The current file's modification time when it last matched what was read.
+    verified_write: Option<SystemTime>,
     /// The configured encoding. If none is configured or detected, the file is decoded as lossy
     /// UTF-8.
     encoding: Option<&'static Encoding>,
@@ -57,8 +78,8 @@ pub struct TextReader {
     replaced_at: Option<u64>,
     /// Description of the first line that needed U+FFFD replacement.
     garbled: Option<String>,
-    /// The file that had unread bytes when it was rotated, until the task has reported it.
-    rotated: Option<PathBuf>,
+    /// Losses that the task has not reported yet.
+    skipped: Vec<Skipped>,
 }
 
 impl TextReader {
@@ -72,7 +93,11 @@ impl TextReader {
     ) -> TextReader {
         TextReader {
             path: path.to_owned(),
-            file: None,
+            rotation: Rotation::default(),
+            origin: Origin::default(),
+            predecessor: None,
+            last_write: None,
+            verified_write: None,
             encoding,
             format: TextFormat::of(&[], encoding.unwrap_or(UTF_8)),
             position,
@@ -82,17 +107,35 @@ impl TextReader {
             failure: None,
             replaced_at: None,
             garbled: None,
-            rotated: None,
+            skipped: Vec::new(),
         }
+    }
+
+    /// Sets the files to which the position refers, so that they are found after a rename.
+    pub(super) fn with_origin(self, origin: Origin) -> TextReader {
+        TextReader { origin, ..self }
+    }
+
+    pub(super) fn origin(&self) -> Origin {
+        self.origin
     }
 
     pub fn position(&self) -> u64 {
         self.position
     }
 
-    /// Returns the file's current metadata stamp.
+    /// Returns the current metadata stamp of the path and the open files.
     pub fn stamp(&self) -> Stamp {
-        Stamp::of(&self.path)
+        Stamp::with_open_files(&self.path, &self.open_files())
+    }
+
+    pub(super) fn open_files(&self) -> Vec<Arc<File>> {
+        self.rotation.handles().map(|handle| Arc::clone(&handle.file)).collect()
+    }
+
+    /// Returns whether the next read would close a rotated file.
+    pub(super) fn has_file_to_close(&self, now: Instant) -> bool {
+        self.rotation.has_expired(now)
     }
 
     /// Returns the checksum of the bytes before the position, if known.
@@ -110,9 +153,9 @@ impl TextReader {
         self.garbled.as_deref()
     }
 
-    /// Returns a rotated file whose end was skipped at the last replacement, once.
-    pub(super) fn take_rotated(&mut self) -> Option<PathBuf> {
-        self.rotated.take()
+    /// Returns the losses that were found since the last call.
+    pub(super) fn take_skipped(&mut self) -> Vec<Skipped> {
+        std::mem::take(&mut self.skipped)
     }
 
     /// Reads up to `max` complete lines. A missing file is not an error.
@@ -121,8 +164,14 @@ impl TextReader {
     /// When the file cannot be read, or the next line is longer than [`MAX_LINE_BYTES`] or not in
     /// the configured encoding.
     pub fn read(&mut self, max: usize) -> Result<(Vec<Line>, Seen), ReadError> {
+        self.read_at_time(max, Instant::now())
+    }
+
+    fn read_at_time(&mut self, max: usize, now: Instant) -> Result<(Vec<Line>, Seen), ReadError> {
         let mut lines = Vec::new();
-        match self.read_into(&mut lines, max) {
+        let result = self.read_into(&mut lines, max, now);
+        self.check_watched(now);
+        match result {
             Ok(seen) => Ok((lines, seen)),
             Err(error) if lines.is_empty() => Err(error),
             Err(error) => {
@@ -132,13 +181,19 @@ impl TextReader {
         }
     }
 
-    fn read_into(&mut self, lines: &mut Vec<Line>, max: usize) -> Result<Seen, ReadError> {
+    fn read_into(
+        &mut self,
+        lines: &mut Vec<Line>,
+        max: usize,
+        now: Instant,
+    ) -> Result<Seen, ReadError> {
         if let Some(failure) = self.failure.take() {
             return Err(failure);
         }
-        let opened = self.open()?;
-        if opened == Opened::Missing {
-            return Ok(Seen::Missing);
+        // An unreadable replacement fails the read only after the open files are drained.
+        let path_exists = self.follow_path(now);
+        if self.rotation.current().is_none() {
+            return path_exists.map(|_| Seen::Missing);
         }
         let mut is_verified = false;
         loop {
@@ -148,21 +203,29 @@ impl TextReader {
                     return Ok(Seen::More);
                 }
             }
-            if !is_verified && !self.is_same()? {
+            if !is_verified && !self.is_same(now)? {
                 return Ok(Seen::More);
             }
             is_verified = true;
-            if !self.fill()? {
-                let unfinished = self.buffer.len() - self.mark();
-                if unfinished <= CHUNK_BYTES {
-                    // An unterminated line may still change, so reread it next time.
-                    self.clear_buffer();
-                }
-                return Ok(match opened {
-                    Opened::Renamed => Seen::Renamed,
-                    _ => Seen::End { unfinished },
-                });
+            if self.fill()? {
+                continue;
             }
+            let has_successor = self.rotation.has_successor();
+            // The lines of one read come from one file.
+            if has_successor && lines.is_empty() {
+                self.switch(now);
+                is_verified = false;
+                continue;
+            }
+            let unfinished = self.buffer.len() - self.mark();
+            if unfinished <= CHUNK_BYTES {
+                // An unterminated line may still change, so reread it next time.
+                self.clear_buffer();
+            }
+            if has_successor {
+                return Ok(Seen::Renamed);
+            }
+            return Ok(if path_exists? { Seen::End { unfinished } } else { Seen::Missing });
         }
     }
 
@@ -176,7 +239,7 @@ impl TextReader {
             let line = self.line_number()?;
             return Err(ReadError::LineTooLong { path: self.path.clone(), line });
         }
-        let Some(file) = &self.file else { return Ok(false) };
+        let Some(Handle { file, .. }) = self.rotation.current() else { return Ok(false) };
         let old_length = self.buffer.len();
         self.buffer.resize(old_length + CHUNK_BYTES, 0);
         let read = read_at(file, &mut self.buffer[old_length..], self.position + old_length as u64);
@@ -293,7 +356,7 @@ impl TextReader {
     }
 
     fn line_number(&self) -> Result<u64, ReadError> {
-        let Some(file) = &self.file else { return Ok(1) };
+        let Some(Handle { file, .. }) = self.rotation.current() else { return Ok(1) };
         let before = lines_before(file, self.format, self.position).map_err(|e| self.io(e))?;
         Ok(before + 1)
     }

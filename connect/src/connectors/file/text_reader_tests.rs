@@ -231,6 +231,7 @@ fn finds_unread_end_of_a_file_that_was_rotated_before_the_start() {
         let mut reader = TextReader::new(&fixture.path, None, reader.position(), reader.checksum());
         // The first read only suspects a replacement.
         assert_eq!([lines(&mut reader), lines(&mut reader)].concat(), ["three"]);
-        assert_eq!(reader.take_rotated(), (!unread.is_empty()).then_some(rotated));
+        let skipped = Skipped::Bytes { file: Some(rotated), position: 4 };
+        assert_eq!(reader.take_skipped().pop(), (!unread.is_empty()).then_some(skipped));
     }
 }

@@ -22,6 +22,15 @@ pub enum ReadError {
     OtherEncoding { path: PathBuf, line: u64, encoding: &'static str },
 }
 
+/// Bytes of a rotated file that will not be read.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Skipped {
+    /// The bytes from `position` on. `file` is `None` if it was deleted or moved elsewhere.
+    Bytes { file: Option<PathBuf>, position: u64 },
+    /// The file of the stored offset is gone, so its length is unknown.
+    Unknown { position: u64 },
+}
+
 /// A line without its terminator, and the resume position.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Line {
@@ -39,7 +48,7 @@ pub enum Seen {
     More,
     /// End of file, with the length of any unterminated line.
     End { unfinished: usize },
-    /// End of a renamed or deleted file. The next read reopens the path.
+    /// End of a renamed or deleted file. The next read continues in its replacement.
     Renamed,
     /// There is no such file.
     Missing,
