@@ -307,6 +307,7 @@ impl Partitions {
                     .filter(|(before, after)| may_be_last_intact(self.node_id, before, after))
                     // `after` may be several elections later, if images were skipped.
                     .map(|(before, _)| before.leader_epoch + 1);
+                planted!(RemovedReplicaDeleted, kept_in_epoch => None);
                 removed.push(Removal { key: (topic.id, index), folder, kept_in_epoch });
             }
         }

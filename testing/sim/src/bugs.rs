@@ -165,6 +165,7 @@ catalog! {
         LostFirstSegmentIgnored: "A missing first segment is treated as deleted by retention.",
         RepairedSegmentUnsynced: "A repair swaps in a segment before it is durable.",
         RepairFromOneReplica: "A repair asks only one of the other replicas.",
+        RemovedReplicaDeleted: "A lower replication factor deletes the removed logs immediately.",
     }
 
     /// Bugs in the broker's executors. The scenario injects `CopyMistakenForOriginal`.

@@ -249,7 +249,12 @@ pub(super) fn change_transaction_version(world: &World) {
     send(world, 1, &request);
 }
 
-fn set_replicas(world: &World, topic: &str, partition_index: i32, replicas: Option<Vec<i32>>) {
+pub(super) fn set_replicas(
+    world: &World,
+    topic: &str,
+    partition_index: i32,
+    replicas: Option<Vec<i32>>,
+) {
     let partitions = vec![reassignments::ReassignablePartition { partition_index, replicas }];
     let topics = vec![reassignments::ReassignableTopic { name: Str::copy(topic), partitions }];
     let request =
@@ -288,10 +293,10 @@ fn request_election(world: &World, election_type: i8, topic: &str, index: i32) {
 
 /// Makes a replica the preferred leader, and elects it.
 pub(super) fn move_leader(world: &World, topic: &str, index: i32, leader: usize) {
-    let Some((_, partition)) = world.partition(topic, index) else { return };
+    let Some((key, partition)) = world.partition(topic, index) else { return };
     let mut replicas = partition.replicas.to_vec();
     replicas.sort_by_key(|id| *id != leader as i32);
-    if !partition.is_reassigning() {
+    if !partition.is_reassigning() && !world.resizes.is_active(key) {
         set_replicas(world, topic, index, Some(replicas));
         request_election(world, PREFERRED_ELECTION, topic, index);
     }

@@ -4,6 +4,7 @@
 //! Until a replica has healed, the checks read the original batches instead of the damaged ones, so
 //! that they neither fail nor reveal the damage to the broker.
 
+use std::collections::BTreeSet;
 use std::io::IoSlice;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
@@ -161,6 +162,32 @@ impl World {
         injury.is_read.then_some((injury.machine, injury.key, injury.offsets.start))
     }
 
+    /// Keeps consumers from returning to a partition's current damage.
+    pub(super) fn stop_reading_damage(&self, key: Key) {
+        for injury in self.injuries.borrow_mut().iter_mut().filter(|it| it.key == key) {
+            injury.is_read = false;
+        }
+    }
+
+    /// Returns the machines on which a partition has not healed.
+    pub(super) fn damaged_replicas(&self, key: Key) -> BTreeSet<usize> {
+        self.unhealed_damage();
+        self.injuries.borrow().iter().filter(|it| it.key == key).map(|it| it.machine).collect()
+    }
+
+    /// Returns whether a replica needs another copy to heal, unlike one with a damaged index.
+    pub(super) fn has_damaged_records(&self, machine: usize, key: Key) -> bool {
+        self.unhealed_damage();
+        self.injuries_of(machine).iter().any(|it| it.key == key && !it.offsets.is_empty())
+    }
+
+    /// Returns the offset after the original batches of a partition's last damaged segment, or 0.
+    pub(super) fn damaged_end(&self, key: Key) -> i64 {
+        let injuries = self.injuries.borrow();
+        let last = injuries.iter().filter(|it| it.key == key).filter_map(|it| it.original.last());
+        last.map(|batch| batch.header().next_offset()).max().unwrap_or(0)
+    }
+
     /// Describes damage that has not been repaired, if there is any.
     pub(super) fn unhealed_damage(&self) -> Option<String> {
         let mut injuries = self.injuries.borrow_mut();
@@ -177,6 +204,9 @@ impl World {
         let ((topic, index), flushed) =
             fastrand::choice(checkpoint::read(&*disk, &checkpoints).ok()?)?;
         let key = (self.image().topic(&topic)?.id, index);
+        if self.resizes.is_active(key) {
+            return None;
+        }
         let dir = data_dir().join(format!("{topic}-{index}"));
         let committed = |id| Some(self.checker.borrow().replicas.get(&(id, key))?.high_watermark);
         let limit = flushed.min(committed(machine.id)?);

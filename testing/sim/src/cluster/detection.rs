@@ -162,6 +162,7 @@ const RARE: &[Bug] = &[
     UnreadableLogReplaced,
     DeposedShareLeaderWrites,
     TruncationIgnoredByShareGroup,
+    RemovedReplicaDeleted,
 ];
 
 /// Returns every bug that the cluster simulation must detect.

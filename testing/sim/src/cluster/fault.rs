@@ -57,6 +57,8 @@ pub(super) enum Fault {
     /// A broker restarts gracefully.
     Stop,
     Reassign,
+    /// A partition loses replicas for a while, possibly all intact ones.
+    LowerReplicationFactor,
     /// Leadership moves without a failure.
     Elect,
     /// An unclean leader election is requested.
@@ -276,9 +278,13 @@ impl Scenario {
                 (InterimLeader, 1),
                 (IsolatedLeader, 1),
             ],
-            Scenario::Damage => {
-                &[(DamagedSegments, 4), (AllDamaged, 1), (PowerInCall, 2), (Elect, 1)]
-            }
+            Scenario::Damage => &[
+                (DamagedSegments, 4),
+                (AllDamaged, 1),
+                (PowerInCall, 2),
+                (Elect, 1),
+                (LowerReplicationFactor, 2),
+            ],
             Scenario::Tiering => &[
                 (Kill, 2),
                 (KillInCall, 2),

@@ -167,6 +167,9 @@ impl World {
                 self.machines[self.controller().unwrap_or(id)].send(Command::ResignAsController);
             }
             Fault::Reassign => admin::reassign(self),
+            Fault::LowerReplicationFactor if self.plan.resizes => {
+                self.lower_replication_factor(duration_ms);
+            }
             Fault::Elect => admin::elect(self),
             Fault::Unclean => admin::elect_uncleanly(self),
             Fault::Delete => admin::delete_topic(self),
@@ -200,6 +203,7 @@ impl World {
             | Fault::RemovedMetadata
             | Fault::RemovedPartitions
             | Fault::FailedReads
+            | Fault::LowerReplicationFactor
             | Fault::Stop => {}
         }
     }

@@ -17,6 +17,7 @@
 //! | `faults`, `races`, `admin` | random faults, targeted faults and administrative requests |
 //! | `rollbacks` | disks that lose their latest writes while all machines crash |
 //! | `damage` | damaged segments and indexes, and the check that they heal |
+//! | `resizes` | a lower replication factor, which may remove the last intact replica |
 //! | `clients` | producers, importers, consumers, group members and transactional producers |
 //! | `archiving` | the object store, backups, restores and the recovery from the loss of all disks |
 //! | `checks` | safety checks after every change of a replica, and liveness checks |
@@ -35,6 +36,7 @@ mod machine;
 mod plan;
 mod races;
 mod report;
+mod resizes;
 mod rollbacks;
 mod scenario;
 mod world;

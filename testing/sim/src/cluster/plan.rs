@@ -80,6 +80,8 @@ pub(super) struct Plan {
     /// Whether a topic is repeatedly deleted and recreated.
     pub(super) churns: bool,
     pub(super) replication_factor: usize,
+    /// Whether the administrator lowers and raises the replication factor of the data topic.
+    pub(super) resizes: bool,
     /// The initial `min.insync.replicas`.
     pub(super) min_isr: usize,
     /// Lower bound for changes, since a single copy may be lost with its disk.
@@ -172,6 +174,7 @@ impl Plan {
                 .then(|| pick(&[500, 2_000, 8_000])),
             churns: scenario == Scenario::Topics || (is_everything && one_in(3)),
             replication_factor: if one_in(5) { 2 } else { 3 },
+            resizes: false,
             min_isr: if needs_two_copies || !(one_in(3) || commits_alone) { 2 } else { 1 },
             lowest_min_isr: if needs_two_copies { 2 } else { 1 },
             misconfigured: (!needs_two_copies && one_in(3)).then(|| fastrand::usize(..machines)),
@@ -200,6 +203,7 @@ impl Plan {
             absence: Absence::None,
             segment_ms: pick(&[500, 2_000]),
             replication_factor: 3,
+            resizes: fastrand::bool(),
             flush_before_ack: true,
             retention_bytes: -1,
             trims: false,

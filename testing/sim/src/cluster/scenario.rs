@@ -52,7 +52,8 @@ pub enum Scenario {
     DamagedArchive,
     /// A share group works on a queue while its leaders and its share coordinator change.
     Queues,
-    /// Segments and indexes are damaged while one or all machines are down.
+    /// Segments and indexes are damaged while one or all machines are down, and intact replicas are
+    /// removed.
     Damage,
 }
 

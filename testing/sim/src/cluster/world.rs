@@ -18,6 +18,7 @@ use super::damage::Injury;
 use super::machine::Machine;
 use super::plan::{Plan, VOTERS};
 use super::races::Races;
+use super::resizes::Resizes;
 use super::{Key, Report, Scenario, admin, clients, faults, one_in, sleep_ms, trace};
 
 /// Duration of the phase under load without faults.
@@ -46,6 +47,7 @@ pub(super) struct World {
     pub(super) archives: Archives,
     pub(super) races: Races,
     pub(super) injuries: RefCell<Vec<Injury>>,
+    pub(super) resizes: Resizes,
     pub(super) desired_voters: RefCell<BTreeSet<usize>>,
     /// The clients that have not finished their work.
     pub(super) busy_clients: RefCell<BTreeSet<String>>,
@@ -92,6 +94,7 @@ impl World {
             checker: RefCell::default(),
             races: Races::default(),
             injuries: RefCell::default(),
+            resizes: Resizes::default(),
             desired_voters: RefCell::new((0..VOTERS).collect()),
             busy_clients: RefCell::default(),
             client_processes: RefCell::default(),

@@ -72,6 +72,11 @@ fn cluster_converges_after_a_disk_fails_while_a_broker_starts() {
 }
 
 #[test]
+fn damage_heals_after_a_lower_replication_factor_removes_the_last_intact_replica() {
+    assert_passes_with(Scenario::Damage, "removals of the last intact replica");
+}
+
+#[test]
 fn detects_planted_bugs() {
     let common = detections().into_iter().filter(|detection| !detection.is_rare);
     let in_streams_groups = [

@@ -71,6 +71,7 @@ pub(in crate::cluster) fn unmet_condition(world: &World) -> Option<String> {
         .or_else(|| unequal_replica(world))
         .or_else(busy)
         .or_else(|| world.unhealed_damage())
+        .or_else(|| world.resizes.unmet_condition())
         .or_else(|| unsettled_group(world))
         .or_else(|| stray_directory(world))
 }

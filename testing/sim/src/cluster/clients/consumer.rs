@@ -95,6 +95,7 @@ impl Consumer<'_> {
                     self.check_high_watermark(epoch, data.high_watermark);
                 }
                 self.check_records(data);
+                world.resizes.record_consumer_position(self.key, self.position);
             }
             // A replica that is behind reports it too.
             ErrorCode::OFFSET_OUT_OF_RANGE if world.plan.drops_records() => {
