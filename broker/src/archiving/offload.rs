@@ -182,6 +182,7 @@ impl Pass<'_> {
         let entry = point.entry(topic, partition)?;
         let chunks_end = entry.chunks_end;
         planted!(UnarchivedSegmentEvicted, chunks_end => chunks_end + 20);
+        planted!(DamagedChunkEvicted if offsets.end <= chunks_end => return Some(offsets.end));
         let is_needed = |object: &Object| {
             object.records().is_some_and(|(id, index, range)| {
                 let overlaps = *range.start() < offsets.end && offsets.start <= *range.end();

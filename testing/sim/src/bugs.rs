@@ -265,6 +265,7 @@ catalog! {
         OpenTransactionChunked: "A chunk includes records of open transactions.",
         ArchivedAbortsOmitted: "A chunk does not list its aborted transactions.",
         UnarchivedSegmentEvicted: "A tiered log removes segments that no chunk has.",
+        DamagedChunkEvicted: "A tiered log removes segments without verifying their chunks.",
         ArchivedStartForgotten: "A tiered log starts at its first segment after a restart.",
         ArchivedProducersIgnored: "A replica that starts after the archive lacks the producer state.",
         RecentObjectCollected: "A sweep deletes objects of a retained restore point.",

@@ -130,6 +130,7 @@ const SCENARIOS: &[(Scenario, &[Bug])] = &[
             ArchiveNotRepaired,
             ArchiveDamageForgotten,
             BackupNotVerified,
+            DamagedChunkEvicted,
         ],
     ),
 ];
@@ -163,6 +164,7 @@ const RARE: &[Bug] = &[
     DeposedShareLeaderWrites,
     TruncationIgnoredByShareGroup,
     RemovedReplicaDeleted,
+    DamagedChunkEvicted,
 ];
 
 /// Returns every bug that the cluster simulation must detect.

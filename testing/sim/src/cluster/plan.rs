@@ -218,7 +218,9 @@ impl Plan {
         let tests_cuts = self.scenario == Scenario::RestorePoints;
         let transacts = tests_cuts || (!unclean && fastrand::bool());
         let archive = match self.scenario {
-            Scenario::DamagedArchive => ArchivePlan::new(tests_cuts).without_eviction(),
+            Scenario::DamagedArchive if !one_in(3) => {
+                ArchivePlan::new(tests_cuts).without_eviction()
+            }
             _ => ArchivePlan::new(tests_cuts),
         };
         Self {

@@ -77,6 +77,11 @@ fn damage_heals_after_a_lower_replication_factor_removes_the_last_intact_replica
 }
 
 #[test]
+fn archive_heals_after_a_chunk_is_damaged_before_its_segments_are_removed() {
+    assert_passes_with(Scenario::DamagedArchive, "chunks damaged before offloading");
+}
+
+#[test]
 fn detects_planted_bugs() {
     let common = detections().into_iter().filter(|detection| !detection.is_rare);
     let in_streams_groups = [

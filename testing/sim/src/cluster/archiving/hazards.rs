@@ -1,8 +1,9 @@
 //! Damages objects, sets wrong clocks, and writes restore points as a clone of the cluster would. Each
 //! of these is sometimes followed by a power failure of all machines.
 //!
-//! The brokers see the damage, while the checks still read the original objects. The leaders keep their
-//! segments in this scenario, so every record has a good copy.
+//! The brokers see the damage, while the checks still read the original objects. Every record keeps a
+//! good copy. In most runs, the replicas keep all their segments. In the others, a tiered chunk is
+//! damaged only before any replica can have verified it, so they must notice that and keep its segments.
 
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeMap, BTreeSet};
@@ -18,7 +19,7 @@ use crate::cluster::admin::send;
 use crate::cluster::checks::points::{self, Points, Snapshot};
 use crate::cluster::machine::Crash;
 use crate::cluster::world::{Phase, World};
-use crate::cluster::{Scenario, one_in, pick, sleep_ms, trace};
+use crate::cluster::{DATA_TOPIC, Scenario, one_in, pick, sleep_ms, trace};
 
 const CLOCK_ERROR_MS: i64 = 3_600_000;
 /// Exceeds the drift of the clocks, and the age of the newest point of a healthy cluster.
@@ -113,10 +114,39 @@ fn choose_object(points: &Points) -> Option<String> {
     key.filter(|key| key.starts_with("data/") || sequence + 1 < newest.id.sequence)
 }
 
+/// Picks a tiered chunk whose records all replicas have, and whose removal none has begun.
+///
+/// A replica verifies and removes only records that two points have in chunks. A follower that lags
+/// could start after the chunk, and could not repair it as the leader.
+fn choose_local_chunk(world: &World, points: &Points) -> Option<String> {
+    let index = fastrand::i32(0..world.plan.data_partitions);
+    let (key, partition) = world.partition(DATA_TOPIC, index)?;
+    let chunk = fastrand::choice(points.new_chunks(key))?;
+    let checker = world.checker.borrow();
+    let has_records = |id: &i32| {
+        let state = checker.replicas.get(&(*id as usize, key));
+        partition.isr.contains(id)
+            && state
+                .is_some_and(|it| it.local_start <= chunk.start && chunk.end <= it.high_watermark)
+    };
+    partition.replicas.iter().all(has_records).then(|| chunk.key.path().to_owned())
+}
+
+/// Returns an object to damage, and whether local retention is about to remove its records.
+fn choose_target(world: &World) -> Option<(String, bool)> {
+    let points = world.archives.own.points.borrow();
+    let offloads = world.plan.archive().offloads;
+    if offloads && fastrand::bool() {
+        return Some((choose_local_chunk(world, &points)?, true));
+    }
+    let key = choose_object(&points)?;
+    let may_be_only_copy = offloads && points.is_object_of(DATA_TOPIC, &key);
+    (!may_be_only_copy).then_some((key, false))
+}
+
 /// Damages an object. A recovered cluster has no local copy of its tiered records.
 pub(in crate::cluster) fn damage_object(world: &Rc<World>) {
-    let key = choose_object(&world.archives.own.points.borrow());
-    let Some(key) = key else { return };
+    let Some((key, is_due_for_removal)) = choose_target(world) else { return };
     // A size limit also applies to the local log, so a chunk may be the only copy of its records.
     let may_be_only_copy =
         world.plan.retention_bytes >= 0 && (key.ends_with("chunk") || key.ends_with("page"));
@@ -126,10 +156,15 @@ pub(in crate::cluster) fn damage_object(world: &Rc<World>) {
     let defect = match key.as_str() {
         // An unreadable owner object cannot be distinguished from an outage.
         OWNER => pick(&[Defect::Missing, Defect::Corrupt]),
+        // The other defects also lose the producer state, which a follower may later start from.
+        _ if is_due_for_removal => Defect::Corrupt,
         _ => pick(&[Defect::Missing, Defect::Corrupt, Defect::Corrupt, Defect::Unreadable]),
     };
     trace!("{key} is {defect:?}");
     world.count("damaged objects");
+    if is_due_for_removal {
+        world.count("chunks damaged before offloading");
+    }
     let image = world.image();
     let earlier_backups = image.archive_rows().iter().filter_map(|(key, row)| {
         Some((key.strip_prefix(admin::BACKUP_PREFIX)?.to_owned(), row["requested_ms"].as_i64()?))

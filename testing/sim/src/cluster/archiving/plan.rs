@@ -23,6 +23,8 @@ pub(in crate::cluster) struct ArchivePlan {
     cache_bytes: u64,
     /// The config that limits the local log of the tiered topic.
     local_retention: (&'static str, u64),
+    /// Whether that limit removes segments during a run.
+    pub(super) offloads: bool,
     empty_followers_skip_archived: bool,
     /// Maximum duration of a request without a fault.
     pub(super) latency_us: u64,
@@ -46,6 +48,7 @@ impl ArchivePlan {
                 ("local.retention.ms", 1_500),
                 ("local.retention.bytes", 500),
             ]),
+            offloads: true,
             empty_followers_skip_archived: fastrand::bool(),
             // Cuts are checked only in complete points, which need a fast and reliable store.
             latency_us: if tests_cuts { 2_000 } else { pick(&[2_000, 8_000, 20_000]) },
@@ -57,7 +60,7 @@ impl ArchivePlan {
     /// Keeps all segments of the tiered topic, from which damaged objects are repaired.
     pub(in crate::cluster) fn without_eviction(self) -> Self {
         let local_retention = ("local.retention.ms", 24 * 60 * 60 * 1000);
-        Self { local_retention, empty_followers_skip_archived: false, ..self }
+        Self { local_retention, offloads: false, empty_followers_skip_archived: false, ..self }
     }
 
     pub(in crate::cluster) fn topic_configs(&self, topic: &str) -> Vec<(&'static str, String)> {

@@ -11,7 +11,7 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::task::{Context, Poll, Waker};
 
-use archive::{ArchiveError, Bucket, Chunk, ChunkList, Entry, Point, PointReader, TopicId};
+use archive::{ArchiveError, Bucket, Chunk, ChunkList, Entry, Page, Point, PointReader, TopicId};
 use futures_util::TryStreamExt;
 use groups::record;
 use protocol::records::{Record, batches};
@@ -77,6 +77,28 @@ impl Points {
     pub(in crate::cluster) fn batch_bytes(&self, key: &str) -> Option<usize> {
         let chunk = self.pages.values().flatten().find(|chunk| chunk.key.path() == key)?;
         Some(chunk.bytes as usize)
+    }
+
+    /// Returns whether any point has had an object as a page or a chunk of `topic`.
+    pub(in crate::cluster) fn is_object_of(&self, topic: &str, key: &str) -> bool {
+        let topics = self.snapshots.values().filter_map(|it| it.point.topic_named(topic));
+        let entries = topics.flat_map(|(_, topic)| &topic.partitions);
+        entries.flat_map(|entry| entry.chunks.pages_from(i64::MIN)).any(|page| {
+            page.key.path() == key || self.chunks_of(page).iter().any(|it| it.key.path() == key)
+        })
+    }
+
+    /// Returns the chunks of a partition whose records no point before the newest one has in chunks.
+    pub(in crate::cluster) fn new_chunks(&self, key: Key) -> Vec<&Chunk> {
+        let mut entries = self.snapshots.values().map(|it| it.point.entry(TopicId(key.0), key.1));
+        let Some(newest) = entries.next_back().flatten() else { return Vec::new() };
+        let earlier_end = entries.flatten().map(|entry| entry.chunks_end).max().unwrap_or(0);
+        let pages = newest.chunks.pages_from(earlier_end).iter();
+        pages.flat_map(|page| self.chunks_of(page)).filter(|it| it.start >= earlier_end).collect()
+    }
+
+    fn chunks_of(&self, page: &Page) -> &[Chunk] {
+        &self.pages[&(page.key.clone(), page.start(), page.end)]
     }
 
     /// Returns a retained point that needs an object.

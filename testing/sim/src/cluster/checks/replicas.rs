@@ -26,7 +26,7 @@ pub(in crate::cluster) struct ReplicaState {
     /// The epoch in which the replica leads, if it does.
     pub(in crate::cluster) leads_in: Option<i32>,
     start: i64,
-    local_start: i64,
+    pub(in crate::cluster) local_start: i64,
     pub(super) last_stable: i64,
     pub(in crate::cluster) high_watermark: i64,
     pub(super) end: i64,
