@@ -18,6 +18,7 @@
 //! - No other node is contacted. Damaged records inside a log are only reported here, and the
 //!   running node repairs them from other copies (`integrity`).
 
+mod moved;
 mod problem;
 mod source;
 
@@ -37,6 +38,7 @@ use storage::{Disk, DiskError, DiskFile, EpochFile, Folder, FolderMark, Log, Log
 use storage::{LogDir, LogDirError, OsDisk};
 use thiserror::Error;
 
+use self::moved::MovedLogs;
 pub use self::problem::Problem;
 use self::problem::ShortLog;
 pub use self::source::SourceError;
@@ -255,9 +257,14 @@ impl Repair {
             log_dirs.push(log_dir);
         }
         LogDir::follow_moved_logs(&log_dirs.iter().collect::<Vec<_>>())?;
+        let mut moved = MovedLogs::default();
         for log_dir in log_dirs {
-            inspect_log_dir(&view, log_dir, &image, &mut problems)?;
+            inspect_log_dir(&view, log_dir, &image, &mut moved, &mut problems)?;
         }
+        problems.retain(|problem| match problem {
+            Problem::MissingLog { topic, partition } => !moved.contains(topic, *partition),
+            _ => true,
+        });
         let unreadable = view.unreadable_files().into_iter().filter_map(|file| {
             let log_dir = dirs.iter().find(|dir| file.starts_with(dir))?.clone();
             Some(Problem::Unreadable { log_dir, file })
@@ -476,6 +483,7 @@ fn inspect_log_dir(
     view: &Arc<DryRunDisk>,
     log_dir: LogDir,
     image: &MetadataImage,
+    moved: &mut MovedLogs,
     problems: &mut Vec<Problem>,
 ) -> Result<(), RepairError> {
     let disk: &Arc<dyn Disk> = &(Arc::clone(view) as _);
@@ -496,6 +504,8 @@ fn inspect_log_dir(
                     partition,
                 });
             } else {
+                let durable_offset = log_dir.recovery_point(&topic, partition).unwrap_or(0);
+                moved.add_missing(&topic, partition, durable_offset);
                 problems.push(Problem::MissingLog { topic, partition });
             }
         }
@@ -504,7 +514,13 @@ fn inspect_log_dir(
         // A log without a topic id has never been flushed.
         let Some(topic_id) = folder.topic_id.clone() else { continue };
         let durable_offset = log_dir.recovery_point(&folder.topic, folder.partition).unwrap_or(0);
+        let is_current = image.topic(&folder.topic).is_some_and(|it| it.id.to_string() == topic_id);
+        // Opening recreates a lost log.
+        let is_lost = log_dir.has_lost(&folder.topic, folder.partition)?;
         let (log, recovery, copy) = open_log(&log_dir, &folder, &topic_id)?;
+        if is_current && !is_lost {
+            moved.add_existing(&folder.topic, folder.partition, log.end_offset());
+        }
         // Recovery takes the zeros of a bad sector for a write that was never acknowledged.
         let log_path = dir.join(format!("{}-{}", folder.topic, folder.partition));
         let is_cut = recovery.truncated_bytes > 0

@@ -508,6 +508,31 @@ async fn older_copy_of_an_only_log_is_offline_after_a_crash_until_the_original_r
 }
 
 #[tokio::test]
+async fn repair_reports_a_log_that_was_moved_by_hand_only_if_it_lacks_records() {
+    let root = TempDir::new().unwrap();
+    let root = root.path();
+    let broker = start(root).await;
+    create_unreplicated(&broker).await;
+    produce_to_all(&broker, "x").await;
+    broker.shutdown().await.unwrap();
+    let mut moved = Vec::new();
+    for index in 0..PARTITIONS {
+        let [a, b] = ["a", "b"].map(|dir| root.join(format!("{dir}/t-{index}")));
+        let (from, to) = if a.exists() { (a, b) } else { (b, a) };
+        std::fs::rename(from, &to).unwrap();
+        moved.push(to);
+    }
+    let problems = || {
+        let repair = Repair::plan(&root.join("a"), &[root.join("b")], MetadataAction::Keep);
+        repair.unwrap().problems().to_vec()
+    };
+    assert_eq!(problems(), []);
+
+    std::fs::remove_file(moved[1].join("00000000000000000000.log")).unwrap();
+    assert!(problems().contains(&Problem::MissingLog { topic: "t".to_owned(), partition: 1 }));
+}
+
+#[tokio::test]
 async fn only_log_that_is_missing_after_a_crash_is_offline_until_it_returns_or_is_repaired() {
     let root = TempDir::new().unwrap();
     let root = root.path();
