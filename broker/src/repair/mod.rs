@@ -33,7 +33,7 @@ use quorum::raft::Voter;
 use storage::discarded::{Discard, Reason};
 use storage::disk::DryRunDisk;
 use storage::log::{OpenError, ReadError, RecoveryReport};
-use storage::log_dir::{Deletions, SalvagedKind};
+use storage::log_dir::{Deletions, Salvaged, SalvagedKind};
 use storage::{Disk, DiskError, DiskFile, EpochFile, Folder, FolderMark, Log, LogConfig};
 use storage::{LogDir, LogDirError, OsDisk};
 use thiserror::Error;
@@ -249,14 +249,8 @@ impl Repair {
                 problems.push(Problem::Placements { file: path });
             }
         }
-        let mut log_dirs = Vec::new();
-        for dir in &dirs {
-            let (log_dir, salvaged) =
-                LogDir::salvage(Arc::clone(&disk), dir, Deletions::MayForget, 0)?;
-            problems.extend(salvaged.into_iter().map(|damage| Problem::of_file(dir, damage)));
-            log_dirs.push(log_dir);
-        }
-        LogDir::follow_moved_logs(&log_dirs.iter().collect::<Vec<_>>())?;
+        let report = |dir: &Path, damage: Salvaged| problems.push(Problem::of_file(dir, damage));
+        let log_dirs = salvage_all(&disk, &dirs, 0, report)?;
         let mut moved = MovedLogs::default();
         for log_dir in log_dirs {
             inspect_log_dir(&view, log_dir, &image, &mut moved, &mut problems)?;
@@ -320,7 +314,12 @@ impl Repair {
         let accepts_short_log =
             |it: &Problem| matches!(it, Problem::ShortLog(_)) && it.needs_change();
         if dirs.len() > 1 && problems.iter().any(accepts_short_log) {
-            kept.extend(follow_moved_logs(&disk, &dirs, now_ms)?);
+            let keep = |_: &Path, damage: Salvaged| kept.push(damage.kept_in);
+            for log_dir in salvage_all(&disk, &dirs, now_ms, keep)? {
+                if log_dir.was_clean() {
+                    log_dir.mark_clean(-1)?;
+                }
+            }
         }
         for problem in problems.iter().filter(|problem| problem.needs_change()) {
             let dir = problem.log_dir().unwrap_or(&data_dir);
@@ -392,27 +391,24 @@ impl Repair {
     }
 }
 
-/// Applies orphaned journal entries to moved logs. Returns the directories with salvaged files.
-fn follow_moved_logs(
+/// Opens the log directories despite damaged files, and applies orphaned journal entries to moved logs.
+fn salvage_all(
     disk: &Arc<dyn Disk>,
     dirs: &[PathBuf],
     now_ms: i64,
-) -> Result<Vec<PathBuf>, RepairError> {
-    let mut kept = Vec::new();
+    mut on_damage: impl FnMut(&Path, Salvaged),
+) -> Result<Vec<LogDir>, RepairError> {
     let mut log_dirs = Vec::new();
     for dir in dirs {
         let (log_dir, salvaged) =
             LogDir::salvage(Arc::clone(disk), dir, Deletions::MayForget, now_ms)?;
-        kept.extend(salvaged.into_iter().map(|damage| damage.kept_in));
+        for damage in salvaged {
+            on_damage(dir, damage);
+        }
         log_dirs.push(log_dir);
     }
     LogDir::follow_moved_logs(&log_dirs.iter().collect::<Vec<_>>())?;
-    for log_dir in log_dirs {
-        if log_dir.was_clean() {
-            log_dir.mark_clean(-1)?;
-        }
-    }
-    Ok(kept)
+    Ok(log_dirs)
 }
 
 /// Returns whether the directory is missing or empty, apart from an interrupted initialization.
