@@ -62,6 +62,7 @@ pub(crate) struct Monitor {
 /// The results of the last sample.
 #[derive(Debug, Default)]
 struct Latest {
+    is_conclusive: bool,
     findings: Vec<Finding>,
     busiest_clients: Vec<ClientTraffic>,
     topic_sizes: BTreeMap<Str, u64>,
@@ -108,9 +109,13 @@ impl Monitor {
     }
 
     pub(crate) fn status(&self) -> Status {
-        let findings = self.latest().findings.clone();
-        let repaired_segments = self.metrics.integrity.repairs.get();
-        Status { has_controller: self.cluster.has_controller(), findings, repaired_segments }
+        let latest = self.latest();
+        Status {
+            has_controller: self.cluster.has_controller(),
+            is_starting: !latest.is_conclusive,
+            findings: latest.findings.clone(),
+            repaired_segments: self.metrics.integrity.repairs.get(),
+        }
     }
 
     pub(crate) fn busiest_clients(&self) -> Vec<ClientTraffic> {

@@ -15,6 +15,7 @@ use tokio_util::sync::CancellationToken;
 use super::history::Interval;
 use super::scan::{Locked, Scan};
 use super::{Latest, Monitor};
+use crate::cluster::Lifecycle;
 use crate::config::keys;
 use crate::listener::Listeners;
 use crate::metrics::histogram::Snapshot;
@@ -31,16 +32,22 @@ const MAX_REPORTED_CLIENTS: usize = 100;
 pub(crate) async fn run(
     monitor: Arc<Monitor>,
     listeners: Arc<Listeners>,
+    lifecycle: Arc<Lifecycle>,
     shutdown: CancellationToken,
 ) {
-    while let Some(Err(error)) = shutdown.run_until_cancelled(run_loop(&monitor, &listeners)).await
+    while let Some(Err(error)) =
+        shutdown.run_until_cancelled(run_loop(&monitor, &listeners, &lifecycle)).await
     {
         tracing::error!(%error, "the health check failed; will retry");
         shutdown.run_until_cancelled(sleep(SAMPLE_INTERVAL)).await;
     }
 }
 
-async fn run_loop(monitor: &Arc<Monitor>, listeners: &Arc<Listeners>) -> Result<(), JoinError> {
+async fn run_loop(
+    monitor: &Arc<Monitor>,
+    listeners: &Arc<Listeners>,
+    lifecycle: &Lifecycle,
+) -> Result<(), JoinError> {
     let mut sampler = Sampler::new(Arc::clone(monitor));
     let mut reading = None;
     loop {
@@ -54,8 +61,9 @@ async fn run_loop(monitor: &Arc<Monitor>, listeners: &Arc<Listeners>) -> Result<
             sampler.files = files?;
             reading = None;
         }
+        let is_starting = !lifecycle.is_serving();
         let sample = move || {
-            sampler.sample();
+            sampler.sample(is_starting);
             sampler
         };
         sampler = spawn_blocking(sample).await?;
@@ -114,7 +122,7 @@ impl Sampler {
         }
     }
 
-    fn sample(&mut self) {
+    fn sample(&mut self, is_starting: bool) {
         let monitor = Arc::clone(&self.monitor);
         let end_ms = monitor.cluster.clock.now_ms();
         let length = self.sampled_at.replace(Instant::now()).map(|previous| previous.elapsed());
@@ -137,6 +145,7 @@ impl Sampler {
         let remaining = certificates.iter().map(|(name, end)| (name.clone(), end - end_ms / 1_000));
         let observation = Observation {
             has_controller: monitor.cluster.has_controller(),
+            is_starting,
             directories: self.sample_directories(&scan.pending_writes),
             offline_logs: monitor.metrics.offline_partitions.get().unsigned_abs(),
             followers: scan.followers,
@@ -150,6 +159,7 @@ impl Sampler {
         findings.extend(monitor.shares.sample());
         log_changes(&monitor.latest().findings, &findings);
         *monitor.latest.lock() = Arc::new(Latest {
+            is_conclusive: self.detector.is_conclusive(),
             findings,
             busiest_clients,
             topic_sizes: scan.topic_sizes,

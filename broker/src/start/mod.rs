@@ -201,6 +201,7 @@ impl Broker {
         tasks.spawn(sampler::run(
             Arc::clone(&broker.monitor),
             Arc::clone(&broker.listeners),
+            Arc::clone(&broker.lifecycle),
             shutdown.clone(),
         ));
         if let Some(archiver) = &broker.archiver {

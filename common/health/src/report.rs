@@ -22,6 +22,8 @@ pub const HISTORY_KEY: &str = "history";
 pub struct Status {
     /// Whether the node is in contact with an active controller. If not, its metadata may be stale.
     pub has_controller: bool,
+    /// Whether the node has not finished its first health check, so `findings` may be incomplete.
+    pub is_starting: bool,
     pub findings: Vec<Finding>,
     /// The number of damaged segments that the node has repaired since it started.
     pub repaired_segments: u64,

@@ -97,6 +97,11 @@ impl Detector {
         findings
     }
 
+    /// Returns whether the node has served for enough samples to detect logs that it cannot open.
+    pub fn is_conclusive(&self) -> bool {
+        self.window.iter().take_while(|sample| !sample.is_starting).count() >= STALLED_SAMPLES
+    }
+
     fn finding(&self, cause: Cause, subject: &str, message: String) -> Finding {
         Finding { cause, broker: self.node, subject: Some(subject.to_owned()), message }
     }

@@ -9,6 +9,8 @@ use crate::report::ClientTraffic;
 #[derive(Debug, Clone, Default)]
 pub struct Observation {
     pub has_controller: bool,
+    /// Whether the node does not serve clients yet, and may not have opened its logs.
+    pub is_starting: bool,
     /// By path.
     pub directories: BTreeMap<String, DirectoryState>,
     /// The number of local replicas without a usable log.

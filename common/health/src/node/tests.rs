@@ -75,6 +75,17 @@ fn nearly_full_volume_is_below_both_limits() {
 }
 
 #[test]
+fn is_inconclusive_until_it_would_report_offline_logs() {
+    let mut detector = Detector::new(NODE, Duration::ZERO);
+    for (is_starting, expected) in [(true, false), (true, false), (false, false), (false, true)] {
+        let offline_logs = u64::from(!is_starting);
+        let observation = Observation { is_starting, offline_logs, ..Default::default() };
+        assert_eq!(detector.observe(observation).len(), usize::from(expected));
+        assert_eq!(detector.is_conclusive(), expected);
+    }
+}
+
+#[test]
 fn reports_offline_logs_once() {
     let offline = |has_failed| Observation {
         offline_logs: 3,
