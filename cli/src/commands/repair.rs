@@ -1,6 +1,8 @@
 //! `vltava repair`: explains the problems of a stopped node or a running cluster, and repairs them.
 
 mod cluster;
+mod retry;
+mod survey;
 
 use std::io::{self, IsTerminal, Write};
 use std::path::PathBuf;

@@ -1,6 +1,7 @@
 //! `vltava repair`.
 
 use std::fs;
+use std::process::Command;
 
 use rustix::process::Signal;
 
@@ -45,6 +46,47 @@ fn shows_the_loss_of_a_short_log_and_repairs_it_only_on_confirmation() {
     let up = Process::up(["--data-dir", &data]);
     let consume = ["consume", "lines", "--from-beginning", "--exit", "-b", &up.bootstrap()];
     assert_eq!(run_ok(&consume, ""), "one\n");
+}
+
+#[test]
+fn waits_for_the_first_health_check_of_a_broker() {
+    let example = Example::copy("wordcount");
+    let data = example.data_dir();
+    let up = Process::up(["--data-dir", &data]);
+    let kafka = up.bootstrap();
+    run_ok(&["topic", "create", "lines", "-p", "1", "-b", &kafka], "");
+    run_ok(&["produce", "lines", "-b", &kafka], "one\n");
+    stop(up);
+    let segment = example.path("data/broker/lines-0/00000000000000000000.log");
+    let bytes = fs::read(&segment).unwrap();
+    fs::write(&segment, &bytes[..bytes.len() - 5]).unwrap();
+
+    let up = Process::up(["--data-dir", &data]);
+    let output = vltava(&["repair", "-b", &up.bootstrap()]);
+    let plan = String::from_utf8_lossy(&output.stdout);
+    assert!(!output.status.success() && plan.contains("logs cannot be opened"), "{plan}");
+}
+
+#[test]
+fn reports_a_broker_that_is_fenced_during_the_inspection_as_offline() {
+    let dirs = [(); 2].map(|()| tempfile::tempdir().unwrap());
+    let start = |id: usize, flags: &[&str]| {
+        let mut command = Command::new(env!("CARGO_BIN_EXE_vltava"));
+        command.args(["broker", "--cluster-id=shop", "--listen=127.0.0.1:0"]).args(flags);
+        command.arg(format!("--node-id={id}")).arg("--data-dir").arg(dirs[id].path());
+        Process::spawn(command)
+    };
+    let voter = start(0, &[]);
+    let line = voter.wait_for("the broker serves");
+    let kafka = line.split_whitespace().find_map(|word| word.strip_prefix("address=")).unwrap();
+    let servers = format!("--set=controller.quorum.bootstrap.servers={kafka}");
+    let broker = start(1, &["--join-only", &servers]);
+    broker.wait_for("registered with the controller");
+    broker.kill();
+
+    let output = vltava(&["repair", "-b", kafka]);
+    let plan = String::from_utf8_lossy(&output.stdout);
+    assert!(!output.status.success() && plan.contains("Broker 1 is offline."), "{plan}");
 }
 
 #[test]

@@ -3,18 +3,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Write;
 use std::process::ExitCode;
+use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use client::{Admin, ApiError, RaftVoter};
+use client::{Admin, ApiError, ClientError, RaftVoter, TopicDescription};
 use health::node::Cause;
 use health::problem::Kind;
-use health::report::{RESOURCE_TYPE, STATUS_KEY, Status};
-use protocol::messages::describe_configs_request::DescribeConfigsResource;
-use protocol::messages::describe_quorum_response::{PartitionData, ReplicaState};
+use protocol::messages::ElectLeadersRequest;
+use protocol::messages::describe_quorum_response::PartitionData;
 use protocol::messages::elect_leaders_request::TopicPartitions;
-use protocol::messages::{DescribeClusterRequest, DescribeConfigsRequest, ElectLeadersRequest};
 use protocol::{ErrorCode, Str};
 
+use super::retry::{READ_TIMEOUT, retry};
+use super::survey::{BrokerState, NO_QUORUM, Survey, is_online, read_config};
 use super::{Item, PROBLEMS_REMAIN, RepairArgs, confirm, print};
 use crate::output;
 
@@ -22,17 +23,13 @@ const UNCLEAN: i8 = 1;
 const BROKER_RESOURCE: i8 = 4;
 /// The smallest quorum that tolerates a failure.
 const MIN_VOTERS: usize = 3;
-const NO_QUORUM: &str = "the metadata quorum is unreachable or has no leader. Start its voters, and \
-     run `vltava repair DATA_DIR` on those that do not start. If a majority has lost its disks, run \
-     `vltava repair DATA_DIR --sole-voter` on one that has not. If the only voter's metadata is \
-     damaged or its disk is lost, stop all nodes and run `vltava repair DATA_DIR --metadata-from \
-     BROKER_DATA_DIR` on it";
 const ABSENT_VOTER_REMEDY: &str = "Start it and repeat this command. If it has left the cluster, \
      unregister it or remove it from controller.quorum.voters. If it is running, check that it does \
      not lead a second quorum.";
 const TIMEOUT_MS: i32 = 30_000;
-/// A replica of the metadata that has not fetched for this long is offline.
-const SILENCE_MS: i64 = 5_000;
+/// The limit for one step, including its retries.
+const STEP_TIMEOUT: Duration = Duration::from_secs(60);
+const STEP_FAILED: &str = "the plan may be partly applied; repeat this command";
 
 #[derive(Debug, PartialEq, Eq)]
 enum Step {
@@ -50,26 +47,33 @@ struct Plan {
 }
 
 pub(super) async fn run(args: &RepairArgs) -> anyhow::Result<ExitCode> {
-    let admin = args.cluster.connect().await.context(NO_QUORUM)?.admin();
+    let admin = &args.cluster.client()?.admin();
+    // Without further retries, a wrong address is reported quickly.
+    admin.describe_cluster().await.context("cannot connect").context(NO_QUORUM)?;
+    let survey = Survey::wait(admin).await?;
+    let quorum = &survey.quorum;
     let mut plan = Plan::default();
-    let quorum = admin.describe_quorum_replication().await.context(NO_QUORUM)?;
     // A repair of one partition changes nothing else.
     if args.partition.is_none() {
-        plan.add_replaced_voters(&quorum.log);
-        if quorum.log.current_voters.len() < MIN_VOTERS {
-            let configured = configured_voters(&admin).await?;
-            let registered = registered_brokers(&admin).await?;
-            let expected = expected_voters(&quorum.log, configured, registered);
-            plan.add_missing_voters(&quorum.log, &expected);
+        plan.add_replaced_voters(quorum);
+        if quorum.current_voters.len() < MIN_VOTERS {
+            let configured = configured_voters(admin, &survey).await?;
+            let registered = survey.brokers.keys().copied().collect();
+            plan.add_missing_voters(quorum, &expected_voters(quorum, configured, registered));
         }
     }
-    plan.add_partitions(&admin, &args.topic, args.partition).await?;
-    plan.add_findings(&admin).await?;
+    let topics = retry(READ_TIMEOUT, || describe_topics(admin, &args.topic)).await;
+    plan.add_partitions(topics.context("cannot describe the topics")?, args.partition)?;
+    plan.add_findings(&survey);
+    // An election for a topic is meant to succeed without the brokers that are lost.
+    if args.topic.is_empty() {
+        plan.add_offline_brokers(&survey);
+    }
     print(&plan.items)?;
     if !plan.steps.is_empty() {
         confirm(args.yes).await?;
-        for step in plan.steps {
-            apply(&admin, step).await?;
+        for step in &plan.steps {
+            retry(STEP_TIMEOUT, || apply(admin, step)).await.context(STEP_FAILED)?;
         }
         let mut out = output::stdout();
         writeln!(out, "Applied.")?;
@@ -123,17 +127,12 @@ impl Plan {
         }
     }
 
-    async fn add_partitions(
+    fn add_partitions(
         &mut self,
-        admin: &Admin,
-        only: &[String],
+        topics: Vec<TopicDescription>,
         only_partition: Option<i32>,
     ) -> anyhow::Result<()> {
-        let names = match only {
-            [] => admin.list_topics().await?.into_iter().map(|topic| topic.name).collect(),
-            only => only.to_vec(),
-        };
-        for mut topic in admin.describe_topics(&names).await? {
+        for mut topic in topics {
             if let Some(error) = topic.error {
                 return Err(error)
                     .with_context(|| format!("cannot describe topic {:?}", topic.name));
@@ -172,23 +171,35 @@ impl Plan {
         Ok(())
     }
 
-    /// Adds the problems with stored data that the brokers report.
-    async fn add_findings(&mut self, admin: &Admin) -> anyhow::Result<()> {
-        for broker in admin.describe_cluster().await?.brokers {
-            let Some(status) = read_status(admin, broker.id).await else {
-                let problem = format!("The state of the disks of broker {} is unknown.", broker.id);
-                self.add_manual(
-                    problem,
-                    "Check that it is reachable, and that you may describe its configs.",
-                );
-                continue;
+    /// Adds the problems with stored data that the running brokers report, or that they cannot tell.
+    fn add_findings(&mut self, survey: &Survey) {
+        for (id, state) in &survey.brokers {
+            let remedy = match state {
+                BrokerState::Checked(findings) => {
+                    for finding in findings.iter().filter(|it| concerns_data(it.cause)) {
+                        let problem = format!("Broker {}: {}", finding.broker, finding.message);
+                        self.add_manual(problem, Kind::from(finding.cause).next_step());
+                    }
+                    continue;
+                }
+                BrokerState::Offline => continue,
+                BrokerState::NotReady => "Repeat this command when it is ready, or see its log.",
+                BrokerState::Unreachable => "Check that it runs and is reachable.",
+                BrokerState::NoReport => "Check that you may describe its configs.",
             };
-            for finding in status.findings.iter().filter(|it| concerns_data(it.cause)) {
-                let problem = format!("Broker {}: {}", finding.broker, finding.message);
-                self.add_manual(problem, Kind::from(finding.cause).next_step());
+            self.add_manual(format!("The state of the disks of broker {id} is unknown."), remedy);
+        }
+    }
+
+    /// Adds the offline brokers, except voters, which [`Plan::add_replaced_voters`] reports.
+    fn add_offline_brokers(&mut self, survey: &Survey) {
+        for (id, state) in &survey.brokers {
+            let is_voter = survey.quorum.current_voters.iter().any(|it| it.replica_id == *id);
+            if *state == BrokerState::Offline && !is_voter {
+                let problem = format!("Broker {id} is offline.");
+                self.add_manual(problem, "Start it. If it has left the cluster, unregister it.");
             }
         }
-        Ok(())
     }
 
     fn add_manual(&mut self, problem: String, remedy: &str) {
@@ -209,12 +220,6 @@ fn concerns_data(cause: Cause) -> bool {
             | Cause::ThrottledClient
             | Cause::CertificateExpiring
     )
-}
-
-fn is_online(quorum: &PartitionData, replica: &ReplicaState) -> bool {
-    let replicas = quorum.current_voters.iter().chain(&quorum.observers);
-    let now_ms = replicas.map(|replica| replica.last_fetch_timestamp).max().unwrap_or(0);
-    replica.last_fetch_timestamp >= 0 && now_ms - replica.last_fetch_timestamp < SILENCE_MS
 }
 
 /// Returns the nodes that should vote. The configuration keeps the initial voters after a scale-down,
@@ -238,57 +243,53 @@ fn expected_voters(
     configured.intersection(&members).copied().collect()
 }
 
-/// Returns the ids of all brokers, including those that are offline.
-async fn registered_brokers(admin: &Admin) -> anyhow::Result<BTreeSet<i32>> {
-    let request = DescribeClusterRequest { include_fenced_brokers: true, ..Default::default() };
-    let response = admin.request(None, &request).await?;
-    ApiError::check(response.error_code)?;
-    Ok(response.brokers.iter().map(|broker| broker.broker_id).collect())
-}
-
-/// Returns the node ids in any broker's `controller.quorum.voters`.
-async fn configured_voters(admin: &Admin) -> anyhow::Result<BTreeSet<i32>> {
+/// Returns the node ids in any checked broker's `controller.quorum.voters`.
+async fn configured_voters(admin: &Admin, survey: &Survey) -> anyhow::Result<BTreeSet<i32>> {
     let mut ids = BTreeSet::new();
-    for broker in admin.describe_cluster().await?.brokers {
-        let voters =
-            read_config(admin, broker.id, BROKER_RESOURCE, "controller.quorum.voters").await;
+    for (&id, state) in &survey.brokers {
+        if !matches!(state, BrokerState::Checked(_)) {
+            continue;
+        }
+        let read = || async move {
+            anyhow::Ok(read_config(admin, id, BROKER_RESOURCE, "controller.quorum.voters").await?)
+        };
+        let voters = retry(READ_TIMEOUT, read).await;
+        let voters = voters.with_context(|| format!("cannot read the configs of broker {id}"))?;
         let entries = voters.iter().flat_map(|voters| voters.split(','));
         ids.extend(entries.filter_map(|entry| entry.split_once('@')?.0.trim().parse::<i32>().ok()));
     }
     Ok(ids)
 }
 
-async fn read_status(admin: &Admin, broker: i32) -> Option<Status> {
-    serde_json::from_str(&read_config(admin, broker, RESOURCE_TYPE, STATUS_KEY).await?).ok()
-}
-
-async fn read_config(
-    admin: &Admin,
-    broker: i32,
-    resource_type: i8,
-    key: &'static str,
-) -> Option<Str> {
-    let resource = DescribeConfigsResource {
-        resource_type,
-        resource_name: broker.to_string().into(),
-        configuration_keys: Some(vec![Str::from(key)]),
+/// Describes the named topics, or all if there are no names.
+async fn describe_topics(admin: &Admin, only: &[String]) -> anyhow::Result<Vec<TopicDescription>> {
+    let names = match only {
+        [] => admin.list_topics().await?.into_iter().map(|topic| topic.name).collect(),
+        only => only.to_vec(),
     };
-    let request = DescribeConfigsRequest { resources: vec![resource], ..Default::default() };
-    let response = admin.request(Some(broker), &request).await.ok()?;
-    response.results.first()?.configs.first()?.value.clone()
+    Ok(admin.describe_topics(&names).await?)
 }
 
-async fn apply(admin: &Admin, step: Step) -> anyhow::Result<()> {
+/// Treats the error `done` as success, because an earlier attempt may have lost only its response.
+fn accept(result: Result<(), ClientError>, done: ErrorCode) -> Result<(), ClientError> {
+    match result {
+        Err(error) if error.code() == Some(done) => Ok(()),
+        other => other,
+    }
+}
+
+/// Applies a step. It can be repeated.
+async fn apply(admin: &Admin, step: &Step) -> anyhow::Result<()> {
     match step {
         Step::RemoveVoter(voter) => {
-            let removed = admin.remove_raft_voter(&voter).await;
-            removed
+            let removed = admin.remove_raft_voter(voter).await;
+            accept(removed, ErrorCode::VOTER_NOT_FOUND)
                 .with_context(|| format!("cannot remove the old directory of voter {}", voter.id))
         }
         Step::AddVoter(voter) => {
             // The quorum knows the node's address from its fetches.
-            let added = admin.add_raft_voter_with_listeners(&voter, Vec::new(), TIMEOUT_MS).await;
-            added.with_context(|| {
+            let added = admin.add_raft_voter_with_listeners(voter, Vec::new(), TIMEOUT_MS).await;
+            accept(added, ErrorCode::DUPLICATE_VOTER).with_context(|| {
                 format!(
                     "cannot add voter {}; add it with `kafka-metadata-quorum add-controller`",
                     voter.id
@@ -296,7 +297,8 @@ async fn apply(admin: &Admin, step: Step) -> anyhow::Result<()> {
             })
         }
         Step::Elect { topic, partitions } => {
-            let listed = TopicPartitions { topic: Str::copy(&topic), partitions };
+            let listed =
+                TopicPartitions { topic: Str::copy(topic), partitions: partitions.clone() };
             let request = ElectLeadersRequest {
                 election_type: UNCLEAN,
                 topic_partitions: Some(vec![listed]),
@@ -319,12 +321,32 @@ async fn apply(admin: &Admin, step: Step) -> anyhow::Result<()> {
 
 #[cfg(test)]
 mod tests {
+    use protocol::messages::describe_quorum_response::ReplicaState;
+
     use super::*;
+    use crate::commands::repair::survey::SILENCE_MS;
 
     const NOW_MS: i64 = 100_000;
 
     fn replica(replica_id: i32, last_fetch_timestamp: i64) -> ReplicaState {
         ReplicaState { replica_id, last_fetch_timestamp, ..ReplicaState::default() }
+    }
+
+    #[test]
+    fn succeeds_only_if_every_broker_was_checked() {
+        for (state, is_partial) in [
+            (BrokerState::Checked(Vec::new()), false),
+            (BrokerState::NotReady, true),
+            (BrokerState::Unreachable, true),
+            (BrokerState::NoReport, true),
+            (BrokerState::Offline, true),
+        ] {
+            let survey = Survey { quorum: PartitionData::default(), brokers: [(1, state)].into() };
+            let mut plan = Plan::default();
+            plan.add_findings(&survey);
+            plan.add_offline_brokers(&survey);
+            assert_eq!(plan.is_partial, is_partial, "{:?}", survey.brokers);
+        }
     }
 
     #[test]
