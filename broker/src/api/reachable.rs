@@ -29,12 +29,9 @@ pub(super) fn add_brokers(
             None => unreachable.push(broker.id),
         }
     }
+    response.controller_id = listed_controller(response.controller_id, &response.brokers);
     if unreachable.is_empty() {
         return;
-    }
-    if unreachable.contains(&response.controller_id) {
-        // Any broker can forward requests to the controller.
-        response.controller_id = response.brokers.first().map_or(-1, |broker| broker.node_id);
     }
     let code = if version >= LISTENER_NOT_FOUND_VERSION {
         ErrorCode::LISTENER_NOT_FOUND
@@ -48,5 +45,31 @@ pub(super) fn add_brokers(
             partition.leader_id = -1;
             partition.error_code = code.0;
         }
+    }
+}
+
+/// Replaces a controller that is fenced or lacks the listener, since any broker can forward to it.
+///
+/// librdkafka waits for an unlisted controller until its request times out, even if a later response
+/// lists it.
+fn listed_controller(controller_id: i32, brokers: &[MetadataResponseBroker]) -> i32 {
+    if controller_id < 0 || brokers.iter().any(|broker| broker.node_id == controller_id) {
+        return controller_id;
+    }
+    brokers.first().map_or(-1, |broker| broker.node_id)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn names_only_a_listed_broker_as_the_controller() {
+        let brokers =
+            [1, 2].map(|node_id| MetadataResponseBroker { node_id, ..Default::default() });
+        assert_eq!(listed_controller(2, &brokers), 2);
+        assert_eq!(listed_controller(0, &brokers), 1);
+        assert_eq!(listed_controller(-1, &brokers), -1);
+        assert_eq!(listed_controller(0, &[]), -1);
     }
 }
