@@ -26,7 +26,7 @@
 //! - Damage in records that no client reads is found only by the next scrub. A pass starts once per
 //!   `log.scrub.period.ms`, and 0 disables it.
 //! - Records count as unrepairable only if every copy was read. An offline replica keeps the repair
-//!   pending.
+//!   pending. An offline broker with a stray does not, but the report names it, and retries continue.
 
 mod position;
 mod removals;

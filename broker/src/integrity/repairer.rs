@@ -1,6 +1,6 @@
 //! Repairs the logs of one directory, one segment at a time, and reports the damage that remains.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
@@ -40,7 +40,8 @@ enum Outcome {
     /// A copy is unavailable, or the local disk has failed.
     Blocked,
     /// All copies lack the records. `is_final` if there are no others that could be repaired first.
-    NoCopy { is_final: bool },
+    /// The `unreachable_brokers` may still have them in a stray.
+    NoCopy { is_final: bool, unreachable_brokers: BTreeSet<i32> },
 }
 
 impl Outcome {
@@ -54,6 +55,18 @@ impl Outcome {
         }
     }
 
+    /// Returns a sentence that warns against giving up records that a stray may have.
+    fn stray_warning(&self) -> Option<String> {
+        let Self::NoCopy { unreachable_brokers, .. } = self else { return None };
+        let ids = Vec::from_iter(unreachable_brokers.iter().map(i32::to_string)).join(", ");
+        (!ids.is_empty()).then(|| {
+            format!(
+                "The log of a removed replica may have these records. Before you delete any, start \
+                 the brokers that cannot be reached: {ids}."
+            )
+        })
+    }
+
     /// Returns whether a leader stops waiting for the repair of uncommitted records.
     ///
     /// It cannot wait for an unavailable copy: its followers would leave the ISR, and the high watermark
@@ -61,8 +74,8 @@ impl Outcome {
     fn should_resign(&self, failures: u32) -> bool {
         match self {
             Self::Progress => false,
-            Self::NoCopy { is_final: true } => true,
-            Self::Blocked | Self::NoCopy { is_final: false } => {
+            Self::NoCopy { is_final: true, .. } => true,
+            Self::Blocked | Self::NoCopy { is_final: false, .. } => {
                 failures >= ATTEMPTS_UNTIL_UNREPAIRABLE
             }
         }
@@ -152,7 +165,7 @@ impl Pending {
         self.failures = self.failures.saturating_add(1);
         let has_retried = self.failures >= ATTEMPTS_UNTIL_UNREPAIRABLE;
         let is_unrepairable =
-            matches!(outcome, Outcome::NoCopy { is_final } if *is_final || has_retried);
+            matches!(outcome, Outcome::NoCopy { is_final, .. } if *is_final || has_retried);
         self.partition.set_unrepairable(is_unrepairable);
         if outcome.should_resign(self.failures) {
             self.partition.resign_if_damage_is_uncommitted();
@@ -181,7 +194,10 @@ impl Pending {
         };
         let offsets = describe(&first.offsets);
         let path = first.path.display();
-        let message = format!("In {partition}, {offsets} are damaged ({path}){more}. {state}.");
+        let mut message = format!("In {partition}, {offsets} are damaged ({path}){more}. {state}.");
+        if let Some(warning) = outcome.stray_warning() {
+            message = format!("{message} {warning}");
+        }
         context.services.metrics.damage.set(&partition, Some(message));
     }
 }
@@ -254,7 +270,8 @@ async fn attempt(context: &DirectoryContext, partition: &Arc<Partition>) -> Opti
     } else if has_failed || !is_prepared || sources.has_unavailable {
         Outcome::Blocked
     } else {
-        Outcome::NoCopy { is_final: sources.is_empty() }
+        let is_final = sources.is_empty();
+        Outcome::NoCopy { is_final, unreachable_brokers: sources.unreachable_brokers }
     })
 }
 
@@ -305,7 +322,8 @@ mod tests {
 
     #[test]
     fn leader_resigns_after_retries_even_if_a_copy_is_unavailable() {
-        for outcome in [Outcome::Blocked, Outcome::NoCopy { is_final: false }] {
+        let no_copy = Outcome::NoCopy { is_final: false, unreachable_brokers: BTreeSet::new() };
+        for outcome in [Outcome::Blocked, no_copy] {
             assert!(!outcome.should_resign(ATTEMPTS_UNTIL_UNREPAIRABLE - 1));
             assert!(outcome.should_resign(ATTEMPTS_UNTIL_UNREPAIRABLE));
         }

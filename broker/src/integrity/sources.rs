@@ -1,5 +1,6 @@
 //! Fills patches from the other replicas of a partition, then from the archive, and last from strays.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use bytes::Bytes;
@@ -8,7 +9,7 @@ use storage::log::Patch;
 
 use super::Integrity;
 use crate::partition::Partition;
-use crate::replication::copy::{fetch_copy, fetch_stray};
+use crate::replication::copy::{CopyError, fetch_copy, fetch_stray};
 
 /// The limit on the batches that one rewrite holds in memory. A larger range takes several.
 const MAX_PATCH_BYTES: usize = 128 * 1024 * 1024;
@@ -26,10 +27,12 @@ pub(super) struct Sources<'a> {
     services: &'a Integrity,
     partition: &'a Partition,
     available: Vec<Source>,
-    /// The running brokers that may have a stray of the partition.
+    /// The brokers that may have a stray of the partition.
     stray_holders: Vec<i32>,
     /// Whether some copy could not be asked, and so may yet have the records.
     pub(super) has_unavailable: bool,
+    /// The brokers that could not be asked for a stray.
+    pub(super) unreachable_brokers: BTreeSet<i32>,
 }
 
 impl<'a> Sources<'a> {
@@ -44,8 +47,15 @@ impl<'a> Sources<'a> {
         planted!(RepairFromOneReplica, running => Vec::from_iter(running.first().copied()));
         let archive = services.archiver.as_ref().map(|_| Source::Archive);
         let available = running.into_iter().map(Source::Replica).chain(archive).collect();
-        let stray_holders = image.brokers().filter(|it| !it.fenced).map(|it| it.id).collect();
-        Self { services, partition, available, stray_holders, has_unavailable: !stopped.is_empty() }
+        let stray_holders = image.brokers().map(|it| it.id).collect();
+        Self {
+            services,
+            partition,
+            available,
+            stray_holders,
+            has_unavailable: !stopped.is_empty(),
+            unreachable_brokers: BTreeSet::new(),
+        }
     }
 
     /// Returns whether the partition has no other copy at all.
@@ -134,7 +144,8 @@ impl<'a> Sources<'a> {
         read
     }
 
-    /// Most brokers have no stray, so one that fails does not count as an unavailable copy.
+    /// A broker that fails does not count as an unavailable copy. The metadata does not record strays, so
+    /// any stopped broker would keep the partition's clients waiting.
     async fn read_stray(&mut self, id: i32, offset: i64) -> Option<Bytes> {
         let cluster = &self.services.cluster;
         let key = (self.partition.topic_id, self.partition.index);
@@ -142,8 +153,15 @@ impl<'a> Sources<'a> {
             let partitions = Arc::clone(&self.services.partitions);
             let read = tokio::task::spawn_blocking(move || partitions.read_strays(key, offset));
             read.await.ok().and_then(Result::ok)
+        } else if cluster.image().broker(id).is_none_or(|broker| broker.fenced) {
+            self.unreachable_brokers.insert(id);
+            None
         } else {
-            fetch_stray(&cluster.peers, cluster.node_id, id, key, offset).await.ok()
+            let fetched = fetch_stray(&cluster.peers, cluster.node_id, id, key, offset).await;
+            if matches!(fetched, Err(CopyError::Peer(_))) {
+                self.unreachable_brokers.insert(id);
+            }
+            fetched.ok()
         };
         if read.is_none() {
             self.stray_holders.retain(|other| *other != id);

@@ -83,6 +83,16 @@ async fn assert_healed(cluster: &Cluster, original: &[u8]) {
     eventually("all replicas have the original batches", have_healed).await;
 }
 
+/// Waits until broker 0 reports a problem that contains `text`.
+async fn wait_for_finding(cluster: &Cluster, text: &str) {
+    let is_reported = async || {
+        let mut conn = support::Conn::connect(cluster.addrs[0]).await;
+        let status: Status = monitoring::report(&mut conn, 0, STATUS_KEY).await.ok()??;
+        status.findings.iter().any(|it| it.message.contains(text)).then_some(())
+    };
+    eventually(&format!("the broker reports `{text}`"), is_reported).await;
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn replicas_with_damage_in_the_same_segment_all_heal() {
     let mut cluster = start(3, &[("log.scrub.period.ms", "300")]).await;
@@ -167,12 +177,16 @@ async fn replica_that_was_removed_while_offline_repairs_the_remaining_one() {
     throttle::reassign(&cluster, "t", &[0]).await;
     cluster.stop(0).await;
     damage(&cluster, 0, 7);
-    for id in [0, 1] {
-        cluster.brokers[id] = Some(cluster.boot(id).await);
-    }
-    cluster.brokers[0].as_ref().unwrap().ready().await.unwrap();
+    cluster.restart(0).await;
 
     let mut conn = Conn::connect(cluster.addrs[0]).await;
+    let has_failed = async || {
+        (conn.fetch("t", 7).await.error_code == ErrorCode::CORRUPT_MESSAGE.0).then_some(())
+    };
+    eventually("the repair has failed", has_failed).await;
+    wait_for_finding(&cluster, "cannot be reached: 1.").await;
+
+    cluster.restart(1).await;
     let is_served = async || (!conn.fetch("t", 7).await.records.is_empty()).then_some(());
     eventually("the damaged record is served", is_served).await;
     assert!(log(&cluster, 0).starts_with(&original));
@@ -226,16 +240,7 @@ async fn leader_that_cannot_resign_reports_how_to_pass_its_uncommitted_damage() 
         cluster.brokers[id] = Some(cluster.boot(id).await);
     }
 
-    let is_explained = async || {
-        let mut conn = support::Conn::connect(cluster.addrs[0]).await;
-        let status: Status = monitoring::report(&mut conn, 0, STATUS_KEY).await.ok()??;
-        status
-            .findings
-            .iter()
-            .any(|it| it.message.contains("--topic t --partition 0"))
-            .then_some(())
-    };
-    eventually("the broker names the remedy", is_explained).await;
+    wait_for_finding(&cluster, "--topic t --partition 0").await;
 
     cluster.stop(0).await;
     outdated_disks::wait_for_isr(&cluster, "t", 0).await;
