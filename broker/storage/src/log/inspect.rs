@@ -53,6 +53,8 @@ pub(crate) fn seek_batch(
 }
 
 /// Returns about `max_bytes` of batches from `offset`, up to any damage or the end of their segment.
+///
+/// Earlier damage matters only if it hides the batches' offsets, and no index entry follows it.
 pub(crate) fn read_intact(
     disk: &dyn Disk,
     dir: &Path,
@@ -69,7 +71,9 @@ pub(crate) fn read_intact(
     let mut next_offset = skip_indexed(&mut walk, &index.unwrap_or_default(), base, offset);
     let mut records = Vec::new();
     while records.len() < max_bytes {
-        match next_batch(&mut walk, next_offset, bases.get(at + 1).copied()) {
+        let next = skip_contiguous(&mut walk, next_offset, offset)
+            .and_then(|expected| next_batch(&mut walk, expected, bases.get(at + 1).copied()));
+        match next {
             Ok(Some((header, bytes))) => {
                 next_offset = header.next_offset();
                 if next_offset > offset {
@@ -100,6 +104,30 @@ fn skip_indexed(walk: &mut Walk<'_>, index: &[u8], base: i64, offset: i64) -> i6
     base
 }
 
+/// Moves past batches before `offset` without verifying their records. Returns the offset at which the
+/// walk continues.
+///
+/// A damaged header could fake a compacted gap, so each batch must adjoin both of its neighbors.
+fn skip_contiguous(
+    walk: &mut Walk<'_>,
+    mut next_offset: i64,
+    offset: i64,
+) -> Result<i64, WalkError> {
+    while let Some(header) = walk.peek()?
+        && header.base_offset == next_offset
+        && header.next_offset() <= offset
+    {
+        let position = walk.position();
+        walk.skip(&header);
+        if walk.peek()?.is_none_or(|next| next.base_offset != header.next_offset()) {
+            walk.seek(position);
+            break;
+        }
+        next_offset = header.next_offset();
+    }
+    Ok(next_offset)
+}
+
 /// Reads the next batch, unless its offsets are in doubt.
 ///
 /// The CRC does not cover the base offset, and a repair treats skipped offsets as compacted. A batch
@@ -127,14 +155,22 @@ mod tests {
     use super::*;
     use crate::OsDisk;
 
-    /// Reads from `offset` in a segment whose batches have one record each, at `offsets`.
-    fn read(offsets: &[i64], index: &[u8], offset: i64) -> Vec<i64> {
-        let dir = tempfile::tempdir().unwrap();
+    /// Returns a segment whose batches have one record each, at `offsets`.
+    fn segment(offsets: &[i64]) -> Vec<u8> {
         let mut builder = BatchBuilder::new(Compression::None);
         builder.append(0, None, Some(b"v".as_slice()), &[]).unwrap();
         let batch = builder.build().unwrap();
         let at = |offset: &i64| [&offset.to_be_bytes()[..], &batch[8..]].concat();
-        let segment: Vec<u8> = offsets.iter().flat_map(at).collect();
+        offsets.iter().flat_map(at).collect()
+    }
+
+    fn read(offsets: &[i64], index: &[u8], offset: i64) -> Vec<i64> {
+        read_segment(&segment(offsets), index, offset)
+    }
+
+    /// Returns the base offsets of the batches from `offset`.
+    fn read_segment(segment: &[u8], index: &[u8], offset: i64) -> Vec<i64> {
+        let dir = tempfile::tempdir().unwrap();
         std::fs::write(dir.path().join(file_name(0, LOG_SUFFIX)), segment).unwrap();
         std::fs::write(dir.path().join(file_name(0, INDEX_SUFFIX)), index).unwrap();
         let records = read_intact(&OsDisk, dir.path(), offset, usize::MAX).unwrap();
@@ -147,6 +183,22 @@ mod tests {
         assert_eq!(read(&[0, 1, 66, 3], &[], 1), [1]);
         assert_eq!(read(&[0, 1, 0, 3], &[], 1), [1]);
         assert_eq!(read(&[0, 1, 2, 67], &[], 1), [1, 2]);
+    }
+
+    #[test]
+    fn reads_after_damaged_records_but_never_skips_an_offset() {
+        let damaged = |offsets: &[i64]| {
+            let mut bytes = segment(offsets);
+            // The last byte of the second batch.
+            bytes[segment(&offsets[..2]).len() - 1] ^= 1;
+            bytes
+        };
+        let contiguous = damaged(&[0, 1, 2, 3]);
+        assert_eq!(read_segment(&contiguous, &[], 0), [0]);
+        assert!(read_segment(&contiguous, &[], 1).is_empty());
+        assert_eq!(read_segment(&contiguous, &[], 2), [2, 3]);
+        // The damaged batch may have had the offsets up to 4.
+        assert!(read_segment(&damaged(&[0, 1, 5, 6]), &[], 2).is_empty());
     }
 
     #[test]

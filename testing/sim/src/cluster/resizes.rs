@@ -2,8 +2,8 @@
 //!
 //! A removed replica's log becomes a stray. It is a good copy within these limits:
 //!
-//! - A stray is read only up to its own damage, and never catches up. A removed replica must therefore
-//!   be intact, and have records beyond all damage.
+//! - A stray never catches up, and its own damage can hide intact batches. A removed replica must
+//!   therefore be intact, and have records beyond all damage.
 //! - A stray is deleted once the leader is intact, so the partition gets no new damage meanwhile.
 //! - Damage counts as unrepairable while the stray's broker is down, so no client reads it.
 
