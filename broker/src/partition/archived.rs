@@ -7,6 +7,7 @@ use archive::{Entry, EpochStart};
 use planted_bugs::planted;
 use storage::Log;
 use storage::log::LogSnapshot;
+use storage::producers::Producers;
 
 use super::hosted::{Inner, Partition};
 use super::read::{ReadRequest, Reader};
@@ -96,6 +97,17 @@ impl Partition {
             superseded_by: log.superseded_by(),
             version: inner.archive.log_version,
         })
+    }
+
+    /// See [`Producers::before`]. Returns no producers while damage hides batches, because an outdated
+    /// sequence number would reject a producer's next batch.
+    pub(crate) fn producers_before(&self, offset: i64) -> Producers {
+        let inner = self.inner.lock();
+        let log = inner.replica.log();
+        if log.has_incomplete_producers() {
+            return Producers::default();
+        }
+        log.producers().before(offset)
     }
 
     pub(crate) fn log_version(&self) -> u64 {

@@ -130,6 +130,9 @@ impl Uploader<'_> {
     }
 
     /// Returns the state of the producers that the leader still knows, at the end of a chunk.
+    ///
+    /// If that chunk is damaged, the leader's own state replaces it. Each chunk inherits its state from
+    /// the previous one, so all later chunks would otherwise lack the idle producers.
     pub(super) async fn producers_at(
         &self,
         upload: &Upload,
@@ -140,15 +143,15 @@ impl Uploader<'_> {
             return Ok(None);
         }
         let mut producers = match upload.entry.producers_at(self.bucket, offset).await {
-            Ok(snapshot) => snapshot.and_then(|it| Producers::from_snapshot(&it, self.time_ms)),
-            // The state returns with each producer's next batch.
+            Ok(Some(snapshot)) => Producers::from_snapshot(&snapshot, self.time_ms),
+            Ok(None) => Some(Producers::default()),
             Err(error) if error.is_damage() => {
                 self.archiver.record_error(&error);
                 None
             }
             Err(error) => return Err(error.into()),
         }
-        .unwrap_or_default();
+        .unwrap_or_else(|| upload.partition.producers_before(offset));
         let active = upload.partition.producers();
         let active: HashSet<i64> = active.iter().map(|it| it.producer_id).collect();
         producers.retain(|id| active.contains(&id));

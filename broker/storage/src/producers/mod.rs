@@ -158,6 +158,20 @@ impl Producers {
         self.by_id.retain(|id, producer| producer.transaction.is_some() || is_active(*id));
     }
 
+    /// Returns the remembered batches before `offset`, as a state on which to replay the later ones.
+    /// It has no open transactions, and omits the producers that remember only later batches.
+    #[doc(hidden)]
+    #[must_use]
+    pub fn before(&self, offset: i64) -> Self {
+        let mut by_id = self.by_id.clone();
+        by_id.retain(|_, producer| {
+            producer.batches.retain(|batch| batch.last_offset < offset);
+            producer.transaction = None;
+            !producer.batches.is_empty()
+        });
+        Self { by_id, ..Self::default() }
+    }
+
     pub(crate) fn last_batches(&self) -> HashMap<i64, LastBatch> {
         let last = |producer: &Producer| match producer.last() {
             Some(last) => LastBatch::Data(last.last_offset),

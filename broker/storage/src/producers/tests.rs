@@ -56,6 +56,13 @@ fn unknown_producer_may_start_at_any_sequence() {
 }
 
 #[test]
+fn state_before_an_offset_has_only_the_earlier_batches() {
+    let headers =
+        [batch(1, 0, 0, 1, 0), batch(2, 0, 0, 2, 1), batch(2, 0, 2, 1, 3), batch(3, 0, 0, 1, 4)];
+    assert_eq!(seen(&headers).before(3), seen(&headers[..2]));
+}
+
+#[test]
 fn sequences_wrap() {
     let producers = seen(&[batch(1, 0, i32::MAX, 1, 0)]);
     assert_eq!(producers.check(&batch(1, 0, 0, 1, 1)), Ok(SequenceCheck::Append));

@@ -1,5 +1,7 @@
 //! Missing and corrupt objects.
 
+use storage::producers::Producers;
+
 use super::histories::{backup_with_prefix, restored, resume};
 use super::*;
 
@@ -138,6 +140,28 @@ async fn damaged_chunk_is_repaired_before_its_segments_are_removed() {
         assert_eq!(read(&cluster, "t").await, numbered(0..100));
         cluster.end().await;
     }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn chunk_after_a_missing_one_keeps_the_idle_producers() {
+    let store = TempDir::new().unwrap();
+    let cluster = start(1, store.path(), &WITHOUT_SCRUBS).await;
+    let client = cluster.client();
+    create(&client, "t", &[]).await.unwrap();
+    write(&client, "t", 0..1, now_ms()).await;
+    let chunks = restores::back_up_chunks(&cluster, store.path(), "t").await;
+    std::fs::remove_file(store.path().join(chunks[0].key.path())).unwrap();
+
+    // Each call uses a new producer.
+    write(&client, "t", 1..2, now_ms()).await;
+    let snapshot = eventually("a chunk has the second record", async || {
+        let point = newest_point(store.path()).await;
+        let entry = &point.topic_named("t")?.1.partitions[0];
+        entry.producers_at(&bucket(store.path()), 2).await.ok()?
+    })
+    .await;
+    assert_eq!(Producers::from_snapshot(&snapshot, 0).unwrap().len(), 2);
+    cluster.end().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

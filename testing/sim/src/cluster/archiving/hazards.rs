@@ -156,7 +156,7 @@ pub(in crate::cluster) fn damage_object(world: &Rc<World>) {
     let defect = match key.as_str() {
         // An unreadable owner object cannot be distinguished from an outage.
         OWNER => pick(&[Defect::Missing, Defect::Corrupt]),
-        // The other defects also lose the producer state, which a follower may later start from.
+        // The other defects also hide the producer state from a follower that starts after the chunk.
         _ if is_due_for_removal => Defect::Corrupt,
         _ => pick(&[Defect::Missing, Defect::Corrupt, Defect::Corrupt, Defect::Unreadable]),
     };
