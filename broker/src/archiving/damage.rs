@@ -32,7 +32,16 @@ pub(super) fn describe(newest: &Point) -> Option<String> {
         }
     };
     let records = records(newest, damage).unwrap_or_default();
-    Some(format!("The {affected} cannot be restored completely: {}{records}", damage.reason))
+    // Only leaders upload, and a leader may have started after these records.
+    let advice = if damage.last_point == newest.id.sequence && !records.is_empty() {
+        ". If this persists, make a replica that still has these records on disk the leader"
+    } else {
+        ""
+    };
+    Some(format!(
+        "The {affected} cannot be restored completely: {}{records}{advice}",
+        damage.reason
+    ))
 }
 
 /// Returns the damaged backups, each with the error of one of its objects.

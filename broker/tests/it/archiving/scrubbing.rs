@@ -219,6 +219,9 @@ async fn object_without_another_copy_is_reported_until_it_returns() {
         damage.contains(name) && damage.contains("backup old") && damage.contains("t-0"),
         "{damage}"
     );
+    let has_advice =
+        async || status(&client).await?.damage.filter(|it| it.contains("on disk the leader"));
+    eventually("a change of leader is advised", has_advice).await;
     eventually("it is a problem", async || metric(&cluster, 0, DAMAGED).await.filter(|it| *it > 0))
         .await;
     admin::check(&client.admin().request(None, &admin::create_backup("new")).await.unwrap())
