@@ -47,38 +47,50 @@ fn cluster_invariants_hold() {
     }
 }
 
-/// Runs seeds until one has `event`. A pinned seed would lose it with the next change to the broker.
-fn assert_passes_with(scenario: Scenario, event: &str) {
-    let has_event = (0..BUG_SEEDS).any(|seed| {
+/// Runs seeds until one has all `events`. A pinned seed would lose them with the next change to the broker.
+fn assert_passes_with(scenario: Scenario, events: &[&str]) {
+    let has_events = (0..BUG_SEEDS).any(|seed| {
         let report = run(scenario, seed, None, false);
-        report.unwrap_or_else(|violation| panic!("{scenario:?}: {violation}")).count(event) > 0
+        let report = report.unwrap_or_else(|violation| panic!("{scenario:?}: {violation}"));
+        events.iter().all(|event| report.count(event) > 0)
     });
-    assert!(has_event, "{scenario:?} has no {event} in {BUG_SEEDS} seeds");
+    assert!(has_events, "{scenario:?} has no run with {events:?} in {BUG_SEEDS} seeds");
 }
 
 #[test]
 fn checks_allow_for_an_election_that_commits_together_with_another_change() {
-    assert_passes_with(Scenario::AnyLeader, "batched elections");
+    assert_passes_with(Scenario::AnyLeader, &["batched elections"]);
 }
 
 #[test]
 fn cluster_converges_without_a_machine_that_is_lost_after_clock_jumps() {
-    assert_passes_with(Scenario::Clocks, "lost machines");
+    assert_passes_with(Scenario::Clocks, &["lost machines"]);
 }
 
 #[test]
 fn cluster_converges_after_a_disk_fails_while_a_broker_starts() {
-    assert_passes_with(Scenario::Disks, "disk failures at startup");
+    assert_passes_with(Scenario::Disks, &["disk failures at startup"]);
+}
+
+#[test]
+fn keeps_committed_records_after_a_disk_returns_to_a_snapshot() {
+    assert_passes_with(Scenario::Rollbacks, &["restored snapshots"]);
 }
 
 #[test]
 fn damage_heals_after_a_lower_replication_factor_removes_the_last_intact_replica() {
-    assert_passes_with(Scenario::Damage, "removals of the last intact replica");
+    assert_passes_with(
+        Scenario::Damage,
+        &["damaged segments", "removals of the last intact replica"],
+    );
 }
 
 #[test]
 fn archive_heals_after_a_chunk_is_damaged_before_its_segments_are_removed() {
-    assert_passes_with(Scenario::DamagedArchive, "chunks damaged before offloading");
+    assert_passes_with(
+        Scenario::DamagedArchive,
+        &["damaged objects", "chunks damaged before offloading"],
+    );
 }
 
 #[test]
