@@ -64,8 +64,6 @@ enum Healed {
     Lacks(&'static str, Bytes),
     /// Intact segments cover these offsets again.
     Covers(Range<i64>),
-    /// The segment has only intact batches, or is gone.
-    Intact,
 }
 
 impl Injury {
@@ -80,8 +78,6 @@ impl Injury {
                 Healed::Contains(bytes) => contains("log", bytes),
                 Healed::Lacks(extension, bytes) => !contains(extension, bytes),
                 Healed::Covers(offsets) => is_covered(disk, dir, offsets),
-                Healed::Intact => batches(read(disk, &self.path))
-                    .all(|batch| batch.is_ok_and(|it| it.verify_crc().is_ok())),
             }
     }
 
@@ -108,27 +104,6 @@ impl World {
                 }
             });
         }
-    }
-
-    /// Notes that a log's last segment is about to be shortened. If the journal then restores its end,
-    /// the bytes in between are damaged.
-    pub(super) fn expect_hole(&self, machine: &Machine, key: Key, path: &Path) {
-        let intact = batches(read(&machine.disk.borrow(), path)).map_while(Result::ok);
-        self.injuries.borrow_mut().push(Injury {
-            machine: machine.id,
-            key,
-            path: path.to_owned(),
-            original: intact.take_while(|batch| batch.verify_crc().is_ok()).collect(),
-            offsets: 0..0,
-            flipped: None,
-            is_read: false,
-            healed_when: Healed::Intact,
-        });
-    }
-
-    /// Returns the damage that a copy of a machine's disk has too.
-    pub(super) fn injuries_of(&self, machine: usize) -> Vec<Injury> {
-        self.injuries.borrow().iter().filter(|it| it.machine == machine).cloned().collect()
     }
 
     /// Returns the original batches of a replica's damaged segments, each with the offsets at which a
@@ -178,7 +153,8 @@ impl World {
     /// Returns whether a replica needs another copy to heal, unlike one with a damaged index.
     pub(super) fn has_damaged_records(&self, machine: usize, key: Key) -> bool {
         self.unhealed_damage();
-        self.injuries_of(machine).iter().any(|it| it.key == key && !it.offsets.is_empty())
+        let injuries = self.injuries.borrow();
+        injuries.iter().any(|it| it.machine == machine && it.key == key && !it.offsets.is_empty())
     }
 
     /// Returns the offset after the original batches of a partition's last damaged segment, or 0.
