@@ -6,19 +6,21 @@
 //! it with an older copy, or the disk has lost the log's end.
 //!
 //! The entries may be the only copy of acknowledged records. Replay saves all entries of such a log in
-//! `orphaned-entries/<log>`, in the journal's format, before it empties the journal.
+//! `orphaned-entries/<log>`, in the journal's format, before it empties the journal. A crash can leave
+//! only one of the journal's files for the next replay, so entries are added to an existing file.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use super::format::{CommitBuffer, StoredEntry};
+use super::reader::{Reader, is_corruption};
 use crate::discarded::copy_attributes;
-use crate::{Disk, DiskError};
+use crate::{Disk, DiskError, OpenMode};
 
 pub(crate) const DIR_NAME: &str = "orphaned-entries";
 /// A suffix could make a log's name too long.
 const TEMPORARY_FILE: &str = ".new";
-/// The file is written once, so it has no leftovers of another generation.
+/// The file is only replaced as a whole, so it has no leftovers of another generation.
 const SALT: u64 = 0;
 
 /// The contents of the files, by the name of the log's directory.
@@ -96,8 +98,8 @@ pub(super) fn log_name<'a>(entry: &'a StoredEntry<'_>) -> &'a Path {
     entry.relative_path().parent().unwrap_or(Path::new(""))
 }
 
-/// Durably writes a log's file into the log directory `dir`. It gets the modification time of
-/// `original`, which replay passes on to the segments.
+/// Durably adds the entries in `content` to a log's file in the log directory `dir`. The file gets the
+/// modification time of `original`, which replay passes on to the segments.
 pub(crate) fn write(
     disk: &dyn Disk,
     dir: &Path,
@@ -106,11 +108,59 @@ pub(crate) fn write(
     original: &Path,
 ) -> Result<(), DiskError> {
     let parent = dir.join(DIR_NAME);
+    let path = parent.join(log);
     let temporary = parent.join(TEMPORARY_FILE);
     disk.create_dir(&parent)?;
     disk.write_file_atomically(&temporary, content)?;
+    if disk.exists(&path)? {
+        disk.write_file_atomically(&temporary, &merge(disk, &path, &temporary)?)?;
+    }
     copy_attributes(disk, original, &temporary)?;
-    disk.rename(&temporary, &parent.join(log))?;
+    disk.rename(&temporary, &path)?;
     disk.sync_dir(&parent)?;
     disk.sync_dir(dir)
+}
+
+/// An entry whose fields sort it in the order of replay.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct OwnedEntry {
+    path: Vec<u8>,
+    position: u64,
+    bytes: Vec<u8>,
+}
+
+/// Returns the content of a file with the entries of both files.
+fn merge(disk: &dyn Disk, existing: &Path, new: &Path) -> Result<Vec<u8>, DiskError> {
+    let mut entries = BTreeSet::new();
+    if !read_entries(disk, existing, &mut entries)? {
+        // Rewriting the file would drop the entries after the damage, and hide that the log lacks them.
+        return Ok(disk.read_file(existing)?.unwrap_or_default());
+    }
+    read_entries(disk, new, &mut entries)?;
+    let mut file = FileBuilder::with_first_commit();
+    for OwnedEntry { path, position, bytes } in entries {
+        file.push(&StoredEntry { path: &path, position, bytes: &bytes });
+    }
+    file.end_commit();
+    Ok(file.content)
+}
+
+/// Adds a file's entries up to any damage. Returns whether the file is intact.
+fn read_entries(
+    disk: &dyn Disk,
+    path: &Path,
+    entries: &mut BTreeSet<OwnedEntry>,
+) -> Result<bool, DiskError> {
+    let mut reader = Reader::new(disk.open(path, OpenMode::Read)?, path.to_owned());
+    let read = reader.read_commits(|commit| {
+        for StoredEntry { path, position, bytes } in commit.entries {
+            entries.insert(OwnedEntry { path: path.to_vec(), position, bytes: bytes.to_vec() });
+        }
+        Ok(())
+    });
+    match read {
+        Ok(()) => Ok(true),
+        Err(error) if is_corruption(&error) => Ok(false),
+        Err(error) => Err(error),
+    }
 }

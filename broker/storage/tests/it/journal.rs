@@ -339,6 +339,30 @@ fn returning_log_gets_its_entries_or_is_incomplete() {
     }
 }
 
+#[test]
+fn orphans_survive_a_replay_that_has_emptied_only_one_file() {
+    for remaining in FILE_NAMES {
+        let two_commits = limits(|limits| limits.generation_bytes = 2 * BLOCK);
+        let fixture = Fixture::with_commits(3, two_commits);
+        let root = fixture.root.path();
+        let paths = [remaining, "meta.properties"].map(|name| root.join(name));
+        let contents = paths.each_ref().map(|path| fs::read(path).unwrap());
+        restart_without_log(&fixture, &root.join("away")).release();
+        let orphans = fs::read(root.join("orphaned-entries/t-0")).unwrap();
+
+        for (path, content) in paths.iter().zip(contents) {
+            fs::write(path, content).unwrap();
+        }
+        LogDir::open(Arc::new(OsDisk), root).unwrap().release();
+        assert!(fs::read(root.join("orphaned-entries/t-0")).unwrap() == orphans, "{remaining}");
+
+        fs::rename(root.join("away"), root.join("t-0")).unwrap();
+        let dir = LogDir::open(Arc::new(OsDisk), root).unwrap();
+        assert_eq!(dir.incomplete_log("t", 0), None);
+        assert_eq!(open_log(&dir, 0).end_offset(), 4);
+    }
+}
+
 /// Replaces the first log with `older` after a power loss, and restarts. Keeps the original in `away`.
 fn restart_with_older_copy(fixture: &Fixture, older: &[u8]) -> LogDir {
     let root = fixture.root.path();
