@@ -508,6 +508,19 @@ async fn older_copy_of_an_only_log_is_offline_after_a_crash_until_the_original_r
 }
 
 #[tokio::test]
+async fn originals_in_another_directory_get_the_journaled_records_despite_older_copies() {
+    let root = TempDir::new().unwrap();
+    let root = root.path();
+    for (index, from) in crash_with_journaled_records(root).await.into_iter().enumerate() {
+        let to = if from == "a" { "b" } else { "a" };
+        let [older, original] = [from, to].map(|dir| root.join(format!("{dir}/t-{index}")));
+        copy(&older, &original);
+        std::fs::write(older.join("00000000000000000000.log"), "").unwrap();
+    }
+    assert_all_have(root, "x,y").await;
+}
+
+#[tokio::test]
 async fn repair_reports_a_log_that_was_moved_by_hand_only_if_it_lacks_records() {
     let root = TempDir::new().unwrap();
     let root = root.path();

@@ -39,6 +39,8 @@ pub struct LogCopy {
     last_epoch: Option<i32>,
     /// The largest timestamp in the last readable batch.
     last_timestamp: Option<i64>,
+    /// Whether it has the records of its [orphaned entries](super::orphans), if there are any.
+    has_orphaned_records: Option<bool>,
 }
 
 impl LogCopy {
@@ -60,8 +62,14 @@ impl LogCopy {
         self.high_watermark
     }
 
-    /// Compares by last leader epoch, and then by end offset.
+    /// Compares by the journal's orphaned entries, then by last leader epoch, and then by end offset.
     pub fn is_newer_than(&self, other: &Self) -> bool {
+        // An older copy in the original's place has the original's checkpoints, and thus its end offset.
+        if let (Some(own), Some(others)) = (self.has_orphaned_records, other.has_orphaned_records)
+            && own != others
+        {
+            return own;
+        }
         match (self.last_epoch, other.last_epoch) {
             (Some(own), Some(others)) if own != others => own > others,
             _ => (self.end_offset, self.exists()) > (other.end_offset, other.exists()),
@@ -151,6 +159,9 @@ impl LogDir {
             copy.start_offset = known.start_offsets.get(&name).copied().unwrap_or(0);
             copy.recovery_point = known.recovery_points.get(&name).copied().unwrap_or(0);
             copy.high_watermark = known.high_watermarks.get(&name).copied().unwrap_or(0);
+            if copy.exists() && known.orphaned.contains(&name) {
+                copy.has_orphaned_records = Some(!known.outdated.contains(&name));
+            }
         }
         copy.read_end()
     }
@@ -256,6 +267,7 @@ impl LogDir {
             end_offset: 0,
             last_epoch: None,
             last_timestamp: None,
+            has_orphaned_records: None,
         }
     }
 }

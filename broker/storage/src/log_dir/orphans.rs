@@ -21,8 +21,8 @@ use crate::{DiskError, DiskFailure, OpenMode};
 
 #[doc(hidden)]
 impl LogDir {
-    /// Applies orphaned entries to the logs that were moved between a node's directories. No log may
-    /// be open.
+    /// Applies orphaned entries to the logs that were moved between a node's directories, even if an
+    /// older copy is in their place. No log may be open.
     ///
     /// # Errors
     /// If a disk operation fails. The next start repeats the step.
@@ -30,15 +30,7 @@ impl LogDir {
         for from in dirs {
             let names = from.known.lock().orphaned.clone();
             for name in &names {
-                if from.has_segments(name)? {
-                    continue;
-                }
-                for to in dirs {
-                    if to.has_segments(name)? {
-                        from.move_orphans(name, to)?;
-                        break;
-                    }
-                }
+                from.follow_log(name, dirs)?;
             }
         }
         Ok(())
@@ -129,14 +121,35 @@ impl LogDir {
         Ok(())
     }
 
-    fn move_orphans(&self, name: &PartitionName, to: &Self) -> Result<(), DiskError> {
+    /// Applies the entries of a missing or outdated log to its copies in the other directories. Any of
+    /// them may be the original.
+    fn follow_log(&self, name: &PartitionName, dirs: &[&Self]) -> Result<(), DiskError> {
+        let is_outdated = self.known.lock().outdated.contains(name);
+        if !is_outdated && self.has_segments(name)? {
+            return Ok(());
+        }
+        let mut is_found = false;
+        for to in dirs.iter().filter(|to| to.path != self.path) {
+            if to.has_segments(name)? {
+                self.copy_orphans(name, to)?;
+                is_found = true;
+            }
+        }
+        // An older copy keeps the entries until it is set aside, since only they show that it is outdated.
+        if is_found && !is_outdated {
+            self.remove_orphans(name)?;
+        }
+        Ok(())
+    }
+
+    fn copy_orphans(&self, name: &PartitionName, to: &Self) -> Result<(), DiskError> {
         let source = self.orphans_file(name);
         if let Some(content) = self.disk.read_file(&source)? {
             orphans::write(&*to.disk, &to.path, Path::new(&log_name(name)), &content, &source)?;
             to.known.lock().orphaned.insert(name.clone());
             to.replay_orphans(name)?;
         }
-        self.remove_orphans(name)
+        Ok(())
     }
 
     fn has_segments(&self, (topic, partition): &PartitionName) -> Result<bool, DiskError> {

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 
 use storage::journal::{FILE_NAMES, JournalLimits};
 use storage::testing::{Call, HookedDisk, is_log};
-use storage::{BoundedDisk, Disk, FolderMark, Log, LogConfig, LogDir, OsDisk};
+use storage::{BoundedDisk, Disk, Folder, FolderMark, Log, LogConfig, LogDir, OsDisk};
 use tempfile::TempDir;
 
 use crate::support::{batch, offsets, read, read_all};
@@ -402,6 +402,29 @@ fn original_gets_the_entries_that_start_beyond_an_older_copy() {
     assert_eq!(dir.incomplete_log("t", 0), None);
     assert_eq!(open_log(&dir, 0).end_offset(), 4);
     assert!(!dir.has_orphaned_entries("t", 0));
+}
+
+#[test]
+fn original_in_another_directory_is_newer_than_the_older_copy_in_its_place() {
+    let fixture = Fixture::with_commits(3, JournalLimits::default());
+    let root = fixture.root.path();
+    // Both copies then have the same end offset.
+    fixture.dir.write_high_watermarks([(("t".to_owned(), 0), 4)]).unwrap();
+    shorten(&segment(root, 0), fixture.synced_len);
+    let first = restart_with_older_copy(&fixture, &[]);
+    let other_root = tempfile::tempdir().unwrap();
+    fs::rename(root.join("away"), other_root.path().join("t-0")).unwrap();
+    let second = LogDir::open(Arc::new(OsDisk), other_root.path()).unwrap();
+
+    LogDir::follow_moved_logs(&[&first, &second]).unwrap();
+    assert!(first.incomplete_log("t", 0).is_some());
+    assert_eq!(second.incomplete_log("t", 0), None);
+    let folder = Folder { topic: "t".to_owned(), partition: 0, topic_id: Some("id".to_owned()) };
+    let older = first.inspect_log(&folder).unwrap();
+    let original = second.inspect_log(&folder).unwrap();
+    assert!(original.is_newer_than(&older));
+    assert!(!older.is_newer_than(&original));
+    assert_eq!(open_log(&second, 0).end_offset(), 4);
 }
 
 /// Returns a log with the journaled offsets 1 and 3, each after a synced one in its segment, and the
