@@ -174,7 +174,8 @@ impl Problem {
             }
             Self::ShortLog(_) => {
                 "Continue from the end of the log. If the cluster has an archive, the node first copies \
-                 the later records from it. New records reuse the offsets that it lacks."
+                 the later records from it. New records reuse the offsets that it lacks. If an older \
+                 copy has replaced the partition's directory, move the original back instead."
             }
         }
     }

@@ -500,6 +500,7 @@ async fn older_copy_of_an_only_log_is_offline_after_a_crash_until_the_original_r
     broker.shutdown().await.unwrap();
     let repair = Repair::plan(&root.join("a"), &[root.join("b")], MetadataAction::Keep).unwrap();
     assert!(matches!(repair.problems(), [Problem::ShortLog(_)]), "{:?}", repair.problems());
+    assert!(repair.problems()[0].remedy().contains("move the original back"));
     drop(repair);
 
     std::fs::remove_dir_all(&log).unwrap();
