@@ -180,6 +180,22 @@ impl Cluster {
         self.brokers.keys().all(|id| self.responds(*id))
     }
 
+    /// Describes the checks of starting brokers, whose reports may still lack problems.
+    pub fn pending_checks(&self) -> Option<String> {
+        let mut starting = Vec::new();
+        for (id, contact) in &self.brokers {
+            if matches!(contact, Contact::Responded(status) if status.is_starting) {
+                starting.push(id.to_string());
+            }
+        }
+        let brokers = match starting.as_slice() {
+            [] => return None,
+            [id] => format!("broker {id}, which is"),
+            ids => format!("brokers {}, which are", ids.join(", ")),
+        };
+        Some(format!("The logs and disks of {brokers} starting."))
+    }
+
     /// Returns whether a broker can take over a partition.
     pub fn is_in_sync(&self, broker: i32, partition: &Partition<'_>) -> bool {
         self.responds(broker)

@@ -48,6 +48,18 @@ fn responding_replicas_in_sync_are_healthy() {
 }
 
 #[test]
+fn starting_broker_is_missing_evidence_but_no_problem() {
+    let mut cluster = cluster(&[]);
+    assert_eq!(cluster.pending_checks(), None);
+    for (id, expected) in [(2, "broker 2, which is"), (3, "brokers 2, 3, which are")] {
+        let status = Status { has_controller: true, is_starting: true, ..Status::default() };
+        cluster.brokers.insert(id, Contact::Responded(status));
+        assert!(cluster.pending_checks().unwrap().contains(expected));
+    }
+    assert!(cluster.diagnose(&[IN_SYNC]).is_empty());
+}
+
+#[test]
 fn replica_that_a_reassignment_adds_is_not_out_of_sync() {
     let mut cluster = cluster(&[]);
     let moving = Partition { adding: &[3], ..SHRUNK };

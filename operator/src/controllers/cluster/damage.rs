@@ -83,7 +83,7 @@ fn previous(cluster: &Cluster) -> Option<&Condition> {
 }
 
 /// `reports` has each broker's report, or `None` if it has not responded. Damage ends only when all
-/// have responded.
+/// have finished their first health check and responded.
 fn next_condition(
     cluster: &Cluster,
     reports: &[Option<Status>],
@@ -104,7 +104,9 @@ fn next_condition(
     }
     damage.dedup();
     let Some((reason, first)) = damage.first() else {
-        let is_complete = !reports.is_empty() && reports.iter().all(Option::is_some);
+        let is_conclusive =
+            |report: &Option<Status>| report.as_ref().is_some_and(|it| !it.is_starting);
+        let is_complete = !reports.is_empty() && reports.iter().all(is_conclusive);
         return if is_complete { None } else { previous(cluster).cloned() };
     };
     let message = match damage.len() {
@@ -166,6 +168,8 @@ mod tests {
         let reports = [archive(0), report(Cause::DamagedRecords, 1)];
         assert_eq!(pass(cluster, &reports), [both, "DamagedRecords"]);
         assert_eq!(pass(cluster, &[healthy(), None]), [both, ""]);
+        let starting = Some(Status { is_starting: true, ..Status::default() });
+        assert_eq!(pass(cluster, &[healthy(), starting]), [both, ""]);
         assert_eq!(pass(cluster, &[healthy(), healthy()]), ["", "DamageCleared"]);
     }
 }

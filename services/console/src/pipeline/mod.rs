@@ -121,7 +121,7 @@ fn status(
     let mut findings = Findings {
         causes: cluster.diagnose(topics),
         other_problems: inspection.other_problems.clone(),
-        unknown: unconfirmed_writes.into_iter().collect(),
+        unknown: unconfirmed_writes.into_iter().chain(cluster.health.pending_checks()).collect(),
         skipped: cluster.skipped_checks(),
         ..Findings::default()
     };
