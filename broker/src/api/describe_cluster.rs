@@ -7,6 +7,7 @@ use protocol::messages::{DescribeClusterRequest, DescribeClusterResponse};
 use protocol::{ErrorCode, Str};
 
 use super::metadata::CLUSTER_OPERATIONS;
+use super::reachable::listed_controller;
 use crate::cluster::Cluster;
 use crate::context::Broker;
 use crate::listener::Listeners;
@@ -34,7 +35,7 @@ pub(crate) async fn handle(
         };
     }
     let image = broker.image();
-    let brokers = image
+    let brokers: Vec<_> = image
         .brokers()
         .filter(|registered| !registered.fenced || request.include_fenced_brokers)
         .filter_map(|registered| {
@@ -48,10 +49,12 @@ pub(crate) async fn handle(
             })
         })
         .collect();
+    let unfenced = brokers.iter().filter(|it| !it.is_fenced).map(|it| it.broker_id);
+    let controller_id = listed_controller(broker.cluster.controller_for_clients(), unfenced);
     DescribeClusterResponse {
         endpoint_type: BROKERS,
         cluster_id: broker.cluster.id.clone(),
-        controller_id: broker.cluster.controller_for_clients(),
+        controller_id,
         brokers,
         cluster_authorized_operations: if request.include_cluster_authorized_operations {
             CLUSTER_OPERATIONS

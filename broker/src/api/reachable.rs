@@ -1,4 +1,4 @@
-//! Metadata responses for brokers that lack the client's listener.
+//! Keeps responses from naming brokers that are fenced or lack the client's listener.
 
 use protocol::ErrorCode;
 use protocol::messages::MetadataResponse;
@@ -29,7 +29,8 @@ pub(super) fn add_brokers(
             None => unreachable.push(broker.id),
         }
     }
-    response.controller_id = listed_controller(response.controller_id, &response.brokers);
+    let listed = response.brokers.iter().map(|broker| broker.node_id);
+    response.controller_id = listed_controller(response.controller_id, listed);
     if unreachable.is_empty() {
         return;
     }
@@ -52,11 +53,13 @@ pub(super) fn add_brokers(
 ///
 /// librdkafka waits for an unlisted controller until its request times out, even if a later response
 /// lists it.
-fn listed_controller(controller_id: i32, brokers: &[MetadataResponseBroker]) -> i32 {
-    if controller_id < 0 || brokers.iter().any(|broker| broker.node_id == controller_id) {
+pub(super) fn listed_controller(controller_id: i32, brokers: impl IntoIterator<Item = i32>) -> i32 {
+    let mut brokers = brokers.into_iter().peekable();
+    let first = brokers.peek().copied();
+    if controller_id < 0 || brokers.any(|id| id == controller_id) {
         return controller_id;
     }
-    brokers.first().map_or(-1, |broker| broker.node_id)
+    first.unwrap_or(-1)
 }
 
 #[cfg(test)]
@@ -65,11 +68,9 @@ mod tests {
 
     #[test]
     fn names_only_a_listed_broker_as_the_controller() {
-        let brokers =
-            [1, 2].map(|node_id| MetadataResponseBroker { node_id, ..Default::default() });
-        assert_eq!(listed_controller(2, &brokers), 2);
-        assert_eq!(listed_controller(0, &brokers), 1);
-        assert_eq!(listed_controller(-1, &brokers), -1);
-        assert_eq!(listed_controller(0, &[]), -1);
+        assert_eq!(listed_controller(2, [1, 2]), 2);
+        assert_eq!(listed_controller(0, [1, 2]), 1);
+        assert_eq!(listed_controller(-1, [1, 2]), -1);
+        assert_eq!(listed_controller(0, []), -1);
     }
 }

@@ -133,6 +133,44 @@ async fn clients_get_the_addresses_of_their_listener() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn controller_without_the_listener_is_replaced_by_a_listed_broker() {
+    let dirs = [(); 2].map(|()| TempDir::new().unwrap());
+    let addrs = reserve_addresses(2);
+    let start = async |id: usize, roles: &str, listener: &str| {
+        let map = "INSIDE:PLAINTEXT,OUTSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT";
+        let mut config = BrokerConfig::local(dirs[id].path())
+            .with("process.roles", roles)
+            .with("plaintext.listeners.enable", "true")
+            .with("listeners", &format!("INSIDE://127.0.0.1:0,{listener}://{}", addrs[id]))
+            .with("listener.security.protocol.map", map)
+            .with("inter.broker.listener.name", "INSIDE")
+            .with("controller.listener.names", "CONTROLLER")
+            .with("controller.quorum.voters", &format!("0@{}", addrs[0]))
+            .with("broker.heartbeat.interval.ms", "200");
+        config.node_id = id as i32;
+        config.cluster_id = Some("unlisted".to_owned());
+        Broker::start(config).await.unwrap()
+    };
+    let run = async {
+        let controller = start(0, "broker,controller", "CONTROLLER").await;
+        controller.ready().await.unwrap();
+        let broker = start(1, "broker", "OUTSIDE").await;
+        broker.ready().await.unwrap();
+        let inside = broker.listener_addr("inside").unwrap();
+        metadata(inside, |it| it.brokers.len() == 2 && it.controller_id == 0).await;
+
+        metadata(addrs[1], |it| it.controller_id == 1).await;
+        for (addr, expected) in [(inside, 0), (addrs[1], 1)] {
+            let described = call(addr, 1, &DescribeClusterRequest::default()).await;
+            assert_eq!(described.controller_id, expected);
+        }
+        broker.abort().await;
+        controller.abort().await;
+    };
+    tokio::time::timeout(DEADLINE, run).await.unwrap();
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn dedicated_controller_without_broker_credentials_elects_after_a_full_restart() {
     let dirs = [(); 3].map(|()| TempDir::new().unwrap());
     let addrs = reserve_addresses(3);
