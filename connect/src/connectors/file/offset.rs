@@ -4,7 +4,10 @@
 //! prefixed with the position, so it is ignored if a user changes only the position.
 //!
 //! `inode` and `previous` identify the file and its predecessor after a rotation. They apply only to
-//! a file that also matches its checksum.
+//! a file that also matches its checksum. `modified` is the file's modification time in milliseconds,
+//! which distinguishes later rotations from earlier ones.
+
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use serde_json::Value;
 
@@ -13,6 +16,7 @@ use crate::api::OffsetMap;
 pub const POSITION: &str = "position";
 const CHECKSUM: &str = "checksum";
 const INODE: &str = "inode";
+const MODIFIED: &str = "modified";
 const PREVIOUS: &str = "previous";
 
 /// The position from which reading resumes.
@@ -48,6 +52,8 @@ impl FileOffset {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Origin {
     pub(super) inode: Option<u64>,
+    /// The file's modification time when it last matched what was read.
+    pub(super) modified: Option<SystemTime>,
     /// The end of the previous file, while that is watched for late writes.
     pub(super) previous: Option<Bookmark>,
 }
@@ -71,13 +77,21 @@ impl Origin {
                 checksum: u32::from_str_radix(parts.next()?, 16).ok()?,
             })
         });
-        Origin { inode: text(INODE).and_then(|text| text.parse().ok()), previous }
+        let modified_ms = offset.get(MODIFIED).and_then(Value::as_u64);
+        let modified = modified_ms.and_then(|ms| UNIX_EPOCH.checked_add(Duration::from_millis(ms)));
+        Origin { inode: text(INODE).and_then(|text| text.parse().ok()), modified, previous }
     }
 
     pub(super) fn add_to(self, mut offset: OffsetMap) -> OffsetMap {
         if let Some(inode) = self.inode {
             // An inode can exceed the range of Connect's integers.
             offset.insert(INODE.to_owned(), inode.to_string().into());
+        }
+        if let Some(modified) = self.modified
+            && let Ok(since_epoch) = modified.duration_since(UNIX_EPOCH)
+            && let Ok(modified_ms) = i64::try_from(since_epoch.as_millis())
+        {
+            offset.insert(MODIFIED.to_owned(), modified_ms.into());
         }
         if let Some(Bookmark { inode, position, checksum }) = self.previous {
             offset.insert(PREVIOUS.to_owned(), format!("{inode}:{position}:{checksum:08x}").into());
@@ -95,7 +109,8 @@ mod tests {
         let offset = FileOffset { position: 14, checksum: Some(1) }.write();
         assert_eq!(Origin::read(&offset), Origin::default());
         let previous = Some(Bookmark { inode: 7, position: 9, checksum: 0x1f2e });
-        let origin = Origin { inode: Some(u64::MAX), previous };
+        let modified = Some(UNIX_EPOCH + Duration::from_millis(1_772_323_200_123));
+        let origin = Origin { inode: Some(u64::MAX), modified, previous };
         assert_eq!(Origin::read(&origin.add_to(offset)), origin);
     }
 

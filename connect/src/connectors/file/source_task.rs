@@ -121,9 +121,9 @@ impl FileStreamSourceTask {
             }
             Skipped::Unknown { position } => {
                 let message = format!(
-                    "the file was rotated and then compressed or removed while the task was \
-                     stopped; append anything that follows its byte {position}, and any later \
-                     rotated files, to the new file"
+                    "the file was rotated and then compressed or overwritten, possibly before its \
+                     end was read; append anything that follows its byte {position}, and any \
+                     later rotated files, to the new file"
                 );
                 ("RecordsMayBeSkipped", message)
             }

@@ -5,7 +5,8 @@
 //! [`super::identity`] for replacement detection and [`super::text`] for decoding.
 //!
 //! * `rotation`: decides which open file to read.
-//! * `file`: applies those decisions, and finds skipped bytes.
+//! * `file`: applies those decisions.
+//! * `skipped`: finds the bytes that a rotation skips.
 //! * `handle`: an open file.
 //! * `siblings`: rotated files in the same directory.
 //! * `outcome`: read results.
@@ -13,10 +14,13 @@
 mod file;
 mod handle;
 mod outcome;
+#[cfg(test)]
+mod replacement_tests;
 mod rotation;
 #[cfg(test)]
 mod rotation_tests;
 mod siblings;
+mod skipped;
 
 use std::fs::File;
 use std::io;
@@ -26,7 +30,7 @@ use std::time::{Instant, SystemTime};
 
 use bytes::{Bytes, BytesMut};
 use encoding_rs::{Encoding, UTF_8};
-use file::Predecessor;
+use file::Anchor;
 use handle::Handle;
 use protocol::Str;
 use rotation::Rotation;
@@ -56,11 +60,9 @@ pub struct TextReader {
     rotation: Rotation,
     /// The files to which the position refers.
     origin: Origin,
-    predecessor: Option<Predecessor>,
+    anchor: Anchor,
     /// The newest modification time of the open files when the path last named one of them.
     last_write: Option<SystemTime>,
-    /// The current file's modification time when it last matched what was read.
-    verified_write: Option<SystemTime>,
     /// The configured encoding. If none is configured or detected, the file is decoded as lossy
     /// UTF-8.
     encoding: Option<&'static Encoding>,
@@ -95,9 +97,8 @@ impl TextReader {
             path: path.to_owned(),
             rotation: Rotation::default(),
             origin: Origin::default(),
-            predecessor: None,
+            anchor: Anchor::Stored,
             last_write: None,
-            verified_write: None,
             encoding,
             format: TextFormat::of(&[], encoding.unwrap_or(UTF_8)),
             position,
@@ -133,7 +134,7 @@ impl TextReader {
         self.rotation.handles().map(|handle| Arc::clone(&handle.file)).collect()
     }
 
-    /// Returns whether the next read would close a rotated file.
+    /// Returns whether the next read would close a rotated or deleted file.
     pub(super) fn has_file_to_close(&self, now: Instant) -> bool {
         self.rotation.has_expired(now)
     }
@@ -170,6 +171,7 @@ impl TextReader {
     fn read_at_time(&mut self, max: usize, now: Instant) -> Result<(Vec<Line>, Seen), ReadError> {
         let mut lines = Vec::new();
         let result = self.read_into(&mut lines, max, now);
+        let result = result.or_else(|error| self.leave_if_stale(error, now));
         self.check_watched(now);
         match result {
             Ok(seen) => Ok((lines, seen)),
@@ -192,9 +194,6 @@ impl TextReader {
         }
         // An unreadable replacement fails the read only after the open files are drained.
         let path_exists = self.follow_path(now);
-        if self.rotation.current().is_none() {
-            return path_exists.map(|_| Seen::Missing);
-        }
         let mut is_verified = false;
         loop {
             while let Some(line) = self.take_line()? {
@@ -203,7 +202,7 @@ impl TextReader {
                     return Ok(Seen::More);
                 }
             }
-            if !is_verified && !self.is_same(now)? {
+            if !is_verified && !self.verify(now)? {
                 return Ok(Seen::More);
             }
             is_verified = true;
@@ -216,6 +215,9 @@ impl TextReader {
                 self.switch(now);
                 is_verified = false;
                 continue;
+            }
+            if !has_successor && self.rotation.record_drained(now) {
+                self.leave();
             }
             let unfinished = self.buffer.len() - self.mark();
             if unfinished <= CHUNK_BYTES {
@@ -230,14 +232,14 @@ impl TextReader {
     }
 
     fn io(&self, source: io::Error) -> ReadError {
-        ReadError::Io { path: self.path.clone(), source }
+        ReadError::Io { path: self.current_path(), source }
     }
 
     /// Reads more into the buffer. Returns `false` at EOF.
     fn fill(&mut self) -> Result<bool, ReadError> {
         if self.buffer.len() > MAX_LINE_BYTES {
             let line = self.line_number()?;
-            return Err(ReadError::LineTooLong { path: self.path.clone(), line });
+            return Err(ReadError::LineTooLong { path: self.current_path(), line });
         }
         let Some(Handle { file, .. }) = self.rotation.current() else { return Ok(false) };
         let old_length = self.buffer.len();
@@ -320,7 +322,7 @@ impl TextReader {
         let encoding = self.format.name();
         if self.encoding.is_some() {
             let line = self.line_number()?;
-            return Err(ReadError::OtherEncoding { path: self.path.clone(), line, encoding });
+            return Err(ReadError::OtherEncoding { path: self.current_path(), line, encoding });
         }
         if self.garbled.is_none() {
             self.garbled = Some(format!("{} is not {encoding} text", self.describe_location()?));

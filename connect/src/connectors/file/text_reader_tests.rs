@@ -219,13 +219,13 @@ fn reports_byte_position_for_distant_line() {
 fn finds_unread_end_of_a_file_that_was_rotated_before_the_start() {
     for unread in ["", "two\n"] {
         let fixture = fixture();
+        append(&fixture.path.with_extension("txt.2"), "an older file\n");
         append(&fixture.path, "one\n");
         let mut reader = reader_at(&fixture.path, 0);
         assert_eq!(lines(&mut reader), ["one"]);
         append(&fixture.path, unread);
         let rotated = fixture.path.with_extension("txt.1");
         std::fs::rename(&fixture.path, &rotated).unwrap();
-        append(&fixture.path.with_extension("txt.2"), "an older file\n");
         append(&fixture.path, "three\n");
 
         let mut reader = TextReader::new(&fixture.path, None, reader.position(), reader.checksum());

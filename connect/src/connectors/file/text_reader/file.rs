@@ -1,32 +1,40 @@
-//! Opens and observes files for [`rotation`](super::rotation), and finds the bytes that it skips.
+//! Opens and observes files for [`rotation`](super::rotation), and applies its decisions.
 
 use std::io;
-use std::time::{Instant, SystemTime};
+use std::path::{Path, PathBuf};
+use std::time::Instant;
 
-use super::super::identity::{Identity, Verdict, most};
-use super::super::look::{look, read_at};
+use super::super::identity::{Identity, Verdict};
+use super::super::look::look;
 use super::super::offset::Bookmark;
 use super::handle::{FileId, Handle};
-use super::rotation::{MAX_FILES, Successor};
-use super::siblings::{self, Name, Sibling};
-use super::{ReadError, Skipped, TextReader};
+use super::rotation::Successor;
+use super::siblings::{self, Name};
+use super::{ReadError, Seen, TextReader};
 
-/// Length of `\r\n` in UTF-16.
-const MAX_ENDING_BYTES: usize = 4;
-
-/// The file that was left at a switch, until it is known whether its successor is an edited copy.
+/// The file in which the position was last valid.
 #[derive(Debug)]
-pub(super) struct Predecessor {
-    handle: Handle,
-    /// The position of its unterminated last line, which only a copy continues.
-    unterminated: Option<u64>,
+pub(super) enum Anchor {
+    /// The file of the stored offset, which has not been found yet.
+    Stored,
+    Current,
+    /// A file that was left, until it is known whether its successor is an edited copy.
+    Previous(Option<Unread>),
+}
+
+/// The end of a file that was left, usually an unterminated line.
+#[derive(Debug)]
+pub(super) struct Unread {
+    id: FileId,
+    /// `None` if the file cannot be read.
+    text: Option<String>,
 }
 
 impl TextReader {
     /// Observes the open files, and opens the file at the path if it is a different one. Returns
     /// whether the path exists.
     pub(super) fn follow_path(&mut self, now: Instant) -> Result<bool, ReadError> {
-        if self.rotation.current().is_none() {
+        if self.is_starting() {
             self.reopen_renamed(now);
         }
         self.refresh()?;
@@ -36,16 +44,19 @@ impl TextReader {
             Ok(at_path) if at_path.is_file() => FileId::of(&at_path),
             Ok(_) => return Err(ReadError::NotAFile { path: self.path.clone() }),
             Err(e) if e.kind() == io::ErrorKind::NotFound => return Ok(false),
-            Err(e) => return Err(self.io(e)),
+            Err(source) => return Err(ReadError::Io { path: self.path.clone(), source }),
         };
-        if !self.is_readable(id) {
+        if !self.rotation.is_readable(id) {
             match Handle::open(&self.path) {
-                Ok(handle) if self.is_readable(handle.id) => {}
+                Ok(handle) if self.rotation.is_readable(handle.id) => {}
+                Ok(handle) if self.is_starting() => self.rotation.start(handle, Successor::Unknown),
                 Ok(handle) => self.rotation.push(handle, now),
                 Err(e) if e.kind() == io::ErrorKind::NotFound => return Ok(false),
-                Err(e) => return Err(self.io(e)),
+                Err(source) => return Err(ReadError::Io { path: self.path.clone(), source }),
             }
-            self.watch_missed(now);
+            if let Some(last_write) = self.last_write {
+                self.watch_missed(last_write, now);
+            }
             self.refresh()?;
         }
         let opened = || self.rotation.current().map(|current| current.modified);
@@ -53,12 +64,20 @@ impl TextReader {
         Ok(true)
     }
 
-    fn is_readable(&self, id: FileId) -> bool {
-        self.rotation.readable().any(|handle| handle.id == id)
+    fn is_starting(&self) -> bool {
+        matches!(self.anchor, Anchor::Stored) && self.rotation.current().is_none()
     }
 
-    fn is_open(&self, id: FileId) -> bool {
-        self.rotation.handles().any(|handle| handle.id == id)
+    fn is_at_path(&self, id: FileId) -> bool {
+        std::fs::metadata(&self.path).is_ok_and(|metadata| FileId::of(&metadata) == id)
+    }
+
+    /// Returns the present name of the current file, or the path if it has none in the directory.
+    pub(super) fn current_path(&self) -> PathBuf {
+        let renamed = self.rotation.current().filter(|current| !self.is_at_path(current.id));
+        renamed
+            .and_then(|current| siblings::path_of(&self.path, current.id))
+            .unwrap_or_else(|| self.path.clone())
     }
 
     fn refresh(&mut self) -> Result<(), ReadError> {
@@ -80,77 +99,99 @@ impl TextReader {
             && !self.rotation.handles().any(|handle| handle.id.inode == inode)
             && let Some(sibling) = find(inode)
             && let Some(handle) =
-                sibling.open_if_matches(&Identity::stored(Some(checksum)), position)
+                Handle::open_if_matches(&sibling.path, &Identity::stored(Some(checksum)), position)
         {
             self.rotation.watch(handle, position, now);
         }
-        let is_at_path =
-            std::fs::metadata(&self.path).is_ok_and(|it| FileId::of(&it).inode == inode);
-        if !is_at_path
-            && let Some(sibling) = find(inode)
-            && let Some(handle) = sibling.open_if_matches(&self.identity, self.position)
-        {
-            self.last_write = Some(handle.modified);
-            self.rotation.resume(handle, sibling.name == Name::Rotated);
-        }
+        let open = |path: &Path| Handle::open_if_matches(path, &self.identity, self.position);
+        let Some(sibling) = find(inode).filter(|it| !self.is_at_path(it.id)) else { return };
+        let Some(handle) = open(&sibling.path) else { return };
+        let successor = if sibling.name == Name::Rotated && handle.is_first_line(self.position) {
+            // Every file of the rotation may start with this header.
+            Successor::New
+        } else if open(&self.path).is_some() {
+            // The path has an edited copy, and the sibling is its backup.
+            return;
+        } else {
+            Successor::Unknown
+        };
+        self.last_write = Some(handle.modified);
+        self.anchor = Anchor::Current;
+        self.rotation.start(handle, successor);
     }
 
-    /// Watches the files that were created and rotated between two checks of the path. Only their
-    /// names and times relate them to the path, which is too little to deliver their lines.
-    fn watch_missed(&mut self, now: Instant) {
-        let Some(last_write) = self.last_write else { return };
-        let is_missed = |sibling: &Sibling| {
-            sibling.name == Name::Rotated
-                && (sibling.modified > last_write || sibling.length == 0)
-                && !self.is_open(sibling.id)
-        };
-        let siblings = siblings::list(&self.path).into_iter();
-        let missed: Vec<_> = siblings.filter(is_missed).take(MAX_FILES / 2).collect();
-        let is_deleted = self.rotation.current().is_some_and(|current| current.is_deleted);
-        for sibling in missed {
-            let is_backup =
-                is_deleted && sibling.open_if_matches(&self.identity, self.position).is_some();
-            if !is_backup && let Ok(handle) = Handle::open(&sibling.path) {
-                self.rotation.watch(handle, 0, now);
-            }
+    /// Stops reading the current file. The position is kept, because a copy may continue the file.
+    pub(super) fn leave(&mut self) -> Option<Handle> {
+        let handle = self.rotation.leave()?;
+        self.clear_buffer();
+        if matches!(self.anchor, Anchor::Current) {
+            let text = handle.text(self.position..u64::MAX).ok();
+            let has_unread = match &text {
+                Some(text) => !text.trim().is_empty(),
+                None => handle.length > self.position,
+            };
+            self.anchor = Anchor::Previous(has_unread.then_some(Unread { id: handle.id, text }));
         }
+        Some(handle)
+    }
+
+    /// Leaves the current file if `error` means that another NFS host deleted it, and otherwise
+    /// returns the error.
+    pub(super) fn leave_if_stale(
+        &mut self,
+        error: ReadError,
+        now: Instant,
+    ) -> Result<Seen, ReadError> {
+        let ReadError::Io { source, .. } = &error else { return Err(error) };
+        if source.kind() != io::ErrorKind::StaleNetworkFileHandle {
+            return Err(error);
+        }
+        let was_read = matches!(self.anchor, Anchor::Current);
+        let handle = self.leave().ok_or(error)?;
+        if !was_read {
+            self.rotation.watch(handle, 0, now);
+        }
+        Ok(Seen::More)
     }
 
     /// Leaves the current file, whose end is in the buffer, for its successor.
     pub(super) fn switch(&mut self, now: Instant) {
-        let Some(handle) = self.rotation.current().cloned() else { return };
         let position = self.position;
         let drained = position + self.buffer.len() as u64;
-        let unterminated = (self.buffer.len() > self.mark()).then_some(position);
-        self.origin.previous =
-            self.checksum().map(|checksum| Bookmark { inode: handle.id.inode, position, checksum });
-        self.predecessor = Some(Predecessor { handle, unterminated });
-        self.clear_buffer();
-        if self.rotation.switch(drained, now) == Successor::New {
+        if let Some(handle) = self.leave() {
+            let inode = handle.id.inode;
+            // An unterminated line is reported or found in a copy, so a restart must not report it.
+            let checksum = self.checksum().filter(|_| drained == position);
+            self.origin.previous = checksum.map(|checksum| Bookmark { inode, position, checksum });
+            self.rotation.watch(handle, drained, now);
+        }
+        // Every file matches at position 0, so a match would not identify a copy.
+        if self.rotation.advance(now) == Successor::New || position == 0 {
             self.rewind(now);
         }
     }
 
-    /// Returns whether the open file matches what was read. Rewinds to the start if it was
-    /// replaced.
-    pub(super) fn is_same(&mut self, now: Instant) -> Result<bool, ReadError> {
-        let Some(current) = self.rotation.current() else { return Ok(false) };
-        let inode = current.id.inode;
+    /// Returns whether reading can continue. Rewinds to the start if the current file does not match
+    /// what was read.
+    pub(super) fn verify(&mut self, now: Instant) -> Result<bool, ReadError> {
+        let Some(current) = self.rotation.current() else { return Ok(true) };
+        let id = current.id;
         let sample = look(&current.file, self.position, self.identity.compared(self.position));
         let sample = sample.map_err(|e| self.io(e))?;
-        let modified = sample.modified;
         match self.identity.judge(self.position, sample, now) {
             Verdict::Same => {
-                if self.predecessor.take().is_some_and(|it| it.unterminated.is_some()) {
-                    // The copy continues that line, so a restart must not report it.
-                    self.origin.previous = None;
-                }
-                self.origin.inode = Some(inode);
-                self.verified_write = modified;
+                self.anchor_to_current();
                 Ok(true)
             }
             Verdict::Unclear => {
                 self.clear_buffer();
+                Ok(false)
+            }
+            // A renamed file that is overwritten, as by `shred`, has no new lines.
+            Verdict::Other if matches!(self.anchor, Anchor::Current) && !self.is_at_path(id) => {
+                self.anchor = Anchor::Previous(None);
+                self.leave();
+                self.report_if_rotated();
                 Ok(false)
             }
             Verdict::Other => {
@@ -160,24 +201,23 @@ impl TextReader {
         }
     }
 
+    fn anchor_to_current(&mut self) {
+        self.anchor = Anchor::Current;
+        self.origin.inode = self.rotation.current().map(|current| current.id.inode);
+        self.origin.modified = self.rotation.current().map(|current| current.modified);
+    }
+
     fn rewind(&mut self, now: Instant) {
-        let inode = self.rotation.current().map(|current| current.id.inode);
-        match self.predecessor.take() {
-            Some(Predecessor { handle, unterminated: Some(position) }) => {
-                self.rotation.watch(handle, position, now);
+        if let Anchor::Previous(unread) = &self.anchor {
+            if let Some(Unread { id, text }) = unread
+                && !text.as_ref().is_some_and(|text| self.is_repeated(text))
+            {
+                self.report(*id, self.position);
             }
-            Some(_) => {}
-            // The offset's file was not found at the start, and no other can stand in for it.
-            None if self.origin.inode.is_some() && self.origin.inode != inode => {
-                if siblings::list(&self.path).iter().any(|sibling| sibling.name != Name::Other) {
-                    self.skipped.push(Skipped::Unknown { position: self.position });
-                }
-            }
-            None => {
-                if let Some(handle) = self.find_rotated() {
-                    self.rotation.watch(handle, self.position, now);
-                }
-            }
+        } else if let Some(rotated) = self.find_rotated() {
+            self.watch_rotated(rotated, now);
+        } else if matches!(self.anchor, Anchor::Stored) {
+            self.report_if_rotated();
         }
         if self.position > 0 {
             tracing::warn!(
@@ -188,47 +228,9 @@ impl TextReader {
             self.replaced_at = Some(self.position);
         }
         self.clear_buffer();
-        self.origin.inode = inode;
-        self.verified_write = self.rotation.current().map(|current| current.modified);
+        self.anchor_to_current();
         self.garbled = None;
         self.position = 0;
         self.identity = Identity::default();
     }
-
-    /// Finds a file such as `app.log.1` that has what was read of `app.log`, after a copy and
-    /// truncation or for an offset without an inode.
-    fn find_rotated(&self) -> Option<Handle> {
-        // Older files can start with the same bytes, such as a CSV header. The last modified match
-        // is the rotated file, unless it is older than what was read.
-        let is_only_start = self.position == most(self.position) as u64;
-        let oldest =
-            self.verified_write.filter(|_| is_only_start).unwrap_or(SystemTime::UNIX_EPOCH);
-        siblings::list(&self.path)
-            .iter()
-            .filter(|sibling| sibling.modified >= oldest && !self.is_readable(sibling.id))
-            .find_map(|sibling| sibling.open_if_matches(&self.identity, self.position))
-    }
-
-    /// Records the watched files that have skipped bytes, and closes those whose time is over.
-    pub(super) fn check_watched(&mut self, now: Instant) {
-        for (handle, position) in self.rotation.take_grown() {
-            if has_only_line_ending(&handle, position) {
-                let length = handle.length;
-                self.rotation.watch(handle, length, now);
-                continue;
-            }
-            let sibling = siblings::list(&self.path).into_iter().find(|it| it.id == handle.id);
-            self.skipped.push(Skipped::Bytes { file: sibling.map(|it| it.path), position });
-        }
-        self.rotation.close_expired(now);
-        self.origin.previous.take_if(|previous| !self.rotation.is_watching(previous.inode));
-    }
-}
-
-/// Returns whether the bytes from `position` on contain no text.
-fn has_only_line_ending(handle: &Handle, position: u64) -> bool {
-    let mut rest = [0; MAX_ENDING_BYTES + 1];
-    read_at(&handle.file, &mut rest, position).is_ok_and(|length| {
-        length <= MAX_ENDING_BYTES && rest.iter().all(|byte| matches!(byte, 0 | b'\r' | b'\n'))
-    })
 }

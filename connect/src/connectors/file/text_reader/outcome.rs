@@ -27,7 +27,7 @@ pub enum ReadError {
 pub(crate) enum Skipped {
     /// The bytes from `position` on. `file` is `None` if it was deleted or moved elsewhere.
     Bytes { file: Option<PathBuf>, position: u64 },
-    /// The file of the stored offset is gone, so its length is unknown.
+    /// The file was compressed or overwritten, so its length is unknown.
     Unknown { position: u64 },
 }
 

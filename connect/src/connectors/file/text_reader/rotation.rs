@@ -10,7 +10,7 @@
 //!
 //! # Invariants
 //!
-//! - A pending or current file is never closed without being watched first.
+//! - A pending or current file is watched before it is closed, unless it is deleted or overwritten.
 //! - The caller observes files from the newest to the oldest, and drains the current one after that.
 //!   A single writer has thus finished every file that a switch leaves behind.
 
@@ -18,7 +18,7 @@ use std::collections::VecDeque;
 use std::time::{Duration, Instant, SystemTime};
 
 use super::super::identity::QUIET_PERIOD;
-use super::handle::Handle;
+use super::handle::{FileId, Handle};
 
 /// Time for which a file is watched. An open file keeps its disk space even if it is deleted.
 pub(super) const WATCH_PERIOD: Duration = Duration::from_secs(300);
@@ -30,12 +30,20 @@ pub(super) const MAX_FILES: usize = 32;
 #[derive(Debug, Default)]
 pub(super) struct Rotation {
     current: Option<Handle>,
-    /// Whether the current file is known to be rotated, so that its successor is not a copy.
-    is_rotated: bool,
+    /// The relation of the next file to the current one.
+    successor: Successor,
+    /// Set while the current file is deleted and drained.
+    idle: Option<Idle>,
     /// Oldest first.
     pending: VecDeque<Pending>,
     /// Oldest first.
     watched: VecDeque<Watched>,
+}
+
+#[derive(Debug)]
+struct Idle {
+    length: u64,
+    until: Instant,
 }
 
 #[derive(Debug)]
@@ -63,11 +71,12 @@ struct Watched {
 }
 
 /// The relation of a file to the one that it replaced.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Successor {
     /// A new file, even if its content repeats. An editor's copy is empty only briefly.
     New,
     /// Possibly an edited copy. The content decides.
+    #[default]
     Unknown,
 }
 
@@ -81,8 +90,16 @@ impl Rotation {
     }
 
     /// Returns the current and pending files.
-    pub(super) fn readable(&self) -> impl Iterator<Item = &Handle> {
+    fn readable(&self) -> impl Iterator<Item = &Handle> {
         self.current.iter().chain(self.pending.iter().map(|pending| &pending.handle))
+    }
+
+    pub(super) fn is_readable(&self, id: FileId) -> bool {
+        self.readable().any(|handle| handle.id == id)
+    }
+
+    pub(super) fn is_open(&self, id: FileId) -> bool {
+        self.handles().any(|handle| handle.id == id)
     }
 
     /// Returns the files in the order in which they must be observed.
@@ -92,19 +109,16 @@ impl Rotation {
         pending.chain(&mut self.current).chain(watched)
     }
 
-    /// Starts with a file that was renamed while no reader was running.
-    pub(super) fn resume(&mut self, handle: Handle, is_rotated: bool) {
+    /// Sets the first file to read.
+    pub(super) fn start(&mut self, handle: Handle, successor: Successor) {
+        self.watched.retain(|watched| watched.handle.id != handle.id);
         self.current = Some(handle);
-        self.is_rotated = is_rotated;
+        self.successor = successor;
     }
 
     /// Adds a file that appeared at the path.
     pub(super) fn push(&mut self, handle: Handle, now: Instant) {
         self.watched.retain(|watched| watched.handle.id != handle.id);
-        if self.current.is_none() {
-            self.current = Some(handle);
-            return;
-        }
         if self.pending.len() >= MAX_FILES {
             let empty = self.pending.iter().position(|pending| pending.handle.length == 0);
             if let Some(evicted) = self.pending.remove(empty.unwrap_or(0)) {
@@ -120,10 +134,23 @@ impl Rotation {
         self.pending.iter().any(|pending| pending.handle.length > 0)
     }
 
-    /// Leaves the current file, which was `drained` up to that length, for the oldest pending file
-    /// that has data.
-    pub(super) fn switch(&mut self, drained: u64, now: Instant) -> Successor {
-        let mut is_new = std::mem::take(&mut self.is_rotated);
+    /// Records that the current file is drained. Returns whether it is deleted and has not grown for
+    /// [`WATCH_PERIOD`].
+    pub(super) fn record_drained(&mut self, now: Instant) -> bool {
+        let Some(Handle { is_deleted: true, length, .. }) = self.current else { return false };
+        self.idle.take_if(|idle| idle.length != length);
+        self.idle.get_or_insert(Idle { length, until: now + WATCH_PERIOD }).until <= now
+    }
+
+    /// Removes the current file.
+    pub(super) fn leave(&mut self) -> Option<Handle> {
+        self.idle = None;
+        self.current.take()
+    }
+
+    /// Makes the oldest pending file that has data the current one, after [`Self::leave`].
+    pub(super) fn advance(&mut self, now: Instant) -> Successor {
+        let mut is_new = std::mem::take(&mut self.successor) == Successor::New;
         while let Some(next) = self.pending.pop_front() {
             if next.handle.length == 0 {
                 // An editor does not leave an empty file behind.
@@ -132,9 +159,7 @@ impl Rotation {
                 continue;
             }
             is_new |= next.stayed_empty();
-            if let Some(previous) = self.current.replace(next.handle) {
-                self.watch(previous, drained, now);
-            }
+            self.current = Some(next.handle);
             break;
         }
         if is_new { Successor::New } else { Successor::Unknown }
@@ -168,7 +193,8 @@ impl Rotation {
     }
 
     pub(super) fn has_expired(&self, now: Instant) -> bool {
-        self.watched.iter().any(|watched| watched.until <= now)
+        self.idle.as_ref().is_some_and(|idle| idle.until <= now)
+            || self.watched.iter().any(|watched| watched.until <= now)
     }
 
     pub(super) fn close_expired(&mut self, now: Instant) {

@@ -4,9 +4,12 @@ use std::cmp::Reverse;
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
-use super::super::identity::Identity;
-use super::super::look::look;
-use super::handle::{FileId, Handle};
+use super::handle::FileId;
+
+const COMPRESSED_EXTENSIONS: [&str; 7] = [".gz", ".bz2", ".xz", ".zst", ".zip", ".lz4", ".Z"];
+
+/// Number of digits in a year and a month.
+const MIN_DATE_DIGITS: usize = 6;
 
 /// A regular file whose name starts with the stem of the path.
 #[derive(Debug)]
@@ -21,32 +24,48 @@ pub(super) struct Sibling {
 /// The form of a sibling's name.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Name {
-    /// `app.log.1` or `app.log-20260301`.
+    /// `app.log.1`, `app.log-20260301` or `app-2026-03-01.log`.
     Rotated,
-    /// `app.log.1.gz`.
+    /// `app.log.1.gz` or `app-1.log.gz`.
     Compressed,
     /// `app.log~`, or an unrelated log such as `app-2.log`.
     Other,
 }
 
 impl Name {
-    fn of(name: &[u8], original: &[u8]) -> Name {
-        let Some(suffix @ [b'.' | b'-' | b'_', b'0'..=b'9', ..]) = name.strip_prefix(original)
-        else {
-            return Name::Other;
-        };
-        let is_number = suffix.iter().all(|byte| matches!(byte, b'.' | b'-' | b'_' | b'0'..=b'9'));
-        if is_number { Name::Rotated } else { Name::Compressed }
+    /// Classifies a name, given what follows the stem in it and in the path.
+    fn of(ending: &str, extension: &str) -> Name {
+        let compressed = COMPRESSED_EXTENSIONS.into_iter().find_map(|it| ending.strip_suffix(it));
+        let ending = compressed.unwrap_or(ending);
+        let after_extension = ending.strip_prefix(extension).and_then(number);
+        let before_extension = ending.strip_suffix(extension).and_then(number);
+        if compressed.is_some() && after_extension.or(before_extension).is_some() {
+            Name::Compressed
+        } else if after_extension.is_some() || before_extension.is_some_and(is_date) {
+            Name::Rotated
+        } else {
+            Name::Other
+        }
     }
 }
 
-impl Sibling {
-    /// Opens the file if it has the content that was read up to `position`.
-    pub(super) fn open_if_matches(&self, identity: &Identity, position: u64) -> Option<Handle> {
-        let handle = Handle::open(&self.path).ok()?;
-        let sample = look(&handle.file, position, identity.compared(position)).ok()?;
-        identity.recognizes(position, &sample).then_some(handle)
-    }
+/// Returns the number or date of a part such as `.1` or `-2026-03-01T12`.
+fn number(part: &str) -> Option<&str> {
+    let number = part.strip_prefix(['.', '-', '_'])?;
+    let is_number = number.starts_with(|c: char| c.is_ascii_digit())
+        && number.chars().all(|c| c.is_ascii_digit() || ".-_:T".contains(c));
+    is_number.then_some(number)
+}
+
+/// Returns whether a number starts with a year and a month, unlike that of an instance or a port.
+fn is_date(number: &str) -> bool {
+    matches!(number.as_bytes(), [b'2', b'0', b'0'..=b'9', b'0'..=b'9', ..])
+        && number.bytes().filter(u8::is_ascii_digit).count() >= MIN_DATE_DIGITS
+}
+
+/// Returns the path of the sibling that is the file `id`.
+pub(super) fn path_of(path: &Path, id: FileId) -> Option<PathBuf> {
+    list(path).into_iter().find(|sibling| sibling.id == id).map(|sibling| sibling.path)
 }
 
 /// Returns the siblings of `path`, last modified first. An unreadable directory has none.
@@ -57,20 +76,37 @@ pub(super) fn list(path: &Path) -> Vec<Sibling> {
 }
 
 fn try_list(path: &Path) -> Option<Vec<Sibling>> {
-    let original = path.file_name()?.as_encoded_bytes();
-    let stem = path.file_stem()?.as_encoded_bytes();
+    let original = path.file_name()?.to_string_lossy();
+    let stem = path.file_stem()?.to_string_lossy();
+    let extension = original.strip_prefix(&*stem)?;
     let entries = std::fs::read_dir(std::path::absolute(path).ok()?.parent()?).ok()?;
     let siblings = entries.filter_map(|entry| {
         let path = entry.ok()?.path();
-        let name = path.file_name()?.as_encoded_bytes();
-        if name == original || !name.starts_with(stem) {
-            return None;
-        }
-        let name = Name::of(name, original);
+        let file_name = path.file_name()?.to_string_lossy().into_owned();
+        let ending = file_name.strip_prefix(&*stem).filter(|ending| *ending != extension)?;
+        let name = Name::of(ending, extension);
         // Opening a pipe would block.
         let metadata = std::fs::metadata(&path).ok().filter(std::fs::Metadata::is_file)?;
         let modified = metadata.modified().ok()?;
         Some(Sibling { path, id: FileId::of(&metadata), length: metadata.len(), modified, name })
     });
     Some(siblings.collect())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn classifies_names_of_rotations_backups_and_other_logs() {
+        let expect = |name: Name, endings: &[&str]| {
+            for ending in endings {
+                assert_eq!(Name::of(ending, ".log"), name, "app{ending}");
+            }
+        };
+        expect(Name::Rotated, &[".log.1", ".log-20260301", ".2026-03-01.log", "-2026-03-1.log"]);
+        expect(Name::Compressed, &[".log.1.gz", "-2026-03-01.log.gz", ".1.log.zip"]);
+        expect(Name::Other, &[".log~", ".log.bak", ".log.~1~", ".log.20260301.bak"]);
+        expect(Name::Other, &["-2.log", "-2001.log", "-2.log.1.gz", "-2-2026-03-01.log"]);
+    }
 }
