@@ -134,7 +134,7 @@ fn merge(disk: &dyn Disk, existing: &Path, new: &Path) -> Result<Vec<u8>, DiskEr
     let mut entries = BTreeSet::new();
     if !read_entries(disk, existing, &mut entries)? {
         // Rewriting the file would drop the entries after the damage, and hide that the log lacks them.
-        return Ok(disk.read_file(existing)?.unwrap_or_default());
+        return Ok(disk.read_file(existing)?.unwrap_or_default().to_vec());
     }
     read_entries(disk, new, &mut entries)?;
     let mut file = FileBuilder::with_first_commit();
