@@ -19,7 +19,7 @@ use crate::process::{self, cargo};
 use crate::workspace::{self, Package};
 
 /// The slowest test of one executable overlaps with the tests of the next.
-const CONCURRENT_EXECUTABLES: usize = 2;
+const CONCURRENT_EXECUTABLES: usize = 3;
 /// Most tests wait for timers and sockets, so one test per core would leave the CPU idle.
 const MIN_TEST_THREADS: usize = 4;
 
