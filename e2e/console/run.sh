@@ -9,7 +9,7 @@
 #   UPDATE_SCREENSHOTS=1   rewrites the manual's pictures in docs/images
 #   REVIEW_DIR=DIR         saves each audited page in the light, dark and narrow layouts
 #   VLTAVA_CONSOLE_SOURCE  the absolute path of services/console/src, to test edited templates,
-#                          styles and scripts without rebuilding a binary of the test profile
+#                          styles and scripts without rebuilding a debug binary
 set -euo pipefail
 VLTAVA=$(realpath "${VLTAVA:?set VLTAVA to the binary}")
 cd "$(dirname "$0")"

@@ -49,7 +49,7 @@ impl FailPoints {
     /// Exits if fail points are enabled and this one has not triggered yet. `step` is a name such
     /// as `retire`.
     pub(crate) fn reach(&self, step: &str, moment: Moment) {
-        // Only test builds have debug assertions; all others compile the fail points out.
+        // Release builds compile the fail points out.
         if !cfg!(debug_assertions) {
             return;
         }

@@ -15,6 +15,7 @@ pub(super) struct Candidate {
 }
 
 /// Removes and returns the most affected stage that fits, or the shortest of equally affected ones.
+/// [`Stage::Features`] comes first, because it has the only unit tests of the optional components.
 ///
 /// The caller asks again after each stage, so errors in the estimates do not add up.
 pub(super) fn take_next(candidates: &mut Vec<Candidate>, remaining: Duration) -> Option<Stage> {
@@ -22,7 +23,9 @@ pub(super) fn take_next(candidates: &mut Vec<Candidate>, remaining: Duration) ->
         .iter()
         .enumerate()
         .filter(|(_, candidate)| candidate.impact > 0 && candidate.estimate <= remaining)
-        .max_by_key(|(_, candidate)| (candidate.impact, Reverse(candidate.estimate)))?;
+        .max_by_key(|(_, candidate)| {
+            (candidate.stage == Stage::Features, candidate.impact, Reverse(candidate.estimate))
+        })?;
     Some(candidates.remove(index).stage)
 }
 
@@ -97,6 +100,12 @@ mod tests {
             schedule(&[(Stage::Faults, 3, 7), (Stage::Clients, 3, 10)], 12),
             [Stage::Faults]
         );
+    }
+
+    #[test]
+    fn runs_the_unit_tests_of_optional_components_first() {
+        let stages = [(Stage::Faults, 9, 7), (Stage::Features, 1, 8)];
+        assert_eq!(schedule(&stages, 10), [Stage::Features]);
     }
 
     #[test]

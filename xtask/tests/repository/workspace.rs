@@ -1,5 +1,6 @@
 //! The Cargo workspace: its layers, its default binary and the features of a product build.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 use std::process::Command;
 
@@ -81,35 +82,32 @@ fn the_default_binary_has_no_cloud_clients() -> Result<()> {
     Ok(())
 }
 
-/// Features that change what the product does.
-const HOOKS: [&str; 5] = ["enabled", "fuzz", "fuzzing", "planted", "simulation"];
+const HOOKS: [&str; 6] = ["enabled", "fuzz", "fuzzing", "planted", "simulation", "testing"];
 
-/// Fails if a build of `selection` enables one of `forbidden` in a package of the workspace.
-fn ensure_disabled(selection: &str, forbidden: &[&str]) -> Result<()> {
-    let tree = cargo(&[
-        "tree",
-        selection,
-        "--features=vltava/full",
-        "--edges=normal",
-        "--format={p}|{f}",
-    ])?;
+/// Returns the test hooks that a build of `selection` enables in our packages, as `PACKAGE/FEATURE`.
+fn enabled_hooks(selection: &str) -> Result<BTreeSet<String>> {
+    let options = ["--features=vltava/full", "--edges=normal", "--prefix=none", "--format={p}|{f}"];
+    let tree = cargo(&[&["tree", selection][..], &options].concat())?;
     ensure!(tree.contains("storage v"), "{tree}");
-    // Only the lines of our packages end with a path in parentheses.
+    let mut hooks = BTreeSet::new();
+    // Only the names of our packages end with a path in parentheses.
     for (package, features) in tree.lines().filter_map(|line| line.rsplit_once(")|")) {
-        let mut enabled = features.split([',', ' ']);
-        ensure!(!enabled.any(|name| forbidden.contains(&name)), "{package}) has {features}");
+        let name = package.split(' ').next().unwrap_or_default();
+        let enabled = features.split([',', ' ']).filter(|feature| HOOKS.contains(feature));
+        hooks.extend(enabled.map(|feature| format!("{name}/{feature}")));
     }
+    Ok(hooks)
+}
+
+/// `storage/testing` only adds a module. It lets `cargo run` share its libraries with the tests.
+#[test]
+fn a_workspace_build_enables_no_test_hooks() -> Result<()> {
+    assert_eq!(enabled_hooks("--workspace")?, BTreeSet::from(["storage/testing".to_owned()]));
     Ok(())
 }
 
 #[test]
-fn a_workspace_build_enables_no_test_hooks() -> Result<()> {
-    ensure_disabled("--workspace", &HOOKS)
-}
-
-/// A workspace build has `storage/testing`, which only adds a module, to share its libraries with
-/// the tests.
-#[test]
 fn the_installed_binary_has_no_test_support() -> Result<()> {
-    ensure_disabled("--package=vltava", &[&HOOKS[..], &["testing"]].concat())
+    assert_eq!(enabled_hooks("--package=vltava")?, BTreeSet::new());
+    Ok(())
 }
