@@ -89,6 +89,14 @@ impl FileStreamSourceTask {
         for skipped in reader.take_skipped() {
             self.report(skipped);
         }
+        if let Some(position) = reader.take_split() {
+            let message = format!(
+                "a line was still being written when a run with --once ended, so its parts before \
+                 and after byte {position} are separate records; write whole lines, or run \
+                 without --once"
+            );
+            data_problem::report("ValueSplit", &self.file, message);
+        }
         let (lines, seen) = result.map_err(|e| ConnectError::fatal(e.to_string()))?;
         self.offset = FileOffset { position: reader.position(), checksum: reader.checksum() };
         self.origin = reader.origin();

@@ -223,3 +223,27 @@ async fn idle_task_reads_and_reports_late_writes_to_rotated_file() {
     assert_eq!(problem.reason, "RecordsSkipped");
     assert!(problem.message.contains("byte 8 of"), "{}", problem.message);
 }
+
+#[tokio::test]
+async fn reports_unterminated_line_that_continues_unless_offset_is_manual() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("in.txt");
+    std::fs::write(&path, "hal").unwrap();
+    let mut task = start(&FinishedFileSourceConnector, dir.path(), None, &[]).await;
+    assert!(task.poll().await.unwrap().is_empty());
+    let stored = task.poll().await.unwrap().remove(0).source_offset;
+    let manual = FileOffset { position: 3, checksum: None }.write();
+    for (offset, content, line, reason) in [
+        (&stored, "half\n", "f", Some("ValueSplit")),
+        (&stored, "hal\nnext\n", "next", None),
+        (&stored, "hal\r\nnext\n", "next", None),
+        (&manual, "half\n", "f", None),
+    ] {
+        std::fs::write(&path, content).unwrap();
+        let offset = Some(offset.clone());
+        let mut task = start_at(&FinishedFileSourceConnector, dir.path(), offset, &[]).await;
+        let problems = data_problem::Collector::default();
+        assert_eq!(problems.scope(poll_until(&mut task, 1)).await, [line]);
+        assert_eq!(problems.take().pop().map(|problem| problem.reason), reason, "{content:?}");
+    }
+}

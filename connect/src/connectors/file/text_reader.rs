@@ -69,6 +69,8 @@ pub struct TextReader {
     format: TextFormat,
     /// The position after the last delivered line.
     position: u64,
+    /// Whether the position came without a checksum, as a user sets it. It may be inside a line.
+    is_manual_position: bool,
     /// Buffered bytes after the position.
     buffer: BytesMut,
     /// Length of the prefix of `buffer` known to contain no line ending.
@@ -82,6 +84,8 @@ pub struct TextReader {
     garbled: Option<String>,
     /// Losses that the task has not reported yet.
     skipped: Vec<Skipped>,
+    /// The position inside a line that was delivered in two parts, until the task reports it.
+    split_at: Option<u64>,
 }
 
 impl TextReader {
@@ -102,6 +106,7 @@ impl TextReader {
             encoding,
             format: TextFormat::of(&[], encoding.unwrap_or(UTF_8)),
             position,
+            is_manual_position: position > 0 && checksum.is_none(),
             buffer: BytesMut::new(),
             searched: 0,
             identity: Identity::stored(checksum),
@@ -109,6 +114,7 @@ impl TextReader {
             replaced_at: None,
             garbled: None,
             skipped: Vec::new(),
+            split_at: None,
         }
     }
 
@@ -157,6 +163,11 @@ impl TextReader {
     /// Returns the losses that were found since the last call.
     pub(super) fn take_skipped(&mut self) -> Vec<Skipped> {
         std::mem::take(&mut self.skipped)
+    }
+
+    /// Returns the position at which a line that [`Self::take_rest`] delivered has continued, once.
+    pub(super) fn take_split(&mut self) -> Option<u64> {
+        self.split_at.take()
     }
 
     /// Reads up to `max` complete lines. A missing file is not an error.
@@ -309,6 +320,10 @@ impl TextReader {
         let bytes = self.buffer.split_to(next).freeze();
         self.searched = 0;
         let decoded = self.decode(bytes.slice(mark..text))?;
+        if text > 0 && !self.is_manual_position && self.is_inside_line() {
+            self.split_at = Some(self.position);
+        }
+        self.is_manual_position = false;
         self.identity.remember(self.position, &bytes);
         self.position += bytes.len() as u64;
         let line = Line { text: decoded, end: self.position, checksum: self.checksum() };
@@ -328,6 +343,13 @@ impl TextReader {
             self.garbled = Some(format!("{} is not {encoding} text", self.describe_location()?));
         }
         Ok(self.format.decode_with_replacement(&bytes))
+    }
+
+    /// Returns whether text, and not a line ending, precedes the position.
+    fn is_inside_line(&self) -> bool {
+        let before = self.identity.before();
+        let last = before.len().checked_sub(self.format.unit());
+        last.is_some_and(|last| self.format.ending_at(before, last).is_none())
     }
 
     /// Whether an ending of this length at the position belongs to the line before it.

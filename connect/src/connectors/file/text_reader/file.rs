@@ -231,6 +231,7 @@ impl TextReader {
         self.anchor_to_current();
         self.garbled = None;
         self.position = 0;
+        self.is_manual_position = false;
         self.identity = Identity::default();
     }
 }
