@@ -5,7 +5,8 @@
 //!
 //! `inode` and `previous` identify the file and its predecessor after a rotation. They apply only to
 //! a file that also matches its checksum. `modified` is the file's modification time in milliseconds,
-//! which distinguishes later rotations from earlier ones.
+//! which distinguishes later rotations from earlier ones. At position 0, it is at least that of the
+//! newest rotated file.
 
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
@@ -80,6 +81,12 @@ impl Origin {
         let modified_ms = offset.get(MODIFIED).and_then(Value::as_u64);
         let modified = modified_ms.and_then(|ms| UNIX_EPOCH.checked_add(Duration::from_millis(ms)));
         Origin { inode: text(INODE).and_then(|text| text.parse().ok()), modified, previous }
+    }
+
+    /// Returns whether `time` is later than `modified`, which is stored in whole milliseconds.
+    pub(super) fn precedes(&self, time: SystemTime) -> bool {
+        let difference = self.modified.and_then(|modified| time.duration_since(modified).ok());
+        difference.is_some_and(|difference| difference >= Duration::from_millis(1))
     }
 
     pub(super) fn add_to(self, mut offset: OffsetMap) -> OffsetMap {

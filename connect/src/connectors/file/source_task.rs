@@ -36,6 +36,8 @@ pub(super) struct FileStreamSourceTask {
     /// The resume position if a stop interrupts a read.
     offset: FileOffset,
     origin: Origin,
+    /// The offset of the last record, initially the committed one.
+    last_offset: Option<OffsetMap>,
     path: PathBuf,
     /// Whether the file is no longer being written.
     is_finished: bool,
@@ -54,6 +56,7 @@ impl FileStreamSourceTask {
             unchanged: None,
             offset: FileOffset::default(),
             origin: Origin::default(),
+            last_offset: None,
             path: PathBuf::new(),
             is_finished,
         }
@@ -179,6 +182,22 @@ impl FileStreamSourceTask {
         });
         SourceBatch::new(records.collect(), offsets)
     }
+
+    /// Returns a record that only stores the offset, if that changed without a line. A restart
+    /// needs it to find an empty or copied file after a rotation.
+    fn offset_only_batch(&self) -> Option<SourceBatch> {
+        // With a checksum, a user's position inside a line would be reported as a split.
+        let is_manual = self.reader.as_ref().is_some_and(TextReader::is_manual_position);
+        if !self.at_end() || is_manual || self.offset.checksum.is_none() {
+            return None;
+        }
+        let offset = self.origin.add_to(self.offset.write());
+        if self.last_offset.as_ref() == Some(&offset) {
+            return None;
+        }
+        let offsets = SourceOffsets::new(Arc::clone(&self.partition), move |_| offset.clone());
+        Some(SourceBatch::new(vec![ConnectRecord::default()], offsets))
+    }
 }
 
 impl SourceTask for FileStreamSourceTask {
@@ -206,7 +225,11 @@ impl SourceTask for FileStreamSourceTask {
             if let Some(offset) = context.offsets.offset(&self.partition) {
                 self.offset = FileOffset::read(&offset)
                     .ok_or_else(|| ConnectError::fatal("the stored offset has no position"))?;
-                self.origin = Origin::read(&offset);
+                // The other fields do not describe a position that a user has changed.
+                if self.offset.checksum.is_some() {
+                    self.origin = Origin::read(&offset);
+                }
+                self.last_offset = Some(offset);
             }
             self.reader = Some(self.open());
             Ok(())
@@ -235,7 +258,14 @@ impl SourceTask for FileStreamSourceTask {
             }
             let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
             let now_ms = i64::try_from(now.as_millis()).unwrap_or(i64::MAX);
-            Ok(vec![self.to_batch(lines, now_ms)])
+            let batch = if lines.is_empty() {
+                self.offset_only_batch()
+            } else {
+                Some(self.to_batch(lines, now_ms))
+            };
+            let Some(batch) = batch else { return Ok(Vec::new()) };
+            self.last_offset = Some(batch.offsets().offset(batch.len() - 1));
+            Ok(vec![batch])
         })
     }
 

@@ -53,8 +53,9 @@ async fn poll_until(task: &mut Box<dyn SourceTask>, count: usize) -> Vec<String>
     let mut lines = Vec::new();
     for _ in 0..20 {
         for record in task.poll().await.unwrap() {
-            let Value::String(text) = record.record.value.value else { panic!("no text") };
-            lines.push(text.to_string());
+            if let Value::String(text) = record.record.value.value {
+                lines.push(text.to_string());
+            }
         }
         if lines.len() >= count {
             break;
@@ -218,7 +219,7 @@ async fn idle_task_reads_and_reports_late_writes_to_rotated_file() {
 
     writer.write_all(b"late\n").unwrap();
     let problems = data_problem::Collector::default();
-    assert!(problems.scope(task.poll()).await.unwrap().is_empty());
+    assert!(problems.scope(poll_until(&mut task, 0)).await.is_empty());
     let problem = problems.take().remove(0);
     assert_eq!(problem.reason, "RecordsSkipped");
     assert!(problem.message.contains("byte 8 of"), "{}", problem.message);
@@ -246,4 +247,32 @@ async fn reports_unterminated_line_that_continues_unless_offset_is_manual() {
         assert_eq!(problems.scope(poll_until(&mut task, 1)).await, [line]);
         assert_eq!(problems.take().pop().map(|problem| problem.reason), reason, "{content:?}");
     }
+}
+
+#[tokio::test]
+async fn stores_offset_of_empty_file_and_reads_it_after_rotation() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("in.txt");
+    std::fs::write(&path, "").unwrap();
+    let stored = started(dir.path(), None).await.poll().await.unwrap().remove(0);
+    assert_eq!(stored.record, ConnectRecord::default());
+    assert_eq!(stored.source_offset["position"], 0);
+    let offset = Some(stored.source_offset);
+    let mut task = start_at(&FileStreamSourceConnector, dir.path(), offset.clone(), &[]).await;
+    assert!(task.poll().await.unwrap().is_empty(), "the offset is unchanged");
+
+    std::fs::write(&path, "one\n").unwrap();
+    std::fs::rename(&path, dir.path().join("in.txt.1")).unwrap();
+    std::fs::write(&path, "two\n").unwrap();
+    let mut task = start_at(&FileStreamSourceConnector, dir.path(), offset, &[]).await;
+    assert_eq!(poll_until(&mut task, 2).await, ["one", "two"]);
+}
+
+#[tokio::test]
+async fn keeps_manual_offset_until_a_line_is_read() {
+    let dir = tempfile::tempdir().unwrap();
+    std::fs::write(dir.path().join("in.txt"), "hal").unwrap();
+    let mut task = started(dir.path(), Some(3)).await;
+    assert!(task.poll().await.unwrap().is_empty());
+    assert!(task.at_end());
 }

@@ -131,6 +131,10 @@ impl TextReader {
         self.position
     }
 
+    pub(super) fn is_manual_position(&self) -> bool {
+        self.is_manual_position
+    }
+
     /// Returns the current metadata stamp of the path and the open files.
     pub fn stamp(&self) -> Stamp {
         Stamp::with_open_files(&self.path, &self.open_files())
@@ -184,6 +188,9 @@ impl TextReader {
         let result = self.read_into(&mut lines, max, now);
         let result = result.or_else(|error| self.leave_if_stale(error, now));
         self.check_watched(now);
+        if self.position == 0 && matches!(result, Ok(Seen::End { .. })) {
+            self.exclude_earlier_rotations();
+        }
         match result {
             Ok(seen) => Ok((lines, seen)),
             Err(error) if lines.is_empty() => Err(error),

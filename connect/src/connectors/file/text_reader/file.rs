@@ -90,7 +90,7 @@ impl TextReader {
     }
 
     /// Reopens the files that the stored offset names, under their present names. Inodes are reused,
-    /// so the content must match too.
+    /// so the content must match too, or the name and time if nothing was read.
     fn reopen_renamed(&mut self, now: Instant) {
         let Some(inode) = self.origin.inode else { return };
         let siblings = siblings::list(&self.path);
@@ -105,7 +105,12 @@ impl TextReader {
         }
         let open = |path: &Path| Handle::open_if_matches(path, &self.identity, self.position);
         let Some(sibling) = find(inode).filter(|it| !self.is_at_path(it.id)) else { return };
-        let Some(handle) = open(&sibling.path) else { return };
+        let is_unread_rotation = self.position == 0
+            && sibling.name == Name::Rotated
+            && self.origin.modified.is_some_and(|modified| sibling.modified >= modified);
+        let handle =
+            if is_unread_rotation { Handle::open(&sibling.path).ok() } else { open(&sibling.path) };
+        let Some(handle) = handle else { return };
         let successor = if sibling.name == Name::Rotated && handle.is_first_line(self.position) {
             // Every file of the rotation may start with this header.
             Successor::New
@@ -180,6 +185,9 @@ impl TextReader {
         let sample = sample.map_err(|e| self.io(e))?;
         match self.identity.judge(self.position, sample, now) {
             Verdict::Same => {
+                if matches!(self.anchor, Anchor::Stored) {
+                    self.watch_rotated_since_offset(now);
+                }
                 self.anchor_to_current();
                 Ok(true)
             }

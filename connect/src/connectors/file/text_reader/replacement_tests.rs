@@ -240,3 +240,29 @@ fn continues_at_path_after_stale_file_handle() {
     input.expect(&["two"], &[]);
     assert_eq!(input.reader.open_files().len(), 1);
 }
+
+#[test]
+fn reports_copy_after_truncation_if_at_most_a_header_was_read() {
+    for header in ["", "id\n"] {
+        let mut input = Input::new(header);
+        input.write("app.log.2", format!("{header}1\n"));
+        input.write("app.log.1", format!("{header}2\n"));
+        input.write(PATH, format!("{header}3\n"));
+        input.write("app.log.20260301", format!("{header}3\n"));
+        input.restart();
+        let skipped = ["app.log.1", "app.log.2"].map(|it| input.skipped(it, header.len() as u64));
+        input.expect(&["3"], &skipped);
+    }
+}
+
+#[test]
+fn reports_compressed_file_once_if_only_an_empty_file_was_seen() {
+    let mut input = Input::new("");
+    input.write(PATH, "");
+    input.write("app.log.1.gz", "compressed after the rotation");
+    input.restart();
+    input.expect(&[], &[Skipped::Unknown { position: 0 }]);
+    input.write(PATH, "one\n");
+    input.restart();
+    input.expect(&["one"], &[]);
+}

@@ -34,6 +34,36 @@ impl TextReader {
         }
     }
 
+    /// Watches the files that were rotated after the offset was stored, if it covers at most a
+    /// header. Every file of the rotation matches such an offset, so the checksum detects nothing.
+    pub(super) fn watch_rotated_since_offset(&mut self, now: Instant) {
+        let current = self.rotation.current();
+        let Some(current) = current.filter(|it| it.is_first_line(self.position)) else { return };
+        let Ok(header) = current.text(0..self.position) else { return };
+        let Ok(start) = current.text(0..u64::MAX) else { return };
+        let mut later = siblings::list(&self.path);
+        later.retain(|it| self.origin.precedes(it.modified) && !self.rotation.is_open(it.id));
+        // A first line may be unique, and then its match proves that nothing was rotated.
+        if self.position == 0 && later.iter().any(|it| it.name == Name::Compressed) {
+            self.skipped.push(Skipped::Unknown { position: 0 });
+        }
+        for sibling in later.iter().filter(|it| it.name == Name::Rotated).take(MAX_FILES / 2) {
+            let Ok(handle) = Handle::open(&sibling.path) else { continue };
+            let Ok(text) = handle.text(0..u64::MAX) else { continue };
+            let is_backup = start.starts_with(&text);
+            if text.starts_with(&header) && !is_backup {
+                self.rotation.watch(handle, self.position, now);
+            }
+        }
+    }
+
+    /// Keeps [`Self::watch_rotated_since_offset`] from reporting the files that exist now. A late
+    /// write or a compression can make them newer than their empty replacement.
+    pub(super) fn exclude_earlier_rotations(&mut self) {
+        let newest = siblings::list(&self.path).into_iter().find(|it| it.name != Name::Other);
+        self.origin.modified = self.origin.modified.max(newest.map(|it| it.modified));
+    }
+
     /// Finds a file such as `app.log.1` that has what was read of `app.log`, after a copy and
     /// truncation or for an offset without an inode.
     pub(super) fn find_rotated(&self) -> Option<Handle> {
