@@ -1,6 +1,7 @@
 //! The file source task.
 
-use std::path::PathBuf;
+use std::ffi::OsStr;
+use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::{Instant, SystemTime, UNIX_EPOCH};
 
@@ -89,9 +90,7 @@ impl FileStreamSourceTask {
         });
         let (mut reader, stamp, result) =
             work.await.map_err(|e| ConnectError::fatal(format!("the reader failed: {e}")))?;
-        for skipped in reader.take_skipped() {
-            self.report(skipped);
-        }
+        self.report_skipped(&reader.take_skipped());
         if let Some(position) = reader.take_split() {
             let message = format!(
                 "a line was still being written when a run with --once ended, so its parts before \
@@ -117,29 +116,38 @@ impl FileStreamSourceTask {
         Ok(lines)
     }
 
-    fn report(&self, skipped: Skipped) {
-        let (reason, message) = match skipped {
-            Skipped::Bytes { file, position } => {
-                let file = file.map_or_else(
-                    || "the old file, which was moved or deleted,".to_owned(),
-                    |file| file.display().to_string(),
-                );
-                let message = format!(
-                    "the file was replaced before its end was read; append what follows byte \
-                     {position} of {file} to the new file"
-                );
-                ("RecordsSkipped", message)
-            }
-            Skipped::Unknown { position } => {
-                let message = format!(
-                    "the file was rotated and then compressed or overwritten, possibly before its \
-                     end was read; append anything that follows its byte {position}, and any \
-                     later rotated files, to the new file"
-                );
-                ("RecordsMayBeSkipped", message)
-            }
+    fn report_skipped(&self, all: &[Skipped]) {
+        let source = &self.file;
+        // Only the first few subjects of a reason are listed.
+        let total = match all.len() {
+            0 | 1 => String::new(),
+            count => format!("; it is one of at least {count} skipped files"),
         };
-        data_problem::report(reason, &self.file, message);
+        for skipped in all {
+            match skipped {
+                Skipped::Bytes { file, position } => {
+                    // A problem keeps one message, so each file is a separate subject.
+                    let name = file.as_deref().and_then(Path::file_name).and_then(OsStr::to_str);
+                    let file = file.as_ref().map_or_else(
+                        || "the old file, which was moved or deleted,".to_owned(),
+                        |file| file.display().to_string(),
+                    );
+                    let message = format!(
+                        "the file was replaced before its end was read; append what follows byte \
+                         {position} of {file} to {source}{total}"
+                    );
+                    data_problem::report("RecordsSkipped", name.unwrap_or(source), message);
+                }
+                Skipped::Unknown { position } => {
+                    let message = format!(
+                        "the file was rotated and then compressed or overwritten, possibly before \
+                         its end was read; append anything that follows its byte {position}, and \
+                         any later rotated files, to the new file"
+                    );
+                    data_problem::report("RecordsMayBeSkipped", source, message);
+                }
+            }
+        }
     }
 
     /// Waits for the next check of an idle file and returns whether it changed.

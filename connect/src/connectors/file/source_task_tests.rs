@@ -1,5 +1,4 @@
 use std::io::Write;
-use std::path::Path;
 
 use super::super::{FileStreamSourceConnector, FinishedFileSourceConnector};
 use super::*;
@@ -275,4 +274,16 @@ async fn keeps_manual_offset_until_a_line_is_read() {
     let mut task = started(dir.path(), Some(3)).await;
     assert!(task.poll().await.unwrap().is_empty());
     assert!(task.at_end());
+}
+
+#[tokio::test]
+async fn reports_each_skipped_file_as_a_separate_problem() {
+    let names = ["in.txt.1", "in.txt.2"];
+    let skipped = names.map(|name| Skipped::Bytes { file: Some(name.into()), position: 0 });
+    let task = FileStreamSourceTask::new(false);
+    let problems = data_problem::Collector::default();
+    problems.scope(async { task.report_skipped(&skipped) }).await;
+    let problems = problems.take();
+    assert!(problems.iter().map(|problem| problem.subject.as_str()).eq(names));
+    assert!(problems[0].message.ends_with("one of at least 2 skipped files"), "{problems:?}");
 }
