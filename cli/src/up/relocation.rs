@@ -6,8 +6,12 @@
 use std::fs::File;
 use std::io::{self, BufReader, Read as _};
 use std::path::{Path, PathBuf};
+use std::time::Instant;
 
 use connect::HerderError;
+use connect::connectors::file::identity::{Identity, Verdict, most};
+use connect::connectors::file::look::look;
+use connect::connectors::file::offset::FileOffset;
 use connect::herder::{ConnectorOffset, Herder, TargetState};
 use crds::connector::resource::ConnectorSpec;
 
@@ -20,7 +24,6 @@ use super::reconcile::file::{self, FileRole};
 
 /// The key of the source partitions of file connectors.
 const FILENAME: &str = "filename";
-const POSITION: &str = "position";
 
 /// The new path of a source file.
 #[derive(Debug, PartialEq, Eq)]
@@ -77,16 +80,32 @@ pub(super) fn relocation(
     Some(if old.exists() { Relocation::MaybeCopied(to) } else { Relocation::Moved(to) })
 }
 
-/// Returns whether `to` has no offset yet, and begins with everything that was read from `from`.
+/// Returns whether `to` has no offset yet, and can take that of `from`.
 async fn is_new_copy(herder: &Herder, name: &str, from: &str, to: &Path) -> bool {
     let offsets = herder.offsets(name).await.unwrap_or_default();
-    let position = |path: &str| {
+    let offset = |path: &str| {
         let is_file =
             |offset: &&ConnectorOffset| offset.partition.get(FILENAME).is_some_and(|it| it == path);
-        offsets.iter().find(is_file)?.offset.as_ref()?.get(POSITION)?.as_u64()
+        FileOffset::read(offsets.iter().find(is_file)?.offset.as_ref()?)
     };
-    position(&to.display().to_string()).is_none()
-        && position(from).is_some_and(|len| has_same_start(from.as_ref(), to, len).unwrap_or(false))
+    offset(&to.display().to_string()).is_none()
+        && offset(from).is_some_and(|offset| can_take_offset(from.as_ref(), to, offset))
+}
+
+/// Returns `false` if `to` differs from what was read from `from` in a way that the source would
+/// miss. After a rotation of either file, the source needs the offset to find the unread lines.
+pub(super) fn can_take_offset(from: &Path, to: &Path, offset: FileOffset) -> bool {
+    let FileOffset { position, checksum } = offset;
+    let matches_checksum = |path: &Path| {
+        let sample = File::open(path).and_then(|file| look(&file, position, most(position)));
+        sample.is_ok_and(|sample| {
+            Identity::stored(checksum).judge(position, sample, Instant::now()) == Verdict::Same
+        })
+    };
+    if checksum.is_some() && !(matches_checksum(from) && matches_checksum(to)) {
+        return true;
+    }
+    has_same_start(from, to, position).unwrap_or(false)
 }
 
 fn has_same_start(first: &Path, second: &Path, len: u64) -> io::Result<bool> {

@@ -1,8 +1,10 @@
 //! Sources whose directory was moved.
 
+use connect::connectors::file::offset::FileOffset;
+
 use super::connectors::connector;
 use super::*;
-use crate::up::relocation::{Relocation, relocation};
+use crate::up::relocation::{Relocation, can_take_offset, relocation};
 
 #[test]
 fn detects_source_moved_with_data_directory() {
@@ -55,4 +57,24 @@ fn source_resumes_after_manifest_directory_is_renamed() {
     assert_eq!(moved("pipeline/lines.txt"), None);
     // The worker can still open it under this path, and keeps it.
     assert_eq!(moved("data/../input/lines.txt"), None);
+}
+
+#[test]
+fn copy_takes_offset_after_a_rotation_but_not_after_an_edit() {
+    let dir = tempfile::tempdir().expect("create a temporary directory");
+    let [from, to] = ["from", "to"].map(|name| dir.path().join(name));
+    let tail = "line\n".repeat(300);
+    let read = format!("one\n{tail}");
+    let edited = format!("two\n{tail}");
+    let checksum = Some(crc_fast::crc32_iscsi(&read.as_bytes()[read.len() - 1024..]));
+    let can_take = |original: &str, copy: &str, checksum: Option<u32>| {
+        std::fs::write(&from, original).expect("write the file");
+        std::fs::write(&to, copy).expect("write the file");
+        can_take_offset(&from, &to, FileOffset { position: read.len() as u64, checksum })
+    };
+    assert!(can_take(&read, &read, checksum));
+    assert!(can_take(&read, "rotated\n", checksum));
+    assert!(can_take("rotated\n", &read, checksum));
+    assert!(!can_take(&read, &edited, checksum));
+    assert!(!can_take("rotated\n", &read, None));
 }
