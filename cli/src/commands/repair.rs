@@ -1,6 +1,7 @@
 //! `vltava repair`: explains the problems of a stopped node or a running cluster, and repairs them.
 
 mod cluster;
+mod preconditions;
 mod retry;
 mod survey;
 

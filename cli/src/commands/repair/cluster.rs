@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use client::{Admin, ApiError, ClientError, RaftVoter, TopicDescription};
+use client::{Admin, ApiError, ClientError, PartitionInfo, RaftVoter, TopicDescription};
 use health::node::Cause;
 use health::problem::Kind;
 use protocol::messages::ElectLeadersRequest;
@@ -14,6 +14,7 @@ use protocol::messages::describe_quorum_response::PartitionData;
 use protocol::messages::elect_leaders_request::TopicPartitions;
 use protocol::{ErrorCode, Str};
 
+use super::preconditions::Preconditions;
 use super::retry::{READ_TIMEOUT, retry};
 use super::survey::{BrokerState, NO_QUORUM, Survey, is_online, read_config};
 use super::{Item, PROBLEMS_REMAIN, RepairArgs, confirm, print};
@@ -26,6 +27,7 @@ const MIN_VOTERS: usize = 3;
 const ABSENT_VOTER_REMEDY: &str = "Start it and repeat this command. If it has left the cluster, \
      unregister it or remove it from controller.quorum.voters. If it is running, check that it does \
      not lead a second quorum.";
+const MAX_LISTED_PARTITIONS: usize = 8;
 const TIMEOUT_MS: i32 = 30_000;
 /// The limit for one step, including its retries.
 const STEP_TIMEOUT: Duration = Duration::from_secs(60);
@@ -38,10 +40,45 @@ enum Step {
     Elect { topic: String, partitions: Vec<i32> },
 }
 
+/// The obstacle to a clean election of a partition's leader.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Obstacle {
+    /// These brokers are neither ready nor offline.
+    NotReady(Vec<i32>),
+    /// All replicas are on these offline brokers.
+    NoReplica(Vec<i32>),
+    /// The available replicas may lack records, which these offline brokers may have.
+    Incomplete(Vec<i32>),
+}
+
+impl Obstacle {
+    fn of(partition: &PartitionInfo, survey: &Survey) -> Self {
+        let mut offline = Vec::new();
+        let mut not_ready = Vec::new();
+        for id in partition.replicas.iter().copied().collect::<BTreeSet<_>>() {
+            // The topics are described after the survey, so the two disagree if a broker has changed.
+            let is_listed_offline = partition.offline.contains(&id);
+            if is_listed_offline && survey.is_offline(id) {
+                offline.push(id);
+            } else if is_listed_offline || !survey.is_ready(id) {
+                not_ready.push(id);
+            }
+        }
+        if !not_ready.is_empty() {
+            Self::NotReady(not_ready)
+        } else if offline.len() == partition.replicas.len() {
+            Self::NoReplica(offline)
+        } else {
+            Self::Incomplete(offline)
+        }
+    }
+}
+
 #[derive(Default)]
 struct Plan {
     items: Vec<Item>,
     steps: Vec<Step>,
+    preconditions: Preconditions,
     /// Whether some problem has no step.
     is_partial: bool,
 }
@@ -50,7 +87,32 @@ pub(super) async fn run(args: &RepairArgs) -> anyhow::Result<ExitCode> {
     let admin = &args.cluster.client()?.admin();
     // Without further retries, a wrong address is reported quickly.
     admin.describe_cluster().await.context("cannot connect").context(NO_QUORUM)?;
-    let survey = Survey::wait(admin).await?;
+    let mut plan = inspect(admin, args, &BTreeSet::new()).await?;
+    if !plan.preconditions.offline_brokers.is_empty() {
+        // One of them may be starting, which makes the election unnecessary.
+        let probed = plan.preconditions.offline_brokers;
+        plan = inspect(admin, args, &probed).await?;
+    }
+    print(&plan.items)?;
+    if !plan.steps.is_empty() {
+        confirm(args.yes).await?;
+        plan.preconditions.verify(admin).await.context("nothing was changed")?;
+        let applied = tokio::select! {
+            biased;
+            applied = apply_all(admin, &plan.steps) => applied,
+            violated = plan.preconditions.watch(admin) => violated,
+        };
+        applied.context(STEP_FAILED)?;
+        let mut out = output::stdout();
+        writeln!(out, "Applied.")?;
+        out.flush()?;
+    }
+    ensure!(!plan.is_partial, PROBLEMS_REMAIN);
+    Ok(ExitCode::SUCCESS)
+}
+
+async fn inspect(admin: &Admin, args: &RepairArgs, probed: &BTreeSet<i32>) -> anyhow::Result<Plan> {
+    let survey = Survey::wait(admin, probed).await?;
     let quorum = &survey.quorum;
     let mut plan = Plan::default();
     // A repair of one partition changes nothing else.
@@ -63,24 +125,13 @@ pub(super) async fn run(args: &RepairArgs) -> anyhow::Result<ExitCode> {
         }
     }
     let topics = retry(READ_TIMEOUT, || describe_topics(admin, &args.topic)).await;
-    plan.add_partitions(topics.context("cannot describe the topics")?, args.partition)?;
+    plan.add_partitions(topics.context("cannot describe the topics")?, args.partition, &survey)?;
     plan.add_findings(&survey);
     // An election for a topic is meant to succeed without the brokers that are lost.
     if args.topic.is_empty() {
         plan.add_offline_brokers(&survey);
     }
-    print(&plan.items)?;
-    if !plan.steps.is_empty() {
-        confirm(args.yes).await?;
-        for step in &plan.steps {
-            retry(STEP_TIMEOUT, || apply(admin, step)).await.context(STEP_FAILED)?;
-        }
-        let mut out = output::stdout();
-        writeln!(out, "Applied.")?;
-        out.flush()?;
-    }
-    ensure!(!plan.is_partial, PROBLEMS_REMAIN);
-    Ok(ExitCode::SUCCESS)
+    Ok(plan)
 }
 
 impl Plan {
@@ -105,6 +156,7 @@ impl Plan {
                 ),
                 loss: None,
             });
+            self.preconditions.offline_voters.push(voter.clone().into());
             self.steps.push(Step::RemoveVoter(voter.clone().into()));
             self.steps.push(Step::AddVoter(new.clone().into()));
         }
@@ -131,6 +183,7 @@ impl Plan {
         &mut self,
         topics: Vec<TopicDescription>,
         only_partition: Option<i32>,
+        survey: &Survey,
     ) -> anyhow::Result<()> {
         for mut topic in topics {
             if let Some(error) = topic.error {
@@ -145,18 +198,37 @@ impl Plan {
                     topic.name
                 );
             }
-            let mut by_offline: BTreeMap<(bool, Vec<i32>), Vec<i32>> = BTreeMap::new();
+            let mut by_obstacle: BTreeMap<Obstacle, Vec<PartitionInfo>> = BTreeMap::new();
             for partition in topic.partitions.into_iter().filter(|it| it.leader < 0) {
-                let has_replica = partition.offline.len() < partition.replicas.len();
-                by_offline.entry((has_replica, partition.offline)).or_default().push(partition.id);
+                by_obstacle.entry(Obstacle::of(&partition, survey)).or_default().push(partition);
             }
-            for ((has_replica, offline), partitions) in by_offline {
-                let problem =
-                    format!("Partitions {partitions:?} of {} have no leader.", topic.name);
-                if !has_replica {
-                    self.add_manual(problem, &format!("Start one of brokers {offline:?}."));
-                    continue;
-                }
+            for (obstacle, partitions) in by_obstacle {
+                self.add_leaderless(&topic.name, &partitions, obstacle);
+            }
+        }
+        Ok(())
+    }
+
+    fn add_leaderless(&mut self, topic: &str, partitions: &[PartitionInfo], obstacle: Obstacle) {
+        let ids: Vec<i32> = partitions.iter().map(|partition| partition.id).collect();
+        let problem = if ids.len() > MAX_LISTED_PARTITIONS {
+            format!("{} partitions of {topic} have no leader.", ids.len())
+        } else {
+            format!("Partitions {ids:?} of {topic} have no leader.")
+        };
+        match obstacle {
+            Obstacle::NotReady(brokers) => {
+                let remedy = format!(
+                    "Wait until brokers {brokers:?} are ready, or stop them: an election could \
+                     discard their records. If another process accepts connections at the address \
+                     of a lost broker, unregister that broker."
+                );
+                self.add_manual(problem, &remedy);
+            }
+            Obstacle::NoReplica(offline) => {
+                self.add_manual(problem, &format!("Start one of brokers {offline:?}."));
+            }
+            Obstacle::Incomplete(offline) => {
                 let loss = match offline.as_slice() {
                     [] => "Records that only a lost or damaged disk had.".to_owned(),
                     _ => format!(
@@ -165,10 +237,14 @@ impl Plan {
                 };
                 let remedy = "Elect the available replica with the most recent log.".to_owned();
                 self.items.push(Item { problem, remedy, loss: Some(loss) });
-                self.steps.push(Step::Elect { topic: topic.name.clone(), partitions });
+                self.steps.push(Step::Elect { topic: topic.to_owned(), partitions: ids });
+                let replicas = partitions.iter().flat_map(|partition| &partition.replicas);
+                self.preconditions
+                    .ready_brokers
+                    .extend(replicas.filter(|id| !offline.contains(id)));
+                self.preconditions.offline_brokers.extend(offline);
             }
         }
-        Ok(())
     }
 
     /// Adds the problems with stored data that the running brokers report, or that they cannot tell.
@@ -278,6 +354,13 @@ fn accept(result: Result<(), ClientError>, done: ErrorCode) -> Result<(), Client
     }
 }
 
+async fn apply_all(admin: &Admin, steps: &[Step]) -> anyhow::Result<()> {
+    for step in steps {
+        retry(STEP_TIMEOUT, || apply(admin, step)).await?;
+    }
+    Ok(())
+}
+
 /// Applies a step. It can be repeated.
 async fn apply(admin: &Admin, step: &Step) -> anyhow::Result<()> {
     match step {
@@ -321,6 +404,7 @@ async fn apply(admin: &Admin, step: &Step) -> anyhow::Result<()> {
 
 #[cfg(test)]
 mod tests {
+    use protocol::Uuid;
     use protocol::messages::describe_quorum_response::ReplicaState;
 
     use super::*;
@@ -330,6 +414,50 @@ mod tests {
 
     fn replica(replica_id: i32, last_fetch_timestamp: i64) -> ReplicaState {
         ReplicaState { replica_id, last_fetch_timestamp, ..ReplicaState::default() }
+    }
+
+    /// Plans for leaderless partitions on the ready broker 0 and the fenced broker 2.
+    fn plan_leaderless(count: i32, fenced_state: BrokerState) -> Plan {
+        let partition = |id| PartitionInfo {
+            id,
+            leader: -1,
+            leader_epoch: 1,
+            replicas: vec![2, 0],
+            isr: Vec::new(),
+            offline: vec![2],
+        };
+        let topic = TopicDescription {
+            name: "t".to_owned(),
+            topic_id: Uuid::ZERO,
+            is_internal: false,
+            partitions: (0..count).map(partition).collect(),
+            error: None,
+        };
+        let brokers = [(0, BrokerState::Checked(Vec::new())), (2, fenced_state)].into();
+        let survey = Survey { quorum: PartitionData::default(), brokers };
+        let mut plan = Plan::default();
+        plan.add_partitions(vec![topic], None, &survey).unwrap();
+        plan
+    }
+
+    #[test]
+    fn elects_only_if_each_replica_is_ready_or_offline() {
+        let plan = plan_leaderless(1, BrokerState::Offline);
+        assert_eq!(plan.steps, [Step::Elect { topic: "t".to_owned(), partitions: vec![0] }]);
+        assert_eq!(plan.preconditions.ready_brokers, BTreeSet::from([0]));
+        assert_eq!(plan.preconditions.offline_brokers, BTreeSet::from([2]));
+
+        for state in [BrokerState::NotReady, BrokerState::Unreachable] {
+            let plan = plan_leaderless(1, state);
+            assert!(plan.steps.is_empty() && plan.is_partial);
+            assert!(plan.items[0].remedy.contains("Wait until brokers [2] are ready"));
+        }
+    }
+
+    #[test]
+    fn counts_many_leaderless_partitions_instead_of_listing_them() {
+        let plan = plan_leaderless(50, BrokerState::Offline);
+        assert_eq!(plan.items[0].problem, "50 partitions of t have no leader.");
     }
 
     #[test]

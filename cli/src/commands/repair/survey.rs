@@ -2,8 +2,11 @@
 //!
 //! After a restart, the metadata lists a stopped broker until its session expires, and a running one
 //! needs several seconds to check itself. Each round therefore lists the brokers again.
+//!
+//! A starting broker opens its port before it contacts the quorum, so only a connection attempt can
+//! tell it from an offline one. That can take seconds, so the caller names the brokers to probe.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use anyhow::Context;
@@ -11,10 +14,12 @@ use client::{Admin, ApiError, ClientError};
 use futures_util::future::join_all;
 use health::node::Finding;
 use health::report::{RESOURCE_TYPE, STATUS_KEY, Status};
+use protocol::messages::describe_cluster_response::DescribeClusterBroker;
 use protocol::messages::describe_configs_request::DescribeConfigsResource;
 use protocol::messages::describe_quorum_response::{PartitionData, ReplicaState};
 use protocol::messages::{DescribeClusterRequest, DescribeConfigsRequest};
 use protocol::{ErrorCode, Str};
+use tokio::net::TcpStream;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::retry::{READ_TIMEOUT, retry};
@@ -29,7 +34,8 @@ pub(super) const SILENCE_MS: i64 = 5_000;
 /// Long enough for a broker's old session to expire, and for its first health check after that.
 const SURVEY_TIMEOUT: Duration = Duration::from_secs(30);
 const STATUS_TIMEOUT: Duration = Duration::from_secs(5);
-const POLL_INTERVAL: Duration = Duration::from_millis(500);
+const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
+pub(super) const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
 pub(super) struct Survey {
     pub(super) quorum: PartitionData,
@@ -51,28 +57,39 @@ pub(super) enum BrokerState {
 
 impl Survey {
     /// Returns the first conclusive state, or the latest one after [`SURVEY_TIMEOUT`].
-    pub(super) async fn wait(admin: &Admin) -> anyhow::Result<Self> {
+    pub(super) async fn wait(admin: &Admin, probed: &BTreeSet<i32>) -> anyhow::Result<Self> {
         let deadline = Instant::now() + SURVEY_TIMEOUT;
-        let mut survey = Self::read(admin).await?;
+        let mut survey = Self::read(admin, probed).await?;
         if survey.is_pending() {
             let seconds = SURVEY_TIMEOUT.as_secs();
             tracing::warn!("waiting up to {seconds} s for all brokers to report their health");
         }
         while survey.is_pending() && Instant::now() < deadline {
             sleep(POLL_INTERVAL).await;
-            survey = Self::read(admin).await?;
+            survey = Self::read(admin, probed).await?;
         }
         Ok(survey)
     }
 
-    async fn read(admin: &Admin) -> anyhow::Result<Self> {
+    pub(super) async fn read(admin: &Admin, probed: &BTreeSet<i32>) -> anyhow::Result<Self> {
         let quorum = retry(READ_TIMEOUT, || read_quorum(admin)).await.context(NO_QUORUM)?;
         let registered = retry(READ_TIMEOUT, || list_brokers(admin)).await;
         let registered = registered.context("cannot list the brokers")?;
-        let reads =
-            registered.iter().map(|(&id, &is_fenced)| read_state(admin, &quorum, id, is_fenced));
+        let reads = registered.values().map(|broker| read_state(admin, &quorum, broker, probed));
         let states = join_all(reads).await;
         Ok(Self { quorum, brokers: registered.into_keys().zip(states).collect() })
+    }
+
+    pub(super) fn is_ready(&self, id: i32) -> bool {
+        matches!(self.brokers.get(&id), Some(BrokerState::Checked(_) | BrokerState::NoReport))
+    }
+
+    pub(super) fn is_offline(&self, id: i32) -> bool {
+        match self.brokers.get(&id) {
+            Some(state) => *state == BrokerState::Offline,
+            // It is unregistered, or lacks the client's listener.
+            None => !is_fetching(&self.quorum, id),
+        }
     }
 
     fn is_pending(&self) -> bool {
@@ -87,6 +104,11 @@ pub(super) fn is_online(quorum: &PartitionData, replica: &ReplicaState) -> bool 
     replica.last_fetch_timestamp >= 0 && now_ms - replica.last_fetch_timestamp < SILENCE_MS
 }
 
+fn is_fetching(quorum: &PartitionData, id: i32) -> bool {
+    let mut replicas = quorum.current_voters.iter().chain(&quorum.observers);
+    replicas.any(|it| it.replica_id == id && is_online(quorum, it))
+}
+
 async fn read_quorum(admin: &Admin) -> anyhow::Result<PartitionData> {
     let quorum = admin.describe_quorum_replication().await?.log;
     // A broker that finds no leader responds with its own view, in which all voters are offline.
@@ -96,25 +118,24 @@ async fn read_quorum(admin: &Admin) -> anyhow::Result<PartitionData> {
     Ok(quorum)
 }
 
-/// Returns the id of each registered broker, and whether it is fenced.
-async fn list_brokers(admin: &Admin) -> anyhow::Result<BTreeMap<i32, bool>> {
+/// Returns the registered brokers by id.
+async fn list_brokers(admin: &Admin) -> anyhow::Result<BTreeMap<i32, DescribeClusterBroker>> {
     let request = DescribeClusterRequest { include_fenced_brokers: true, ..Default::default() };
     let response = admin.request(None, &request).await?;
     ApiError::check(response.error_code)?;
-    Ok(response.brokers.iter().map(|broker| (broker.broker_id, broker.is_fenced)).collect())
+    Ok(response.brokers.into_iter().map(|broker| (broker.broker_id, broker)).collect())
 }
 
 async fn read_state(
     admin: &Admin,
     quorum: &PartitionData,
-    id: i32,
-    is_fenced: bool,
+    broker: &DescribeClusterBroker,
+    probed: &BTreeSet<i32>,
 ) -> BrokerState {
-    if is_fenced {
-        let mut replicas = quorum.current_voters.iter().chain(&quorum.observers);
-        let is_running = replicas.any(|it| it.replica_id == id && is_online(quorum, it));
-        return if is_running { BrokerState::NotReady } else { BrokerState::Offline };
+    if broker.is_fenced {
+        return read_fenced_state(quorum, broker, probed).await;
     }
+    let id = broker.broker_id;
     let response = timeout(STATUS_TIMEOUT, read_config(admin, id, RESOURCE_TYPE, STATUS_KEY)).await;
     let Ok(Ok(json)) = response else { return BrokerState::Unreachable };
     match json.and_then(|json| serde_json::from_str::<Status>(&json).ok()) {
@@ -122,6 +143,23 @@ async fn read_state(
         Some(status) => BrokerState::Checked(status.findings),
         None => BrokerState::NoReport,
     }
+}
+
+async fn read_fenced_state(
+    quorum: &PartitionData,
+    broker: &DescribeClusterBroker,
+    probed: &BTreeSet<i32>,
+) -> BrokerState {
+    let id = broker.broker_id;
+    let is_running =
+        is_fetching(quorum, id) || (probed.contains(&id) && accepts_connections(broker).await);
+    if is_running { BrokerState::NotReady } else { BrokerState::Offline }
+}
+
+async fn accepts_connections(broker: &DescribeClusterBroker) -> bool {
+    let Ok(port) = u16::try_from(broker.port) else { return false };
+    let host: &str = &broker.host;
+    matches!(timeout(PROBE_TIMEOUT, TcpStream::connect((host, port))).await, Ok(Ok(_)))
 }
 
 /// Returns `None` if the broker has no such key, or the user may not read it.
@@ -139,4 +177,32 @@ pub(super) async fn read_config(
     let request = DescribeConfigsRequest { resources: vec![resource], ..Default::default() };
     let response = admin.request(Some(broker), &request).await?;
     Ok(response.results.first().and_then(|result| result.configs.first()?.value.clone()))
+}
+
+#[cfg(test)]
+mod tests {
+    use tokio::net::TcpSocket;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn probed_broker_with_an_open_port_is_not_offline() {
+        let socket = TcpSocket::new_v4().unwrap();
+        socket.bind("127.0.0.1:0".parse().unwrap()).unwrap();
+        let broker = DescribeClusterBroker {
+            broker_id: 2,
+            host: Str::from("127.0.0.1"),
+            port: socket.local_addr().unwrap().port().into(),
+            is_fenced: true,
+            ..Default::default()
+        };
+        let quorum = PartitionData::default();
+        let probed = BTreeSet::from([2]);
+        assert_eq!(read_fenced_state(&quorum, &broker, &probed).await, BrokerState::Offline);
+
+        let _listener = socket.listen(1).unwrap();
+        assert_eq!(read_fenced_state(&quorum, &broker, &probed).await, BrokerState::NotReady);
+        let unprobed = read_fenced_state(&quorum, &broker, &BTreeSet::new()).await;
+        assert_eq!(unprobed, BrokerState::Offline);
+    }
 }
