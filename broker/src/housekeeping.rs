@@ -114,6 +114,9 @@ impl Work {
                 if let Err(error) = logs.partitions.checkpoint_high_watermarks() {
                     tracing::warn!(%error, "failed to write the high watermarks' checkpoint");
                 }
+                if let Err(error) = logs.partitions.checkpoint_unreplicated_logs() {
+                    tracing::warn!(%error, "failed to write the recovery points' checkpoint");
+                }
             }
             Self::Checkpoint => {
                 if let Err(error) = logs.partitions.checkpoint() {

@@ -146,6 +146,20 @@ impl Partitions {
         self.for_each_directory(LogDir::checkpoint_high_watermarks)
     }
 
+    /// Checkpoints the recovery points if a partition is unreplicated. It has no checkpointed high
+    /// watermark, and large appends bypass the journal, so nothing else reveals an older copy of its
+    /// log. A recovery point covers only flushed records, so no crash leaves a log short of it.
+    ///
+    /// # Errors
+    /// When the checkpoint cannot be written.
+    pub(crate) fn checkpoint_unreplicated_logs(&self) -> Result<(), DiskError> {
+        let view = self.view();
+        if !view.online().any(|it| it.inner.lock().replica.assignment().replicas.len() == 1) {
+            return Ok(());
+        }
+        self.for_each_directory(LogDir::checkpoint_recovery_points)
+    }
+
     fn record_high_watermarks(&self) {
         for partition in self.view().online() {
             let replica = &partition.inner.lock().replica;

@@ -155,7 +155,8 @@ impl Problem {
                 "Replace it with that copy. Then start this node and the brokers."
             }
             Self::MissingLog { .. } => {
-                "Start the node. It fetches the records from another replica or the archive. Without \
+                "If the partition's directory was moved, move it back before you start the node. \
+                 Otherwise the node fetches the records from another replica or the archive. Without \
                  a copy, the partition starts empty."
             }
             Self::OrphanedEntries { .. } => {

@@ -509,6 +509,34 @@ async fn older_copy_of_an_only_log_is_offline_after_a_crash_until_the_original_r
 }
 
 #[tokio::test]
+async fn loss_of_unjournaled_records_is_noticed_before_the_next_full_checkpoint() {
+    let root = TempDir::new().unwrap();
+    let root = root.path();
+    let config = wire::config(root)
+        .with("log.flush.offset.checkpoint.interval.ms", "0")
+        .with("replica.high.watermark.checkpoint.interval.ms", "20");
+    let broker = Broker::start(config).await.unwrap();
+    create_unreplicated(&broker).await;
+    // The first flush of a segment bypasses the journal.
+    produce_to_all(&broker, "x").await;
+    let checkpoint = root.join("recovery-point-offset-checkpoint");
+    let started = Instant::now();
+    while !std::fs::read_to_string(&checkpoint).is_ok_and(|it| it.contains("t 1 1")) {
+        assert!(started.elapsed() < TIMEOUT, "the recovery points are not checkpointed");
+        tokio::time::sleep(std::time::Duration::from_millis(20)).await;
+    }
+    broker.abort().await;
+    std::fs::write(root.join("t-0/00000000000000000000.log"), "").unwrap();
+    std::fs::remove_dir_all(root.join("t-1")).unwrap();
+
+    let repair = Repair::plan(root, &[], MetadataAction::Keep).unwrap();
+    let [missing @ Problem::MissingLog { .. }, Problem::ShortLog(_)] = repair.problems() else {
+        panic!("{:?}", repair.problems());
+    };
+    assert!(missing.remedy().contains("move it back before you start"));
+}
+
+#[tokio::test]
 async fn originals_in_another_directory_get_the_journaled_records_despite_older_copies() {
     let root = TempDir::new().unwrap();
     let root = root.path();

@@ -139,7 +139,7 @@ configs! {
         "The maximum wait time for each fetcher request issued by follower replicas. This value should always be less than the replica.lag.time.max.ms at all times to prevent frequent shrinking of ISR for low throughput topics";
     REPLICA_HIGH_WATERMARK_CHECKPOINT_INTERVAL_MS: Long = "replica.high.watermark.checkpoint.interval.ms",
         Some("5000"), Any, ReadOnly, Supported,
-        "The frequency with which the high watermark is saved out to disk. If it is 0 or less, this is done when the broker stops.";
+        "The frequency with which the high watermark, or the recovery point of an unreplicated partition, is saved out to disk. If it is 0 or less, this is done when the broker stops.";
     REPLICA_LAG_TIME_MAX_MS: Long = "replica.lag.time.max.ms",
         Some("30000"), Any, ReadOnly, Supported,
         "If a follower hasn't sent any fetch requests or hasn't consumed up to the leader's log end offset for at least this time, the leader will remove the follower from ISR";

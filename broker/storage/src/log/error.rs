@@ -12,8 +12,9 @@ pub enum OpenError {
     Disk(#[from] DiskError),
     /// Previously durable data is corrupt.
     #[error(
-        "segment {} is corrupt at byte {position}: {reason}; its partition stays offline, others \
-         are unaffected (stop the broker, and restore the file or run `vltava repair`)",
+        "segment {} is damaged or outdated at byte {position}: {reason}; only its partition stays \
+         offline. Stop the broker and run `vltava repair`. If an older copy has replaced the \
+         partition's directory, move the original back instead",
         path.display()
     )]
     Corrupt {

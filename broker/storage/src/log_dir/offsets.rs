@@ -23,6 +23,8 @@ pub(super) const UNKNOWN_RECOVERY_POINT: i64 = -1;
 #[derive(Debug, Default)]
 pub(super) struct Checkpoints {
     pub(super) recovery_points: BTreeMap<PartitionName, i64>,
+    /// Whether [`LogDir::checkpoint_recovery_points`] has changes that it has not written.
+    are_recovery_points_dirty: bool,
     pub(super) start_offsets: BTreeMap<PartitionName, i64>,
     pub(super) high_watermarks: BTreeMap<PartitionName, i64>,
     /// Whether `high_watermarks` has changed since its file was written.
@@ -107,6 +109,32 @@ impl LogDir {
                 known.start_offsets.insert(name.clone(), log.start_to_checkpoint());
             }
         })
+    }
+
+    /// Checkpoints the recovery points if any changed. Flushes no log.
+    ///
+    /// # Errors
+    /// When the file cannot be written. The next call retries.
+    #[doc(hidden)]
+    pub fn checkpoint_recovery_points(&self) -> Result<(), DiskError> {
+        let _writing = self.writing.lock();
+        let recovery_points = {
+            let known = &mut *self.known.lock();
+            for (name, log) in &known.open {
+                let offset = log.recovery_point();
+                if known.recovery_points.get(name).copied().unwrap_or(0) != offset {
+                    known.recovery_points.insert(name.clone(), offset);
+                    known.are_recovery_points_dirty = true;
+                }
+            }
+            if !known.are_recovery_points_dirty {
+                return Ok(());
+            }
+            known.recovery_points.clone()
+        };
+        self.write_file(RECOVERY_POINTS, &recovery_points)?;
+        self.known.lock().are_recovery_points_dirty = false;
+        Ok(())
     }
 
     /// Like [`LogDir::checkpoint`] with explicit values, which must belong to the current logs. Do

@@ -113,3 +113,23 @@ fn flush_started_before_truncation_leaves_later_writes_dirty() {
     assert_eq!(log.recovery_point(), 10);
     assert_eq!(*synced.lock().unwrap(), ["00000000000000000000"]);
 }
+
+#[test]
+fn checkpoints_recovery_points_only_after_a_flush_has_advanced_one() {
+    let dir = tempfile::tempdir().unwrap();
+    let file = dir.path().join("recovery-point-offset-checkpoint");
+    let logs = log_dir(dir.path());
+    let (mut log, _) = logs.open_log("t", 0, "id", LogConfig::default(), 0).unwrap();
+    append(&mut log, 1);
+    logs.checkpoint_recovery_points().unwrap();
+    assert!(!file.exists());
+
+    log.flush().unwrap();
+    append(&mut log, 1);
+    logs.checkpoint_recovery_points().unwrap();
+    assert_eq!(std::fs::read_to_string(&file).unwrap().trim_end(), "0\n1\nt 0 1");
+
+    std::fs::remove_file(&file).unwrap();
+    logs.checkpoint_recovery_points().unwrap();
+    assert!(!file.exists());
+}

@@ -30,6 +30,22 @@ fn segment(dir: &Path, base: i64) -> PathBuf {
 }
 
 #[test]
+fn error_for_an_older_copy_suggests_returning_the_original() {
+    let dir = tempfile::tempdir().unwrap();
+    let logs = LogDir::open(Arc::new(OsDisk), dir.path()).unwrap();
+    let (mut log, _) = logs.open_log("t", 0, "id", small(), 0).unwrap();
+    fill(&mut log, 0, 1);
+    log.flush().unwrap();
+    logs.checkpoint_recovery_points().unwrap();
+    drop((log, logs));
+    fs::write(segment(dir.path(), 0), "").unwrap();
+
+    let logs = LogDir::open(Arc::new(OsDisk), dir.path()).unwrap();
+    let error = logs.open_log("t", 0, "id", small(), 0).err().unwrap().to_string();
+    assert!(error.contains("`vltava repair`") && error.contains("older copy"), "{error}");
+}
+
+#[test]
 fn salvages_a_log_whose_middle_segment_is_missing_or_empty() {
     for is_missing in [true, false] {
         let dir = tempfile::tempdir().unwrap();
