@@ -8,11 +8,13 @@
 //! The entries may be the only copy of acknowledged records. Replay saves all entries of such a log in
 //! `orphaned-entries/<log>`, in the journal's format, before it empties the journal. A crash can leave
 //! only one of the journal's files for the next replay, so entries are added to an existing file.
+//!
+//! A damaged file makes its log incomplete, even after other entries are added to it.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use super::format::{CommitBuffer, StoredEntry};
+use super::format::{BLOCK_BYTES, CommitBuffer, StoredEntry};
 use super::reader::{Reader, is_corruption};
 use crate::discarded::copy_attributes;
 use crate::{Disk, DiskError, OpenMode};
@@ -46,9 +48,8 @@ impl Orphans {
 
     /// Writes the files durably. `journal` is the file with the last entries.
     pub(super) fn save(self, disk: &dyn Disk, dir: &Path, journal: &Path) -> Result<(), DiskError> {
-        for (log, mut file) in self.0 {
-            file.end_commit();
-            write(disk, dir, &log, &file.content, journal)?;
+        for (log, file) in self.0 {
+            write(disk, dir, &log, &file.finish(), journal)?;
             tracing::warn!(
                 "{} is missing or ends before the journal's records of it: keeping them in {}",
                 dir.join(&log).display(),
@@ -83,6 +84,19 @@ impl FileBuilder {
         while !self.commit.push(entry.path, entry.position, entry.bytes.len(), fill) {
             self.end_commit();
         }
+    }
+
+    /// Ends the entries with a block that a reader reports as damage.
+    fn mark_damaged(&mut self) {
+        self.end_commit();
+        self.content.resize(self.content.len() + BLOCK_BYTES, 0);
+    }
+
+    fn finish(mut self) -> Vec<u8> {
+        self.end_commit();
+        // A reader treats damage in the last commit as a torn write, so that one has no entries.
+        self.end_commit();
+        self.content
     }
 
     fn end_commit(&mut self) {
@@ -129,20 +143,19 @@ struct OwnedEntry {
     bytes: Vec<u8>,
 }
 
-/// Returns the content of a file with the entries of both files.
+/// Returns the content of a file with the entries of both files, which is damaged if either is.
 fn merge(disk: &dyn Disk, existing: &Path, new: &Path) -> Result<Vec<u8>, DiskError> {
     let mut entries = BTreeSet::new();
-    if !read_entries(disk, existing, &mut entries)? {
-        // Rewriting the file would drop the entries after the damage, and hide that the log lacks them.
-        return Ok(disk.read_file(existing)?.unwrap_or_default().to_vec());
-    }
-    read_entries(disk, new, &mut entries)?;
+    let is_existing_intact = read_entries(disk, existing, &mut entries)?;
+    let is_new_intact = read_entries(disk, new, &mut entries)?;
     let mut file = FileBuilder::with_first_commit();
     for OwnedEntry { path, position, bytes } in entries {
         file.push(&StoredEntry { path: &path, position, bytes: &bytes });
     }
-    file.end_commit();
-    Ok(file.content)
+    if !is_existing_intact || !is_new_intact {
+        file.mark_damaged();
+    }
+    Ok(file.finish())
 }
 
 /// Adds a file's entries up to any damage. Returns whether the file is intact.

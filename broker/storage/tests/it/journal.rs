@@ -363,6 +363,30 @@ fn orphans_survive_a_replay_that_has_emptied_only_one_file() {
     }
 }
 
+#[test]
+fn merge_with_a_damaged_file_keeps_the_intact_entries_and_leaves_the_log_incomplete() {
+    const ORPHANS: &str = "orphaned-entries/t-0";
+    for (is_existing_damaged, position) in [(true, 0), (true, BLOCK + 50), (false, BLOCK + 50)] {
+        let fixture = Fixture::with_commits(3, JournalLimits::default());
+        let root = fixture.root.path();
+        restart_without_log(&fixture, &root.join("away")).release();
+        let other_root = tempfile::tempdir().unwrap();
+        let other_root = other_root.path();
+        fs::create_dir(other_root.join("orphaned-entries")).unwrap();
+        fs::copy(root.join(ORPHANS), other_root.join(ORPHANS)).unwrap();
+        fixture.damage(ORPHANS, position);
+        let target = if is_existing_damaged { root } else { other_root };
+        fs::rename(root.join("away"), target.join("t-0")).unwrap();
+
+        let damaged = LogDir::open(Arc::new(OsDisk), root).unwrap();
+        let intact = LogDir::open(Arc::new(OsDisk), other_root).unwrap();
+        LogDir::follow_moved_logs(&[&damaged, &intact]).unwrap();
+        let dir = if is_existing_damaged { &damaged } else { &intact };
+        assert!(dir.incomplete_log("t", 0).is_some(), "{is_existing_damaged} {position}");
+        assert_eq!(open_log(dir, 0).end_offset(), 4);
+    }
+}
+
 /// Replaces the first log with `older` after a power loss, and restarts. Keeps the original in `away`.
 fn restart_with_older_copy(fixture: &Fixture, older: &[u8]) -> LogDir {
     let root = fixture.root.path();
