@@ -38,7 +38,7 @@ use storage::{Disk, DiskError, DiskFile, EpochFile, Folder, FolderMark, Log, Log
 use storage::{LogDir, LogDirError, OsDisk};
 use thiserror::Error;
 
-use self::moved::MovedLogs;
+use self::moved::{MovedLogs, find_superseded};
 pub use self::problem::Problem;
 use self::problem::ShortLog;
 pub use self::source::SourceError;
@@ -251,12 +251,16 @@ impl Repair {
         }
         let report = |dir: &Path, damage: Salvaged| problems.push(Problem::of_file(dir, damage));
         let log_dirs = salvage_all(&disk, &dirs, 0, report)?;
+        let superseded = find_superseded(&log_dirs)?;
         let mut moved = MovedLogs::default();
         for log_dir in log_dirs {
             inspect_log_dir(&view, log_dir, &image, &mut moved, &mut problems)?;
         }
         problems.retain(|problem| match problem {
             Problem::MissingLog { topic, partition } => !moved.contains(topic, *partition),
+            Problem::ShortLog(short) => {
+                !superseded.contains(&(short.log_dir.clone(), short.folder.clone()))
+            }
             _ => true,
         });
         let unreadable = view.unreadable_files().into_iter().filter_map(|file| {

@@ -1,8 +1,36 @@
 //! Recognizes logs that an administrator has moved between a node's log directories.
 //!
-//! The checkpoints of the old directory still name such a log, so it looks lost there.
+//! The checkpoints of the old directory still name such a log, so it looks lost there, or short if an
+//! older copy is in its place.
 
 use std::collections::BTreeMap;
+use std::path::PathBuf;
+
+use storage::{DiskError, Folder, LogDir};
+
+/// Returns the logs, each with its log directory, that a start replaces with a complete copy in another
+/// directory. No log may have been opened, because that lowers its checkpoints.
+pub(super) fn find_superseded(log_dirs: &[LogDir]) -> Result<Vec<(PathBuf, Folder)>, DiskError> {
+    let mut superseded = Vec::new();
+    for log_dir in log_dirs {
+        for folder in log_dir.folders()? {
+            let mut others = log_dirs.iter().filter(|other| other.path() != log_dir.path());
+            if others.any(|other| supersedes(other, log_dir, &folder)) {
+                superseded.push((log_dir.path().to_owned(), folder));
+            }
+        }
+    }
+    Ok(superseded)
+}
+
+/// Like a start, ignores a copy that cannot be read.
+fn supersedes(other: &LogDir, log_dir: &LogDir, folder: &Folder) -> bool {
+    let Ok(rival) = other.inspect_log(folder) else { return false };
+    rival.exists()
+        && log_dir
+            .inspect_log(folder)
+            .is_ok_and(|log| rival.is_newer_than(&log) && rival.end_offset() >= log.end_offset())
+}
 
 #[derive(Debug, Default)]
 pub(super) struct MovedLogs {

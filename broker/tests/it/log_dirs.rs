@@ -546,7 +546,31 @@ async fn originals_in_another_directory_get_the_journaled_records_despite_older_
         copy(&older, &original);
         std::fs::write(older.join("00000000000000000000.log"), "").unwrap();
     }
+    assert_eq!(problems(root), []);
     assert_all_have(root, "x,y").await;
+}
+
+#[tokio::test]
+async fn originals_in_another_directory_replace_older_copies_that_have_their_checkpoints() {
+    let root = TempDir::new().unwrap();
+    let root = root.path();
+    let broker = start(root).await;
+    create_unreplicated(&broker).await;
+    produce_to_all(&broker, "x").await;
+    broker.shutdown().await.unwrap();
+    for index in 0..PARTITIONS {
+        let [a, b] = ["a", "b"].map(|dir| root.join(format!("{dir}/t-{index}")));
+        let (older, original) = if a.exists() { (a, b) } else { (b, a) };
+        copy(&older, &original);
+        std::fs::write(older.join("00000000000000000000.log"), "").unwrap();
+    }
+    assert_eq!(problems(root), []);
+    assert_all_have(root, "x").await;
+}
+
+fn problems(root: &Path) -> Vec<Problem> {
+    let repair = Repair::plan(&root.join("a"), &[root.join("b")], MetadataAction::Keep);
+    repair.unwrap().problems().to_vec()
 }
 
 #[tokio::test]
@@ -564,14 +588,10 @@ async fn repair_reports_a_log_that_was_moved_by_hand_only_if_it_lacks_records() 
         std::fs::rename(from, &to).unwrap();
         moved.push(to);
     }
-    let problems = || {
-        let repair = Repair::plan(&root.join("a"), &[root.join("b")], MetadataAction::Keep);
-        repair.unwrap().problems().to_vec()
-    };
-    assert_eq!(problems(), []);
+    assert_eq!(problems(root), []);
 
     std::fs::remove_file(moved[1].join("00000000000000000000.log")).unwrap();
-    assert!(problems().contains(&Problem::MissingLog { topic: "t".to_owned(), partition: 1 }));
+    assert!(problems(root).contains(&Problem::MissingLog { topic: "t".to_owned(), partition: 1 }));
 }
 
 #[tokio::test]

@@ -41,6 +41,8 @@ pub struct LogCopy {
     last_timestamp: Option<i64>,
     /// Whether it has the records of its [orphaned entries](super::orphans), if there are any.
     has_orphaned_records: Option<bool>,
+    /// Whether its files reach `end_offset`. `None` for a missing log or a stray.
+    reaches_end: Option<bool>,
 }
 
 impl LogCopy {
@@ -62,18 +64,25 @@ impl LogCopy {
         self.high_watermark
     }
 
-    /// Compares by the journal's orphaned entries, then by last leader epoch, and then by end offset.
+    /// Compares by last leader epoch, then by the journal's orphaned entries, and then by end offset.
     pub fn is_newer_than(&self, other: &Self) -> bool {
+        if let (Some(own), Some(others)) = (self.last_epoch, other.last_epoch)
+            && own != others
+        {
+            return own > others;
+        }
         // An older copy in the original's place has the original's checkpoints, and thus its end offset.
         if let (Some(own), Some(others)) = (self.has_orphaned_records, other.has_orphaned_records)
             && own != others
         {
             return own;
         }
-        match (self.last_epoch, other.last_epoch) {
-            (Some(own), Some(others)) if own != others => own > others,
-            _ => (self.end_offset, self.exists()) > (other.end_offset, other.exists()),
+        if self.end_offset == other.end_offset
+            && let (Some(own), Some(others)) = (self.reaches_end, other.reaches_end)
+        {
+            return own && !others;
         }
+        (self.end_offset, self.exists()) > (other.end_offset, other.exists())
     }
 
     /// Compares by the timestamps of the last batches, which producers may set freely.
@@ -163,7 +172,12 @@ impl LogDir {
                 copy.has_orphaned_records = Some(!known.outdated.contains(&name));
             }
         }
-        copy.read_end()
+        let mut copy = copy.read_end()?;
+        if let Some(&last_base) = copy.bases.last() {
+            let is_end_empty = copy.end_offset == last_base.max(copy.start_offset);
+            copy.reaches_end = Some(copy.last_epoch.is_some() || is_end_empty);
+        }
+        Ok(copy)
     }
 
     /// Inspects a stray's log.
@@ -268,6 +282,7 @@ impl LogDir {
             last_epoch: None,
             last_timestamp: None,
             has_orphaned_records: None,
+            reaches_end: None,
         }
     }
 }

@@ -3,11 +3,15 @@
 //! The log may return to the same log directory or to another one of the node, at any later start.
 //! Until then it counts as lost ([`LogDir::has_lost`]), or as incomplete ([`LogDir::incomplete_log`])
 //! if an older copy is in its place. Its file of entries stays until one of these events, so it is
-//! never applied to a log that has accepted other records:
+//! never applied to a log that has accepted other records in that log directory:
 //!
 //! - The log is opened with all its entries. The file is removed.
 //! - The log is recreated, removed, set aside, or opened although the entries do not continue it.
 //!   The file moves to [`crate::discarded`], or is removed if a full disk prevents that.
+//!
+//! An entry has no topic id and no leader epoch. A copy in another log directory gets the entries unless
+//! its topic id differs from that of the directory in the log's place. They never overwrite its records,
+//! but they extend a diverged or unrelated copy that ends exactly where they start.
 
 use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
@@ -128,9 +132,12 @@ impl LogDir {
         if !is_outdated && self.has_segments(name)? {
             return Ok(());
         }
+        let topic_id = self.known_topic_id(name);
         let mut is_found = false;
         for to in dirs.iter().filter(|to| to.path != self.path) {
-            if to.has_segments(name)? {
+            let ids = topic_id.as_ref().zip(to.known_topic_id(name));
+            let is_other_topic = ids.is_some_and(|(own, others)| *own != others);
+            if !is_other_topic && to.has_segments(name)? {
                 self.copy_orphans(name, to)?;
                 is_found = true;
             }
@@ -140,6 +147,12 @@ impl LogDir {
             self.remove_orphans(name)?;
         }
         Ok(())
+    }
+
+    /// Prefers the mark, because damage to `partition.metadata` is only repaired later.
+    fn known_topic_id(&self, (topic, partition): &PartitionName) -> Option<String> {
+        self.marked_topic_id(topic, *partition)
+            .or_else(|| self.topic_id(&self.partition_dir(topic, *partition)).ok().flatten())
     }
 
     fn copy_orphans(&self, name: &PartitionName, to: &Self) -> Result<(), DiskError> {

@@ -451,6 +451,45 @@ fn original_in_another_directory_is_newer_than_the_older_copy_in_its_place() {
     assert_eq!(open_log(&second, 0).end_offset(), 4);
 }
 
+#[test]
+fn copy_of_another_topic_never_gets_the_entries() {
+    let fixture = Fixture::with_commits(3, JournalLimits::default());
+    let first = restart_with_older_copy(&fixture, &[]);
+    let other_root = tempfile::tempdir().unwrap();
+    let second = LogDir::open(Arc::new(OsDisk), other_root.path()).unwrap();
+    let (mut log, _) = second.open_log("t", 0, "other-id", LogConfig::default(), 0).unwrap();
+    // The log now ends exactly where the first entry starts.
+    append(&mut log, "other");
+    log.flush().unwrap();
+    drop(log);
+
+    LogDir::follow_moved_logs(&[&first, &second]).unwrap();
+    assert!(!second.has_orphaned_entries("t", 0));
+    assert_eq!(fs::metadata(segment(other_root.path(), 0)).unwrap().len(), fixture.synced_len);
+}
+
+#[test]
+fn copy_with_a_later_epoch_is_newer_than_one_with_the_orphaned_records() {
+    let scratch = tempfile::tempdir().unwrap();
+    let scratch_dir = LogDir::open(Arc::new(OsDisk), scratch.path()).unwrap();
+    let mut log = open_log(&scratch_dir, 0);
+    log.append(&batch(&["x"], 0), 1, None, 0).unwrap();
+    log.flush().unwrap();
+
+    let fixture = Fixture::with_commits(3, JournalLimits::default());
+    let first = restart_with_older_copy(&fixture, &fs::read(segment(scratch.path(), 0)).unwrap());
+    let other_root = tempfile::tempdir().unwrap();
+    fs::rename(fixture.root.path().join("away"), other_root.path().join("t-0")).unwrap();
+    let second = LogDir::open(Arc::new(OsDisk), other_root.path()).unwrap();
+    LogDir::follow_moved_logs(&[&first, &second]).unwrap();
+
+    let folder = Folder { topic: "t".to_owned(), partition: 0, topic_id: Some("id".to_owned()) };
+    let later = first.inspect_log(&folder).unwrap();
+    let earlier = second.inspect_log(&folder).unwrap();
+    assert!(later.is_newer_than(&earlier));
+    assert!(!earlier.is_newer_than(&later));
+}
+
 /// Returns a log with the journaled offsets 1 and 3, each after a synced one in its segment, and the
 /// synced length of the second segment.
 fn with_two_segments() -> (Fixture, u64) {
