@@ -521,7 +521,8 @@ async fn loss_of_unjournaled_records_is_noticed_before_the_next_full_checkpoint(
     produce_to_all(&broker, "x").await;
     let checkpoint = root.join("recovery-point-offset-checkpoint");
     let started = Instant::now();
-    while !std::fs::read_to_string(&checkpoint).is_ok_and(|it| it.contains("t 1 1")) {
+    let is_current = |content: String| content.contains("t 0 1\nt 1 1");
+    while !std::fs::read_to_string(&checkpoint).is_ok_and(is_current) {
         assert!(started.elapsed() < TIMEOUT, "the recovery points are not checkpointed");
         tokio::time::sleep(std::time::Duration::from_millis(20)).await;
     }
