@@ -119,7 +119,12 @@ pub(super) fn check(
         world.count("compactions");
         history.keyed.check_kept(&content.batches, high_watermark, &name);
     }
+    let assignment = replica.assignment();
     match leads_in {
+        // Opening an only replica commits its whole log, so every later leader must have it.
+        None if event == ReplicaEvent::Opened && assignment.replicas.len() == 1 => {
+            history.commit(&content, 0..high_watermark, assignment.leader_epoch, &name);
+        }
         None => history.check_follower(&content, high_watermark, &name),
         Some(epoch) => {
             if is_elected {
