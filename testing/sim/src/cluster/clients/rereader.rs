@@ -39,7 +39,7 @@ fn fetch(world: &World, client: &mut Client, machine: usize, key: Key, offset: i
             world.checker.borrow_mut().history(key).contains(next_offset, header.crc);
         assert!(
             header.base_offset == next_offset && is_committed,
-            "{machine} serves another batch at {next_offset} of {key:?}"
+            "{machine} serves another batch at {next_offset} of {key:?}: {header:?}"
         );
         next_offset = header.next_offset();
     }
