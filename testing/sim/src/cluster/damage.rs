@@ -10,7 +10,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 
 use bytes::Bytes;
-use protocol::records::{BATCH_OVERHEAD, Batch, batches};
+use protocol::records::{BATCH_OVERHEAD, Batch, BatchHeader, batches};
 use sim_disk::{SimDisk, data_dir};
 use storage::checkpoint;
 use storage::{Disk, OpenMode};
@@ -227,6 +227,9 @@ impl World {
             let now = damaged.get(bytes).unwrap_or_default();
             (now != batch.bytes()).then(|| (batch.header(), Bytes::copy_from_slice(now)))
         }));
+        if changed.iter().any(|(header, now)| is_valid_substitute(header, now)) {
+            return None;
+        }
         // Only intact batches show that the offsets between them were compacted away.
         let headers = || original.iter().map(Batch::header);
         let offsets = match changed.first().zip(changed.last()) {
@@ -356,6 +359,17 @@ impl Kind {
         }
         Some(damaged)
     }
+}
+
+/// Returns whether `bytes` are a valid batch with other records at the same offsets and in the same epoch.
+///
+/// Kafka's format does not bind a CRC to an offset, so no replica could tell it from the original. It
+/// results if a misdirected write replaces exactly the CRC and the bytes that it covers.
+fn is_valid_substitute(original: &BatchHeader, bytes: &Bytes) -> bool {
+    let Some(Ok(batch)) = batches(bytes.clone()).next() else { return false };
+    let identity =
+        |it: &BatchHeader| (it.base_offset, it.next_offset(), it.partition_leader_epoch, it.size());
+    identity(batch.header()) == identity(original) && batch.verify_crc().is_ok()
 }
 
 /// Flips a random bit, and returns the new content unless the file is empty or missing.
