@@ -97,12 +97,7 @@ pub(super) async fn run(args: &RepairArgs) -> anyhow::Result<ExitCode> {
     if !plan.steps.is_empty() {
         confirm(args.yes).await?;
         plan.preconditions.verify(admin).await.context("nothing was changed")?;
-        let applied = tokio::select! {
-            biased;
-            applied = apply_all(admin, &plan.steps) => applied,
-            violated = plan.preconditions.watch(admin) => violated,
-        };
-        applied.context(STEP_FAILED)?;
+        apply_plan(admin, &plan).await.context(STEP_FAILED)?;
         let mut out = output::stdout();
         writeln!(out, "Applied.")?;
         out.flush()?;
@@ -221,7 +216,8 @@ impl Plan {
                 let remedy = format!(
                     "Wait until brokers {brokers:?} are ready, or stop them: an election could \
                      discard their records. If another process accepts connections at the address \
-                     of a lost broker, unregister that broker."
+                     of a lost broker, connect through an internal listener, or run an unclean \
+                     election with `kafka-leader-election`."
                 );
                 self.add_manual(problem, &remedy);
             }
@@ -354,7 +350,27 @@ fn accept(result: Result<(), ClientError>, done: ErrorCode) -> Result<(), Client
     }
 }
 
-async fn apply_all(admin: &Admin, steps: &[Step]) -> anyhow::Result<()> {
+/// Only elections are cancelled if a precondition stops holding. A voter that was removed must be
+/// added again, because a later run may not notice that it is missing.
+async fn apply_plan(admin: &Admin, plan: &Plan) -> anyhow::Result<()> {
+    let (elections, voter_changes): (Vec<&Step>, Vec<&Step>) =
+        plan.steps.iter().partition(|step| matches!(step, Step::Elect { .. }));
+    apply_all(admin, &voter_changes).await?;
+    if elections.is_empty() {
+        return Ok(());
+    }
+    if !voter_changes.is_empty() {
+        // The brokers were not observed during those steps.
+        plan.preconditions.verify(admin).await?;
+    }
+    tokio::select! {
+        biased;
+        applied = apply_all(admin, &elections) => applied,
+        violated = plan.preconditions.watch(admin) => violated,
+    }
+}
+
+async fn apply_all(admin: &Admin, steps: &[&Step]) -> anyhow::Result<()> {
     for step in steps {
         retry(STEP_TIMEOUT, || apply(admin, step)).await?;
     }
@@ -451,6 +467,7 @@ mod tests {
             let plan = plan_leaderless(1, state);
             assert!(plan.steps.is_empty() && plan.is_partial);
             assert!(plan.items[0].remedy.contains("Wait until brokers [2] are ready"));
+            assert!(plan.items[0].remedy.contains("kafka-leader-election"));
         }
     }
 

@@ -2,7 +2,7 @@
 //!
 //! One survey cannot tell a lost broker from one that is restarting, and a confirmation can take
 //! minutes. After the confirmation, the states must therefore hold for [`OBSERVATION_PERIOD`], and
-//! then until the last step has ended.
+//! also during the elections.
 
 use std::collections::BTreeSet;
 use std::future::pending;
