@@ -6,7 +6,7 @@ use super::object::{Kind, ObjectKey};
 use super::platform::Platform;
 use super::status::count;
 
-/// Maximum number of problems that the last line names.
+/// Maximum number of pairs of reason and owner that the last line names.
 const MAX_NAMED: usize = 3;
 
 /// Returns the problems of all connectors and apps, including those of earlier runs.
@@ -38,14 +38,21 @@ pub(super) fn describe(
 ) -> Vec<String> {
     let mut lines = Vec::new();
     let mut names = Vec::new();
+    let mut unnamed = 0;
     for (owner, problem) in open {
         lines.push(format!("data problem of {owner}: {problem}"));
+        let name = format!("{} in {owner}", problem.reason);
+        if names.contains(&name) {
+            continue;
+        }
         if names.len() < MAX_NAMED {
-            names.push(format!("{} in {owner}", problem.reason));
+            names.push(name);
+        } else {
+            unnamed += 1;
         }
     }
-    if open.len() > MAX_NAMED {
-        names.push(format!("{} more", open.len() - MAX_NAMED));
+    if unnamed > 0 {
+        names.push(format!("{unnamed} more"));
     }
     let number = count(open.len() as u64, "open data problem");
     let mut last = format!("done: {number} ({}){totals}; see the details above", names.join(", "));
@@ -72,5 +79,15 @@ mod tests {
              NullKeys in StreamsApp/c, 1 more); 4 records read; see the details above",
         ];
         assert_eq!(lines[3..], expected);
+    }
+
+    #[test]
+    fn names_each_reason_and_owner_once() {
+        let owner = ObjectKey::new(Kind::Connector, "x");
+        let open = ["a", "b", "c", "d"]
+            .map(|subject| (owner.clone(), DataProblem::new("RecordsSkipped", subject, "", 0)));
+        let expected =
+            "done: 4 open data problems (RecordsSkipped in Connector/x); see the details above";
+        assert_eq!(describe(&open, "", true)[4], expected);
     }
 }
