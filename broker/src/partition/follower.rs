@@ -154,7 +154,10 @@ impl Partition {
             directory.log_dir.checkpoint_high_watermarks().map_err(TruncateError::Checkpoint)?;
             let inner = self.inner.lock();
             // The log may have moved to another directory, whose checkpoints were not lowered.
-            if Arc::ptr_eq(&directory, &self.directory()) {
+            // A change of the log start clears the cap, so the checkpoints may have risen again.
+            if Arc::ptr_eq(&directory, &self.directory())
+                && !inner.replica.log().needs_truncation_prepared()
+            {
                 break inner;
             }
         };

@@ -128,6 +128,10 @@ impl LogShared {
         self.truncation_limit.fetch_min(end, Ordering::AcqRel);
     }
 
+    pub(super) fn is_capped(&self) -> bool {
+        self.truncation_limit.load(Ordering::Acquire) != NO_TRUNCATION
+    }
+
     /// Records a completed truncation to `end`.
     pub(super) fn finish_truncation(&self, end: i64) {
         self.recovery_point.fetch_min(end, Ordering::AcqRel);

@@ -35,6 +35,13 @@ impl Log {
         }
     }
 
+    /// Returns whether the cap of [`Log::prepare_truncation`] is absent, so that a checkpoint may be
+    /// too high. Returns `false` for a failed log, which rejects the truncation itself.
+    #[doc(hidden)]
+    pub fn needs_truncation_prepared(&self) -> bool {
+        !self.failed && !self.shared.is_capped()
+    }
+
     /// Returns the log end after truncating at `offset`: the start of its batch.
     fn end_after_truncation(&self, offset: i64) -> i64 {
         if offset >= self.end_offset {

@@ -176,6 +176,18 @@ fn abandoned_truncation_leaves_log_unchanged() {
     }
 }
 
+#[test]
+fn truncation_must_be_prepared_again_after_log_start_change() {
+    let dir = tempfile::tempdir().unwrap();
+    let (_logs, mut log) = with_deleted_records(dir.path());
+    log.prepare_truncation(115);
+    assert!(!log.needs_truncation_prepared());
+    log.advance_start(101);
+    assert!(log.needs_truncation_prepared());
+    log.fail();
+    assert!(!log.needs_truncation_prepared());
+}
+
 /// A clean shutdown may already have been recorded.
 #[test]
 fn closed_log_is_not_truncated() {
