@@ -143,10 +143,28 @@ impl Partition {
     /// [`RestoreError`].
     pub(crate) fn restart_at(self: &Arc<Self>, end: i64, now_ms: i64) -> Result<(), RestoreError> {
         self.inner.lock().archive.on_truncation(0);
-        self.write_restored(|replica| {
-            replica.log_mut().reset_to(end, now_ms)?;
-            Ok(replica.start_restored_at(end, now_ms)?)
-        })
+        let mut is_reset = false;
+        while !is_reset {
+            // A crash during the reset must not find the log short of its recovery point.
+            self.write_restored(|replica| {
+                replica.log_mut().prepare_truncation(0);
+                Ok(())
+            })?;
+            let directory = self.directory();
+            let drain_journal = self.inner.lock().replica.log().journal_drain();
+            drain_journal()?;
+            directory.log_dir.checkpoint()?;
+            self.write_restored(|replica| {
+                let has_moved = !Arc::ptr_eq(&directory, &self.directory());
+                if has_moved || replica.log().needs_truncation_prepared() {
+                    return Ok(());
+                }
+                replica.log_mut().reset_to(end, now_ms)?;
+                is_reset = true;
+                Ok(replica.start_restored_at(end, now_ms)?)
+            })?;
+        }
+        Ok(())
     }
 }
 
