@@ -216,8 +216,8 @@ impl Plan {
                 let remedy = format!(
                     "Wait until brokers {brokers:?} are ready, or stop them: an election could \
                      discard their records. If another process accepts connections at the address \
-                     of a lost broker, connect through an internal listener, or run an unclean \
-                     election with `kafka-leader-election`."
+                     of a broker that you know to be lost, connect through an internal listener, or \
+                     run an unclean election with `kafka-leader-election`."
                 );
                 self.add_manual(problem, &remedy);
             }
