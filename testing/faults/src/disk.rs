@@ -138,12 +138,14 @@ impl Disk {
         self.mount_image()
     }
 
-    /// Discards the records that only the broker's journal has.
-    pub(crate) fn empty_journal(&self) -> Result<()> {
+    /// Discards the records that only the broker's journal has, and the recovery points, with which the
+    /// broker would notice a loss and stay offline.
+    pub(crate) fn forget_flushes(&self) -> Result<()> {
         for name in ["journal.0", "journal.1"] {
             fs::write(self.data().join(name), "")?;
         }
-        Ok(())
+        // The format's version, and the number of entries.
+        Ok(fs::write(self.data().join("recovery-point-offset-checkpoint"), "0\n0\n")?)
     }
 
     /// Limits the process to `operations` IOPS on this disk.

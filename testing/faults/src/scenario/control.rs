@@ -55,7 +55,7 @@ fn truncated(run: &mut Run) -> Result<()> {
         broker.kill()?;
     }
     for broker in &run.cluster.brokers {
-        broker.disk.empty_journal()?;
+        broker.disk.forget_flushes()?;
         cut_logs(&broker.disk.data())?;
     }
     run.start_missing()?;
@@ -64,7 +64,7 @@ fn truncated(run: &mut Run) -> Result<()> {
 
 fn no_journal(run: &mut Run) -> Result<()> {
     super::disk::cut_power(run)?;
-    run.cluster.brokers.iter().try_for_each(|broker| broker.disk.empty_journal())?;
+    run.cluster.brokers.iter().try_for_each(|broker| broker.disk.forget_flushes())?;
     run.start_missing()?;
     run.load_for(5)
 }
