@@ -101,6 +101,11 @@ impl<'a> Sources<'a> {
                 let Some(records) = self.read(source, offset).await else { break };
                 patch.confirm(records);
             }
+            if let Some(offset) = patch.suspect_read_offset()
+                && let Some(records) = self.read(source, offset).await
+            {
+                patch.confirm_suspect(records);
+            }
         }
     }
 

@@ -11,6 +11,9 @@
 //! In a compacted log, a damaged range includes the gaps around its batches. Replicas with damage in
 //! neighboring batches therefore share a gap, and none can show that it is empty. The remnants of the
 //! damaged headers then name the batches to fetch. They count only if a copy confirms each of them.
+//!
+//! A valid batch between damage and a gap counts as damaged too, because its CRC does not cover its
+//! offset. A copy with the same bytes confirms that offset, and thus the history and the gap.
 
 use std::collections::BTreeMap;
 use std::ops::Range;
@@ -35,6 +38,8 @@ pub struct Patch {
     /// The base offsets and leader epochs in the damaged headers, each with the copy that has confirmed
     /// it. The epoch that the log expects may derive from the damage, so it is not enough.
     pub(super) remnants: BTreeMap<(i64, i32), Option<Batch>>,
+    /// The last batch of the range, if only its offset is in doubt.
+    pub(super) suspect: Option<Batch>,
 }
 
 impl Patch {
@@ -54,6 +59,7 @@ impl Patch {
             has_inferred_epochs: log.has_inferred_epochs,
             log_end: log.end_offset,
             remnants: BTreeMap::new(),
+            suspect: None,
         }
     }
 
@@ -152,6 +158,31 @@ impl Patch {
             }
         }
         self.next_offset = self.offsets.end;
+    }
+
+    /// Returns the offset for [`Patch::confirm_suspect`], if the range ends with a valid batch.
+    #[doc(hidden)]
+    pub fn suspect_read_offset(&self) -> Option<i64> {
+        Some(self.next_offset()?.min(self.suspect.as_ref()?.header().base_offset))
+    }
+
+    /// Completes the patch if a copy's `records` from [`Patch::suspect_read_offset`] on include the
+    /// last batch of the range.
+    #[doc(hidden)]
+    pub fn confirm_suspect(&mut self, mut records: Bytes) {
+        let Some(suspect) = self.suspect.clone() else { return };
+        let header = suspect.header();
+        let copies = Vec::from_iter(batches(records.clone()).map_while(Result::ok));
+        let Some(at) = copies.iter().position(|it| it.bytes() == suspect.bytes()) else { return };
+        if !self.has_expected_epoch(header) || header.next_offset() > self.offsets.end {
+            return;
+        }
+        // The copy's later batches may belong to another history.
+        records.truncate(copies[..=at].iter().map(|it| it.bytes().len()).sum());
+        self.add_batches(records, Some(header.base_offset));
+        if self.next_offset >= header.next_offset() {
+            self.next_offset = self.offsets.end;
+        }
     }
 
     /// Returns the size of the collected batches.

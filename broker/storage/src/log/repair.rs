@@ -15,7 +15,7 @@ use std::sync::Arc;
 
 use bytes::BytesMut;
 use planted_bugs::planted;
-use protocol::records::{Batch, empty_batches, patch_partition_leader_epoch};
+use protocol::records::{Batch, batches, empty_batches, patch_partition_leader_epoch};
 
 use super::aborted::AbortedState;
 use super::compaction::progress;
@@ -287,13 +287,17 @@ impl Repair {
         &mut self.patches
     }
 
-    /// Reads the remnants of the damaged headers, for [`Patch::unconfirmed`]. Blocks.
+    /// Reads the remnants of the damaged headers, for [`Patch::unconfirmed`] and
+    /// [`Patch::suspect_read_offset`]. Blocks.
     pub fn read_remnants(&mut self) {
         let all = self.old.integrity().damage.clone();
+        // Unlike the clean section, this bound survives an earlier repair.
+        let compacted_to = self.shared.compacted().superseded_by;
         for patch in &mut self.patches {
             let damage = all.iter().find(|damage| damage.offsets == patch.offsets);
             let bases = damage.and_then(|damage| remnants(&self.old, damage));
             patch.remnants = bases.into_iter().flatten().map(|base| (base, None)).collect();
+            patch.suspect = damage.and_then(|damage| suspect(&self.old, damage, compacted_to));
         }
     }
 
@@ -420,6 +424,16 @@ fn remnants(segment: &Segment, damage: &Damage) -> Option<Vec<(i64, i32)>> {
     // A segment never ends with a gap, so its file must have been shortened.
     let is_shortened = damage.bytes.end == segment.len() && left.start != left.end;
     (!is_shortened).then_some(bases)
+}
+
+/// Returns the last batch of `damage`, if it has a valid CRC and a compacted gap can follow it.
+fn suspect(segment: &Segment, damage: &Damage, compacted_to: i64) -> Option<Batch> {
+    // Only a later batch shows that the missing offsets are not those of a shortened file.
+    if damage.offsets.end > compacted_to || damage.bytes.end >= segment.len() {
+        return None;
+    }
+    let bytes = Verifier::reading(segment, segment.file()).find_last(damage).ok()??;
+    batches(bytes).next()?.ok()
 }
 
 /// Copies damaged bytes, which may be the only trace of their records.

@@ -259,6 +259,20 @@ impl<'a> Verifier<'a> {
         }))
     }
 
+    /// Searches `damage` for a batch with a valid CRC that ends with its last byte.
+    pub(super) fn find_last(&mut self, damage: &Damage) -> Result<Option<Bytes>, ReadError> {
+        let mut from = damage.bytes.start;
+        while let Some((position, header)) =
+            self.find_batch(from..damage.bytes.end, &damage.offsets)?
+        {
+            from = position + header.size() as u64;
+            if from == damage.bytes.end {
+                return self.read(position, &header).map(Some);
+            }
+        }
+        Ok(None)
+    }
+
     fn record(&self, update: impl FnOnce(&mut Integrity)) {
         let integrity = &mut *self.segment.integrity();
         if integrity.truncations == self.expected.truncations {

@@ -153,6 +153,9 @@ fn repair(log: &mut Log, source: Option<&Log>) {
             for offset in patch.unconfirmed() {
                 patch.confirm(read(offset));
             }
+            if let Some(offset) = patch.suspect_read_offset() {
+                patch.confirm_suspect(read(offset));
+            }
         }
         if let Some(repaired) = repair.rewrite(&|| false).unwrap() {
             assert!(log.take_repaired(&repaired, 0).unwrap());
@@ -592,6 +595,21 @@ fn compacted_replicas_with_damage_in_neighboring_batches_repair_each_other() {
             for offset in offsets {
                 damage(dir.path(), *offset);
             }
+            dir
+        });
+        assert_repair_each_other(&dirs, intact.path(), 91);
+    }
+}
+
+#[test]
+fn copy_confirms_valid_batch_between_lost_write_and_compacted_gap() {
+    let intact = closed_at((0..=90).step_by(10));
+    fs::write(intact.path().join("compacted-offset"), "91").unwrap();
+    // In the second case, an epoch begins in the damage, and the other replica lacks the anchor.
+    for indexes in [[2, 4], [0, 2]] {
+        let dirs = indexes.map(|index| {
+            let dir = copy_of(intact.path());
+            erase(dir.path(), index);
             dir
         });
         assert_repair_each_other(&dirs, intact.path(), 91);
