@@ -8,12 +8,13 @@ use std::collections::BTreeSet;
 use std::io::IoSlice;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use bytes::Bytes;
 use protocol::records::{BATCH_OVERHEAD, Batch, BatchHeader, batches};
 use sim_disk::{SimDisk, data_dir};
 use storage::checkpoint;
-use storage::{Disk, OpenMode};
+use storage::{Disk, LogDir, OpenMode};
 
 use super::checks::is_compacted;
 use super::machine::{Crash, Machine};
@@ -64,6 +65,8 @@ enum Healed {
     Lacks(&'static str, Bytes),
     /// Intact segments cover these offsets again.
     Covers(Range<i64>),
+    /// The segment has only intact batches, or is gone.
+    Intact,
 }
 
 impl Injury {
@@ -78,6 +81,7 @@ impl Injury {
                 Healed::Contains(bytes) => contains("log", bytes),
                 Healed::Lacks(extension, bytes) => !contains(extension, bytes),
                 Healed::Covers(offsets) => is_covered(disk, dir, offsets),
+                Healed::Intact => has_only_intact_batches(disk, &self.path),
             }
     }
 
@@ -104,6 +108,45 @@ impl World {
                 }
             });
         }
+    }
+
+    /// Notes that a crashed machine's journal is about to be damaged. The holes that the crash left in
+    /// unsynced segments may then remain, and recovery keeps those before the recovery point.
+    pub(super) fn expect_holes(&self, machine: &Machine) {
+        let disk = machine.disk.borrow();
+        // The crash has left no unsynced writes, so the seed has no effect.
+        let replayed = disk.copy(0);
+        if LogDir::open(Arc::new(replayed.clone()), &data_dir()).is_err() {
+            // An earlier fault has damaged the journal, and has noted the holes.
+            return;
+        }
+        for name in disk.list(&data_dir()).unwrap_or_default() {
+            let partition = name
+                .rsplit_once('-')
+                .and_then(|(topic, index)| self.partition(topic, index.parse().ok()?));
+            let Some((key, _)) = partition else { continue };
+            for path in files(&disk, &data_dir().join(&name), "log") {
+                if has_only_intact_batches(&disk, &path) {
+                    continue;
+                }
+                let original = batches(read(&replayed, &path)).map_while(Result::ok);
+                self.injuries.borrow_mut().push(Injury {
+                    machine: machine.id,
+                    key,
+                    path,
+                    original: original.take_while(|batch| batch.verify_crc().is_ok()).collect(),
+                    offsets: 0..0,
+                    flipped: None,
+                    is_read: false,
+                    healed_when: Healed::Intact,
+                });
+            }
+        }
+    }
+
+    /// Returns the damage that a copy of a machine's disk has too.
+    pub(super) fn injuries_of(&self, machine: usize) -> Vec<Injury> {
+        self.injuries.borrow().iter().filter(|it| it.machine == machine).cloned().collect()
     }
 
     /// Returns the original batches of a replica's damaged segments, each with the offsets at which a
@@ -393,6 +436,10 @@ fn is_covered(disk: &SimDisk, dir: &Path, offsets: &Range<i64>) -> bool {
     };
     segments.first().is_some_and(|first| base_offset(first) <= offsets.start)
         && segments.windows(2).all(is_intact)
+}
+
+fn has_only_intact_batches(disk: &SimDisk, segment: &Path) -> bool {
+    batches(read(disk, segment)).all(|batch| batch.is_ok_and(|it| it.verify_crc().is_ok()))
 }
 
 /// Returns whether a compaction or a repair is replacing files, which a crash may undo.

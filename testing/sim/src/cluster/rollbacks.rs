@@ -23,12 +23,14 @@ impl World {
         let machine = &self.machines[id];
         let process = machine.process.get();
         let snapshot = machine.disk.borrow().copy(fastrand::u64(..));
+        let injuries = self.injuries_of(id);
         if !self.last(fastrand::u64(100..2_000)) || machine.process.get() != process {
             return;
         }
         self.damage_in_outage(id, "restored snapshots", |machine| {
             let current = machine.disk.replace(snapshot.clone());
             snapshot.pass_for(&current);
+            self.injuries.borrow_mut().extend(injuries);
             // Nothing reveals that a voter's snapshot lacks metadata.
             if id < self.plan.controllers {
                 copy_dir(&current, &snapshot, &data_dir().join(METADATA_DIR));
@@ -47,6 +49,7 @@ impl World {
             return;
         }
         let copy = self.machines[id].disk.borrow().copy(fastrand::u64(..));
+        let injuries = self.injuries_of(id);
         let lag_ms = fastrand::u64(100..500);
         self.disconnect(host(leader), host(lagging), lag_ms + 50);
         admin::move_leader(self, DATA_TOPIC, 0, leader);
@@ -54,6 +57,7 @@ impl World {
             self.stop(leader, Crash::Power, 2 * BROKER_SESSION_MS, |_| {});
             self.lose_in_outage(id, "restored voters", |machine| {
                 machine.disk.replace(copy);
+                self.injuries.borrow_mut().extend(injuries);
             });
         }
     }
@@ -67,8 +71,14 @@ impl World {
         self.damage_in_outage(id, "damaged disks", |machine| {
             let disk = &*machine.disk.borrow();
             match fastrand::u8(..4) {
-                0 => flip_bit(disk, &data_dir().join(pick(&journal::FILE_NAMES))),
-                1 => shorten(disk, &data_dir().join(pick(&journal::FILE_NAMES))),
+                0 => {
+                    self.expect_holes(machine);
+                    flip_bit(disk, &data_dir().join(pick(&journal::FILE_NAMES)));
+                }
+                1 => {
+                    self.expect_holes(machine);
+                    shorten(disk, &data_dir().join(pick(&journal::FILE_NAMES)));
+                }
                 2 => {
                     let index = fastrand::i32(0..self.plan.data_partitions);
                     let dir = data_dir().join(format!("{DATA_TOPIC}-{index}"));
