@@ -78,6 +78,9 @@ impl<'a> Sources<'a> {
                 self.confirm(patch).await;
             }
             self.fill_from_strays(patch, budget).await;
+            if patch.bytes() < budget {
+                self.confirm_suspect(patch).await;
+            }
             budget = budget.saturating_sub(patch.bytes());
         }
     }
@@ -101,11 +104,19 @@ impl<'a> Sources<'a> {
                 let Some(records) = self.read(source, offset).await else { break };
                 patch.confirm(records);
             }
-            if let Some(offset) = patch.suspect_read_offset()
-                && let Some(records) = self.read(source, offset).await
-            {
-                patch.confirm_suspect(records);
-            }
+        }
+    }
+
+    /// Asks every copy for the last batch of the range. This comes last, because a copy that has more
+    /// records disproves the gap after that batch.
+    async fn confirm_suspect(&mut self, patch: &mut Patch) {
+        let Some(offset) = patch.suspect_read_offset() else { return };
+        let mut copies = Vec::new();
+        for source in self.available.clone() {
+            copies.extend(self.read(source, offset).await);
+        }
+        if !self.has_unavailable {
+            patch.confirm_suspect(&copies);
         }
     }
 

@@ -166,22 +166,34 @@ impl Patch {
         Some(self.next_offset()?.min(self.suspect.as_ref()?.header().base_offset))
     }
 
-    /// Completes the patch if a copy's `records` from [`Patch::suspect_read_offset`] on include the
-    /// last batch of the range.
+    /// Completes the patch if one of the copies has the last batch of the range, and none has a batch
+    /// in the gap after it. `copies` has the records of each from [`Patch::suspect_read_offset`] on.
     #[doc(hidden)]
-    pub fn confirm_suspect(&mut self, mut records: Bytes) {
+    pub fn confirm_suspect(&mut self, copies: &[Bytes]) {
         let Some(suspect) = self.suspect.clone() else { return };
         let header = suspect.header();
-        let copies = Vec::from_iter(batches(records.clone()).map_while(Result::ok));
-        let Some(at) = copies.iter().position(|it| it.bytes() == suspect.bytes()) else { return };
-        if !self.has_expected_epoch(header) || header.next_offset() > self.offsets.end {
+        let gap = header.next_offset()..self.offsets.end;
+        let parse = |records: &Bytes| batches(records.clone()).map_while(Result::ok);
+        // A misdirected write can put an earlier batch at the end of the range.
+        let is_in_gap = |batch: &Batch| gap.contains(&batch.header().base_offset);
+        let is_gap_disproved = self.batches.iter().any(is_in_gap)
+            || copies.iter().flat_map(parse).any(|batch| is_in_gap(&batch));
+        if is_gap_disproved || !self.has_expected_epoch(header) || gap.start > gap.end {
             return;
         }
-        // The copy's later batches may belong to another history.
-        records.truncate(copies[..=at].iter().map(|it| it.bytes().len()).sum());
-        self.add_batches(records, Some(header.base_offset));
-        if self.next_offset >= header.next_offset() {
-            self.next_offset = self.offsets.end;
+        for records in copies {
+            let mut len = 0;
+            let has_suspect = parse(records).any(|batch| {
+                len += batch.bytes().len();
+                batch.bytes() == suspect.bytes()
+            });
+            if has_suspect {
+                // The copy's later batches may belong to another history.
+                self.add_batches(records.slice(..len), Some(header.base_offset));
+                if self.next_offset >= gap.start {
+                    self.next_offset = gap.end;
+                }
+            }
         }
     }
 

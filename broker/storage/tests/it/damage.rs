@@ -154,7 +154,7 @@ fn repair(log: &mut Log, source: Option<&Log>) {
                 patch.confirm(read(offset));
             }
             if let Some(offset) = patch.suspect_read_offset() {
-                patch.confirm_suspect(read(offset));
+                patch.confirm_suspect(&[read(offset)]);
             }
         }
         if let Some(repaired) = repair.rewrite(&|| false).unwrap() {
@@ -614,6 +614,26 @@ fn copy_confirms_valid_batch_between_lost_write_and_compacted_gap() {
         });
         assert_repair_each_other(&dirs, intact.path(), 91);
     }
+}
+
+#[test]
+fn misdirected_batch_does_not_confirm_a_gap_in_which_a_copy_has_records() {
+    let intact = closed_at((0..=90).step_by(10));
+    fs::write(intact.path().join("compacted-offset"), "91").unwrap();
+    let dir = copy_of(intact.path());
+    let segment = &files(dir.path(), "log")[0];
+    let size = batch(&["value"], 0).bytes().len();
+    // The batches become 0, 10, 10, 20, 40.
+    overwrite(segment, 2 * size, &fs::read(segment).unwrap()[size..3 * size]);
+    let source = reopen(intact.path(), clean(91));
+    let log = reopen(dir.path(), clean(91));
+    scrub(&log);
+    let mut repair = log.plan_repair(i64::MIN).unwrap();
+    repair.read_remnants();
+    let patch = &mut repair.patches()[0];
+    let offset = patch.suspect_read_offset().unwrap();
+    patch.confirm_suspect(&[fetch(&source, offset, 500).unwrap()]);
+    assert!(patch.next_offset().is_some_and(|next| next <= 30));
 }
 
 #[test]

@@ -19,13 +19,13 @@ pub(super) const ALL: &[Scenario] = &[
     Scenario::new(
         "control-truncated",
         truncated,
-        "All brokers are killed, and the end of every log is cut off behind their back: acknowledged records are lost.",
+        "All brokers are killed, and the end of every log is cut off and its recovery point erased: acknowledged records are lost.",
     )
     .expect_violation(Rule::Lost, Guarantees::Full),
     Scenario::new(
         "control-no-journal",
         no_journal,
-        "All brokers lose power, and their journals are emptied: acknowledged records are lost.",
+        "All brokers lose power, and their journals and recovery points are erased: acknowledged records are lost.",
     )
     .with_disk(DiskKind::Device)
     .expect_violation(Rule::Lost, Guarantees::Full),
