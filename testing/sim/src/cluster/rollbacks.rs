@@ -40,6 +40,9 @@ impl World {
 
     /// Returns a voter to a copy of its files that lacks metadata which only one other voter has.
     pub(super) fn restore_voter(self: &Rc<Self>) {
+        if !self.becomes_comparable() {
+            return;
+        }
         let Some(leader) = self.controller() else { return };
         let mut others: Vec<usize> =
             (0..self.plan.controllers).filter(|id| *id != leader).collect();
