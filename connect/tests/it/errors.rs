@@ -122,6 +122,8 @@ async fn rereads_undelivered_records_after_stop() {
     // The topic now rejects writes, since it has only one replica.
     let minimum = |op| vec![("min.insync.replicas".to_owned(), op)];
     admin.alter_topic_configs("t", minimum(client::ConfigOp::Set("2".to_owned()))).await.unwrap();
+    // The broker applies metadata in order, so a later topic shows that the change is in effect.
+    env.produce("later", &[Some("x")]).await;
     append(&env.file("in.txt"), "4\n5\n6\n");
     crate::support::eventually("the lines are read", || async {
         match env.herder().idle("source").await.unwrap() {
