@@ -617,23 +617,25 @@ fn copy_confirms_valid_batch_between_lost_write_and_compacted_gap() {
 }
 
 #[test]
-fn misdirected_batch_does_not_confirm_a_gap_in_which_a_copy_has_records() {
-    let intact = closed_at((0..=90).step_by(10));
-    fs::write(intact.path().join("compacted-offset"), "91").unwrap();
-    let dir = copy_of(intact.path());
-    let segment = &files(dir.path(), "log")[0];
-    let size = batch(&["value"], 0).bytes().len();
-    // The batches become 0, 10, 10, 20, 40.
-    overwrite(segment, 2 * size, &fs::read(segment).unwrap()[size..3 * size]);
-    let source = reopen(intact.path(), clean(91));
-    let log = reopen(dir.path(), clean(91));
-    scrub(&log);
-    let mut repair = log.plan_repair(i64::MIN).unwrap();
-    repair.read_remnants();
-    let patch = &mut repair.patches()[0];
-    let offset = patch.suspect_read_offset().unwrap();
-    patch.confirm_suspect(&[fetch(&source, offset, 500).unwrap()]);
-    assert!(patch.next_offset().is_some_and(|next| next <= 30));
+fn valid_batch_after_damage_confirms_a_gap_only_if_no_copy_has_records_in_it() {
+    for (copied, is_complete) in [(&[20, 30, 40][..], true), (&[20, 30, 35, 40], false)] {
+        let dir = closed_at((0..=90).step_by(10));
+        fs::write(dir.path().join("compacted-offset"), "91").unwrap();
+        erase(dir.path(), 2);
+        let mut log = reopen(dir.path(), clean(91));
+        scrub(&log);
+        log.roll(0).unwrap();
+        log.flush().unwrap();
+        let mut repair = log.plan_repair(i64::MIN).unwrap();
+        repair.read_remnants();
+        let patch = &mut repair.patches()[0];
+
+        let copy = closed_at([0, 10].iter().chain(copied).copied());
+        let source = reopen(copy.path(), clean(41));
+        let offset = patch.suspect_read_offset().unwrap();
+        patch.confirm_suspect(&[fetch(&source, offset, 500).unwrap()]);
+        assert_eq!(patch.next_offset().is_none(), is_complete, "{copied:?}");
+    }
 }
 
 #[test]
