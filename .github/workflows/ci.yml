@@ -27,8 +27,8 @@ jobs:
       fail-fast: false
       matrix:
         command:
-          - cargo xtask test --all --skip rollouts && cargo xtask dist --quick
-          - cargo xtask test --only rollouts
+          - cargo xtask test --all --skip archive,security,rollouts && cargo xtask dist --quick
+          - cargo xtask test --only archive,security,rollouts
           - cargo xtask connectors
           - cargo xtask drill && cargo xtask drill --soak 30
           - cargo xtask faults

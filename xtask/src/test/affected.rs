@@ -15,7 +15,6 @@ const CHECKED_ELSEWHERE: &[&str] = &[
     "e2e/tests/laptop/",
     "testing/bench/",
     "testing/fuzz/",
-    "testing/sim/",
     "xtask/rustdoc-json.sh",
     "xtask/src/dist/",
     "xtask/src/test/api/",
@@ -33,13 +32,14 @@ const OWNERS: &[(&str, Stage)] = &[
     ("e2e/tests/clients/", Stage::Clients),
     ("e2e/tests/connect/", Stage::Connect),
     ("e2e/tests/crashes/", Stage::Faults),
-    ("e2e/tests/kubernetes/archive", Stage::Rollouts),
+    ("e2e/tests/kubernetes/archive", Stage::Archive),
     ("e2e/tests/kubernetes/java", Stage::Rollouts),
     ("e2e/tests/kubernetes/scenarios", Stage::Rollouts),
-    ("e2e/tests/kubernetes/security", Stage::Rollouts),
+    ("e2e/tests/kubernetes/security", Stage::Security),
     ("e2e/tests/kubernetes/", Stage::Kubernetes),
     ("e2e/tests/laptop/examples.rs", Stage::Clients),
     ("testing/faults/", Stage::Faults),
+    ("testing/sim/", Stage::Mutations),
     ("/tests/peers/", Stage::Connect),
     ("/tests/servers/", Stage::Connectors),
     ("/tests.rs", Stage::Unit),
@@ -64,6 +64,8 @@ fn subjects(stage: Stage) -> &'static [&'static str] {
             &["common/object-stores/", "connect/connectors/", "services/rest-proxy/"]
         }
         Stage::Kubernetes | Stage::Rollouts => &["charts/", "crds/", "e2e/cluster/", "operator/"],
+        Stage::Archive => &["broker/archive/", "broker/src/archiving/", "common/archive-api/"],
+        Stage::Security => &["common/security/", "common/transport/"],
         _ => &[],
     }
 }
@@ -120,6 +122,7 @@ fn affects(path: &str, stage: Stage) -> bool {
         Stage::Clients | Stage::Connect | Stage::Console => under(KUBERNETES),
         Stage::Connectors => under(KUBERNETES) || under(&["streams/"]),
         Stage::Features => under(&["e2e/"]),
+        Stage::Mutations => under(KUBERNETES) || under(&["cli/", "crds/", "e2e/", "services/"]),
         _ => false,
     };
     !is_unrelated && !under(CHECKED_ELSEWHERE)
@@ -183,6 +186,15 @@ mod tests {
         assert!(affects("docs/install.md", Stage::Kubernetes));
         // Without Git, as in a source archive, every page affects every stage.
         assert_eq!(affected("CHANGELOG.md").is_empty(), workspace::root().join(".git").exists());
+    }
+
+    #[test]
+    fn only_the_simulator_and_simulated_code_affect_mutations() {
+        for path in ["testing/sim/tests/simulation/cluster.rs", "broker/src/lib.rs"] {
+            assert!(affects(path, Stage::Mutations), "{path}");
+        }
+        assert!(!affects("operator/src/run.rs", Stage::Mutations));
+        assert_eq!(affected("testing/sim/src/runner.rs"), []);
     }
 
     #[test]

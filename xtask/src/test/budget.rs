@@ -44,7 +44,10 @@ pub(super) fn estimate(stage: Stage, recorded: Option<Duration>) -> Duration {
         Stage::Connectors => (12, 22),
         Stage::Console => (7, 16),
         Stage::Kubernetes => (28, 38),
-        Stage::Rollouts => (75, 120),
+        Stage::Archive => (7, 14),
+        Stage::Security => (12, 20),
+        Stage::Rollouts => (60, 100),
+        Stage::Mutations => (6, 14),
         // These run regardless of the budget.
         Stage::Build
         | Stage::Unit

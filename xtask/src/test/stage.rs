@@ -41,10 +41,16 @@ pub(super) enum Stage {
     Smoke,
     /// The operator's scenarios on kind
     Kubernetes,
-    /// The scenarios on kind that restart a cluster repeatedly, or recover it
+    /// Recover a pipeline and a deleted topic from the archive, on kind
+    Archive,
+    /// Secure a cluster and replace its credentials under load, on kind
+    Security,
+    /// The other scenarios on kind that restart a cluster repeatedly
     Rollouts,
-    /// Simulate clusters from fixed seeds, with and without planted bugs
+    /// Simulate clusters from fixed seeds
     Simulation,
+    /// Check that the simulations detect planted bugs
+    Mutations,
     /// rustfmt, Clippy on all targets, script checks and dependency licences
     Lint,
     /// Compare the public API of every product crate with the previous release
@@ -53,8 +59,14 @@ pub(super) enum Stage {
 
 /// The test that [`Stage::Smoke`] runs.
 const SMOKE_TEST: &str = "pipeline::";
+/// The test that [`Stage::Archive`] runs.
+const ARCHIVE_TEST: &str = "archive::";
+/// The test that [`Stage::Security`] runs.
+const SECURITY_TEST: &str = "security::";
 /// The tests that [`Stage::Rollouts`] runs.
-const ROLLOUT_TESTS: [&str; 4] = ["archive::", "java::", "scenarios::", "security::"];
+const ROLLOUT_TESTS: [&str; 2] = ["java::", "scenarios::"];
+/// The tests of the `simulation` suite that [`Stage::Mutations`] runs.
+const MUTATION_TESTS: &str = "detects_planted";
 /// The test of the `laptop` suite that needs Python. [`Stage::Clients`] runs it.
 const PYTHON_TEST: &str = "dashboard";
 /// The test of the `laptop` suite that needs optional components. [`Stage::Features`] runs it.
@@ -88,13 +100,16 @@ impl Stage {
     }
 
     pub(super) fn uses_kind(self) -> bool {
-        matches!(self, Self::Smoke | Self::Kubernetes | Self::Rollouts)
+        matches!(
+            self,
+            Self::Smoke | Self::Kubernetes | Self::Archive | Self::Security | Self::Rollouts
+        )
     }
 
     /// Returns whether the stage has no timeouts, so that it can use the CPU time that other stages
     /// leave.
     pub(super) fn can_run_in_background(self) -> bool {
-        matches!(self, Self::Simulation | Self::Lint | Self::Api)
+        matches!(self, Self::Simulation | Self::Mutations | Self::Lint | Self::Api)
     }
 
     pub(super) fn tools(self) -> Vec<Tool> {
@@ -105,6 +120,7 @@ impl Stage {
             | Self::Generated
             | Self::Laptop
             | Self::Simulation
+            | Self::Mutations
             | Self::Features
             | Self::Api => vec![],
             Self::Faults => {
@@ -113,7 +129,9 @@ impl Stage {
             Self::Clients => [peers::TOOLS, &[peers::go::TOOL, MICROMAMBA]].concat(),
             Self::Connect | Self::Connectors => connectors::TOOLS.to_vec(),
             Self::Smoke => cluster::tools(),
-            Self::Kubernetes | Self::Rollouts => kubernetes::tools(),
+            Self::Kubernetes | Self::Archive | Self::Security | Self::Rollouts => {
+                kubernetes::tools()
+            }
             Self::Console => {
                 [peers::TOOLS, &[Tool::debian("chromium", "chromium", "browser tests"), MICROMAMBA]]
                     .concat()
@@ -174,13 +192,15 @@ impl Stage {
             // Helm is installed by now, so the chart check also renders it.
             Self::Smoke => chart::run(true).and_then(|()| kind.test(&[SMOKE_TEST])),
             Self::Kubernetes => {
-                let others = [SMOKE_TEST].into_iter().chain(ROLLOUT_TESTS);
+                let others =
+                    [SMOKE_TEST, ARCHIVE_TEST, SECURITY_TEST].into_iter().chain(ROLLOUT_TESTS);
                 kind.test(&others.flat_map(|test| ["--skip", test]).collect::<Vec<_>>())
             }
+            Self::Archive => kind.test(&[ARCHIVE_TEST]),
+            Self::Security => kind.test(&[SECURITY_TEST]),
             Self::Rollouts => kind.test(&ROLLOUT_TESTS),
-            Self::Simulation => {
-                run(&mut suite("simulation", &["--features=sim/hooks", SIMULATION_PROFILE]))
-            }
+            Self::Simulation => run(simulation().args(["--skip", MUTATION_TESTS])),
+            Self::Mutations => run(simulation().arg(MUTATION_TESTS)),
             Self::Lint => lint::run(),
             Self::Api => api::check(),
         }
@@ -191,6 +211,10 @@ impl fmt::Display for Stage {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.pad(&format!("{self:?}").to_lowercase())
     }
+}
+
+fn simulation() -> std::process::Command {
+    suite("simulation", &["--features=sim/hooks", SIMULATION_PROFILE])
 }
 
 /// Returns the command for a suite of the `e2e` crate that tests this build of the binary.
