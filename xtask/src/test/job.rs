@@ -26,16 +26,23 @@ pub(super) struct Job {
 impl Job {
     /// Starts a program at the lowest priority, to use the CPU while a stage waits for servers.
     pub(super) fn background(name: &str, program: &Path, arguments: &[&str]) -> Result<Self> {
-        let log = workspace::cache_dir()?.join(format!("{name}.log"));
-        let file = File::create(&log).with_context(|| format!("cannot write {}", log.display()))?;
-        println!("{name} runs in the background, log in {}", log.display());
-        let mut shell = guarded();
-        shell.args(["nice", "-n", "19"]).arg(program).args(arguments);
-        Self::spawn(shell.stdout(file.try_clone()?).stderr(file), Some(log))
+        Self::with_log(name, guarded().args(["nice", "-n", "19"]).arg(program).args(arguments))
+    }
+
+    /// Starts a program that has timeouts, and therefore needs its share of the CPU.
+    pub(super) fn concurrent(name: &str, program: &Path, arguments: &[&str]) -> Result<Self> {
+        Self::with_log(name, guarded().arg(program).args(arguments))
     }
 
     pub(super) fn foreground(program: &Path, arguments: &[&str]) -> Result<Self> {
         Self::spawn(guarded().arg(program).args(arguments), None)
+    }
+
+    fn with_log(name: &str, shell: &mut Command) -> Result<Self> {
+        let log = workspace::cache_dir()?.join(format!("{name}.log"));
+        let file = File::create(&log).with_context(|| format!("cannot write {}", log.display()))?;
+        println!("{name} runs in the background, log in {}", log.display());
+        Self::spawn(shell.stdout(file.try_clone()?).stderr(file), Some(log))
     }
 
     fn spawn(shell: &mut Command, log: Option<PathBuf>) -> Result<Self> {

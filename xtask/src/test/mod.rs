@@ -120,7 +120,8 @@ fn run_required(xtask: &Path, stages: &[Stage], keep_cluster: bool) -> Result<Re
     let mut kind = Session::new(CLUSTER, Set::Short, image, keep_cluster);
 
     let commit = affected::clean_head();
-    let mut jobs = None;
+    let first_late_stage = stages.iter().find(|&&stage| stage > Stage::Generated);
+    let mut jobs = BTreeMap::new();
     let mut report = Report::new();
     for (index, &stage) in stages.iter().enumerate() {
         if report.iter().any(|(stage, outcome)| stage.is_build() && outcome.is_failure()) {
@@ -132,10 +133,15 @@ fn run_required(xtask: &Path, stages: &[Stage], keep_cluster: bool) -> Result<Re
             kind.close();
         }
         // A background job would hold the lock on the target directory while a build waits for it.
-        if stage > Stage::Generated && jobs.is_none() {
-            jobs = Some(start_background_stages(xtask, &stages[index..])?);
+        if Some(&stage) == first_late_stage {
+            jobs.append(&mut start_background_stages(xtask, &stages[index..])?);
         }
-        let outcome = if let Some(job) = jobs.as_mut().and_then(|jobs| jobs.remove(&stage)) {
+        // Each of these stages alone leaves the CPU idle while its tests wait for servers.
+        if stage == Stage::Unit && stages.contains(&Stage::Laptop) {
+            let laptop = Job::concurrent("laptop", xtask, &["test", "--only", "laptop"])?;
+            jobs.insert(Stage::Laptop, laptop);
+        }
+        let outcome = if let Some(job) = jobs.remove(&stage) {
             job.wait(Duration::MAX)?
         } else {
             let start = Instant::now();
