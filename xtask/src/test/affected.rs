@@ -21,6 +21,8 @@ const CHECKED_ELSEWHERE: &[&str] = &[
     "xtask/src/test/lint.rs",
     "xtask/tests/",
 ];
+/// Paths outside the optional components that have tests which need those components.
+const TESTED_WITH_FEATURES: &[&str] = &["cli/", "docs/", "e2e/tests/laptop/", "services/console/"];
 const KUBERNETES: &[&str] = &["charts/", "e2e/cluster/", "operator/"];
 /// Path fragments that belong to a single stage. The first match applies.
 const OWNERS: &[(&str, Stage)] = &[
@@ -87,6 +89,12 @@ fn impact<'a>(paths: impl Iterator<Item = &'a str>, stage: Stage) -> usize {
 
 /// Returns whether a change to `path` can alter the result of `stage`. Unlisted paths can.
 fn affects(path: &str, stage: Stage) -> bool {
+    let under = |prefixes: &[&str]| prefixes.iter().any(|prefix| path.starts_with(prefix));
+    if stage == Stage::Features
+        && (under(TESTED_WITH_FEATURES) || workspace::is_optional_path(path.as_ref()))
+    {
+        return true;
+    }
     if path.ends_with(".md") {
         if stage == Stage::Kubernetes && path.starts_with("docs/") {
             // A test runs these commands from every page.
@@ -103,11 +111,6 @@ fn affects(path: &str, stage: Stage) -> bool {
             lines.any(|(reader, code)| code.contains(path) && affects(reader, stage))
         });
     }
-    let is_tested_with_features =
-        path.starts_with("cli/") || workspace::is_optional_path(path.as_ref());
-    if stage == Stage::Features && is_tested_with_features {
-        return true;
-    }
     if let Some(owner) = owner(path) {
         let is_product = path.starts_with("services/console/src/");
         return owner == stage || (is_product && stage == Stage::Kubernetes);
@@ -116,7 +119,6 @@ fn affects(path: &str, stage: Stage) -> bool {
         // A crate's `peers` and `servers` suites can share fixtures with its integration tests.
         return !path.contains("/src/") && matches!(stage, Stage::Connect | Stage::Connectors);
     }
-    let under = |prefixes: &[&str]| prefixes.iter().any(|prefix| path.starts_with(prefix));
     let is_unrelated = match stage {
         Stage::Faults => under(KUBERNETES) || under(&["connect/", "services/"]),
         Stage::Clients | Stage::Connect | Stage::Console => under(KUBERNETES),
@@ -182,7 +184,9 @@ mod tests {
         );
         assert_eq!(affected("connect/connectors/jms/src/tests.rs"), [Stage::Features]);
         assert_eq!(affected("e2e/tests/kubernetes/main.rs"), [Stage::Kubernetes]);
-        assert_eq!(affected("services/console/src/lib.rs"), [Stage::Kubernetes]);
+        assert_eq!(affected("services/console/src/lib.rs"), [Stage::Features, Stage::Kubernetes]);
+        assert!(affects("docs/guides/operate/kubernetes.md", Stage::Features));
+        assert!(affects("e2e/tests/laptop/examples.rs", Stage::Features));
         assert!(affects("docs/install.md", Stage::Kubernetes));
         // Without Git, as in a source archive, every page affects every stage.
         assert_eq!(affected("CHANGELOG.md").is_empty(), workspace::root().join(".git").exists());

@@ -15,14 +15,19 @@ pub(super) struct Candidate {
 }
 
 /// Removes and returns the most affected stage that fits, or the shortest of equally affected ones.
-/// [`Stage::Features`] comes first, because it has the only unit tests of the optional components.
+/// [`Stage::Features`] has the only unit tests of the optional components, so it comes first, and
+/// starts if any time remains.
 ///
 /// The caller asks again after each stage, so errors in the estimates do not add up.
 pub(super) fn take_next(candidates: &mut Vec<Candidate>, remaining: Duration) -> Option<Stage> {
+    let fits = |candidate: &Candidate| match candidate.stage {
+        Stage::Features => !remaining.is_zero(),
+        _ => candidate.estimate <= remaining,
+    };
     let (index, _) = candidates
         .iter()
         .enumerate()
-        .filter(|(_, candidate)| candidate.impact > 0 && candidate.estimate <= remaining)
+        .filter(|(_, candidate)| candidate.impact > 0 && fits(candidate))
         .max_by_key(|(_, candidate)| {
             (candidate.stage == Stage::Features, candidate.impact, Reverse(candidate.estimate))
         })?;
@@ -82,7 +87,7 @@ mod tests {
         let mut stages = Vec::new();
         while let Some(stage) = take_next(&mut pending, remaining) {
             let (.., minutes) = candidates.iter().find(|(other, ..)| *other == stage).unwrap();
-            remaining -= Duration::from_mins(*minutes);
+            remaining = remaining.saturating_sub(Duration::from_mins(*minutes));
             stages.push(stage);
         }
         stages
@@ -109,6 +114,8 @@ mod tests {
     fn runs_the_unit_tests_of_optional_components_first() {
         let stages = [(Stage::Faults, 9, 7), (Stage::Features, 1, 8)];
         assert_eq!(schedule(&stages, 10), [Stage::Features]);
+        assert_eq!(schedule(&stages, 1), [Stage::Features]);
+        assert_eq!(schedule(&stages, 0), []);
     }
 
     #[test]

@@ -30,7 +30,7 @@ use crate::packages;
 
 const CLUSTER: &str = "vltava-test";
 /// The time by which an optional stage may exceed the budget before it fails.
-const MAX_OVERRUN: Duration = Duration::from_mins(15);
+const MAX_OVERRUN: Duration = Duration::from_mins(25);
 
 #[derive(Debug, Default, clap::Args)]
 pub(crate) struct Args {

@@ -8,7 +8,7 @@ use crate::bugs::*;
 pub struct Detection {
     pub bug: Bug,
     pub scenario: Scenario,
-    /// Whether finding it takes too many seeds for the basic tier of tests.
+    /// Whether finding it takes too many seeds for the test stage `mutations`.
     pub is_rare: bool,
 }
 
