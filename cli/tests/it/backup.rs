@@ -145,7 +145,7 @@ fn restores_a_topic_to_a_time_and_after_its_deletion() {
     assert_eq!(restored["point"]["sequence"], early["point"]["sequence"]);
     assert_eq!(cluster.records("old"), "a\nb\n");
     assert!(cluster.run("topic describe old").contains("retention.ms"));
-    cluster.run_err("backup restore --topic orders", "orders");
+    cluster.run_err("backup restore --topic orders", "exists; restore it under a new name");
 
     cluster.run("topic delete orders");
     cluster.run("backup create without");
@@ -156,6 +156,31 @@ fn restores_a_topic_to_a_time_and_after_its_deletion() {
 
     let generated = restored["name"].as_str().unwrap();
     cluster.run_err(&format!("backup restore --name {generated}"), "no restore named");
+}
+
+#[test]
+fn default_restore_of_a_recreated_topic_names_the_deleted_one() {
+    let cluster = Cluster::start();
+    // The second round deletes an empty topic, which is not worth restoring.
+    for round in 0..2 {
+        cluster.run(&format!("backup create before-{round}"));
+        cluster.run("topic delete orders");
+        cluster.run("topic create orders");
+    }
+    cluster.run("backup create empty");
+    let error = cluster.run_err("backup restore --topic orders=copy", "has no records");
+    let time = error.split_once("--time ").unwrap().1.split(' ').next().unwrap();
+    cluster.run(&format!("backup restore --topic orders=copy --time {time}"));
+    assert_eq!(cluster.records("copy"), "a\nb\n");
+    let explicit = cluster.json("backup restore --topic orders=empty --backup empty");
+    assert!(explicit["warning"].is_null(), "{explicit}");
+
+    cluster.produce("c\n");
+    cluster.run("backup create refilled");
+    let restored = cluster.json("backup restore --topic orders=new");
+    let warning = restored["warning"].as_str().unwrap();
+    assert!(warning.contains(&format!("restore orders with --time {time}")), "{warning}");
+    assert_eq!(cluster.records("new"), "c\n");
 }
 
 #[test]

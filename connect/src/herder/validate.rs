@@ -178,12 +178,20 @@ pub fn misspelt_keys(plugins: &Plugins, config: &Config) -> Vec<ConfigProblem> {
     let mut problems = Vec::new();
     for key in config.keys().filter(|key| !is_recognized(key)) {
         let unset = defined.iter().map(String::as_str).filter(|name| !config.contains_key(*name));
-        if let Some(suggestion) = nearest(key, unset) {
+        let completed = completion(key, &defined).filter(|name| !config.contains_key(*name));
+        if let Some(suggestion) = nearest(key, unset).or(completed) {
             let message = format!("unknown key \"{key}\"; did you mean \"{suggestion}\"?");
             problems.push(ConfigProblem { key: key.clone(), message });
         }
     }
     problems
+}
+
+/// Returns the shortest defined key that consists of `key` and further dot-separated parts.
+fn completion<'a>(key: &str, defined: &'a [String]) -> Option<&'a str> {
+    let prefix = format!("{key}.");
+    let names = defined.iter().map(String::as_str);
+    names.filter(|name| name.starts_with(&prefix)).min_by_key(|name| name.len())
 }
 
 /// Returns whether a definition such as `column.mask.*` covers the key.

@@ -164,3 +164,19 @@ fn suggests_unset_keys_of_the_connector_and_its_converters() {
         ]
     );
 }
+
+#[test]
+fn suggests_the_key_that_an_unknown_key_is_a_prefix_of() {
+    let mut pairs = SINK.to_vec();
+    pairs.push(("errors.deadletterqueue.topic", "failed"));
+    let problems = misspelt_keys(&Plugins::builtin(), &config(&pairs));
+    assert_eq!(
+        problems.iter().map(|problem| problem.message.as_str()).collect::<Vec<_>>(),
+        [
+            r#"unknown key "errors.deadletterqueue.topic"; did you mean "errors.deadletterqueue.topic.name"?"#
+        ]
+    );
+
+    pairs.push(("errors.deadletterqueue.topic.name", "failed"));
+    assert!(misspelt_keys(&Plugins::builtin(), &config(&pairs)).is_empty());
+}

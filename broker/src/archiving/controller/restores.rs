@@ -23,6 +23,7 @@
 
 mod caveats;
 mod lost;
+mod recreated;
 mod retention;
 mod settings;
 mod space;
@@ -37,7 +38,9 @@ use archive_api::{
 };
 use jiff::Timestamp;
 use planted_bugs::planted;
-use quorum::controller::{EditArchiveRows, NewTopic, RestoreError, RestoreTopics, RestoredTopic};
+use quorum::controller::{
+    CreateTopicError, EditArchiveRows, NewTopic, RestoreError, RestoreTopics, RestoredTopic,
+};
 use quorum::image::{ConfigMap, PartitionImage, TIERING_CONFIG};
 use quorum::record::ConfigResource;
 use quorum::{MetadataImage, MetadataRecord};
@@ -45,6 +48,7 @@ use serde_json::Value;
 use tokio::time::Instant;
 
 use self::caveats::Caveats;
+use self::recreated::Predecessor;
 use super::steps::{self, Step};
 use super::{Term, live_brokers};
 use crate::archiving::admin::awaits_recovery;
@@ -94,7 +98,17 @@ enum StartError {
     #[error(transparent)]
     Metadata(#[from] SubmitError),
     #[error(transparent)]
-    Rejected(#[from] RestoreError),
+    Rejected(RestoreError),
+    #[error(
+        "the topic {0} already exists; restore it under a new name with --topic NAME=NEW_NAME \
+         (newName), or first remove any Topic resource for it and delete the topic"
+    )]
+    Exists(String),
+    #[error(
+        "the topic was deleted and recreated, and the new one has no records at the default \
+         restore point; restore the deleted topic {0}"
+    )]
+    Recreated(Predecessor),
     #[error(
         "waiting for {expected} brokers, of which {live} are live; archive.recovery.brokers sets the number"
     )]
@@ -140,6 +154,15 @@ enum StartError {
 impl From<ArchiveError> for StartError {
     fn from(error: ArchiveError) -> Self {
         Self::Select(error.into())
+    }
+}
+
+impl From<RestoreError> for StartError {
+    fn from(error: RestoreError) -> Self {
+        match error {
+            RestoreError::Topic { name, reason: CreateTopicError::Exists(_) } => Self::Exists(name),
+            other => Self::Rejected(other),
+        }
     }
 }
 
@@ -278,6 +301,7 @@ impl Term<'_> {
             all.map(|topic| TopicSelection { name: topic.name.clone(), ..Default::default() });
         let topics = all.chain(request.topics.iter().cloned()).map(|it| plan.topic(it));
         let mut topics = topics.collect::<Result<Vec<_>, _>>()?;
+        let predecessors = recreated::check(bucket, selector.newest(), &point, &request).await?;
         if lost_settings.is_some() {
             if is_cluster && archiver.cluster.configs.static_value(ALLOW_WITHOUT_ACL) {
                 return Err(StartError::AclsLost);
@@ -302,6 +326,7 @@ impl Term<'_> {
         let reduced = topics.iter().filter(|planned| planned.has_fewer_replicas);
         let caveats = Caveats {
             lost_settings,
+            predecessors: predecessors.iter().map(ToString::to_string).collect(),
             skipped: selector.skipped(&request.target, &point, &names).await?,
             sequence: point.id.sequence,
             alternatives: selector.alternatives(&request.target).await?,

@@ -230,6 +230,8 @@ fn restore(
             Phase::Completed => Status::ready(restored(restore)),
             Phase::Failed => {
                 let cause = restore.message.as_deref().unwrap_or("no reason given");
+                // Kafka's error messages end with a period.
+                let cause = cause.trim_end_matches('.');
                 let message =
                     format!("the restore has failed: {cause}; to retry, edit or rename it");
                 Status::stalled(object.reject(&["topics"], message))

@@ -56,6 +56,8 @@ pub(super) fn health(progress: &RestoreProgress) -> Health {
     if recovery::is_done(progress) {
         Health::ready(text)
     } else if has_ended(progress) {
+        // Kafka's error messages end with a period.
+        let text = text.trim_end_matches('.');
         Health::stalled(Reason::BrokerRefused, format!("{text}; to retry, recreate the Restore"))
     } else {
         Health::reconciling(Reason::Applying, text)
@@ -85,6 +87,13 @@ mod tests {
             "topics": [{"name": "a", "new_name": "b", "configs": {"retention.ms": "-1"}}],
         });
         assert_eq!(json!(request(&restore("2027-01-01T00:00:00Z", spec).spec)), expected);
+    }
+
+    #[test]
+    fn appends_the_retry_advice_without_a_period() {
+        let message = Some("Duplicate topic name.".to_owned());
+        let health = format!("{:?}", health(&recovery::in_phase(RestorePhase::Failed, message)));
+        assert!(health.contains("Duplicate topic name; to retry"), "{health}");
     }
 
     #[test]

@@ -14,6 +14,8 @@ const USUAL_SOURCE_AGE_MS: i64 = 2 * HOUR_MS;
 #[derive(Debug, Default)]
 pub(super) struct Caveats {
     pub(super) lost_settings: Option<String>,
+    /// The deleted topics that had the names of restored ones, each with the option that selects it.
+    pub(super) predecessors: Vec<String>,
     pub(super) skipped: Option<Skipped>,
     /// The number of the selected point.
     pub(super) sequence: u64,
@@ -56,6 +58,12 @@ impl Caveats {
         let alternatives: Vec<String> = self.alternatives.iter().map(describe).collect();
         join([
             self.lost_settings.clone(),
+            list(&self.predecessors).map(|topics| {
+                format!(
+                    "the archive also has a deleted topic of the same name, so if you need its \
+                     records, restore {topics}"
+                )
+            }),
             list(&alternatives).map(|points| {
                 format!(
                     "the requested time occurred more than once because a clock was set back, so \
