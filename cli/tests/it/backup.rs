@@ -173,7 +173,7 @@ fn default_restore_of_a_recreated_topic_names_the_deleted_one() {
     cluster.run(&format!("backup restore --topic orders=copy --time {time}"));
     assert_eq!(cluster.records("copy"), "a\nb\n");
     let explicit = cluster.json("backup restore --topic orders=empty --backup empty");
-    assert!(explicit["warning"].is_null(), "{explicit}");
+    assert_eq!(explicit["warning"], "the restore point has no records of orders");
 
     cluster.produce("c\n");
     cluster.run("backup create refilled");

@@ -106,7 +106,8 @@ enum StartError {
     Exists(String),
     #[error(
         "the topic was deleted and recreated, and the new one has no records at the default \
-         restore point; restore the deleted topic {0}"
+         restore point; in a separate restore, select the deleted topic {0}, or accept the empty \
+         one by naming a backup or a time"
     )]
     Recreated(Predecessor),
     #[error(
@@ -301,7 +302,8 @@ impl Term<'_> {
             all.map(|topic| TopicSelection { name: topic.name.clone(), ..Default::default() });
         let topics = all.chain(request.topics.iter().cloned()).map(|it| plan.topic(it));
         let mut topics = topics.collect::<Result<Vec<_>, _>>()?;
-        let predecessors = recreated::check(bucket, selector.newest(), &point, &request).await?;
+        let predecessors = recreated::find_all(bucket, selector.newest(), &point, &request).await?;
+        let empty = recreated::empty_topics(&point, &request);
         if lost_settings.is_some() {
             if is_cluster && archiver.cluster.configs.static_value(ALLOW_WITHOUT_ACL) {
                 return Err(StartError::AclsLost);
@@ -316,6 +318,9 @@ impl Term<'_> {
             if !request.target.allows_partial && !lost.is_empty() {
                 return Err(StartError::Lost(Box::new(lost.swap_remove(0).1)));
             }
+            if let Some(missed) = predecessors.iter().find(|it| empty.contains(&it.name)) {
+                return Err(StartError::Recreated(missed.clone()));
+            }
             space::check(archiver, &topics).await?;
         }
         let unreadable = tiered::copy_if_possible(archiver, &mut topics, lost).await?;
@@ -327,6 +332,7 @@ impl Term<'_> {
         let caveats = Caveats {
             lost_settings,
             predecessors: predecessors.iter().map(ToString::to_string).collect(),
+            empty,
             skipped: selector.skipped(&request.target, &point, &names).await?,
             sequence: point.id.sequence,
             alternatives: selector.alternatives(&request.target).await?,

@@ -16,6 +16,8 @@ pub(super) struct Caveats {
     pub(super) lost_settings: Option<String>,
     /// The deleted topics that had the names of restored ones, each with the option that selects it.
     pub(super) predecessors: Vec<String>,
+    /// The requested topics that have no records at the point.
+    pub(super) empty: Vec<String>,
     pub(super) skipped: Option<Skipped>,
     /// The number of the selected point.
     pub(super) sequence: u64,
@@ -64,6 +66,7 @@ impl Caveats {
                      records, restore {topics}"
                 )
             }),
+            list(&self.empty).map(|topics| format!("the restore point has no records of {topics}")),
             list(&alternatives).map(|points| {
                 format!(
                     "the requested time occurred more than once because a clock was set back, so \

@@ -6,12 +6,12 @@ use std::fmt;
 use archive::{ArchiveError, Bucket, Point};
 use archive_api::{PointId, RestoreRequest};
 
-use super::{StartError, time_of};
+use super::time_of;
 
 /// A deleted topic whose name a newer topic has.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Predecessor {
-    name: String,
+    pub(super) name: String,
     last_point: PointId,
 }
 
@@ -23,25 +23,18 @@ impl fmt::Display for Predecessor {
 }
 
 /// Returns the predecessors of the requested topics, unless the request selects its point.
-///
-/// # Errors
-/// If a topic that has a predecessor is empty at `point`, or the store fails.
-pub(super) async fn check(
+pub(super) async fn find_all(
     bucket: &Bucket,
     newest: &Point,
     point: &Point,
     request: &RestoreRequest,
-) -> Result<Vec<Predecessor>, StartError> {
+) -> Result<Vec<Predecessor>, ArchiveError> {
     let mut predecessors = Vec::new();
     if request.target.backup.is_some() || request.target.time_ms.is_some() {
         return Ok(predecessors);
     }
     for topic in &request.topics {
-        let Some(predecessor) = find(bucket, newest, point, &topic.name).await? else { continue };
-        if !has_records(point, &topic.name) {
-            return Err(StartError::Recreated(predecessor));
-        }
-        predecessors.push(predecessor);
+        predecessors.extend(find(bucket, newest, point, &topic.name).await?);
     }
     Ok(predecessors)
 }
@@ -66,6 +59,12 @@ async fn find(
         }
     }
     Ok(None)
+}
+
+/// Returns the requested topics that have no records at `point`.
+pub(super) fn empty_topics(point: &Point, request: &RestoreRequest) -> Vec<String> {
+    let names = request.topics.iter().map(|topic| &topic.name);
+    names.filter(|name| !has_records(point, name)).cloned().collect()
 }
 
 fn has_records(point: &Point, name: &str) -> bool {
