@@ -50,6 +50,7 @@ const OPTIONAL_DIRS: &[&str] = &[
     "common/kerberos",
     "common/object-stores",
     "common/schema-parser",
+    "common/sql",
     "connect/connectors",
     "connect/file-formats",
     "connect/file-layout",

@@ -1,0 +1,121 @@
+//! The relations that statements read and write.
+
+use std::sync::Arc;
+
+use sql_expr::Expr;
+use sql_expr::user::UserFunction;
+use sql_types::{Field, Interval, Location, Result};
+
+use crate::Plan;
+
+/// Describes what a statement can use without declaring it.
+pub trait Catalog {
+    /// Returns the relation of a topic whose registered schemas describe it, if there is one.
+    fn topic(&self, name: &str) -> Result<Option<Relation>>;
+
+    /// Returns a function of `spec.functions`.
+    fn function(&self, name: &str) -> Option<Arc<UserFunction>>;
+
+    /// Returns the names of relations and of functions to suggest for a misspelt one.
+    fn names(&self) -> Vec<String>;
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub struct Relation {
+    pub name: String,
+    pub columns: Vec<Field>,
+    pub definition: Definition,
+    pub location: Option<Location>,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub enum Definition {
+    Source(Source),
+    /// A materialized view. Plain views and common table expressions are inlined instead.
+    View(View),
+}
+
+/// A relation whose rows come from a topic.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Source {
+    pub topic: Topic,
+    /// The origin of each column of the relation.
+    pub origins: Vec<Origin>,
+    /// The columns of `NOT NULL` and of the primary key. A record with a null in one is an error.
+    pub not_null: Vec<usize>,
+    /// With a key, a record replaces or deletes the row with that key. Without one, it adds a row.
+    pub primary_key: Option<Vec<usize>>,
+    pub watermark: Option<Watermark>,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub enum Origin {
+    /// The field with the column's name, in the record's value or else in its key.
+    Field,
+    /// The whole key of the record.
+    Key,
+    /// The whole value of the record.
+    Value,
+    Partition,
+    Offset,
+    Timestamp,
+    /// All headers, as a `jsonb` object.
+    Headers,
+    /// An expression over the relation's columns that are not generated.
+    Generated(Expr),
+}
+
+/// `WATERMARK FOR column AS column - delay`.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub struct Watermark {
+    pub column: usize,
+    pub delay: Interval,
+}
+
+#[derive(Clone, Debug, PartialEq)]
+pub struct View {
+    pub plan: Plan,
+    /// `EMIT ON WINDOW CLOSE`.
+    pub emits_on_close: bool,
+}
+
+/// A topic and the encoding of its records.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Topic {
+    pub name: String,
+    /// If absent, the format follows the registry, or else the value's format.
+    pub key_format: Option<Format>,
+    /// If absent, the format follows the registry, or else is JSON.
+    pub value_format: Option<Format>,
+    pub envelope: Envelope,
+    /// The other options of `WITH`, such as `delimiter`. The runtime rejects those it does not know.
+    pub options: Vec<TopicOption>,
+}
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct TopicOption {
+    pub name: String,
+    pub value: String,
+    pub location: Option<Location>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Format {
+    Json,
+    Csv,
+    /// One column, as UTF-8 text.
+    Text,
+    /// One `bytea` column.
+    Bytes,
+    Avro,
+    Protobuf,
+    JsonSchema,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Envelope {
+    /// The value is the row. In a table, a tombstone deletes it.
+    None,
+    /// The value is a change event with `before`, `after` and `op`.
+    Debezium,
+}

@@ -1,0 +1,202 @@
+//! Errors of planning and evaluation.
+
+use std::fmt;
+
+pub type Result<T, E = Error> = std::result::Result<T, E>;
+
+/// An error with PostgreSQL's code for it.
+///
+/// The message may name objects of the statement, but never contains a value, because values are
+/// record data and must not reach logs or status. A value goes in [`Error::with_value`].
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{0}")]
+pub struct Error(Box<Details>);
+
+#[derive(Clone, Debug, PartialEq, Eq)]
+struct Details {
+    state: SqlState,
+    message: String,
+    hint: Option<String>,
+    value: Option<String>,
+    location: Option<Location>,
+}
+
+/// A position in SQL text. Both numbers start at 1.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Location {
+    pub line: u32,
+    pub column: u32,
+}
+
+/// Longer values are truncated in errors.
+const MAX_VALUE_CHARS: usize = 200;
+
+impl Error {
+    #[cold]
+    pub fn new(state: SqlState, message: impl Into<String>) -> Self {
+        let message = message.into();
+        Self(Box::new(Details { state, message, hint: None, value: None, location: None }))
+    }
+
+    /// Rejects `feature`, which PostgreSQL has, and tells the user what to do instead.
+    pub fn unsupported(feature: impl fmt::Display, alternative: impl Into<String>) -> Self {
+        Self::new(SqlState::FeatureNotSupported, format!("{feature} is not supported"))
+            .with_hint(alternative)
+    }
+
+    /// Reports a violated invariant, which only a bug can cause.
+    pub fn internal(message: impl fmt::Display) -> Self {
+        Self::new(SqlState::InternalError, format!("internal error: {message}"))
+    }
+
+    /// Reports stored bytes that do not decode as `what`.
+    pub fn corrupted(what: &str) -> Self {
+        Self::new(SqlState::DataCorrupted, format!("cannot decode a stored {what}"))
+    }
+
+    pub fn division_by_zero() -> Self {
+        Self::new(SqlState::DivisionByZero, "division by zero")
+    }
+
+    /// Reports a number that does not fit the type with this name.
+    pub fn out_of_range(type_name: &str) -> Self {
+        Self::new(SqlState::NumericValueOutOfRange, format!("{type_name} out of range"))
+    }
+
+    #[must_use]
+    pub fn with_hint(mut self, hint: impl Into<String>) -> Self {
+        self.0.hint = Some(hint.into());
+        self
+    }
+
+    /// Attaches the value that caused the error. `Display` omits it.
+    #[must_use]
+    pub fn with_value(mut self, value: &str) -> Self {
+        self.0.value = Some(value.chars().take(MAX_VALUE_CHARS).collect());
+        self
+    }
+
+    /// Sets the location, unless an inner part of the statement has set a more exact one.
+    #[must_use]
+    pub fn at(mut self, location: Option<Location>) -> Self {
+        self.0.location = self.0.location.or(location);
+        self
+    }
+
+    pub fn state(&self) -> SqlState {
+        self.0.state
+    }
+
+    pub fn message(&self) -> &str {
+        &self.0.message
+    }
+
+    pub fn hint(&self) -> Option<&str> {
+        self.0.hint.as_deref()
+    }
+
+    /// Returns the value that caused the error. Show it only to users who may read the data.
+    pub fn value(&self) -> Option<&str> {
+        self.0.value.as_deref()
+    }
+
+    pub fn location(&self) -> Option<Location> {
+        self.0.location
+    }
+}
+
+impl fmt::Display for Details {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if let Some(Location { line, column }) = self.location {
+            write!(f, "line {line}, column {column}: ")?;
+        }
+        f.write_str(&self.message)?;
+        match &self.hint {
+            Some(hint) => write!(f, "; {hint}"),
+            None => Ok(()),
+        }
+    }
+}
+
+macro_rules! states {
+    ($($name:ident = $code:literal,)*) => {
+        /// An error condition, named as in the appendix "PostgreSQL Error Codes".
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+        pub enum SqlState {
+            $($name,)*
+        }
+
+        impl SqlState {
+            /// Returns the SQLSTATE, such as `22012`.
+            pub fn code(self) -> &'static str {
+                match self {
+                    $(Self::$name => $code,)*
+                }
+            }
+        }
+    };
+}
+
+states! {
+    FeatureNotSupported = "0A000",
+    CardinalityViolation = "21000",
+    DataException = "22000",
+    StringDataRightTruncation = "22001",
+    NumericValueOutOfRange = "22003",
+    NullValueNotAllowed = "22004",
+    InvalidDatetimeFormat = "22007",
+    DatetimeFieldOverflow = "22008",
+    InvalidTimeZoneDisplacementValue = "22009",
+    InvalidUseOfEscapeCharacter = "2200C",
+    SubstringError = "22011",
+    DivisionByZero = "22012",
+    InvalidPrecedingOrFollowingSize = "22013",
+    InvalidArgumentForNtileFunction = "22014",
+    IntervalFieldOverflow = "22015",
+    InvalidArgumentForNthValueFunction = "22016",
+    InvalidRegularExpression = "2201B",
+    InvalidArgumentForLogarithm = "2201E",
+    InvalidArgumentForPowerFunction = "2201F",
+    InvalidArgumentForWidthBucketFunction = "2201G",
+    InvalidRowCountInLimitClause = "2201W",
+    InvalidRowCountInResultOffsetClause = "2201X",
+    CharacterNotInRepertoire = "22021",
+    InvalidParameterValue = "22023",
+    InvalidEscapeSequence = "22025",
+    ArraySubscriptError = "2202E",
+    InvalidTextRepresentation = "22P02",
+    UntranslatableCharacter = "22P05",
+    NotNullViolation = "23502",
+    ExternalRoutineException = "38000",
+    InvalidSchemaName = "3F000",
+    SyntaxError = "42601",
+    NameTooLong = "42622",
+    DuplicateColumn = "42701",
+    AmbiguousColumn = "42702",
+    UndefinedColumn = "42703",
+    UndefinedObject = "42704",
+    DuplicateObject = "42710",
+    DuplicateAlias = "42712",
+    AmbiguousFunction = "42725",
+    GroupingError = "42803",
+    DatatypeMismatch = "42804",
+    WrongObjectType = "42809",
+    CannotCoerce = "42846",
+    UndefinedFunction = "42883",
+    UndefinedTable = "42P01",
+    DuplicateTable = "42P07",
+    AmbiguousAlias = "42P09",
+    InvalidColumnReference = "42P10",
+    InvalidTableDefinition = "42P16",
+    InvalidObjectDefinition = "42P17",
+    IndeterminateDatatype = "42P18",
+    WindowingError = "42P20",
+    OutOfMemory = "53200",
+    ProgramLimitExceeded = "54000",
+    StatementTooComplex = "54001",
+    TooManyColumns = "54011",
+    TooManyArguments = "54023",
+    IoError = "58030",
+    InternalError = "XX000",
+    DataCorrupted = "XX001",
+}
