@@ -4,7 +4,7 @@ use sql_types::datetime::{
     CivilDate, CivilDateTime, MICROS_PER_HOUR, MICROS_PER_MINUTE, MICROS_PER_SECOND, Unit,
     out_of_range,
 };
-use sql_types::{Datum, Error, Interval, Result, SqlState, Time, Timestamp, Zone};
+use sql_types::{Datum, Error, Interval, Result, SqlState, Time, Zone};
 
 use super::{Moment, unrecognized_unit, unsupported_unit};
 use crate::Args;
@@ -115,7 +115,6 @@ fn date_bin(args: Args<'_>) -> Result<Datum> {
         let message = "stride must be greater than zero";
         return Err(Error::new(SqlState::DatetimeFieldOverflow, message));
     }
-    let Timestamp(micros) = moment.value;
-    let distance = micros.checked_sub(origin.0).ok_or_else(|| out_of_range("interval"))?;
+    let distance = moment.value.0.checked_sub(origin.0).ok_or_else(|| out_of_range("interval"))?;
     Ok(moment.same_type(moment.value.add_micros(-distance.rem_euclid(stride))?))
 }

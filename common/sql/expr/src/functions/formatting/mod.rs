@@ -115,7 +115,10 @@ impl<'a> Cursor<'a> {
 
     /// Consumes a keyword outside quotes, and returns whether it was there.
     fn accept(&mut self, keyword: &str) -> bool {
-        let rest = strip_keyword(self.rest, keyword).filter(|_| !self.is_quoted);
+        if self.is_quoted {
+            return false;
+        }
+        let rest = strip_keyword(self.rest, keyword);
         self.rest = rest.unwrap_or(self.rest);
         rest.is_some()
     }

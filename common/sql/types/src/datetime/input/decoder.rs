@@ -129,8 +129,10 @@ impl Fields {
             }
             Kind::Compound if expects_time || text.starts_with(|c: char| c.is_ascii_digit()) => {
                 // `040506-08` is a time and an offset.
-                let minus = text.find('-').filter(|_| self.clock.is_none());
-                let (time, zone) = text.split_at(minus.ok_or(Invalid::Format)?);
+                if self.clock.is_some() {
+                    return Err(Invalid::Format);
+                }
+                let (time, zone) = text.split_at(text.find('-').ok_or(Invalid::Format)?);
                 set_once(&mut self.zone, Zone::fixed(offset(zone)?))?;
                 self.packed_time(time)
             }
