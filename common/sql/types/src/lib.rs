@@ -24,6 +24,8 @@ pub mod key;
 pub mod numeric;
 mod order;
 pub mod row;
+#[cfg(test)]
+mod samples;
 pub mod text;
 mod ty;
 mod uuid;
