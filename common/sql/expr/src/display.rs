@@ -1,8 +1,8 @@
 //! Writes expressions in a notation close to SQL.
 //!
-//! `Display` identifies columns by position, as `#0`. State is fingerprinted by that text, so it must
-//! differ for any two expressions over the same input that can give different results, and a change
-//! to it invalidates stored state. [`Expr::display`] writes names instead, for `EXPLAIN`.
+//! `Display` identifies columns by position, as `#0`. State is fingerprinted by that text, so it
+//! must differ for any two expressions over the same input that can give different results, and a
+//! change to it invalidates stored state. [`Expr::display`] writes names instead, for `EXPLAIN`.
 
 use std::fmt::{self, Display, Formatter};
 

@@ -10,8 +10,8 @@
 //! | `map(string, T)`, `dyn` | `jsonb` |
 //! | `{name: T}` | A record as a result, and `jsonb` as a parameter |
 //!
-//! A record parameter is `jsonb` because SQL would match the fields of a record by position, whereas
-//! the function expects them by name. A function also receives null arguments.
+//! A record parameter is `jsonb` because SQL would match the fields of a record by position,
+//! whereas the function expects them by name. A function also receives null arguments.
 
 use std::borrow::Cow;
 use std::hash::{Hash, Hasher};
