@@ -1,5 +1,6 @@
 //! Logical plans: trees of relational operators over bags of rows.
 
+mod build;
 mod display;
 mod properties;
 
