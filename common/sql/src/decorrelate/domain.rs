@@ -180,12 +180,14 @@ impl Rewriter<'_> {
     }
 
     fn copy(&mut self, plan: &Plan) -> Result<Plan> {
-        *self.copy_budget = self.copy_budget.checked_sub(optimize::size(plan)).ok_or_else(|| {
-            let message =
-                format!("the correlated subqueries need more than {MAX_COPIED_OPERATORS} operators");
-            Error::new(SqlState::StatementTooComplex, message)
-                .with_hint("move a part of the query into a materialized view")
-        })?;
+        *self.copy_budget =
+            self.copy_budget.checked_sub(optimize::size(plan)).ok_or_else(|| {
+                let message = format!(
+                    "the correlated subqueries need more than {MAX_COPIED_OPERATORS} operators"
+                );
+                Error::new(SqlState::StatementTooComplex, message)
+                    .with_hint("move a part of the query into a materialized view")
+            })?;
         Ok(plan.clone())
     }
 }
@@ -197,7 +199,8 @@ fn keeps_left_rows(join: &Join) -> bool {
 
 fn reject_volatile(plan: &Plan) -> Result<()> {
     if optimize::has_volatile(plan) {
-        let feature = "a volatile function in this correlated subquery or in the rows that it reads";
+        let feature =
+            "a volatile function in this correlated subquery or in the rows that it reads";
         return Err(Error::unsupported(feature, "rewrite the subquery as a join"));
     }
     Ok(())
@@ -223,7 +226,10 @@ fn fix_ties(plan: &mut Plan) -> Result<()> {
     }
     if !can_extend {
         let feature = "this correlated subquery over window functions whose order can have ties";
-        return Err(Error::unsupported(feature, "move the window functions into a materialized view"));
+        return Err(Error::unsupported(
+            feature,
+            "move the window functions into a materialized view",
+        ));
     }
     let added = (0..input.width()).filter(|column| !used.contains(column));
     order.extend(added.map(|column| SortKey { column, order: Order::ASCENDING }));

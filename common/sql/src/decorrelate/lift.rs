@@ -75,7 +75,8 @@ impl Lifted {
         let width = left.width();
         let mut exprs = left.column_exprs();
         exprs.extend(outputs.into_iter().map(|output| scope.bound(output, width)));
-        let mut conditions: Vec<_> = conditions.into_iter().map(|c| scope.bound(c, width)).collect();
+        let mut conditions: Vec<_> =
+            conditions.into_iter().map(|c| scope.bound(c, width)).collect();
         for conjunct in scalar::replace_columns(condition, &exprs).into_conjuncts() {
             let can_fail = scalar::can_fail(&conjunct);
             conditions.push(if can_fail { guard(&conditions, conjunct) } else { conjunct });
@@ -201,7 +202,9 @@ impl Lifted {
     /// Returns the equality of an expression over `plan`, on the left, with one over the outer row.
     fn correlation<'a>(&self, condition: &'a Expr) -> Option<Equality<'a>> {
         Equality::of(condition)?.oriented(|inner, outer| {
-            !inner.columns().is_empty() && !self.scope.is_in_expr(inner) && outer.columns().is_empty()
+            !inner.columns().is_empty()
+                && !self.scope.is_in_expr(inner)
+                && outer.columns().is_empty()
         })
     }
 

@@ -19,15 +19,15 @@ pub struct Expansion {
 struct RunningCall {
     /// `None` after the last result.
     rows: Option<Rows>,
-    /// The number of named columns. Without any, a result is a single column.
-    named_columns: usize,
+    /// The number of columns. If there are several, a result is a record of them.
+    width: usize,
 }
 
 impl Expansion {
     pub fn new(expand: &Expand, row: &[Datum], context: &Context) -> Result<Self> {
         let start = |call: &SetCall| {
             let rows = call.function.rows(&call.args, row, context)?;
-            Ok(RunningCall { rows: Some(rows), named_columns: call.function.columns.len() })
+            Ok(RunningCall { rows: Some(rows), width: call.function.columns.len().max(1) })
         };
         let calls = expand.calls.iter().map(start).collect::<Result<_>>()?;
         let Expand { has_ordinality, is_outer, .. } = *expand;
@@ -67,8 +67,8 @@ impl RunningCall {
             self.rows = None;
         }
         match next.unwrap_or_default() {
-            Datum::Null => values.resize(values.len() + self.named_columns.max(1), Datum::Null),
-            Datum::Record(fields) if self.named_columns > 0 => values.extend_from_slice(&fields),
+            Datum::Null => values.resize(values.len() + self.width, Datum::Null),
+            Datum::Record(fields) if self.width > 1 => values.extend_from_slice(&fields),
             value => values.push(value),
         }
         Ok(self.rows.is_some())

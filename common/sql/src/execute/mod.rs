@@ -31,7 +31,7 @@ use crate::relation::Definition;
 use crate::{Plan, Relation};
 
 /// The number of operators between the root and a source, including those of views.
-const MAX_DEPTH: usize = 500;
+const MAX_DEPTH: usize = 400;
 
 pub type Row = Vec<Datum>;
 
@@ -80,6 +80,7 @@ impl Executor<'_> {
             let message = format!("the query and its views nest more than {MAX_DEPTH} operators");
             return Err(Error::new(SqlState::StatementTooComplex, message));
         }
+        self.budget.step()?;
         self.depth.set(depth + 1);
         let result = self.run_operator(&plan.node, &mut |row| {
             self.budget.step()?;

@@ -1,7 +1,8 @@
 //! Derives conditions that can be evaluated earlier than those that the query states.
 
-use std::collections::{BTreeMap, HashSet};
+use std::collections::BTreeMap;
 
+use indexmap::IndexSet;
 use sql_expr::{Comparison, Expr, ExprKind};
 
 use super::scalar::{self, Equality};
@@ -21,13 +22,13 @@ fn factor(conjunct: Expr) -> Vec<Expr> {
     let branches: Vec<_> = operands.iter().map(scalar::conjuncts).collect();
     let mut common = branches.first().cloned().unwrap_or_default();
     for branch in &branches {
-        let members: HashSet<_> = branch.iter().copied().collect();
+        let members: IndexSet<_> = branch.iter().copied().collect();
         common.retain(|candidate| members.contains(candidate));
     }
     if common.is_empty() || scalar::is_volatile(&conjunct) {
         return vec![conjunct];
     }
-    let shared: HashSet<_> = common.iter().copied().collect();
+    let shared: IndexSet<_> = common.iter().copied().collect();
     let mut rests = Vec::new();
     for branch in branches {
         rests.push(Expr::and(branch.into_iter().filter(|part| !shared.contains(part)).cloned()));
@@ -132,8 +133,8 @@ fn copies(facts: &[Expr]) -> Vec<Expr> {
     for fact in facts {
         let [column] = fact.columns()[..] else { continue };
         // Arithmetic could overflow for the other input, and a join rejects nulls itself.
-        let is_worthwhile = !fact
-            .any(&mut |part| matches!(part.kind, ExprKind::Call { .. } | ExprKind::IsNull(_)));
+        let is_worthwhile =
+            !fact.any(&mut |part| matches!(part.kind, ExprKind::Call { .. } | ExprKind::IsNull(_)));
         if is_worthwhile && is_safe(fact) && scalar::is_determined_by(fact, &[column]) {
             let others = classes.members(column).filter(|&other| other != column);
             let others = others.take(MAX_COPIES - derived.len());

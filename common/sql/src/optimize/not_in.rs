@@ -49,7 +49,9 @@ fn tested_not_false(expr: &Expr) -> Option<&Expr> {
             _ => None,
         },
         ExprKind::Not(operand) => match &operand.kind {
-            ExprKind::NotDistinct(test, value) if value.as_literal() == Some(&Datum::Bool(false)) => {
+            ExprKind::NotDistinct(test, value)
+                if value.as_literal() == Some(&Datum::Bool(false)) =>
+            {
                 Some(test)
             }
             _ => None,

@@ -126,8 +126,7 @@ fn prune_unary(plan: &mut Plan, needed: &[usize]) -> Vec<usize> {
 fn column_references(node: &mut Node) -> Vec<&mut usize> {
     match node {
         Node::Aggregate(aggregate) => aggregate.keys.iter_mut().collect(),
-        Node::TopN(TopN { partition, order, .. })
-        | Node::Over(Over { partition, order, .. }) => {
+        Node::TopN(TopN { partition, order, .. }) | Node::Over(Over { partition, order, .. }) => {
             partition.iter_mut().chain(order.iter_mut().map(|key| &mut key.column)).collect()
         }
         Node::Sort { order, .. } => order.iter_mut().map(|key| &mut key.column).collect(),
@@ -181,7 +180,8 @@ fn version_columns(table: &Plan) -> Vec<usize> {
 /// columns.
 fn retain<T>(items: &mut Vec<T>, first: usize, needed: &[usize]) -> Vec<usize> {
     let numbered = (first..).zip(mem::take(items));
-    let (columns, kept) = numbered.filter(|(column, _)| needed.binary_search(column).is_ok()).unzip();
+    let (columns, kept) =
+        numbered.filter(|(column, _)| needed.binary_search(column).is_ok()).unzip();
     *items = kept;
     columns
 }

@@ -4,8 +4,7 @@
 //! they become join conditions, turn outer joins into inner ones, and turn rankings into `TopN`.
 //! Every operator keeps its columns, so the pass also applies to plans with dependent joins.
 
-use std::collections::HashSet;
-
+use indexmap::IndexSet;
 use sql_expr::{Comparison, Expr, ExprKind};
 use sql_types::Location;
 
@@ -37,7 +36,11 @@ fn push(plan: &mut Plan, mut conjuncts: Vec<Expr>, location: Option<Location>) {
         Node::Scan { .. } | Node::Values(_) => conjuncts,
         Node::Project { input, exprs } => push_into(input, conjuncts, location, &|conjunct| {
             let mut read = conjunct.columns().into_iter().map(|column| &exprs[column]);
-            if read.all(scalar::is_repeatable) { scalar::substitute_one(conjunct, exprs) } else { None }
+            if read.all(scalar::is_repeatable) {
+                scalar::substitute_one(conjunct, exprs)
+            } else {
+                None
+            }
         }),
         Node::Sort { input, .. }
         | Node::Expand(Expand { input, .. })
@@ -49,11 +52,13 @@ fn push(plan: &mut Plan, mut conjuncts: Vec<Expr>, location: Option<Location>) {
         }
         Node::TopN(TopN { input, partition, .. })
         | Node::Over(Over { input, partition, .. })
-        | Node::TimeWindow(TimeWindow { input, shape: WindowShape::Session { partition, .. }, .. }) => {
-            push_into(input, conjuncts, location, &|conjunct| {
-                scalar::is_determined_by(conjunct, partition).then(|| conjunct.clone())
-            })
-        }
+        | Node::TimeWindow(TimeWindow {
+            input,
+            shape: WindowShape::Session { partition, .. },
+            ..
+        }) => push_into(input, conjuncts, location, &|conjunct| {
+            scalar::is_determined_by(conjunct, partition).then(|| conjunct.clone())
+        }),
         Node::Aggregate(aggregate) => {
             let keys = &aggregate.keys;
             let outputs: Vec<_> = (0..keys.len()).collect();
@@ -158,9 +163,8 @@ fn push_into_join(join: &mut Join, conjuncts: Vec<Expr>, location: Option<Locati
     for (conjunct, is_on) in on.chain(conjuncts.into_iter().map(|conjunct| (conjunct, false))) {
         let targets = if is_on { on_targets } else { where_targets };
         let Some(conjunct) = placement.place(conjunct, targets) else { continue };
-        let is_guarded = !placement.above.is_empty() && scalar::can_fail(&conjunct);
-        let joins = if is_inner { scalar::is_immutable(&conjunct) && !is_guarded } else { is_on };
-        if joins {
+        let is_condition = if is_inner { scalar::is_immutable(&conjunct) } else { is_on };
+        if is_condition {
             placement.on.push(conjunct);
         } else {
             placement.above.push(conjunct);
@@ -251,7 +255,7 @@ fn rank_bounds(conjunct: &Expr, rank: usize) -> Option<(u64, Option<u64>)> {
 
 /// Removes the repetitions of conjuncts.
 fn distinct(mut conjuncts: Vec<Expr>) -> Vec<Expr> {
-    let mut seen = HashSet::new();
+    let mut seen = IndexSet::new();
     conjuncts.retain(|conjunct| scalar::is_volatile(conjunct) || seen.insert(conjunct.clone()));
     conjuncts
 }

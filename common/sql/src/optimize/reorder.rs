@@ -32,9 +32,8 @@ pub(super) fn run(plan: &mut Plan) {
     let product = |left: Plan, right: Plan| {
         left.join(JoinKind::Inner, right, Expr::boolean(true), JoinMode::Regular).at(location)
     };
-    let mut join_all = |members: &Vec<usize>| {
-        members.iter().map(|&index| inputs[index].take()).reduce(product)
-    };
+    let mut join_all =
+        |members: &Vec<usize>| members.iter().map(|&index| inputs[index].take()).reduce(product);
     let Some(joined) = components.iter().filter_map(&mut join_all).reduce(product) else { return };
     let mut positions = vec![0; columns.len()];
     let order = components.iter().flatten().flat_map(|&index| region.inputs[index].clone());

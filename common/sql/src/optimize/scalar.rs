@@ -83,10 +83,12 @@ pub(crate) fn can_fail(expr: &Expr) -> bool {
 fn is_total(function: &Function, args: &[Expr]) -> bool {
     let is_literal = |arg: &Expr| arg.as_literal().is_some();
     match function.name {
-        "/" | "%" => {
-            let divisor = args.last().and_then(Expr::as_literal);
-            divisor.is_some_and(|divisor| divisor.as_integer().is_ok_and(|value| value > 0))
-        }
+        "/" | "%" => match args.last().and_then(Expr::as_literal) {
+            Some(Datum::Numeric(divisor)) => !divisor.is_zero(),
+            Some(Datum::Float8(divisor)) => *divisor != 0.0,
+            Some(divisor) => divisor.as_integer().is_ok_and(|value| value != 0),
+            None => false,
+        },
         name if TOTAL_IN_FIRST.contains(&name) => args.iter().skip(1).all(is_literal),
         name if TOTAL_AFTER_FIRST.contains(&name) => args.first().is_some_and(is_literal),
         name => TOTAL_FUNCTIONS.contains(&name),
@@ -206,6 +208,9 @@ pub(crate) fn propagates_null(expr: &Expr, is_null: &dyn Fn(usize) -> bool) -> b
         | ExprKind::Field { .. } => expr.operands().into_iter().any(propagates),
         ExprKind::And(operands) | ExprKind::Or(operands) | ExprKind::Coalesce(operands) => {
             operands.iter().all(propagates)
+        }
+        ExprKind::Case { branches, otherwise } => {
+            propagates(otherwise) && branches.iter().all(|branch| propagates(&branch.result))
         }
         _ => false,
     }

@@ -139,7 +139,8 @@ impl Properties {
             if let Some((left, right)) = equality.columns() {
                 self.equate(left, right);
             }
-            for (column, value) in [(equality.left, equality.right), (equality.right, equality.left)]
+            for (column, value) in
+                [(equality.left, equality.right), (equality.right, equality.left)]
             {
                 if let Some(column) = carried_column(column)
                     && scalar::is_constant(value)
