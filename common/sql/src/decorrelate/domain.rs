@@ -10,7 +10,7 @@ use sql_expr::window::{Bound, Frame, Units, WindowCall, WindowFunction, WindowKi
 use sql_expr::{Body, Expr, ExprKind, SortKey};
 use sql_types::{Error, Order, Result, SqlState, Type};
 
-use super::{MAX_COPIED_OPERATORS, Outer, Rewriter, regular_join};
+use super::{Lifted, MAX_COPIED_OPERATORS, Outer, Rewriter, regular_join};
 use crate::Plan;
 use crate::optimize::{self, scalar};
 use crate::plan::{Join, JoinKind, JoinMode, Node, Ranking};
@@ -85,9 +85,7 @@ impl Rewriter<'_> {
         let mut exprs = values.column_exprs();
         // The text keeps values such as `1.0` and `1.00` in separate rows of the domain.
         for (index, _) in references.values().enumerate().filter(|(_, is_exact)| **is_exact) {
-            let value = Box::new(values.column(index));
-            let cast = ExprKind::Cast { value, modifier: None, is_explicit: true };
-            exprs.push(Expr::new(cast, Type::Text));
+            exprs.push(scalar::cast(values.column(index), Type::Text));
         }
         let link = exprs.iter().map(|e| scalar::remapped(e.clone(), &|index| columns[index]));
         let link = Link(link.collect());
@@ -97,6 +95,15 @@ impl Rewriter<'_> {
     pub(super) fn apply_union(&mut self, domain: Plan, inputs: Vec<Plan>) -> Result<Plan> {
         let inputs = inputs.into_iter().map(|input| self.apply_to_copy(&domain, input));
         Ok(Plan::union(inputs.collect::<Result<_>>()?))
+    }
+
+    pub(super) fn apply_cases(&mut self, domain: &Plan, cases: [Lifted; 3]) -> Result<Plan> {
+        let mut inputs = Vec::new();
+        for case in cases {
+            self.charge(case.plan())?;
+            inputs.push(case.join(self.copy(domain)?, JoinKind::Inner, Expr::boolean(true)));
+        }
+        Ok(Plan::union(inputs))
     }
 
     /// Adds the domain to each input that is correlated or whose rows are kept without a match.
@@ -180,6 +187,12 @@ impl Rewriter<'_> {
     }
 
     fn copy(&mut self, plan: &Plan) -> Result<Plan> {
+        self.charge(plan)?;
+        Ok(plan.clone())
+    }
+
+    /// Accounts for a copy of `plan`.
+    fn charge(&mut self, plan: &Plan) -> Result<()> {
         *self.copy_budget =
             self.copy_budget.checked_sub(optimize::size(plan)).ok_or_else(|| {
                 let message = format!(
@@ -188,7 +201,7 @@ impl Rewriter<'_> {
                 Error::new(SqlState::StatementTooComplex, message)
                     .with_hint("move a part of the query into a materialized view")
             })?;
-        Ok(plan.clone())
+        Ok(())
     }
 }
 

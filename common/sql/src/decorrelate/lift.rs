@@ -10,7 +10,7 @@ use crate::optimize::scalar::{self, Equality};
 use crate::plan::{Aggregate, Join, JoinKind, JoinMode, Node, Over, TopN};
 
 /// A subquery as an uncorrelated plan, followed by a filter and a projection.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(super) struct Lifted {
     scope: Scope,
     plan: Plan,
@@ -93,6 +93,30 @@ impl Lifted {
         }
         let joined = regular_join(left, kind, plan, Expr::and(conditions));
         if matches!(kind, JoinKind::Semi | JoinKind::Anti) { joined } else { joined.project(exprs) }
+    }
+
+    /// Splits the condition of `IN`, which also accepts nulls, into disjoint cases. The first has a
+    /// key, and the others only apply to nulls. All read the same columns, so they break ties alike.
+    pub(super) fn null_cases(&self) -> Option<[Self; 3]> {
+        if self.conditions.iter().any(|condition| self.correlation(condition).is_some()) {
+            return None;
+        }
+        let mut conditions = self.conditions.iter().enumerate();
+        let (index, test) =
+            conditions.find_map(|(index, c)| Some((index, Equality::unless_null(c)?.to_expr())))?;
+        let equality = self.correlation(&test)?;
+        let inner_is_null = equality.left.clone().null_test();
+        let outer_is_null = equality.right.clone().null_test();
+        let only_outer_is_null = Expr::and([inner_is_null.clone().negated(), outer_is_null]);
+        Some([test, inner_is_null, only_outer_is_null].map(|condition| {
+            let mut case = self.clone();
+            case.conditions[index] = condition;
+            case
+        }))
+    }
+
+    pub(super) fn plan(&self) -> &Plan {
+        &self.plan
     }
 
     fn uncorrelated(plan: Plan, scope: Scope) -> Self {

@@ -166,6 +166,11 @@ impl Rewriter<'_> {
             _ => {}
         }
         if let Some(lifted) = Lifted::new(&right, self.scope) {
+            if outer.is_domain
+                && let Some(cases) = lifted.null_cases()
+            {
+                return self.apply_cases(&outer.plan, cases);
+            }
             return Ok(lifted.join(outer.plan, JoinKind::Inner, always));
         }
         match right.node {

@@ -58,6 +58,13 @@ fn uses_a_domain_for_an_inequality_below_an_aggregate() {
 }
 
 #[test]
+fn gives_a_key_to_in_outside_a_filter() {
+    let right = count(scan("t").filter(not_false(equal(outer(0, 1), column(0)))));
+    let plan = shape(&planned(&dependent(scan("s"), Inner, right)));
+    assert!(plan.contains("Union(Inner/1(Aggregate(s), t), "), "{plan}");
+}
+
+#[test]
 fn does_not_evaluate_a_subquery_for_rows_that_it_would_not_read() {
     let quotient = |divisor| call("/", number(6), divisor);
     let subqueries = [
@@ -68,6 +75,8 @@ fn does_not_evaluate_a_subquery_for_rows_that_it_would_not_read() {
     for right in subqueries {
         planned(&dependent(scan("s"), Left, right));
     }
+    let greatest = matching().aggregate(Vec::new(), vec![aggregate("max", vec![column(1)])]);
+    planned(&dependent(scan("s"), Inner, greatest).filter(less(number(0), quotient(column(3)))));
 }
 
 #[test]

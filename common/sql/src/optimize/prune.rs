@@ -4,8 +4,12 @@
 
 use std::mem;
 
+use sql_expr::aggregate::AggregateKind;
+use sql_expr::{Body, Expr};
+use sql_types::Type;
+
 use crate::Plan;
-use crate::plan::{Join, JoinKind, JoinMode, Node, Over, TimeWindow, TopN, WindowShape};
+use crate::plan::{Aggregate, Join, JoinKind, JoinMode, Node, Over, TimeWindow, TopN, WindowShape};
 use crate::relation::Definition;
 
 pub(super) fn run(plan: &mut Plan) {
@@ -47,16 +51,27 @@ fn prune(plan: &mut Plan, needed: &[usize]) -> Vec<usize> {
     };
     retain(&mut plan.columns, 0, &kept);
     if let Node::Aggregate(aggregate) = &mut plan.node
-        && aggregate.calls.is_empty()
+        && let Some(simplified) = without_grouping(aggregate)
     {
-        let keys = &aggregate.keys;
-        if keys.is_empty() {
-            *plan = Plan::unit();
-        } else if aggregate.input.is_unique(keys) {
-            *plan = aggregate.input.take().select(keys.clone());
-        }
+        *plan = simplified;
     }
     kept
+}
+
+/// Replaces an aggregate that needs no state, such as that of a scalar subquery on a primary key.
+fn without_grouping(Aggregate { input, keys, calls }: &mut Aggregate) -> Option<Plan> {
+    if keys.is_empty() {
+        return calls.is_empty().then(Plan::unit);
+    }
+    let mut exprs: Vec<_> = keys.iter().map(|&key| input.column(key)).collect();
+    for call in calls {
+        exprs.push(match (call.function.body, call.args.as_slice(), &call.filter) {
+            (Body::Aggregate(AggregateKind::Count), [], None) => Expr::literal(1_i64, Type::Int8),
+            (Body::Aggregate(AggregateKind::AnyValue), [value], None) => value.clone(),
+            _ => return None,
+        });
+    }
+    input.is_unique(keys).then(|| input.take().project(exprs))
 }
 
 /// Takes the input of an operator that returns each of its rows once, and adds no needed column.

@@ -191,10 +191,13 @@ fn push_into_join(join: &mut Join, conjuncts: Vec<Expr>, location: Option<Locati
 }
 
 /// Returns the kind of a join without the padded rows that cannot exist or that `conjuncts` reject.
+///
+/// A conjunct that can fail does not count. The join may be a former subquery, and below an inner
+/// join the conjunct would see results that no outer row asks for.
 fn simplified_kind(join: &Join, conjuncts: &[Expr]) -> JoinKind {
     let width = join.left.width();
     let rejects = |is_null: &dyn Fn(usize) -> bool| {
-        conjuncts.iter().any(|conjunct| scalar::rejects_null(conjunct, is_null))
+        conjuncts.iter().any(|c| scalar::rejects_null(c, is_null) && !scalar::can_fail(c))
     };
     let always_matches = scalar::is_true(&join.condition) && join.right.has_exactly_one_row();
     let pads_left = || !rejects(&|column| column < width);

@@ -166,6 +166,20 @@ impl<'a> Equality<'a> {
         }
     }
 
+    /// Returns `a = b` for `COALESCE(a = b, true)` and for `a = b OR a IS NULL OR b IS NULL`.
+    pub(crate) fn unless_null(expr: &'a Expr) -> Option<Self> {
+        if let Some(test) = tested_not_false(expr) {
+            return Self::of(test).filter(|equality| !equality.matches_null);
+        }
+        let ExprKind::Or(operands) = &expr.kind else { return None };
+        let [test, first, second] = operands.as_slice() else { return None };
+        let tests = |test: &Expr, operand: &Expr| match &test.kind {
+            ExprKind::IsNull(value) => **value == *operand,
+            _ => false,
+        };
+        Self::of(test).filter(|e| !e.matches_null && tests(first, e.left) && tests(second, e.right))
+    }
+
     /// Returns the equality with its operands in an order for which `accepts` holds.
     pub(crate) fn oriented(self, accepts: impl Fn(&Expr, &Expr) -> bool) -> Option<Self> {
         let swapped = Self { left: self.right, right: self.left, ..self };
@@ -193,6 +207,13 @@ impl<'a> Equality<'a> {
             Expr::compare(Comparison::Eq, self.left.clone(), self.right.clone())
         }
     }
+}
+
+/// Returns `test` for `COALESCE(test, true)`, the binder's form of `test IS NOT FALSE`.
+pub(crate) fn tested_not_false(expr: &Expr) -> Option<&Expr> {
+    let ExprKind::Coalesce(operands) = &expr.kind else { return None };
+    let [test, default] = operands.as_slice() else { return None };
+    is_true(default).then_some(test)
 }
 
 /// Returns whether `expr` is certainly null if the columns for which `is_null` holds are.
@@ -295,6 +316,10 @@ pub(crate) fn guarded(condition: Expr, value: Expr) -> Expr {
     let ty = value.ty.clone();
     let branches = vec![When { condition, result: value }];
     Expr::new(ExprKind::Case { branches, otherwise: Box::new(Expr::null(ty.clone())) }, ty)
+}
+
+pub(crate) fn cast(value: Expr, ty: Type) -> Expr {
+    Expr::new(ExprKind::Cast { value: Box::new(value), modifier: None, is_explicit: true }, ty)
 }
 
 /// Moves a condition out of a reference, and leaves `true`.

@@ -105,8 +105,9 @@ pub(crate) fn less(left: Expr, right: Expr) -> Expr {
     Expr::compare(Comparison::Lt, left, right)
 }
 
+/// Returns `test IS NOT FALSE`, as the binder writes it.
 pub(crate) fn not_false(test: Expr) -> Expr {
-    Expr::not_distinct(test, Expr::boolean(false)).negated()
+    Expr::new(ExprKind::Coalesce(vec![test, Expr::boolean(true)]), Type::Bool)
 }
 
 /// Returns the overload that takes `count` values of type `bigint`.
@@ -256,6 +257,7 @@ impl Generator {
             3 => self.value(width).null_test(),
             4 => Expr::not_distinct(self.value(width), self.value(width)),
             5 => Expr::compare(self.comparison(), self.value(width), self.value(width)),
+            6 => not_false(equal(self.value(width), self.value(width))),
             _ => equal(column(self.random.usize(0..width)), self.value(width)),
         }
     }
