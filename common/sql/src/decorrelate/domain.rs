@@ -162,8 +162,8 @@ impl Rewriter<'_> {
         self.apply(Outer { plan, is_domain: true }, right)
     }
 
-    /// Returns a plan with the same set of values as these columns of `plan`. It omits the operators
-    /// that only add other columns, such as those of earlier subqueries.
+    /// Returns a plan with the same set of values as these columns of `plan`. It omits
+    /// operators that only add other columns, such as those of earlier subqueries.
     fn copy_columns(&mut self, plan: &mut Plan, columns: &[usize]) -> Result<Plan> {
         let suffices = |input: &Plan| columns.iter().all(|&column| column < input.width());
         match &mut plan.node {

@@ -96,7 +96,7 @@ impl Lifted {
     }
 
     /// Splits the condition of `IN`, which also accepts nulls, into disjoint cases. The first has a
-    /// key, and the others only apply to nulls. All read the same columns, so they break ties alike.
+    /// key, and the others only apply to nulls. All read the same columns and break ties alike.
     pub(super) fn null_cases(&self) -> Option<[Self; 3]> {
         if self.conditions.iter().any(|condition| self.correlation(condition).is_some()) {
             return None;
@@ -232,7 +232,7 @@ impl Lifted {
         })
     }
 
-    /// Rewrites expressions over the subquery's columns so that they read `plan`, if they are local.
+    /// Rewrites expressions over the subquery's columns to read `plan`, if they are local.
     fn translate<'a>(&self, exprs: impl IntoIterator<Item = &'a mut Expr>) -> Option<()> {
         for expr in exprs {
             *expr = scalar::substitute_one(expr, &self.outputs).filter(|e| self.is_local(e))?;

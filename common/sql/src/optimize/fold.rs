@@ -18,7 +18,7 @@ const MAX_LITERAL_BYTES: usize = 64 << 10;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum OnError {
     Fail,
-    /// Leaves it to fail for a row that reaches it. This is for constants that rewrites have formed.
+    /// Leaves it to fail for a row that reaches it. This is for constants formed by rewrites.
     Defer,
 }
 

@@ -1,7 +1,7 @@
 //! Gives keys to the anti joins of `NOT IN`.
 //!
-//! `a NOT IN (SELECT b ..)` rejects a row if `a = b OR a IS NULL OR b IS NULL` for some `b`. That is
-//! a plain equality if neither operand can be null. Otherwise, the rejections because of nulls
+//! `a NOT IN (SELECT b ..)` rejects a row if `a = b OR a IS NULL OR b IS NULL` for some `b`. That
+//! is a plain equality if neither operand can be null. Otherwise, the rejections because of nulls
 //! become a second anti join, whose right input has at most two rows.
 
 use sql_expr::{Expr, ExprKind};

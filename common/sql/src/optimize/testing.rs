@@ -112,7 +112,8 @@ pub(crate) fn not_false(test: Expr) -> Expr {
 
 /// Returns the overload that takes `count` values of type `bigint`.
 fn function(name: &str, count: usize) -> &'static Function {
-    let accepts = |param: &Param| matches!(param, Param::Exact(Type::Int8) | Param::Any);
+    let accepts =
+        |param: &Param| matches!(param, Param::Exact(Type::Int8) | Param::Any | Param::AnyElement);
     let mut overloads = Table::get().overloads(name).into_iter();
     overloads.find(|f| f.params.len() == count && f.params.iter().all(accepts)).unwrap()
 }

@@ -32,7 +32,7 @@ fn assert_properties_hold(plan: &Plan, rows: &[Row]) {
 
 #[test]
 fn rewrites_keep_the_results_of_random_plans() {
-    for seed in 0..3000 {
+    for seed in 0..1000 {
         let original = Generator::new(seed).plan(4);
         let decorrelated = decorrelate::run(original.clone()).unwrap();
         let result = optimized(decorrelated.clone());

@@ -6,8 +6,8 @@
 //!     Scan orders [amount, region] => (amount numeric, region text)
 //! ```
 //!
-//! `#n` is a column of the operator's input. The text has everything that affects the result, except
-//! for the definitions of the scanned relations. With `{:#}`, the lists of output columns are omitted.
+//! `#n` is a column of the operator's input. The text has everything that affects the result,
+//! except for the definitions of the scanned relations. `{:#}` omits the lists of output columns.
 
 use std::fmt::{self, Display, Formatter};
 
