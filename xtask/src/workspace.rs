@@ -61,6 +61,7 @@ const OPTIONAL_DIRS: &[&str] = &[
     "services/registry",
     "services/rest-proxy",
     "streams/formats",
+    "streams/incremental",
     "testing/bench",
     "testing/faults",
 ];

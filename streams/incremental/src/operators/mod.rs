@@ -1,0 +1,16 @@
+//! The operators. Each module has the function that plans its part of a logical plan.
+
+pub(crate) mod aggregate;
+pub(crate) mod expand;
+pub(crate) mod join;
+pub(crate) mod map;
+pub(crate) mod now_filter;
+pub(crate) mod on_close;
+pub(crate) mod over;
+pub(crate) mod session;
+pub(crate) mod sink;
+pub(crate) mod source;
+pub(crate) mod time_window;
+pub(crate) mod top_n;
+pub(crate) mod union;
+pub(crate) mod values;
