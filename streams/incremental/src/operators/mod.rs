@@ -14,3 +14,11 @@ pub(crate) mod time_window;
 pub(crate) mod top_n;
 pub(crate) mod union;
 pub(crate) mod values;
+
+use sql_types::{Datum, Timestamp, Type};
+
+/// Returns a time as a value of `ty`, which is `timestamp` or `timestamptz`.
+#[inline]
+fn time_datum(ty: &Type, time: Timestamp) -> Datum {
+    if matches!(ty, Type::TimestampTz) { Datum::TimestampTz(time) } else { Datum::Timestamp(time) }
+}

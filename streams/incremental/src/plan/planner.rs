@@ -44,8 +44,8 @@ pub(crate) struct Step {
 
 #[derive(Debug)]
 pub(crate) struct Planner {
-    pub(super) dataflow: Dataflow,
-    pub(super) fingerprints: Fingerprints,
+    dataflow: Dataflow,
+    fingerprints: Fingerprints,
     pub(super) views: HashMap<String, Stream>,
     pub sources: Sources,
     options: Options,
@@ -151,13 +151,18 @@ impl Planner {
         }
     }
 
+    /// Returns the fingerprint of whatever has `role` in `plan`.
+    pub(crate) fn fingerprint(&mut self, plan: &Plan, role: &str) -> u128 {
+        self.fingerprints.state(plan, role, self.scope.emits_on_close)
+    }
+
     /// Declares a store of the operator that implements `plan`.
     ///
     /// `role` is a few lowercase words with hyphens, such as `top-n`. It is part of the name and of
     /// the fingerprint, so different formats for the same plan need different roles.
     pub(crate) fn store(&mut self, plan: &Plan, role: &str, retention: Retention) -> StoreId {
         let name = self.name("store", role);
-        let fingerprint = self.fingerprints.state(plan, role, self.scope.emits_on_close);
+        let fingerprint = self.fingerprint(plan, role);
         self.dataflow.stores.push(Store { name, fingerprint, retention });
         StoreId(self.dataflow.stores.len() - 1)
     }
@@ -266,9 +271,7 @@ impl Planner {
         self.add_node(fragment, &[], step, NodeKind::Source)
     }
 
-    /// Ends a stream in a sink. `role` describes its key.
-    pub(crate) fn add_sink(&mut self, plan: &Plan, role: &str, input: &Stream, mut sink: Sink) {
-        sink.fingerprint = self.fingerprints.state(plan, role, false);
+    pub(crate) fn add_sink(&mut self, input: &Stream, sink: Sink) {
         let id = SinkId(self.dataflow.sinks.len());
         let mode = if sink.is_append_only { "append" } else { "upsert" };
         let key = sink.key.as_ref().map(|key| format!(" by ({})", names(&sink.columns, key)));
@@ -440,7 +443,7 @@ impl Planner {
         let name = self.name("exchange", role);
         let format = format!("{role} {routing} {:?}", input.watermarks);
         let has_watermarks = !input.watermarks.is_empty();
-        let fingerprint = self.fingerprints.state(plan, &format, self.scope.emits_on_close);
+        let fingerprint = self.fingerprint(plan, &format);
         let writer = Some(input.fragment);
         let exchange =
             Exchange { name: name.clone(), fingerprint, writer, reader, has_watermarks, routing };

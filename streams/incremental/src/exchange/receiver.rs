@@ -1,0 +1,149 @@
+//! The reader of an exchange.
+
+use std::mem;
+
+use sql_types::{Error, Result, Timestamp, row};
+
+use super::VERSION;
+use crate::encoding::{read_integer, read_length, write_integer};
+use crate::operator::Failures;
+use crate::{Batch, Cause, Storage, StoreId};
+
+/// The only key of the store. Its value has the output's watermarks, and then each writer's.
+const WATERMARKS_KEY: &[u8] = &[0];
+
+/// Decodes records, and merges the watermarks of their writers.
+///
+/// A column's watermark is the lowest of the writers that are not idle. If all are idle, it is the
+/// highest. A writer that was idle can therefore send late rows, which are dropped.
+#[derive(Debug)]
+pub(crate) struct Receiver {
+    /// The columns that have a watermark. The other lists of watermarks follow this one.
+    columns: Vec<usize>,
+    store: Option<StoreId>,
+    merged: Vec<Timestamp>,
+    writers: Vec<Writer>,
+    is_loaded: bool,
+    has_changed: bool,
+}
+
+#[derive(Clone, Debug)]
+struct Writer {
+    watermarks: Vec<Timestamp>,
+    is_idle: bool,
+}
+
+impl Receiver {
+    pub(crate) fn new(writers: u32, columns: Vec<usize>, store: Option<StoreId>) -> Self {
+        let merged = vec![Timestamp::NEG_INFINITY; columns.len()];
+        let writers = vec![Writer { watermarks: merged.clone(), is_idle: false }; writers as usize];
+        Self { columns, store, merged, writers, is_loaded: false, has_changed: false }
+    }
+
+    pub(crate) fn set_idle(&mut self, writer: u32) {
+        if let Some(writer) = self.writers.get_mut(writer as usize) {
+            writer.is_idle = true;
+        }
+    }
+
+    /// Appends a record's rows to `out`.
+    pub(crate) fn receive(
+        &mut self,
+        mut record: &[u8],
+        out: &mut Batch,
+        failures: &mut Failures,
+    ) -> Result<()> {
+        self.read_header(&mut record)?;
+        let width = out.width();
+        while !record.is_empty() {
+            let weight = read_integer(&mut record)?;
+            out.try_push(weight, |values| -> Result<()> {
+                for _ in 0..width {
+                    values.push(row::decode(&mut record)?);
+                }
+                Ok(())
+            })?;
+            if !self.columns.is_empty() {
+                self.drop_last_if_late(out, failures)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn read_header(&mut self, record: &mut &[u8]) -> Result<()> {
+        if record.split_off_first() != Some(&VERSION) {
+            return Err(Error::corrupted("record of an exchange"));
+        }
+        let writer = usize::try_from(read_integer(record)?).ok();
+        // A partition that was added to a source can write before this task knows of it.
+        let mut writer = writer.and_then(|writer| self.writers.get_mut(writer));
+        if let Some(writer) = &mut writer {
+            writer.is_idle = false;
+        }
+        for index in 0..read_length(record)? {
+            let time = Timestamp(read_integer(record)?);
+            let known = writer.as_mut().and_then(|writer| writer.watermarks.get_mut(index));
+            if let Some(known) = known.filter(|known| **known < time) {
+                *known = time;
+                self.has_changed = true;
+            }
+        }
+        Ok(())
+    }
+
+    fn drop_last_if_late(&self, out: &mut Batch, failures: &mut Failures) -> Result<()> {
+        let Some(row) = out.last() else { return Ok(()) };
+        let mut is_late = false;
+        for (column, watermark) in self.columns.iter().zip(&self.merged) {
+            is_late |= row.values[*column].as_timestamp()? < *watermark;
+        }
+        if is_late {
+            if row.weight > 0 {
+                failures.add(row, Cause::Late);
+            }
+            out.pop();
+        }
+        Ok(())
+    }
+
+    /// Merges and stores the watermarks, and sets them in `output`, which is indexed by column.
+    pub(crate) fn flush(
+        &mut self,
+        output: &mut [Option<Timestamp>],
+        storage: &mut dyn Storage,
+    ) -> Result<()> {
+        let Some(store) = self.store else { return Ok(()) };
+        if !mem::replace(&mut self.is_loaded, true)
+            && let Some(stored) = storage.get(store, WATERMARKS_KEY)?
+        {
+            let mut stored = &stored[..];
+            for watermark in self.all_watermarks() {
+                if !stored.is_empty() {
+                    *watermark = Timestamp(read_integer(&mut stored)?);
+                }
+            }
+        }
+        for (index, merged) in self.merged.iter_mut().enumerate() {
+            let watermark = |writer: &Writer| writer.watermarks[index];
+            let active = self.writers.iter().filter(|writer| !writer.is_idle);
+            let lowest = active.map(watermark).min();
+            let time = lowest.or_else(|| self.writers.iter().map(watermark).max());
+            if let Some(time) = time.filter(|time| time > merged) {
+                *merged = time;
+                self.has_changed = true;
+            }
+            output[self.columns[index]] = (*merged > Timestamp::NEG_INFINITY).then_some(*merged);
+        }
+        if mem::take(&mut self.has_changed) {
+            let mut bytes = Vec::new();
+            self.all_watermarks().for_each(|watermark| write_integer(watermark.0, &mut bytes));
+            storage.put(store, WATERMARKS_KEY, &bytes)?;
+        }
+        Ok(())
+    }
+
+    fn all_watermarks(&mut self) -> impl Iterator<Item = &mut Timestamp> {
+        let writers = self.writers.iter_mut().flat_map(|writer| &mut writer.watermarks);
+        self.merged.iter_mut().chain(writers)
+    }
+}

@@ -1,0 +1,92 @@
+use sql_types::{Datum, Timestamp};
+
+use super::*;
+use crate::encoding::write_integer;
+use crate::operator::Failures;
+use crate::{Batch, Cause, ExchangeId, Failure, MemoryStorage, NodeId, Outputs, SinkId, StoreId};
+
+#[derive(Default)]
+struct Records(Vec<Vec<u8>>);
+
+impl Outputs for Records {
+    fn send(&mut self, _: ExchangeId, _: u32, record: &[u8]) {
+        self.0.push(record.to_vec());
+    }
+
+    fn write(&mut self, _: SinkId, _: &Batch) {}
+
+    fn fail(&mut self, _: NodeId, _: Failure) {}
+}
+
+/// Returns a record with one watermark, and a row for each time.
+fn record(writer: i64, watermark: i64, times: &[i64]) -> Vec<u8> {
+    let mut bytes = vec![VERSION];
+    for integer in [writer, 1, watermark] {
+        write_integer(integer, &mut bytes);
+    }
+    for time in times {
+        write_integer(1, &mut bytes);
+        sql_types::row::encode(&Datum::Timestamp(Timestamp(*time)), &mut bytes);
+    }
+    bytes
+}
+
+fn merge(receiver: &mut Receiver, storage: &mut MemoryStorage) -> Option<i64> {
+    let mut watermarks = [None];
+    receiver.flush(&mut watermarks, storage).unwrap();
+    watermarks[0].map(|time| time.0)
+}
+
+#[test]
+fn records_stay_within_the_limit_and_only_an_oversized_row_fails() {
+    let mut sender = Sender::new(ExchangeId(0), Routing::Single, 0, 1, Vec::new(), 100);
+    let mut rows = Batch::new(1);
+    for length in [30, 31, 200, 32, 60, 60] {
+        rows.push([Datum::from("x".repeat(length))], 1);
+    }
+    let mut failures = Failures::default();
+    let mut records = Records::default();
+    sender.push(&rows, &mut failures, &mut records);
+    assert_eq!(failures.drain().count(), 1);
+
+    let mut receiver = Receiver::new(1, Vec::new(), None);
+    let mut received = Batch::new(1);
+    for record in &records.0 {
+        assert!(record.len() <= 100);
+        receiver.receive(record, &mut received, &mut failures).unwrap();
+    }
+    let lengths = received.rows().map(|row| row.values[0].as_text().unwrap().len());
+    // The last row waits for a flush.
+    assert_eq!(lengths.collect::<Vec<_>>(), [30, 31, 32, 60]);
+}
+
+#[test]
+fn watermark_waits_for_all_active_writers_and_survives_a_restart() {
+    let start = || Receiver::new(2, vec![0], Some(StoreId(0)));
+    let mut storage = MemoryStorage::default();
+    let mut failures = Failures::default();
+    let mut rows = Batch::new(1);
+    let mut receiver = start();
+    assert_eq!(merge(&mut receiver, &mut storage), None);
+    receiver.receive(&record(0, 20, &[]), &mut rows, &mut failures).unwrap();
+    assert_eq!(merge(&mut receiver, &mut storage), None);
+    receiver.set_idle(1);
+    assert_eq!(merge(&mut receiver, &mut storage), Some(20));
+
+    let mut receiver = start();
+    assert_eq!(merge(&mut receiver, &mut storage), Some(20));
+    receiver.receive(&record(1, 30, &[19, 20]), &mut rows, &mut failures).unwrap();
+    assert_eq!(rows.len(), 1);
+    assert_eq!(failures.drain().map(|failure| failure.cause).collect::<Vec<_>>(), [Cause::Late]);
+    receiver.receive(&record(0, 40, &[]), &mut rows, &mut failures).unwrap();
+    assert_eq!(merge(&mut receiver, &mut storage), Some(30));
+}
+
+#[test]
+fn rejects_truncated_and_unknown_records() {
+    let whole = record(0, 1, &[1 << 40]);
+    for record in [&[][..], &[VERSION + 1, 0, 0], &whole[..whole.len() - 1]] {
+        let mut receiver = Receiver::new(1, vec![0], None);
+        assert!(receiver.receive(record, &mut Batch::new(1), &mut Failures::default()).is_err());
+    }
+}

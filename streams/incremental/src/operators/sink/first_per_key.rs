@@ -1,0 +1,65 @@
+//! Keeps all rows of each key, and emits the first of them.
+
+use sql::Plan;
+use sql_types::Result;
+
+use crate::encoding::set_key;
+use crate::operator::{Context, Input, Operator};
+use crate::plan::{Planner, Properties, Step, Stream, names};
+use crate::state::{Counted, Groups, State};
+use crate::{Batch, Retention};
+
+pub(super) fn plan(planner: &mut Planner, scan: &Plan, input: Stream, key: &[usize]) -> Stream {
+    let input = planner.partition(scan, "sink", input, key);
+    // The state depends on the key, which this plan has in its fingerprint.
+    let keyed = scan.clone().aggregate(key.to_vec(), Vec::new());
+    let store = planner.store(&keyed, "sink", Retention::Unbounded);
+    let details = format!("by ({})", names(&input.columns, key));
+    let key = key.to_vec();
+    let properties = Properties {
+        unique_key: Some(key.clone()),
+        ..Properties::new(&input.columns, input.distribution.clone())
+    };
+    let step = Step { title: "One row per key", details, store: Some(store), properties };
+    planner.add(&[&input], step, move || {
+        Box::new(FirstPerKey { columns: key.clone(), rows: Groups::new(store, 0), key: Vec::new() })
+    })
+}
+
+/// The order of a key's rows is arbitrary, but does not depend on the order of their arrival.
+#[derive(Debug)]
+struct FirstPerKey {
+    columns: Vec<usize>,
+    rows: Groups<Counted>,
+    key: Vec<u8>,
+}
+
+impl Operator for FirstPerKey {
+    fn push(&mut self, input: &mut Input<'_>, out: &mut Batch, cx: &mut Context<'_>) -> Result<()> {
+        while let Some(row) = input.next(out) {
+            if let Err(error) = set_key(&mut self.key, row.values, &self.columns) {
+                cx.failures.row(row, error);
+                continue;
+            }
+            let slot = self.rows.slot(&self.key, cx.storage)?;
+            let old = self.rows.first(slot, cx.storage)?;
+            self.key.clear();
+            self.rows.add(slot, &mut self.key, row.values, row.weight, cx.storage)?;
+            let new = self.rows.first(slot, cx.storage)?;
+            if old == new {
+                continue;
+            }
+            if let Some(old) = old {
+                out.push(old, -1);
+            }
+            if let Some(new) = new {
+                out.push(new, 1);
+            }
+        }
+        Ok(())
+    }
+
+    fn states(&mut self) -> Vec<&mut dyn State> {
+        vec![&mut self.rows]
+    }
+}

@@ -1,0 +1,91 @@
+//! Plans the views and the sinks of a program.
+
+use sql::plan::Node;
+use sql::relation::{Definition, Origin, View};
+use sql::{Plan, Program};
+use sql_expr::{Expr, Volatility};
+use sql_types::{Error, Result};
+
+use super::{Dataflow, Options, Planner, Stream};
+use crate::operators::source::Sources;
+use crate::operators::{map, on_close, sink};
+
+pub(super) fn plan(program: &Program, options: Options) -> Result<Dataflow> {
+    let mut planner = Planner::new(program.zone.clone(), options, Sources::new(program));
+    for relation in &program.relations {
+        let locate = |error: Error| error.at(relation.location);
+        match &relation.definition {
+            Definition::Source(source) => {
+                for origin in &source.origins {
+                    if let Origin::Generated(expr) = origin {
+                        check_reproducible(expr, false).map_err(locate)?;
+                    }
+                }
+            }
+            Definition::View(view) => {
+                let plan = |planner: &mut Planner| plan_view(planner, view);
+                let stream = planner.scoped(&relation.name, view.emits_on_close, plan);
+                planner.views.insert(relation.name.clone(), stream.map_err(locate)?);
+            }
+        }
+    }
+    for definition in &program.sinks {
+        let plan = |planner: &mut Planner| sink::plan(planner, definition);
+        let result = planner.scoped(&definition.name, false, plan);
+        result.map_err(|error| error.at(definition.location))?;
+    }
+    Ok(planner.finish())
+}
+
+fn plan_view(planner: &mut Planner, view: &View) -> Result<Stream> {
+    check_plan(&view.plan)?;
+    if !view.emits_on_close {
+        return planner.plan(&view.plan);
+    }
+    // The last projection may drop the column that closes the window.
+    let Node::Project { input, exprs } = &view.plan.node else {
+        return plan_closed(planner, &view.plan);
+    };
+    let closed = plan_closed(planner, input)?;
+    Ok(map::project(planner, &closed, exprs.clone(), &view.plan.columns))
+}
+
+/// Returns the final rows of a plan, as an append-only stream.
+fn plan_closed(planner: &mut Planner, plan: &Plan) -> Result<Stream> {
+    let stream = planner.plan(plan)?;
+    if stream.is_append_only {
+        return Ok(stream);
+    }
+    let Some(&column) = stream.watermarks.first() else {
+        return Err(Error::unsupported(
+            "EMIT ON WINDOW CLOSE for rows that no watermark makes final",
+            "declare WATERMARK FOR on a source and group by a window over that column, or remove \
+             the clause",
+        ));
+    };
+    Ok(on_close::plan(planner, plan, &stream, column))
+}
+
+fn check_plan(plan: &Plan) -> Result<()> {
+    let allows_clock = matches!(plan.node, Node::Filter { .. });
+    for expr in plan.exprs() {
+        check_reproducible(expr, allows_clock).map_err(|error| error.at(plan.location))?;
+    }
+    plan.inputs().into_iter().try_for_each(check_plan)
+}
+
+/// Rejects an expression whose value could differ when its row is retracted.
+fn check_reproducible(expr: &Expr, allows_clock: bool) -> Result<()> {
+    match expr.volatility() {
+        Volatility::Immutable => Ok(()),
+        Volatility::Clock if allows_clock => Ok(()),
+        Volatility::Clock => Err(Error::unsupported(
+            "the current time outside a WHERE clause of a view",
+            "use the record's timestamp, or a filter such as `created_at > now() - interval '1 hour'`",
+        )),
+        Volatility::Volatile => Err(Error::unsupported(
+            "a volatile function in a view",
+            "derive the value from the row, for example with md5()",
+        )),
+    }
+}
