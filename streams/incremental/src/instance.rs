@@ -116,7 +116,10 @@ enum Method {
     /// Passes on the rows that the runtime has put in the node's output.
     Forward,
     /// Consumes the output of the node at `port`, from the row at `position`.
-    Push { port: usize, position: usize },
+    Push {
+        port: usize,
+        position: usize,
+    },
     Flush,
 }
 

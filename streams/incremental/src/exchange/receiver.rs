@@ -128,7 +128,7 @@ impl Receiver {
             let active = self.writers.iter().filter(|writer| !writer.is_idle);
             let lowest = active.map(watermark).min();
             let time = lowest.or_else(|| self.writers.iter().map(watermark).max());
-            if let Some(time) = time.filter(|time| time > merged) {
+            if let Some(time) = time.filter(|time| *time > *merged) {
                 *merged = time;
                 self.has_changed = true;
             }

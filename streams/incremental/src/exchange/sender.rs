@@ -80,7 +80,7 @@ impl Sender {
     pub(crate) fn flush(&mut self, cx: &Context<'_>, out: &mut dyn Outputs) {
         let mut has_advanced = false;
         for (sent, column) in self.sent_watermarks.iter_mut().zip(&self.watermark_columns) {
-            if let Some(watermark) = cx.watermark(0, *column).filter(|new| new > sent) {
+            if let Some(watermark) = cx.watermark(0, *column).filter(|new| *new > *sent) {
                 *sent = watermark;
                 has_advanced = true;
             }
@@ -110,7 +110,13 @@ impl Sender {
     }
 
     /// Sends the first `bytes` of a partition's buffer.
-    fn send(&mut self, partition: usize, bytes: usize, has_watermarks: bool, out: &mut dyn Outputs) {
+    fn send(
+        &mut self,
+        partition: usize,
+        bytes: usize,
+        has_watermarks: bool,
+        out: &mut dyn Outputs,
+    ) {
         let watermarks = if has_watermarks { &self.sent_watermarks[..] } else { &[] };
         self.record.clear();
         self.record.push(VERSION);

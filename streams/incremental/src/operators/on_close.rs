@@ -61,11 +61,16 @@ impl Operator for OnClose {
             }
             let Some(time) = self.closing else { return Ok(Progress::Done) };
             let slot = self.rows.slot(&time_key(time), cx.storage)?;
-            let flow = self.rows.scan(slot, ALL, Direction::Ascending, cx.storage, &mut |entry| {
-                let Counted { row, count } = std::mem::take(entry.value_mut());
-                out.push(row, count.max(0));
-                Ok(if out.is_full() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) })
-            })?;
+            let flow =
+                self.rows.scan(slot, ALL, Direction::Ascending, cx.storage, &mut |entry| {
+                    let Counted { row, count } = std::mem::take(entry.value_mut());
+                    out.push(row, count.max(0));
+                    Ok(if out.is_full() {
+                        ControlFlow::Break(())
+                    } else {
+                        ControlFlow::Continue(())
+                    })
+                })?;
             if flow.is_break() {
                 return Ok(Progress::More);
             }

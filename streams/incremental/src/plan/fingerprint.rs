@@ -67,7 +67,8 @@ impl Fingerprints {
             Node::Project { exprs, .. } => format!("project {}", list(exprs)),
             Node::Filter { condition, .. } => format!("filter {condition}"),
             Node::Expand(Expand { calls, has_ordinality, is_outer, .. }) => {
-                let calls = calls.iter().map(|call| format!("{}({})", call.function, list(&call.args)));
+                let calls =
+                    calls.iter().map(|call| format!("{}({})", call.function, list(&call.args)));
                 format!("expand {has_ordinality} {is_outer} {}", list(calls))
             }
             Node::Aggregate(node) => format!("aggregate {:?} {}", node.keys, list(&node.calls)),
@@ -113,7 +114,8 @@ fn join_text(join: &Join) -> String {
         JoinMode::Dependent { scope } => format!("dependent {scope}"),
         JoinMode::Temporal { time } => format!("temporal {time:?}"),
     };
-    let keys: Vec<_> = join.keys.iter().map(|key| (key.left, key.right, key.matches_null)).collect();
+    let keys: Vec<_> =
+        join.keys.iter().map(|key| (key.left, key.right, key.matches_null)).collect();
     format!("join {kind} {mode} {keys:?} {}", join.condition)
 }
 

@@ -4,8 +4,8 @@ use std::collections::{HashMap, HashSet};
 use std::mem;
 use std::sync::Arc;
 
-use sql::{Plan, Relation};
 use sql::plan::{self as logical, WindowShape};
+use sql::{Plan, Relation};
 use sql_expr::Volatility;
 use sql_types::{Error, Result, SqlState, Zone};
 use xxhash_rust::xxh3::xxh3_64;

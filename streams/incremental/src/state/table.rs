@@ -118,9 +118,8 @@ impl<V: Value> Table<V> {
         loop {
             cursor.fill_page(&self.keyspace, storage)?;
             let cached = cursor.cached.last();
-            let is_next = |(key, _): &mut (Bytes, Bytes)| {
-                cached.is_none_or(|cached| key[..] <= cached[..])
-            };
+            let is_next =
+                |(key, _): &mut (Bytes, Bytes)| cached.is_none_or(|cached| key[..] <= cached[..]);
             let slot = if let Some((key, value)) = cursor.page.pop_front_if(is_next) {
                 cursor.cached.pop_if(|cached| cached[..] == key[..]);
                 match self.cache.find(&key) {

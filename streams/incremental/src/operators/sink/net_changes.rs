@@ -65,11 +65,12 @@ impl Operator for NetChanges {
                     rows[index].add(row.values, row.weight);
                     if rows[index].count == 0 {
                         let removed = rows.swap_remove(index);
- self.bytes = self.bytes.saturating_sub(row_size(&removed.row));
+                        self.bytes = self.bytes.saturating_sub(row_size(&removed.row));
                     }
                 }
                 None => {
-                    let added = rows.push_mut(Counted { row: row.values.into(), count: row.weight });
+                    let added =
+                        rows.push_mut(Counted { row: row.values.into(), count: row.weight });
                     self.bytes += row_size(&added.row);
                 }
             }

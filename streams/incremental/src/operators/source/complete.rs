@@ -77,7 +77,8 @@ impl Complete {
         }
         for Required { position, name, is_key } in &self.required {
             if (is_whole || *is_key) && values[start + position].is_null() {
-                let message = format!("null value in column \"{name}\" violates not-null constraint");
+                let message =
+                    format!("null value in column \"{name}\" violates not-null constraint");
                 return Err(Error::new(SqlState::NotNullViolation, message));
             }
         }

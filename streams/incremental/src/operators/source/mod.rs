@@ -146,7 +146,11 @@ fn shared(planner: &mut Planner, relation: &Arc<Relation>, form: Form) -> Result
     Ok(layout)
 }
 
-fn plan_records(planner: &mut Planner, relation: &Arc<Relation>, source: &Source) -> Result<Layout> {
+fn plan_records(
+    planner: &mut Planner,
+    relation: &Arc<Relation>,
+    source: &Source,
+) -> Result<Layout> {
     let mut needed = planner.sources.needed(relation, source);
     needed.extend(&source.not_null);
     needed.extend(source.watermark.map(|watermark| watermark.column));
