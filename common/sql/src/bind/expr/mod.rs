@@ -33,8 +33,8 @@ use sql_types::{Error, Field, Location, Order, Result, Type};
 use sqlparser::ast;
 
 pub(crate) use self::access::expand_wildcard;
-pub(crate) use self::aggregate::sort_order;
-pub(crate) use self::call::{TableCall, bind_table_call, call, resolve_aggregate};
+pub(crate) use self::aggregate::{resolve_aggregate, sort_order};
+pub(crate) use self::call::{TableCall, bind_table_call, call};
 pub(crate) use self::coercion::{coerce, coerce_to_field, common_type, resolve_unknown, unify};
 pub(crate) use self::comparison::compare_rows;
 pub(crate) use self::data_type::{data_type, modifier};
