@@ -113,12 +113,6 @@ fn normalize(token: Token) -> Result<Token> {
             let message = format!("name is longer than {MAX_NAME_BYTES} bytes");
             Err(Error::new(SqlState::NameTooLong, message))
         }
-        Token::Word(mut word) => {
-            if FOREIGN_KEYWORDS.contains(&word.keyword) {
-                word.keyword = Keyword::NoKeyword;
-            }
-            Ok(Token::Word(word))
-        }
         other => Ok(other),
     }
 }
@@ -132,7 +126,14 @@ fn string(text: String) -> Result<Token> {
 }
 
 /// Appends a token. A string that follows another on a later line continues it.
-fn push(tokens: &mut Vec<TokenWithSpan>, token: Token, span: Span) -> Result<()> {
+fn push(tokens: &mut Vec<TokenWithSpan>, mut token: Token, span: Span) -> Result<()> {
+    // `FOR UPDATE` keeps its keyword, so that the binder can reject the clause by name.
+    if let Token::Word(word) = &mut token
+        && FOREIGN_KEYWORDS.contains(&word.keyword)
+        && !tokens.last().is_some_and(|last| is_word(&last.token, "for"))
+    {
+        word.keyword = Keyword::NoKeyword;
+    }
     if let Some(last) = tokens.last_mut() {
         match (&mut last.token, &token) {
             (Token::Number(..), Token::Word(word))
