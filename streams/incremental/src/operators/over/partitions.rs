@@ -1,0 +1,178 @@
+//! The order and the expiry of partitions, which window functions and top-N share.
+
+use std::ops::ControlFlow;
+
+use sql_expr::SortKey;
+use sql_types::{Datum, Order, Result, key, row};
+use xxhash_rust::xxh3::xxh3_128;
+
+use crate::encoding::{set_key, set_sort_key};
+use crate::operator::Context;
+use crate::plan::{Stream, list, names};
+use crate::state::{ALL, Groups, Timers, Value};
+use crate::{Direction, Progress, Retention, Storage, StoreId};
+
+/// Peers whose other columns agree in this many bytes are ordered by a hash of the rest.
+const MAX_TIE_BYTES: usize = 8 << 10;
+/// The number of partitions that one call removes, so that the instance can limit their memory.
+const MAX_EXPIRED_PER_CALL: usize = 1024;
+
+/// A `PARTITION BY` and an `ORDER BY` clause.
+#[derive(Clone, Debug)]
+pub(crate) struct Partitioning {
+    pub columns: Vec<usize>,
+    pub order: Vec<SortKey>,
+    /// The columns that can differ between peers.
+    others: Vec<usize>,
+    /// A partition column with a watermark.
+    time: Option<usize>,
+}
+
+impl Partitioning {
+    pub(crate) fn new(input: &Stream, columns: &[usize], order: &[SortKey]) -> Self {
+        let is_other = |column: &usize| {
+            !columns.contains(column) && order.iter().all(|key| key.column != *column)
+        };
+        Self {
+            columns: columns.to_vec(),
+            order: order.to_vec(),
+            others: (0..input.columns.len()).filter(is_other).collect(),
+            time: columns.iter().copied().find(|column| input.watermarks.contains(column)),
+        }
+    }
+
+    pub(crate) fn retention(&self) -> Retention {
+        if self.time.is_some() { Retention::Watermark } else { Retention::Unbounded }
+    }
+
+    /// Returns the partition columns that have a watermark. No row changes another partition.
+    pub(crate) fn partition_watermarks(&self, input: &Stream) -> Vec<usize> {
+        input.watermarks.iter().copied().filter(|column| self.columns.contains(column)).collect()
+    }
+
+    /// Returns another column that keeps its watermark if no result depends on later rows.
+    pub(crate) fn order_watermark(&self, input: &Stream) -> Option<usize> {
+        let SortKey { column, order } =
+            *self.order.iter().find(|key| !self.columns.contains(&key.column))?;
+        (!order.is_descending && input.watermarks.contains(&column)).then_some(column)
+    }
+
+    /// Returns the clauses that are not empty, for `EXPLAIN`.
+    pub(crate) fn describe(&self, input: &Stream) -> Vec<String> {
+        let mut clauses = Vec::new();
+        if !self.columns.is_empty() {
+            clauses.push(format!("partition by ({})", names(&input.columns, &self.columns)));
+        }
+        if !self.order.is_empty() {
+            let keys = self.order.iter().map(|key| {
+                let direction = if key.order.is_descending { " desc" } else { "" };
+                format!("{}{direction}", input.columns[key.column].name)
+            });
+            clauses.push(format!("order by ({})", list(keys)));
+        }
+        clauses
+    }
+
+    /// Replaces `partition` by the key of a row's partition, and `key` by its key within that.
+    ///
+    /// `key` starts with the sort key, and compares as [`sql::execute::compare_rows`] does. An error
+    /// belongs to the row.
+    pub(crate) fn set_keys(
+        &self,
+        values: &[Datum],
+        partition: &mut Vec<u8>,
+        key: &mut Vec<u8>,
+    ) -> Result<()> {
+        set_key(partition, values, &self.columns)?;
+        set_sort_key(key, values, &self.order)?;
+        let limit = key.len() + MAX_TIE_BYTES;
+        for &column in &self.others {
+            key::encode(&values[column], Order::ASCENDING, key);
+        }
+        for value in values.iter().filter(|value| !has_one_representation(value)) {
+            row::encode(value, key);
+        }
+        if key.len() > limit {
+            let hash = xxh3_128(&key[limit..]);
+            key.truncate(limit);
+            key.extend_from_slice(&hash.to_be_bytes());
+        }
+        Ok(())
+    }
+}
+
+/// Returns whether every value that equals this one is identical to it, unlike `1.0` and `1.00`.
+fn has_one_representation(value: &Datum) -> bool {
+    matches!(
+        value,
+        Datum::Null
+            | Datum::Bool(_)
+            | Datum::Int2(_)
+            | Datum::Int4(_)
+            | Datum::Int8(_)
+            | Datum::Text(_)
+            | Datum::Bytea(_)
+            | Datum::Date(_)
+            | Datum::Time(_)
+            | Datum::Timestamp(_)
+            | Datum::TimestampTz(_)
+            | Datum::Uuid(_)
+    )
+}
+
+/// Removes the state of a partition.
+type Remove<'a> = dyn FnMut(&[u8], &mut dyn Storage) -> Result<()> + 'a;
+
+/// Finds the partitions that a watermark has made final.
+#[derive(Debug)]
+pub(crate) struct Expiry {
+    column: Option<usize>,
+    pub timers: Timers,
+}
+
+impl Expiry {
+    pub(crate) fn new(partitioning: &Partitioning, store: StoreId, tag: u8) -> Self {
+        Self { column: partitioning.time, timers: Timers::new(store, tag) }
+    }
+
+    /// Schedules the expiry of a row's partition.
+    pub(crate) fn track(&mut self, values: &[Datum], partition: &[u8]) -> Result<()> {
+        if let Some(column) = self.column {
+            self.timers.set(values[column].as_timestamp()?, partition);
+        }
+        Ok(())
+    }
+
+    /// Calls `remove` for each final partition. The operator must have emitted all its changes.
+    pub(crate) fn run(
+        &mut self,
+        cx: &mut Context<'_>,
+        remove: &mut Remove<'_>,
+    ) -> Result<Progress> {
+        let Some(watermark) = self.column.and_then(|column| cx.watermark(0, column)) else {
+            return Ok(Progress::Done);
+        };
+        for _ in 0..MAX_EXPIRED_PER_CALL {
+            let Some((_, partition)) = self.timers.pop_before(watermark, cx.storage)? else {
+                return Ok(Progress::Done);
+            };
+            remove(&partition, cx.storage)?;
+        }
+        Ok(Progress::More)
+    }
+}
+
+/// Deletes all entries of a partition.
+pub(crate) fn clear<V: Value>(
+    rows: &mut Groups<V>,
+    partition: &[u8],
+    storage: &mut dyn Storage,
+) -> Result<()> {
+    let slot = rows.slot(partition, storage)?;
+    // Cached entries are removed from a vector, which is cheapest at its end.
+    let _ = rows.scan(slot, ALL, Direction::Descending, storage, &mut |entry| {
+        *entry.value_mut() = V::default();
+        Ok(ControlFlow::Continue(()))
+    })?;
+    Ok(())
+}
