@@ -1,7 +1,5 @@
 //! The rows that a row's window functions read.
 
-use std::mem;
-
 use sql_expr::window::{Bound, Frame, Offset, Units, WindowCall, WindowFunction, WindowKind};
 use sql_expr::{Body, Context, Expr, SortKey};
 use sql_types::{Datum, Type};
@@ -20,7 +18,8 @@ enum Extent {
     Rows(u64),
     /// The row's peers and this number of other peer groups.
     Groups(u64),
-    /// The rows up to the boundary that the expression computes. It moves with the current row.
+    /// The rows up to the boundary that the expression computes. The binder has given the order
+    /// column the type of the boundary.
     Range(Expr, SortKey),
     Unbounded,
 }
@@ -89,12 +88,7 @@ impl Reach {
                 }
                 // A boundary that overflows is beyond all values.
                 let Ok(boundary) = boundary.eval(current, context) else { return true };
-                let boundary = widen(&boundary);
-                let value = widen(value);
-                if mem::discriminant(&value) != mem::discriminant(&boundary) {
-                    return true;
-                }
-                let ordering = key.order.compare(&value, &boundary);
+                let ordering = key.order.compare(value, &boundary);
                 if side == Direction::Ascending { ordering.is_le() } else { ordering.is_ge() }
             }
             Extent::Unbounded => true,
@@ -132,15 +126,4 @@ fn is_monotonic(bound: &Bound, is_utc: bool) -> bool {
         Some(Datum::Interval(shift)) => shift.months != 0 || (shift.days != 0 && !has_fixed_days),
         _ => part.ty == Type::Interval && part.columns().is_empty(),
     })
-}
-
-/// Converts a value to the widest type that a boundary for it can have.
-fn widen(value: &Datum) -> Datum {
-    match value {
-        Datum::Int2(value) => Datum::Int8(i64::from(*value)),
-        Datum::Int4(value) => Datum::Int8(i64::from(*value)),
-        Datum::Float4(value) => Datum::Float8(f64::from(*value)),
-        Datum::Date(date) => date.timestamp().map_or(Datum::Date(*date), Datum::Timestamp),
-        _ => value.clone(),
-    }
 }
