@@ -64,6 +64,7 @@ const OPTIONAL_DIRS: &[&str] = &[
     "streams/incremental",
     "testing/bench",
     "testing/faults",
+    "testing/sql-oracle",
 ];
 
 /// Returns whether a path, relative to the root, is in a package that the basic tier omits.

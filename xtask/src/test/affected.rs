@@ -61,7 +61,7 @@ fn subjects(stage: Stage) -> &'static [&'static str] {
             "common/security/",
             "connect/connectors/mirror/src/migrate/",
         ],
-        Stage::Connect => &["connect/", "services/registry/", "streams/"],
+        Stage::Connect => &["common/sql/", "connect/", "services/registry/", "streams/"],
         Stage::Connectors => {
             &["common/object-stores/", "connect/connectors/", "services/rest-proxy/"]
         }

@@ -31,7 +31,7 @@ pub(super) enum Stage {
     Faults,
     /// Kafka's Java clients and tools, librdkafka, and clients for Python, Go and Node.js
     Clients,
-    /// Connect, Streams and the schema registry, with real databases and Kafka's own classes
+    /// Connect, Streams, SQL and the schema registry, with real databases and Kafka's own classes
     Connect,
     /// Connectors and the REST proxy against real servers, with faults
     Connectors,
