@@ -271,9 +271,10 @@ impl Driver {
             }
         }
         rows.extend(latest.into_values());
-        rows.sort_by(|left, right| sql::execute::compare_rows(&[], left, right));
         let width = sink.definition.view.columns.len();
-        rows.into_iter().map(|row| row[..width].to_vec()).collect()
+        let mut rows: Vec<_> = rows.into_iter().map(|row| row[..width].to_vec()).collect();
+        rows.sort_by(|left, right| sql::execute::compare_rows(&[], left, right));
+        rows
     }
 
     /// Returns the failures that were committed since the last call.

@@ -58,7 +58,7 @@ fn final_projection_and_other_views_do_not_change_state() {
 #[test]
 fn exchanges_form_no_cycle() {
     let dataflow = view(
-        "SELECT * FROM t JOIN (SELECT a, count(*) FROM t GROUP BY a) AS counts ON counts.a = t.k",
+        "SELECT t.*, n FROM t JOIN (SELECT a, count(*) AS n FROM t GROUP BY a) AS c ON c.a = t.k",
     );
     let mut edges: Vec<_> = dataflow.exchanges.iter().map(|it| (it.writer, it.reader)).collect();
     while !edges.is_empty() {

@@ -38,11 +38,11 @@ fn expiring_keys(harness: &Harness) -> usize {
 fn every_method_equals_the_query() {
     let calls = [
         "count(*)",
-        "count(b), sum(b), avg(b), sum(b * 0.1::float8), sum(b * INTERVAL '1 day')",
+        "count(b), sum(b), avg(b), sum(b * 0.1::float8) AS f, sum(b * INTERVAL '1 day') AS i",
         "bool_and(b > 1), bit_xor(b), var_samp(b), regr_count(b, k)",
         "min(b), max(b::text), any_value(b)",
         "count(*) FILTER (WHERE b > 2), max(k) FILTER (WHERE b < 2), sum(k)",
-        "count(DISTINCT b), sum(DISTINCT b), max(DISTINCT b), count(*)",
+        "count(DISTINCT b), sum(DISTINCT b), max(DISTINCT b), count(*) AS n",
         "array_agg(b ORDER BY k DESC), string_agg(DISTINCT b::text, '-'), jsonb_agg(b)",
         "percentile_cont(0.5) WITHIN GROUP (ORDER BY b), mode() WITHIN GROUP (ORDER BY b DESC)",
     ];
@@ -75,7 +75,8 @@ fn equal_values_with_different_scales_give_the_result_of_the_query() {
 fn values_that_exceed_the_size_of_a_key_keep_their_order() {
     let rows = "(SELECT repeat('x', 20000) || a AS x FROM t) texts";
     check(&format!(
-        "SELECT md5(min(x)), md5(max(x)), count(DISTINCT x), md5(string_agg(x, '' ORDER BY x DESC))
+        "SELECT md5(min(x)) AS low, md5(max(x)) AS high, count(DISTINCT x),
+             md5(string_agg(x, '' ORDER BY x DESC))
          FROM {rows}"
     ));
 }

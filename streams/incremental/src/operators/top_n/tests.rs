@@ -67,7 +67,7 @@ fn global_limit_selects_candidates_before_the_exchange() {
 #[test]
 fn renumbers_more_rows_than_a_batch_holds() {
     let sql = "CREATE TABLE t (k int PRIMARY KEY, a int);
-        CREATE MATERIALIZED VIEW v AS SELECT count(*), sum(n), sum(a * n) FROM (
+        CREATE MATERIALIZED VIEW v AS SELECT count(*), sum(n), sum(a * n) AS weighted FROM (
             SELECT a, row_number() OVER (ORDER BY a) AS n FROM t, generate_series(1, 700)) AS r
         WHERE n <= 1000";
     for seed in 0..3 {
