@@ -7,7 +7,7 @@
 use crate::lookup::{Declared, Responses};
 use crate::store::{GlobalStores, MemoryStores, StateEngine, StoreError};
 use crate::task::{Restoring, Task, TaskParts, changelog_output, store_specs};
-use crate::topology::{KeyedInput, TaskId, Topology};
+use crate::topology::{KeyedInput, TaskId, Topic, Topology};
 use crate::{Failure, Input, Output, ProcessError, Serde, SerdeError, Value};
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -132,6 +132,13 @@ impl TestDriver {
             let (mut task, commit) = restoring.finish()?.begin();
             task.finish_commit(commit, &vec![None; names.len()]).map_err(StoreError::from)?;
             task.configure_event_time(&self.topology, &self.application_id, &BTreeMap::new());
+            let partitions = BTreeMap::new();
+            task.open_batches(
+                &self.topology,
+                &self.application_id,
+                &partitions,
+                self.wall_clock_ms,
+            );
             task.connect_globals(&self.topology, &self.globals);
             self.tasks.push(Mutex::new(task));
         }
@@ -208,6 +215,9 @@ impl TestDriver {
     fn process_all(&mut self, mut queue: VecDeque<Input>) -> Result<(), DriverError> {
         for _ in 0..MAX_STEPS {
             let Some(mut input) = queue.pop_front() else {
+                if self.flush_next_batch_processor(&mut queue)? {
+                    continue;
+                }
                 return self.commit();
             };
             let next = self.offsets.entry(input.topic.clone()).or_default();
@@ -221,6 +231,11 @@ impl TestDriver {
             for (task, part) in self.tasks.iter_mut().zip(&self.topology.subtopologies) {
                 if part.sources.iter().any(|t| t.full_name(&self.application_id) == input.topic) {
                     let task = task.get_mut();
+                    if self.topology.batch_graph.is_some() {
+                        task.begin_batch(vec![input.clone()]);
+                        finish_work(task, self.wall_clock_ms, &mut out, &mut self.failures)?;
+                        continue;
+                    }
                     task.process(&input, &mut out, &mut self.failures)?;
                     while task.next_results(&mut out, &mut self.failures)?.is_some() {}
                 }
@@ -229,6 +244,30 @@ impl TestDriver {
             self.write(out, &mut queue);
         }
         Err(DriverError::Endless)
+    }
+
+    /// Flushes one batch processor, and returns whether any needed it. Upstream processors go first,
+    /// so that outputs have only the net change of a piped record.
+    fn flush_next_batch_processor(
+        &mut self,
+        queue: &mut VecDeque<Input>,
+    ) -> Result<bool, DriverError> {
+        if self.topology.batch_graph.is_none() {
+            return Ok(false);
+        }
+        let mut order: Vec<usize> = (0..self.tasks.len()).collect();
+        order.sort_by_cached_key(|part| self.topology.upstream(*part, Topic::is_repartition).len());
+        for subtopology in order {
+            let task = self.tasks[subtopology].get_mut();
+            if task.begin_flush(self.wall_clock_ms) {
+                let mut out = Vec::new();
+                finish_work(task, self.wall_clock_ms, &mut out, &mut self.failures)?;
+                self.check_stopped()?;
+                self.write(out, queue);
+                return Ok(true);
+            }
+        }
+        Ok(false)
     }
 
     /// Appends records to their topics, and to `queue` those that the topology reads.
@@ -385,4 +424,17 @@ impl TestDriver {
     pub fn topology(&self) -> &Topology {
         &self.topology
     }
+}
+
+/// Completes the batch or the flush of a task's batch processor.
+fn finish_work(
+    task: &mut Task,
+    now_ms: i64,
+    out: &mut Vec<Output>,
+    failures: &mut Vec<Failure>,
+) -> Result<(), StoreError> {
+    while let Some(chunk) = task.next_chunk(now_ms, failures)? {
+        out.extend(chunk.outputs);
+    }
+    Ok(())
 }

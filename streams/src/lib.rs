@@ -14,6 +14,7 @@
 //! * [`query`]: reading an app's stores at any of its workers, in Rust and over HTTP.
 //! * [`Task`] (`task`): one subtopology for one partition. Its only I/O is to its state
 //!   ([`StateStore`], `store`).
+//! * `batch`: the interface through which another engine, such as the one for SQL, executes tasks.
 //!
 //! # Examples
 //!
@@ -138,6 +139,8 @@
 //!   changes.
 
 pub mod app;
+#[doc(hidden)]
+pub mod batch;
 pub mod cel;
 mod compiler;
 mod datum;
@@ -171,6 +174,8 @@ mod window;
 pub use datum::Datum;
 pub use driver::{DriverError, TestDriver};
 pub use dsl::{KGroupedStream, KGroupedTable, KStream, KTable, StreamsBuilder};
+#[doc(hidden)]
+pub use format::csv::{CsvError, Dialect as CsvDialect};
 pub use format::{Codec, Fetch, Format, FormatError, Purpose};
 pub use health::data_problem::{DataProblem, DataProblems};
 pub use operators::{

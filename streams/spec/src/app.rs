@@ -23,6 +23,10 @@ pub struct AppSpec {
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub functions: Vec<Function>,
     pub pipelines: Vec<Pipeline>,
+    /// SQL statements that declare the inputs, the views and the outputs, instead of `sources`,
+    /// `tables` and `pipelines`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub sql: Option<String>,
     pub tests: Vec<AppTest>,
 }
 
@@ -35,7 +39,8 @@ impl AppSpec {
         tables.map(|table| &*table.name).chain(steps)
     }
 
-    /// The topics that the app reads, each with the path of the field that names it.
+    /// The topics that the app reads, each with the path of the field that names it. Omits those of
+    /// `sql`, which are known only once it is compiled.
     pub fn input_topics(&self) -> impl Iterator<Item = (String, &str)> {
         let sources = self.sources.iter().enumerate();
         let tables = self.tables.iter().enumerate();

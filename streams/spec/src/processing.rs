@@ -67,7 +67,7 @@ pub struct Processing {
     /// latest table update per key is forwarded, on commit or when the cache is full. This applies
     /// to output topics, and with `exactly_once_v2` also to downstream state. By default, only the
     /// input of a `summarize` step is merged, where that cannot change its final results. 0 forwards
-    /// every update immediately.
+    /// every update immediately. With `sql`, it is the memory for the views' state instead.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0))]
     pub cache_max_bytes: Option<i64>,
@@ -104,6 +104,12 @@ pub struct Processing {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(range(min = 0))]
     pub state_version: Option<i64>,
+    /// With 1, a single task computes all views of `sql`, so that every commit is correct for a
+    /// prefix of each input partition. By default, there is one task per partition, and views that
+    /// repartition their rows are correct once the app has caught up.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1, max = 1))]
+    pub parallelism: Option<i32>,
 }
 
 impl Processing {

@@ -2,7 +2,8 @@
 
 use super::logic::{LogicTracker, ProvenanceTracker};
 use super::{
-    aggregate_type, inputs, lookups, pipeline, processing, queries, repartitioning, tests_check,
+    aggregate_type, inputs, lookups, pipeline, processing, queries, repartitioning, sql,
+    tests_check,
 };
 use crate::compiler::formats::{NO_SCHEMA_FORMATS, SchemaFormats};
 use crate::compiler::{Compiler, Diagnostic, Environment, Topics};
@@ -65,6 +66,9 @@ pub(super) fn build(mut compiler: Compiler<'_>) -> Result<Compiled, Vec<Diagnost
     check_sizes(&mut compiler);
     if !compiler.compile_functions() {
         return Err(compiler.diagnostics);
+    }
+    if let Some(text) = &spec.sql {
+        return sql::build(compiler, text);
     }
     inputs::compile(&mut compiler);
     let mut logic = LogicTracker::new(spec, &compiler.graph);

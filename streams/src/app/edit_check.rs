@@ -36,7 +36,8 @@ pub fn check_edit(
 
 fn rejection(edited: &AppSpec, conflict: &Conflict) -> Diagnostic {
     let name = &conflict.name;
-    let (path, step) = owner(edited, name).unwrap_or(("pipelines".to_owned(), name));
+    let field = if edited.sql.is_some() { super::sql::PATH } else { "pipelines" };
+    let (path, step) = owner(edited, name).unwrap_or((field.to_owned(), name));
     Diagnostic::new(path, conflict.describe(&format!("`{step}`")))
 }
 

@@ -28,6 +28,7 @@ mod reference;
 mod repartitioning;
 mod result_schema;
 mod sink;
+mod sql;
 mod step;
 mod tests_check;
 mod tests_run;
@@ -35,6 +36,8 @@ mod tombstones;
 mod value_use;
 
 pub use crate::compiler::formats::{NoSchemaFormats, SchemaFormats, SchemaUse};
+#[doc(hidden)]
+pub use crate::compiler::sql::{SqlApp, SqlCompiler, SqlFunction};
 pub use crate::compiler::{Diagnostic, Environment};
 pub use crate::manifest::StateKind;
 pub use app_spec as spec;

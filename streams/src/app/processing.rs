@@ -6,15 +6,20 @@ use crate::topology::{
 };
 use app_spec::{AppSpec, Processing};
 
+fn is_read(compiler: &Compiler<'_>, topic: &str) -> bool {
+    compiler.spec.input_topics().any(|(_, read)| read == topic)
+        || compiler.topics.read.values().any(|(read, _)| read == topic)
+}
+
 pub(super) fn check(compiler: &mut Compiler<'_>, processing: &Processing) {
     if let Some(topic) = processing.dead_letter_topic.as_deref()
-        && compiler.spec.input_topics().any(|(_, read)| read == topic)
+        && is_read(compiler, topic)
     {
         let message = format!("the app reads `{topic}`: dead letters need a separate topic");
         compiler.report("processing.deadLetterTopic", message);
     }
     if let Some(topic) = processing.late_record_topic.as_deref()
-        && compiler.spec.input_topics().any(|(_, read)| read == topic)
+        && is_read(compiler, topic)
     {
         let message = format!("the app reads `{topic}`: late records need a separate topic");
         compiler.report("processing.lateRecordTopic", message);
@@ -44,6 +49,17 @@ pub(super) fn check(compiler: &mut Compiler<'_>, processing: &Processing) {
     }
     if processing.max_result_bytes.is_some_and(|bytes| bytes < 1024) {
         compiler.report("processing.maxResultBytes", "it must be 1024 or more");
+    }
+    match processing.parallelism {
+        None => {}
+        Some(1) if compiler.spec.sql.is_some() => {}
+        Some(1) => {
+            compiler.report("processing.parallelism", "it applies only to an app with `sql`")
+        }
+        Some(_) => {
+            let message = "it must be 1: remove the field to run one task per input partition";
+            compiler.report("processing.parallelism", message);
+        }
     }
     let is_classic = processing.group_protocol == Some(app_spec::GroupProtocol::Classic);
     match processing.standby_replicas {

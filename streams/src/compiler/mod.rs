@@ -13,6 +13,7 @@ mod flow;
 pub(crate) mod formats;
 mod functions;
 mod groups;
+pub(crate) mod sql;
 mod step;
 mod time_unit;
 

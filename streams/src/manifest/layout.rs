@@ -33,9 +33,13 @@ pub(super) fn layouts(topology: &Topology) -> BTreeMap<(StateKind, String), Layo
             && let Topic::Repartition(name) = &source.topic
             && details.keys.rerouted_from.is_none()
         {
-            let content = if source.changes { "changes of a table" } else { "events" };
+            let content = match details.fingerprint {
+                Some(fingerprint) => format!("the rows of query {fingerprint:016x}"),
+                None if source.changes => "changes of a table".to_owned(),
+                None => "events".to_owned(),
+            };
             let mut layout = Layout::from([
-                ("content".into(), content.to_owned()),
+                ("content".into(), content),
                 ("key".into(), details.key.to_string()),
                 ("value".into(), details.value.to_string()),
             ]);

@@ -66,6 +66,8 @@ pub(crate) enum Late {
     Window,
     History,
     Sort,
+    /// The watermark of a batch processor.
+    Watermark,
     Deduplicate,
     Timer,
     Retention,
@@ -77,7 +79,7 @@ impl Late {
     /// Returns whether the record goes to the topic for late records. One that the step processes
     /// nevertheless must not, because replaying that topic would duplicate it.
     pub(crate) fn is_routed(self) -> bool {
-        matches!(self, Late::Window | Late::History | Late::Sort)
+        matches!(self, Late::Window | Late::History | Late::Sort | Late::Watermark)
     }
 
     /// Returns the effect on the results, and the setting that avoids it.
@@ -88,6 +90,10 @@ impl Late {
             }
             Late::History => "it predates the table's history: increase the table's `versioned`",
             Late::Sort => "later records were already emitted: increase the step's `grace`",
+            Late::Watermark => {
+                "it is behind the watermark: increase the delay in the source's WATERMARK, or \
+                 processing.maxTaskIdleMs if its partition was idle"
+            }
             Late::Deduplicate => "it and its duplicates are emitted: increase the step's `within`",
             Late::Timer => "a timer can miss its cancellation: increase the step's `grace`",
             Late::Retention => {

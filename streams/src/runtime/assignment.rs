@@ -34,7 +34,7 @@ pub(super) fn tasks(
         for (id, inputs) in subtopology_tasks {
             let has_all_inputs =
                 inputs.len() == definition.sources.len() && inputs.iter().all(is_planned);
-            if !has_all_inputs && !definition.stores.is_empty() {
+            if !has_all_inputs && topology.is_copartitioned(definition) {
                 return Err(SessionError::PartitionsChanged(id));
             }
             tasks.insert(id, inputs);

@@ -88,7 +88,7 @@ impl<T: Clone> Pending<T> {
             for (first, run) in runs {
                 failed.extend(run.failures().await.into_iter().filter_map(|(number, error)| {
                     let number = first + number;
-                    Some((error, kept.get(number)?.clone(), causes.of(number)?.clone()))
+                    Some((error, kept.get(number)?.clone(), causes.of(number)?.into_owned()))
                 }));
             }
             self.records -= kept.len();

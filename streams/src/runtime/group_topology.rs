@@ -36,7 +36,7 @@ pub(super) fn describe(
                 .collect(),
             ..request::Subtopology::default()
         };
-        if !part.stores.is_empty() && part.sources.len() > 1 {
+        if topology.is_copartitioned(part) && part.sources.len() > 1 {
             described.copartition_groups.push(CopartitionGroup {
                 source_topics: (0..).take(described.source_topics.len()).collect(),
                 repartition_source_topics: (0..)

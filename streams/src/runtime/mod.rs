@@ -3,7 +3,7 @@
 //!
 //! * [`Worker`], [`WorkerHandle`]: start, status, stop.
 //! * `thread`: sessions and their poll → process → commit loop; `error`: why a session ends.
-//! * `polled`, `process`, `commit`: the steps of that loop.
+//! * `polled`, `process`, `commit`: the steps of that loop; `batches`: those for batch processors.
 //! * `rebalance`, `assignment`, `group_topology`: group membership, and opening and closing
 //!   `tasks`.
 //! * `context`: resources that tasks share, including schemas and queries; `globals`: global
@@ -33,6 +33,7 @@
 mod admin_http;
 mod assignment;
 mod background;
+mod batches;
 mod broker_check;
 mod cache_limit;
 mod changelogs;

@@ -70,7 +70,7 @@ impl NonTransactional {
                 && let Some((record, input)) =
                     results.records.get(next).zip(results.causes.of(next))
             {
-                skipped.push(self.skip_or_fail(&record.topic, input, error)?);
+                skipped.push(self.skip_or_fail(&record.topic, &input, error)?);
                 next += 1;
             }
         }

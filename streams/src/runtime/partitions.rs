@@ -31,7 +31,7 @@ impl<'a> Counts<'a> {
         existing: BTreeMap<Str, i32>,
     ) -> Result<Counts<'a>, NotCopartitioned> {
         let mut counts = Counts { topology, application_id, partitions: existing };
-        for part in topology.subtopologies().iter().filter(|part| !part.stores.is_empty()) {
+        for part in topology.subtopologies().iter().filter(|part| topology.is_copartitioned(part)) {
             counts.follow_existing(part)?;
         }
         let mut unresolved = topology.internal_topics(application_id);
@@ -82,9 +82,9 @@ impl<'a> Counts<'a> {
         if self.partitions.get(&topic.name).is_some_and(|current| *current >= count) {
             return false;
         }
-        let stateful = self.topology.subtopologies().iter().filter(|part| !part.stores.is_empty());
-        let copartitioned =
-            stateful.map(|part| self.sources(part)).find(|s| s.contains(&topic.name));
+        let parts = self.topology.subtopologies().iter();
+        let parts = parts.filter(|part| self.topology.is_copartitioned(part));
+        let copartitioned = parts.map(|part| self.sources(part)).find(|s| s.contains(&topic.name));
         let copartitioned = copartitioned.unwrap_or_else(|| vec![topic.name.clone()]);
         self.partitions.extend(copartitioned.into_iter().map(|name| (name, count)));
         true

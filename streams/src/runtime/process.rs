@@ -63,7 +63,6 @@ pub(super) fn check_topics(
 
 impl StreamThread {
     pub(super) fn process(&self, session: &mut Session) -> Result<(), SessionError> {
-        let ids: Vec<TaskId> = session.tasks.tasks.keys().copied().collect();
         // A rejected result is identified by its input, which for a merged update depends on flush
         // timing.
         let can_merge =
@@ -72,8 +71,11 @@ impl StreamThread {
         let cache_bytes = self.cross_session.lock().cache_limit.bytes(cache_bytes, Instant::now());
         session.sender.count_input(session.tasks.polled_bytes());
         session.tasks.share_caches(cache_bytes);
+        if self.context.topology.batch_graph.is_some() {
+            return self.process_batches(session);
+        }
         let mut results = Results::default();
-        for id in ids {
+        for id in session.tasks.ids() {
             let had_input = session.tasks.queues.get(&id).is_some_and(|queues| !queues.is_empty());
             loop {
                 let pause = self.run_task(session, id, &mut results)?;
@@ -151,6 +153,7 @@ impl StreamThread {
 
     /// Sends all cached updates before a commit.
     pub(super) fn flush_caches(&self, session: &mut Session) -> Result<(), SessionError> {
+        self.flush_batches(session)?;
         self.timed_flush(session, |session| {
             for id in session.tasks.cached.clone() {
                 while session.tasks.tasks.get_mut(&id).is_some_and(Task::flush_cache) {

@@ -432,6 +432,12 @@ impl StreamThread {
                 &context.application_id,
                 &session.plan.inputs,
             );
+            task.open_batches(
+                &context.topology,
+                &context.application_id,
+                &session.plan.inputs,
+                now_ms(),
+            );
             task.connect_globals(&context.topology, &session.globals.stores);
             context.shared_status.task_running(task.id(), task.counters());
             session.tasks.insert(task, inputs, context.topology.max_task_idle_ms());

@@ -1,8 +1,11 @@
 //! A task's unsent results and their inputs.
 
 use super::guarantee::record;
+use crate::batch::BatchCauses;
+use crate::task::Chunk;
 use crate::{Failure, Input, Output};
 use client::ProducerRecord;
+use std::borrow::Cow;
 
 /// Results per send. Small enough to stay in the CPU cache.
 const MAX_RECORDS: usize = 256;
@@ -27,24 +30,42 @@ pub(super) struct Results {
     pub failures: Vec<Failure>,
 }
 
-/// Inputs, each with the exclusive end index of its results.
+/// The input of each result.
 #[derive(Debug, Default)]
-pub(super) struct Causes(Vec<(usize, Input)>);
+pub(super) struct Causes {
+    /// Inputs, each with the exclusive end index of its results.
+    inputs: Vec<(usize, Input)>,
+    /// Replaces `inputs` for the results of a batch processor.
+    batch: Option<BatchCauses>,
+}
 
 impl Causes {
-    pub(super) fn of(&self, result: usize) -> Option<&Input> {
-        let (_, input) = self.0.get(self.0.partition_point(|(end, _)| *end <= result))?;
-        Some(input)
+    pub(super) fn of(&self, result: usize) -> Option<Cow<'_, Input>> {
+        if let Some(batch) = &self.batch {
+            return batch.of(result);
+        }
+        let (_, input) = self.inputs.get(self.inputs.partition_point(|(end, _)| *end <= result))?;
+        Some(Cow::Borrowed(input))
     }
 
     /// Takes the inputs, leaving the same capacity.
     pub(super) fn take(&mut self) -> Causes {
-        let empty = Causes(Vec::with_capacity(self.0.len().min(MAX_RECORDS)));
-        std::mem::replace(self, empty)
+        let inputs = Vec::with_capacity(self.inputs.len().min(MAX_RECORDS));
+        std::mem::replace(self, Causes { inputs, batch: None })
     }
 }
 
 impl Results {
+    /// Returns the results of a batch processor. No others may be added to them.
+    pub(super) fn of_chunk(chunk: Chunk, failures: Vec<Failure>) -> Results {
+        Results {
+            records: chunk.outputs.into_iter().map(record).collect(),
+            causes: Causes { inputs: Vec::new(), batch: Some(chunk.causes) },
+            bytes: chunk.bytes,
+            failures,
+        }
+    }
+
     #[inline]
     pub(super) fn add(&mut self, outputs: &mut Vec<Output>, input: Input) {
         if outputs.is_empty() {
@@ -55,7 +76,7 @@ impl Results {
         }
         self.bytes += input.bytes() + outputs.iter().map(Output::bytes).sum::<usize>();
         self.records.extend(outputs.drain(..).map(record));
-        self.causes.0.push((self.records.len(), input));
+        self.causes.inputs.push((self.records.len(), input));
     }
 
     /// Whether they should be sent before more are added.
@@ -64,9 +85,12 @@ impl Results {
     }
 
     pub(super) fn retain(&mut self, mut keep: impl FnMut(&ProducerRecord, &Input) -> bool) {
+        if let Some(batch) = &mut self.causes.batch {
+            return batch.retain(&mut self.records, keep);
+        }
         let mut records = std::mem::take(&mut self.records).into_iter();
         let mut first = 0;
-        for (end, input) in &mut self.causes.0 {
+        for (end, input) in &mut self.causes.inputs {
             let input_records = records.by_ref().take(*end - first);
             self.records.extend(input_records.filter(|record| keep(record, input)));
             first = std::mem::replace(end, self.records.len());

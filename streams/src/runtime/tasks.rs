@@ -52,6 +52,10 @@ impl Tasks {
         self.tasks.is_empty()
     }
 
+    pub(super) fn ids(&self) -> Vec<TaskId> {
+        self.tasks.keys().copied().collect()
+    }
+
     pub(super) fn inputs(&self) -> Inputs {
         self.queues
             .iter()
@@ -125,6 +129,13 @@ impl Tasks {
                 task.count_input(polled_bytes.div_ceil(self.cached.len()));
             }
         }
+    }
+
+    /// Divides `bytes` evenly among the batch processors that have state.
+    pub(super) fn share_batch_caches(&mut self, bytes: usize) {
+        let stateful_tasks = self.tasks.values().filter(|task| task.has_state()).count();
+        let share = bytes / stateful_tasks.max(1);
+        self.tasks.values_mut().for_each(|task| task.set_batch_cache_bytes(share));
     }
 
     /// Returns the bytes enqueued since the last [`Tasks::share_caches`].

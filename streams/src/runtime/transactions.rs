@@ -118,7 +118,7 @@ impl Transactions {
         let failed = sent.as_ref().err().and_then(rejection).and_then(|error| {
             let record = results.records.get(accepted.len())?;
             let input = results.causes.of(accepted.len())?;
-            Some((error, keep(record), input.clone()))
+            Some((error, keep(record), input.into_owned()))
         });
         self.pending.push(results, vec![(0, accepted)], |record| keep(&record));
         let Some(failed) = failed else { return Ok(sent?) };

@@ -18,11 +18,11 @@ use crate::platform::{JoinHandle, now_ms};
 use crate::raw_record::Input;
 use crate::task::{InputQueues, Task};
 use crate::topology::TaskId;
-use crate::watermark::{CaughtUp, Monitor, Offsets, Stalls};
+use crate::watermark::{CaughtUp, IdleSources, Monitor, Offsets, Stalls};
 
 /// Interval between offset snapshots while a task is waiting.
 const SNAPSHOT_INTERVAL_MS: i64 = 100;
-/// The interval while only the idle timeout needs them.
+/// The interval while only the idle timeout or batch processors need them.
 const IDLE_SNAPSHOT_INTERVAL_MS: i64 = 500;
 
 /// Shared between the worker's thread and its handle.
@@ -38,6 +38,7 @@ pub(super) struct Watermarks {
     monitor: Monitor,
     stalls: Stalls,
     caught_up: Option<CaughtUp>,
+    idle_sources: Option<IdleSources>,
     request: Option<JoinHandle<Result<Offsets, ClientError>>>,
     requested_ms: i64,
     is_failing: bool,
@@ -50,6 +51,7 @@ impl Watermarks {
             monitor,
             stalls: Stalls::default(),
             caught_up: CaughtUp::new(&context.topology, &context.application_id, &plan.inputs),
+            idle_sources: IdleSources::new(&context.topology, &context.application_id),
             request: None,
             requested_ms: 0,
             is_failing: false,
@@ -110,7 +112,8 @@ impl StreamThread {
             true => restoration.tasks.is_empty() && !tasks.is_empty(),
             false => tasks.queues.values().any(InputQueues::awaits_writers),
         };
-        if !needs_offsets && (is_bounded || watermarks.caught_up.is_none()) {
+        let detects_idleness = watermarks.caught_up.is_some() || watermarks.idle_sources.is_some();
+        if !needs_offsets && (is_bounded || !detects_idleness) {
             return Ok(());
         }
         let interval_ms =
@@ -118,6 +121,12 @@ impl StreamThread {
         let Some(offsets) = watermarks.poll(&self.context, plan, interval_ms)?.map(Arc::new) else {
             return Ok(());
         };
+        if !is_bounded && let Some(sources) = &mut watermarks.idle_sources {
+            for idle in sources.update(&offsets, watermarks.requested_ms) {
+                session.set_idle_source(&idle);
+            }
+            return Ok(());
+        }
         let partitions = watermarks.stalls.check(&offsets, watermarks.requested_ms);
         if !partitions.is_empty() {
             tracing::warn!(app = %self.context.application_id, ?partitions,

@@ -69,6 +69,11 @@ impl Scan {
         Scan { page_rows: 1, ..self }
     }
 
+    /// Sizes the first page for a caller that reads `rows` rows.
+    pub(crate) fn expecting(self, rows: usize) -> Scan {
+        Scan { page_rows: rows.clamp(1, MAX_PAGE_ROWS), ..self }
+    }
+
     /// Uses small pages, for scans that are retained between records.
     pub(crate) fn in_short_pages(self) -> Scan {
         Scan { max_page_rows: FIRST_PAGE_ROWS, ..self }

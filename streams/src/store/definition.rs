@@ -20,6 +20,8 @@ pub struct StoreDefinition {
     pub(crate) alignment: Option<Alignment>,
     /// Identifies the built-in aggregates whose results the rows are.
     pub(crate) aggregates: Option<Str>,
+    /// Identifies the contents of a batch processor's store. See [`crate::batch`].
+    pub(crate) fingerprint: Option<u64>,
 }
 
 /// The kind of a store.
@@ -65,6 +67,7 @@ impl StoreDefinition {
             is_time_queue: false,
             alignment: None,
             aggregates: None,
+            fingerprint: None,
         }
     }
 

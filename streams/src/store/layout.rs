@@ -28,10 +28,15 @@ pub(crate) enum RowLayout {
     AlignedWindows(Alignment),
     /// See [`StoreDefinition::aggregates`].
     Aggregates(Box<RowLayout>, Str),
+    /// See [`StoreDefinition::fingerprint`].
+    Opaque(u64),
 }
 
 impl RowLayout {
     pub(crate) fn of(store: &StoreDefinition) -> RowLayout {
+        if let Some(fingerprint) = store.fingerprint {
+            return RowLayout::Opaque(fingerprint);
+        }
         if let Some(aggregates) = &store.aggregates {
             let rows = RowLayout::of(&StoreDefinition { aggregates: None, ..store.clone() });
             return RowLayout::Aggregates(Box::new(rows), aggregates.clone());
@@ -57,6 +62,7 @@ impl RowLayout {
                 let id = format!("{}/{aggregates}", rows.number().unwrap_or_default());
                 Some(xxh3_64(id.as_bytes()).cast_signed())
             }
+            RowLayout::Opaque(fingerprint) => Some(fingerprint.cast_signed()),
             RowLayout::Versions => Some(-1),
             RowLayout::Sessions => Some(-2),
             RowLayout::JoinRecords => Some(-3),
@@ -77,6 +83,7 @@ impl fmt::Display for RowLayout {
             RowLayout::Aggregates(rows, aggregates) => {
                 write!(f, "{rows} with the aggregates {aggregates}")
             }
+            RowLayout::Opaque(fingerprint) => write!(f, "the state of query {fingerprint:016x}"),
             RowLayout::Versions => f.write_str("versions of each row"),
             RowLayout::Sessions => f.write_str("sessions"),
             RowLayout::JoinRecords => f.write_str("the records of a join"),

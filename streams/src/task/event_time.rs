@@ -241,6 +241,11 @@ impl Task {
         failures: &mut Vec<Failure>,
     ) -> Result<(), StoreError> {
         self.init(out, failures)?;
+        if self.batches.is_some() {
+            self.end_batches();
+            self.event_time.is_flushed = true;
+            return Ok(());
+        }
         if self.flush_cache() {
             return Ok(());
         }

@@ -195,6 +195,10 @@ impl Graph {
         })
     }
 
+    pub(super) fn count_records(&mut self, node_index: usize, records: u64) {
+        self.nodes[node_index].records += records;
+    }
+
     pub(super) fn count_drop(&mut self, node_index: usize, reason: DropReason) {
         self.nodes[node_index].drops.add(reason);
     }

@@ -6,6 +6,7 @@
 //! * `queues`: selects the next input record; `origin`: identifies duplicates.
 //! * `preview`: finds the lookup requests of queued records.
 //! * `source`, `process`, `graph`, `effects`, `cache`: record processing.
+//! * `batches`: processing by a [`crate::batch::BatchProcessor`] instead.
 //! * `event_time`: watermarks, late records and the end of input.
 //! * `initial_load`: applies a table's first rows early; `idle`: advances time without input.
 //! * `audit`: reports results that have missed a record; `outliers`: finds timestamps that are far
@@ -14,6 +15,7 @@
 //! * `restore`, `checkpoint`, `compare`, `rewrite`: restoring and standby tasks.
 
 mod audit;
+mod batches;
 mod cache;
 mod change;
 mod checkpoint;
@@ -38,6 +40,7 @@ mod restore;
 mod rewrite;
 mod source;
 
+pub(crate) use batches::Chunk;
 pub(crate) use commit::{Commit, FinishError, changelog_output};
 pub(crate) use committer::{Committer, Step};
 pub(crate) use outliers::Outlier;
@@ -105,6 +108,7 @@ pub struct Task {
     arena: Arena,
     cache: cache::Cache,
     event_time: event_time::EventTime,
+    batches: Option<batches::Batches>,
 }
 
 #[derive(Debug)]

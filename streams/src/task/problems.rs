@@ -142,10 +142,11 @@ impl Task {
         }
         for ((step, late), (origin, count)) in std::mem::take(&mut self.findings.late) {
             let Origin { topic, partition, offset } = origin;
-            let mut message = format!(
-                "a record is late (offset {offset} of partition {partition} of `{topic}`); {}",
-                late.advice()
-            );
+            let position = match late == Late::Watermark && offset < 0 {
+                true => String::new(),
+                false => format!(" (offset {offset} of partition {partition} of `{topic}`)"),
+            };
+            let mut message = format!("a record is late{position}; {}", late.advice());
             let reason =
                 if late == Late::Row { Reason::LateTableRows } else { Reason::LateRecords };
             if reason == Reason::LateRecords

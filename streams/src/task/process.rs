@@ -493,7 +493,7 @@ impl Task {
         }
     }
 
-    fn stop(&mut self, mut failure: Failure) {
+    pub(super) fn stop(&mut self, mut failure: Failure) {
         failure.shorten();
         self.stopped_by.get_or_insert(failure);
     }

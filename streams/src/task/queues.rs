@@ -17,6 +17,9 @@ use std::collections::{BTreeMap, VecDeque};
 
 /// A partition is paused above this size and resumed below half of it. One poll may overshoot it.
 const MAX_QUEUED_BYTES: usize = 4 * 1024 * 1024;
+/// A batch ends at either limit. It stays in the CPU cache, and delays a commit only briefly.
+const MAX_BATCH_RECORDS: usize = 512;
+const MAX_BATCH_BYTES: usize = 256 * 1024;
 
 #[derive(Debug)]
 struct Queued {
@@ -214,6 +217,28 @@ impl InputQueues {
             _ => self.select(now_ms, |_| false)?,
         };
         self.pop(input)
+    }
+
+    /// Returns consecutive records of one partition, and their leader epoch. It neither waits for an
+    /// input nor orders the records of different inputs, except by the first timestamp of each.
+    pub(crate) fn next_batch(&mut self) -> Option<(Vec<Input>, Option<i32>)> {
+        let has_multiple_inputs = self.has_multiple_inputs();
+        let ready = self.queues.iter_mut().filter(|queue| !queue.records.is_empty());
+        let queue = ready.min_by_key(|queue| queue.peek())?;
+        let leader_epoch = queue.records.front()?.leader_epoch;
+        let mut count = 0;
+        let mut bytes = 0;
+        for queued in queue.records.iter().take(MAX_BATCH_RECORDS) {
+            if queued.leader_epoch != leader_epoch || bytes >= MAX_BATCH_BYTES {
+                break;
+            }
+            count += 1;
+            bytes += size(&queued.input);
+        }
+        if has_multiple_inputs {
+            queue.bytes -= bytes;
+        }
+        Some((queue.records.drain(..count).map(|queued| queued.input).collect(), leader_epoch))
     }
 
     /// Returns the next record of the queue with this index.

@@ -356,6 +356,7 @@ impl Restoring {
             arena: Default::default(),
             cache: super::cache::Cache::default(),
             event_time: super::event_time::EventTime::default(),
+            batches: None,
         }
     }
 }

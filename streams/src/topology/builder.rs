@@ -8,7 +8,8 @@ use protocol::Str;
 use super::split::split;
 use super::{
     ChoosePartitions, CustomPartitioner, DEFAULT_MAX_RECORD_BYTES, Node, NodeDetails, NodeId,
-    NodeKind, Partitioner, Sink, Source, TimestampExtractor, Topic, Topology, Windowing,
+    NodeKind, Partitioner, Sink, Source, Subtopology, TimestampExtractor, Topic, Topology,
+    Windowing,
 };
 use crate::processor::{self, Supplier, TableView, ValueFn};
 use crate::store::{StoreDefinition, StoreKind, StoreSpec};
@@ -73,6 +74,10 @@ impl GraphBuilder {
 
     fn fail(&mut self, error: TopologyError) {
         self.error.get_or_insert(error);
+    }
+
+    pub(super) fn take_error(&mut self) -> Result<(), TopologyError> {
+        self.error.take().map_or(Ok(()), Err)
     }
 
     /// Generates a name for an unnamed stateless step.
@@ -196,7 +201,7 @@ impl GraphBuilder {
         self.add_topic_node(name, NodeKind::Sink(sink), formats, &[parent])
     }
 
-    fn add_topic_node(
+    pub(super) fn add_topic_node(
         &mut self,
         name: &str,
         kind: NodeKind,
@@ -344,15 +349,18 @@ impl GraphBuilder {
                 self.error.get_or_insert(TopologyError::SourceTwice(source.topic.to_string()));
             }
         }
-        if let Some(error) = self.error {
-            return Err(error);
-        }
+        self.take_error()?;
         if seen.is_empty() {
             return Err(TopologyError::NoSource);
         }
         self.declare_key_filters();
         let subtopologies = split(&self.nodes);
-        let topology = Topology {
+        Ok(self.assemble(subtopologies).with_ordering().with_projection().with_merging())
+    }
+
+    /// Returns the topology with default settings, and without optimizations.
+    pub(super) fn assemble(self, subtopologies: Vec<Subtopology>) -> Topology {
+        Topology {
             initial_loads: self.initial_loads(),
             nodes: self.nodes,
             details: self.details,
@@ -372,8 +380,8 @@ impl GraphBuilder {
             late_records: None,
             logs_record_data: false,
             warnings: Vec::new(),
-        };
-        Ok(topology.with_ordering().with_projection().with_merging())
+            batch_graph: None,
+        }
     }
 
     /// Materializes the output of `parent` as a table in `store`. The node has the store's name.

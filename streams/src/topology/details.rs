@@ -38,6 +38,8 @@ pub(crate) struct NodeDetails {
     pub value: Format,
     /// Explicit partition count of a source's repartition topic.
     pub partitions: Option<i32>,
+    /// Identifies the contents of the exchange that a source reads. See [`crate::batch`].
+    pub fingerprint: Option<u64>,
     pub timestamp: Option<TimestampExtractor>,
     /// Windows of the nearest upstream windowed aggregation.
     pub windowing: Option<super::Windowing>,
@@ -77,6 +79,7 @@ impl NodeDetails {
             key,
             value,
             partitions: None,
+            fingerprint: None,
             timestamp: None,
             partitioner: None,
             custom_partitioner: None,

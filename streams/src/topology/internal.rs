@@ -62,6 +62,15 @@ impl Topology {
             }
         }
         for (subtopology, part) in self.subtopologies.iter().enumerate() {
+            // An exchange without a writer exists so that its reader has a task.
+            let is_written = |topic| self.subtopologies.iter().any(|it| it.sinks.contains(topic));
+            for topic in part.sources.iter().filter(|topic| topic.is_repartition()) {
+                if self.batch_graph.is_some() && !is_written(topic) {
+                    let name = topic.full_name(application_id);
+                    let kind = InternalTopicKind::Repartition;
+                    topics.push(InternalTopic { name, kind, subtopology });
+                }
+            }
             for store in &part.stores {
                 let name = self.stores[*store].changelog(application_id);
                 let kind = InternalTopicKind::Changelog;

@@ -9,6 +9,7 @@
 //! move state.
 
 mod ancestors;
+mod batched;
 mod builder;
 mod cached;
 mod describe;
@@ -97,6 +98,8 @@ pub struct Topology {
     pub(crate) globals: global::Globals,
     pub(crate) lookups: lookups::Lookups,
     pub(crate) queryable: BTreeMap<Str, Queryable>,
+    /// Set if batch processors execute the nodes.
+    pub(crate) batch_graph: Option<std::sync::Arc<crate::batch::BatchGraph>>,
 }
 
 /// A connected part of the topology.

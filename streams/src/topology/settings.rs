@@ -134,6 +134,7 @@ impl Topology {
                 || !self.lookups.steps.is_empty()
                 || self.subtopologies.iter().any(requires_transactions)
                 || self.merges_updates()
+                || self.batch_graph.as_ref().is_some_and(|graph| graph.needs_transactions())
         };
         match self.settings.guarantee {
             Some(chosen) => chosen,

@@ -17,12 +17,21 @@ pub(super) fn split(nodes: &[Node]) -> Vec<Subtopology> {
             groups.join(i, first);
         }
     }
+    group(nodes, |node| groups.root(node))
+}
+
+/// Returns one part for each result of `part_of`, in ascending order.
+pub(super) fn group(nodes: &[Node], mut part_of: impl FnMut(usize) -> usize) -> Vec<Subtopology> {
     let mut parts: BTreeMap<usize, Subtopology> = BTreeMap::new();
     for (i, node) in nodes.iter().enumerate() {
-        let part = parts.entry(groups.root(i)).or_default();
+        let part = parts.entry(part_of(i)).or_default();
         part.nodes.push(NodeId(i));
         match &node.kind {
-            NodeKind::Source(source) => part.sources.push(source.topic.clone()),
+            NodeKind::Source(source) => {
+                if !part.sources.contains(&source.topic) {
+                    part.sources.push(source.topic.clone());
+                }
+            }
             NodeKind::Sink(sink) => {
                 if !part.sinks.contains(&sink.topic) {
                     part.sinks.push(sink.topic.clone());

@@ -7,12 +7,14 @@
 //! * `stamp`: the writer's side, and the record header.
 //! * `lanes`: the reader's queue for each writer.
 //! * `monitor`: detects idle writers and the end of input from the group's offsets.
+//! * `idle_sources`: detects idle writers for batch processors, which have their own watermarks.
 //! * `caught_up`: measures the time that counts towards the idle timeout.
 //! * `stalls`: finds the partitions to report when a wait is long.
 //!
 //! `topology::ordering` selects the topics, and `task::event_time` applies watermarks to a task.
 
 mod caught_up;
+mod idle_sources;
 mod lanes;
 mod monitor;
 mod stalls;
@@ -21,6 +23,7 @@ mod stamp;
 mod tests;
 
 pub(crate) use caught_up::CaughtUp;
+pub(crate) use idle_sources::{IdleSource, IdleSources};
 pub(crate) use lanes::Lanes;
 pub(crate) use monitor::{IdleWriter, Monitor, Offsets};
 pub(crate) use stalls::Stalls;

@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 /// Minimum time by which a producer's write may trail its later writes to other partitions.
-const MIN_IDLE_MS: i64 = 200;
+pub(super) const MIN_IDLE_MS: i64 = 200;
 
 /// A snapshot of all input partitions of an app.
 #[derive(Debug, Default)]
@@ -32,7 +32,7 @@ impl Offsets {
     }
 
     /// Returns whether `partitions` are committed up to their ends in `target`.
-    fn has_reached<'a>(
+    pub(super) fn has_reached<'a>(
         &self,
         target: &Offsets,
         partitions: impl IntoIterator<Item = &'a TopicPartition>,

@@ -54,7 +54,7 @@ pub(super) fn cells(topology: &Topology) -> Vec<Cell> {
         let index = shared.unwrap_or(cells.len());
         if shared.is_none() {
             cells.push(cell(
-                describe(topology, node),
+                describe(topology, i, node),
                 parents.remove(&i).unwrap_or_default(),
                 &cells,
             ));
@@ -100,8 +100,10 @@ fn cell(described: (Kind, String, String), parents: Vec<usize>, earlier: &[Cell]
     Cell { kind, name, detail, parents, row, column }
 }
 
-fn describe(topology: &Topology, node: &Node) -> (Kind, String, String) {
-    let types = format!("{} → {}", node.key, node.value);
+fn describe(topology: &Topology, index: usize, node: &Node) -> (Kind, String, String) {
+    let step = topology.batch_graph.as_ref().and_then(|graph| graph.steps.get(index));
+    let types = || format!("{} → {}", node.key, node.value);
+    let detail = step.map_or_else(types, |step| step.description.clone());
     let topic = match &node.kind {
         NodeKind::Source(source) => &source.topic,
         NodeKind::Sink(sink) => &sink.topic,
@@ -109,7 +111,8 @@ fn describe(topology: &Topology, node: &Node) -> (Kind, String, String) {
             let stores = node.stores.iter().filter_map(|store| topology.stores().get(*store));
             let stores: Vec<&str> = stores.map(|store| store.name.as_str()).collect();
             return match stores.as_slice() {
-                [] => (Kind::Step, node.name.clone(), types),
+                [] => (Kind::Step, node.name.clone(), detail),
+                _ if step.is_some() => (Kind::StatefulStep, node.name.clone(), detail),
                 stores => {
                     (Kind::StatefulStep, node.name.clone(), format!("store {}", stores.join(", ")))
                 }
@@ -118,5 +121,5 @@ fn describe(topology: &Topology, node: &Node) -> (Kind, String, String) {
     };
     let kind =
         if matches!(topic, Topic::External(_)) { Kind::Topic } else { Kind::RepartitionTopic };
-    (kind, topic.to_string(), format!("topic: {types}"))
+    (kind, topic.to_string(), format!("topic: {detail}"))
 }

@@ -14,15 +14,15 @@ const BYTE_ORDER_MARK: char = '\u{feff}';
 
 /// The syntax of a line.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Dialect {
-    pub(super) separator: char,
+pub struct Dialect {
+    pub separator: char,
     /// Whether whitespace around unquoted cells is removed.
-    pub(super) trims: bool,
+    pub trims: bool,
 }
 
 impl Dialect {
     /// The default separator is a comma.
-    pub(crate) fn new(separator: Option<&str>) -> Result<Dialect, CsvError> {
+    pub fn new(separator: Option<&str>) -> Result<Dialect, CsvError> {
         match separator.unwrap_or(",").parse() {
             Ok('"' | '\r' | '\n') | Err(_) => Err(CsvError::Separator),
             Ok(separator) => Ok(Dialect { separator, trims: false }),
@@ -30,7 +30,8 @@ impl Dialect {
     }
 
     /// Splits a line into cells, ignoring a byte order mark and the line ending.
-    pub(crate) fn split(self, line: &str) -> Result<Vec<Cow<'_, str>>, CsvError> {
+    /// A cell is [`Cow::Owned`] if and only if it was quoted.
+    pub fn split(self, line: &str) -> Result<Vec<Cow<'_, str>>, CsvError> {
         let mut rest = line.trim_start_matches(BYTE_ORDER_MARK).trim_end_matches(['\r', '\n']);
         let mut cells = Vec::with_capacity(INITIAL_CELLS);
         for number in 1..=MAX_CELLS {
@@ -104,7 +105,7 @@ impl Dialect {
         Ok(line)
     }
 
-    fn needs_quotes(self, cell: &str) -> bool {
+    pub fn needs_quotes(self, cell: &str) -> bool {
         cell.contains(|c| c == self.separator || matches!(c, '"' | '\r' | '\n' | BYTE_ORDER_MARK))
             || cell.starts_with(char::is_whitespace)
             || cell.ends_with(char::is_whitespace)

@@ -5,7 +5,7 @@
 
 mod line;
 
-pub(crate) use line::Dialect;
+pub use line::Dialect;
 
 use super::{Codec, FormatError};
 use crate::value::{MapTemplate, map};
@@ -17,7 +17,7 @@ use protocol::Str;
 use std::borrow::Cow;
 
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum CsvError {
+pub enum CsvError {
     #[error(
         "a CSV separator is one character other than a quote or a line break, such as \";\" or \"\\t\""
     )]

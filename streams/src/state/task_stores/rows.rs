@@ -45,6 +45,22 @@ impl TaskStores {
         Ok(value.map(|value| (value, timestamp_ms)))
     }
 
+    /// Returns the value of a key without adding it to the cache, for a caller that has its own.
+    pub(crate) fn get_uncached(
+        &mut self,
+        store: usize,
+        key: &[u8],
+    ) -> Result<Option<Bytes>, StoreError> {
+        let cache = self.cache(store);
+        if let Some(index) = cache.find(key) {
+            return Ok(cache.change(index).0);
+        }
+        if key.len() > MAX_KEY_BYTES || !cache.may_be_stored(key) {
+            return Ok(None);
+        }
+        Ok(self.read_committed(store, key)?.0)
+    }
+
     /// Loads a row that was not `found` in the cache, unless it is known to be absent.
     fn or_load(
         &self,
@@ -106,10 +122,21 @@ impl TaskStores {
         value: Option<Bytes>,
         timestamp_ms: i64,
     ) -> Result<(), ProcessError> {
-        self.check_size(store, key.len(), value.as_ref().map_or(0, Bytes::len))?;
+        self.put_slice(store, key, value.as_deref(), timestamp_ms)
+    }
+
+    /// Like [`TaskStores::put_raw`], for a borrowed value.
+    pub(crate) fn put_slice(
+        &mut self,
+        store: usize,
+        key: &[u8],
+        value: Option<&[u8]>,
+        timestamp_ms: i64,
+    ) -> Result<(), ProcessError> {
+        self.check_size(store, key.len(), value.map_or(0, <[u8]>::len))?;
         let cache = self.cache(store);
         let found = cache.find(key);
-        cache.put(key, found, Text::copy(value.as_deref()), timestamp_ms);
+        cache.put(key, found, Text::copy(value), timestamp_ms);
         Ok(())
     }
 
