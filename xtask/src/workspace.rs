@@ -62,6 +62,7 @@ const OPTIONAL_DIRS: &[&str] = &[
     "services/rest-proxy",
     "streams/formats",
     "streams/incremental",
+    "streams/sql",
     "testing/bench",
     "testing/faults",
     "testing/sql-oracle",

@@ -1,0 +1,32 @@
+//! Runs the `sql` of a `StreamsApp` in the tasks of the Streams runtime.
+//!
+//! ```text
+//! text ─ sql ─► Program ─ sql-incremental ─► Dataflow ─ graph ─► BatchGraph ─ streams ─► Topology
+//! ```
+//!
+//! Pass [`Sql`] to `streams::app::Environment::with_sql`. The functions of `streams::app` then
+//! compile, check, test and compare SQL apps like any others.
+//!
+//! * `compile`: plans the statements; `app`: the result, which all tasks share.
+//! * `graph`: describes the dataflow to the runtime.
+//! * `processor`: runs the fragments of one task; `storage`, `outputs`: their access to the runtime.
+//! * [`codec`]: converts between records and rows.
+//!
+//! # Invariants
+//!
+//! - Each node of the dataflow is the step with the same index, and each store keeps its index.
+//! - A fragment is a subtopology, except that fragments which read the same topic share one.
+//! - A sink's fingerprint also covers the encoding of its records, so that renaming a column of an
+//!   updating view rewrites its topic.
+
+#![doc(hidden)]
+
+mod app;
+pub mod codec;
+mod compile;
+mod graph;
+mod outputs;
+mod processor;
+mod storage;
+
+pub use compile::Sql;

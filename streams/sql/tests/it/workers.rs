@@ -1,0 +1,142 @@
+//! Workers against a broker in this process.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::time::Duration;
+
+use broker_testing::TestBroker;
+use client::{
+    AutoOffsetReset, Client, ClientConfig, Consumer, ConsumerConfig, Isolation, NewTopic, Producer,
+    ProducerConfig, ProducerRecord, TopicPartition,
+};
+use serde_json::{Value, json};
+use streams::{Worker, WorkerConfig, WorkerHandle};
+use tempfile::TempDir;
+
+use crate::{ORDERS, TOTALS, compile, spec};
+
+const PARTITIONS: i32 = 3;
+const TIMEOUT: Duration = Duration::from_secs(90);
+const POLL: Duration = Duration::from_millis(50);
+
+const CLICKS: &str = "
+    CREATE SOURCE clicks (page text, ts timestamptz, WATERMARK FOR ts AS ts - INTERVAL '1 second');
+    CREATE MATERIALIZED VIEW visits AS
+    SELECT page, window_start, count(*) AS n FROM TUMBLE(clicks, ts, INTERVAL '1 minute')
+    GROUP BY page, window_start EMIT ON WINDOW CLOSE;";
+
+struct Cluster {
+    client: Client,
+    broker: TestBroker,
+}
+
+/// A worker with an empty state directory.
+struct Running {
+    worker: WorkerHandle,
+    _state: TempDir,
+}
+
+impl Cluster {
+    async fn start(topics: &[&str]) -> Self {
+        let broker = TestBroker::start(&[]).await;
+        let client = Client::new(ClientConfig::new(&broker.bootstrap()));
+        let topics = topics.iter().map(|name| NewTopic::new(*name).with_partitions(PARTITIONS));
+        for (_, created) in client.admin().create_topics(topics.collect()).await.unwrap() {
+            created.unwrap();
+        }
+        Self { client, broker }
+    }
+
+    async fn run(&self, statements: &[&str]) -> Running {
+        let state = TempDir::new().unwrap();
+        let config = WorkerConfig {
+            bootstrap: self.broker.bootstrap(),
+            application_id: "app".to_owned(),
+            state_dir: state.path().to_owned(),
+            topology: Arc::new(compile(&spec(statements, json!({})))),
+            commit_interval_ms: 50,
+            admin_listen: None,
+        };
+        Running { worker: Worker::start(config).await.unwrap(), _state: state }
+    }
+
+    async fn produce(&self, topic: &str, records: impl IntoIterator<Item = (i32, Value)>) {
+        let producer = Producer::new(&self.client, ProducerConfig::default());
+        for (partition, value) in records {
+            let mut record = ProducerRecord::new(topic.to_owned(), value.to_string());
+            record.partition = Some(partition);
+            drop(producer.send(record).await.unwrap());
+        }
+        producer.close().await.unwrap();
+    }
+
+    /// Waits until the latest committed `field` of each `key` is as expected.
+    async fn expect(&self, topic: &str, (key, field): (&str, &str), expected: Value) {
+        let config = ConsumerConfig {
+            auto_offset_reset: AutoOffsetReset::Earliest,
+            isolation: Isolation::ReadCommitted,
+            ..ConsumerConfig::default()
+        };
+        let consumer = Consumer::new(&self.client, config);
+        let partitions =
+            (0..PARTITIONS).map(|number| TopicPartition::new(topic.to_owned(), number));
+        consumer.assign(partitions.collect());
+        let mut rows = BTreeMap::new();
+        let read = async {
+            while json!(rows) != expected {
+                for record in consumer.poll(POLL).await.unwrap() {
+                    let Some(value) = record.value else { continue };
+                    let row: Value = serde_json::from_slice(&value).unwrap();
+                    rows.insert(row[key].as_str().unwrap().to_owned(), row[field].clone());
+                }
+            }
+        };
+        let outcome = tokio::time::timeout(TIMEOUT, read).await;
+        assert!(outcome.is_ok(), "expected {expected}, found {rows:?}");
+    }
+}
+
+impl Running {
+    async fn catch_up(&self) {
+        tokio::time::timeout(TIMEOUT, self.worker.caught_up()).await.unwrap().unwrap();
+    }
+}
+
+fn orders(count: i32) -> impl Iterator<Item = (i32, Value)> {
+    let customer = |number| if number % 2 == 0 { "a" } else { "b" };
+    (0..count).map(move |n| (n % PARTITIONS, json!({"customer": customer(n), "amount": 2})))
+}
+
+fn click(partition: i32, page: &str, time: &str) -> (i32, Value) {
+    (partition, json!({"page": page, "ts": format!("2020-01-01T{time}Z")}))
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn restores_state_from_changelogs_and_rebuilds_it_after_an_edit() {
+    let cluster = Cluster::start(&["orders", "totals"]).await;
+    for total in [3_000, 6_000] {
+        cluster.produce("orders", orders(3_000)).await;
+        cluster.produce("orders", [(0, json!({"amount": "x"}))]).await;
+        let running = cluster.run(&[ORDERS, TOTALS]).await;
+        running.catch_up().await;
+        cluster.expect("totals", ("customer", "total"), json!({"a": total, "b": total})).await;
+        assert!(running.worker.first_dead_letter().is_some());
+        running.worker.shutdown().await;
+    }
+    let running = cluster.run(&[ORDERS, &TOTALS.replace("sum(amount)", "max(amount)")]).await;
+    cluster.expect("totals", ("customer", "total"), json!({"a": 2, "b": 2})).await;
+    running.worker.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn windows_close_despite_an_empty_partition_and_at_the_end_of_input() {
+    let cluster = Cluster::start(&["clicks", "visits"]).await;
+    let clicks = [click(0, "a", "00:00:01"), click(1, "a", "00:00:02"), click(0, "b", "00:01:30")];
+    cluster.produce("clicks", clicks).await;
+    let running = cluster.run(&[CLICKS]).await;
+    cluster.expect("visits", ("page", "n"), json!({"a": 2})).await;
+    running.worker.end_input();
+    running.catch_up().await;
+    cluster.expect("visits", ("page", "n"), json!({"a": 2, "b": 1})).await;
+    running.worker.shutdown().await;
+}
