@@ -246,8 +246,8 @@ impl TestDriver {
         Err(DriverError::Endless)
     }
 
-    /// Flushes one batch processor, and returns whether any needed it. Upstream processors go first,
-    /// so that outputs have only the net change of a piped record.
+    /// Flushes one batch processor, and returns whether any needed it. Upstream processors go
+    /// first, so that outputs have only the net change of a piped record.
     fn flush_next_batch_processor(
         &mut self,
         queue: &mut VecDeque<Input>,

@@ -21,8 +21,8 @@ pub struct Sql;
 impl Sql {
     /// Returns a compiler that also knows the topics of `catalog`.
     ///
-    /// A [`RegistryCatalog`] is itself such a compiler, so the callback of [`RegistryCatalog::load`]
-    /// can compile the app with its argument.
+    /// A [`RegistryCatalog`] is itself such a compiler, so the callback of
+    /// [`RegistryCatalog::load`] can compile the app with its argument.
     pub fn with_catalog(catalog: RegistryCatalog) -> impl SqlCompiler + Clone + Debug {
         catalog
     }

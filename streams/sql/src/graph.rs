@@ -112,7 +112,10 @@ fn describe_sink(app: &App, id: SinkId, has_registry: bool) -> StepKind {
 }
 
 fn describe_topic(topic: &Topic, Formats { key, value }: Formats) -> ExternalTopic {
-    let key_format = topic.key_format.or(topic.value_format);
+    let key_format = topic.key_format.or(match topic.value_format {
+        Some(Format::Bytes) => Some(Format::Text),
+        format => format,
+    });
     ExternalTopic {
         name: topic.name.clone(),
         formats: (key, value),

@@ -9,7 +9,8 @@
 //!
 //! * `compile`: plans the statements; `app`: the result, which all tasks share.
 //! * `graph`: describes the dataflow to the runtime.
-//! * `processor`: runs the fragments of one task; `storage`, `outputs`: their access to the runtime.
+//! * `processor`: runs the fragments of one task; `storage`, `outputs`: their access to the
+//!   runtime.
 //! * [`codec`]: converts between records and rows.
 //!
 //! # Invariants

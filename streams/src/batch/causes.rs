@@ -36,8 +36,8 @@ impl BatchCauses {
     pub(crate) fn of(&self, result: usize) -> Option<Cow<'_, Input>> {
         match *self.causes.get(result)? {
             Cause::Record(index) => self.records.get(index as usize).map(Cow::Borrowed),
-            // If a topic keeps rejecting different results of one input, the runtime skips them all.
-            // A placeholder for each key limits that to the key whose results are rejected.
+            // If a topic keeps rejecting different results of one input, the runtime skips them
+            // all. A placeholder for each key limits that to the key whose results are rejected.
             Cause::Key(hash) => {
                 Some(Cow::Owned(Input { offset: -1 - i64::from(hash), ..Input::none() }))
             }

@@ -14,8 +14,8 @@ pub struct StoreId(pub usize);
 
 /// The steps of an app. They determine its topics, tasks, metrics and manifest.
 ///
-/// A *fingerprint* is a hash of everything that determines the contents and the format of a store or
-/// a topic. It is persisted. An edit that changes it rebuilds those contents, or is rejected.
+/// A *fingerprint* is a hash of everything that determines the contents and the format of a store
+/// or a topic. It is persisted. An edit that changes it rebuilds those contents, or is rejected.
 #[derive(Clone, Debug)]
 pub struct BatchGraph {
     /// Each step follows its inputs.

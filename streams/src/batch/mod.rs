@@ -41,8 +41,8 @@ pub enum Progress {
 
 /// Executes the steps of one task.
 ///
-/// An error that a method returns stops the app, unless it is a [`ProcessError::Store`], after which
-/// the task restarts. A failure of one record goes to [`Writer::fail`] instead.
+/// An error that a method returns stops the app, unless it is a [`ProcessError::Store`], after
+/// which the task restarts. A failure of one record goes to [`Writer::fail`] instead.
 pub trait BatchProcessor: Debug + Send {
     /// Processes consecutive records of one topic. `source` is the first step that reads it.
     fn process(

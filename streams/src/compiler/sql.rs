@@ -1,4 +1,5 @@
-//! The interface to the SQL compiler, which is in another crate so that it can be left out of a build.
+//! The interface to the SQL compiler, which is in another crate so that it can be left out of a
+//! build.
 
 use super::Diagnostic;
 use crate::batch::BatchGraph;

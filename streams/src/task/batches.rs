@@ -1,7 +1,7 @@
 //! Runs a task's [`BatchProcessor`], which takes the place of its graph.
 //!
-//! [`Task::begin_batch`] and [`Task::begin_flush`] start work, and [`Task::next_chunk`] does it. The
-//! work must be complete before the task takes other work or commits.
+//! [`Task::begin_batch`] and [`Task::begin_flush`] start work, and [`Task::next_chunk`] does it.
+//! The work must be complete before the task takes other work or commits.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

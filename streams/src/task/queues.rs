@@ -219,8 +219,8 @@ impl InputQueues {
         self.pop(input)
     }
 
-    /// Returns consecutive records of one partition, and their leader epoch. It neither waits for an
-    /// input nor orders the records of different inputs, except by the first timestamp of each.
+    /// Returns consecutive records of one partition, and their leader epoch. It neither waits for
+    /// an input nor orders the records of different inputs, except by the first timestamp of each.
     pub(crate) fn next_batch(&mut self) -> Option<(Vec<Input>, Option<i32>)> {
         let has_multiple_inputs = self.has_multiple_inputs();
         let ready = self.queues.iter_mut().filter(|queue| !queue.records.is_empty());

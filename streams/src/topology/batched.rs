@@ -1,7 +1,7 @@
 //! Builds the topology of a [`BatchGraph`], including the data for its manifest.
 //!
-//! Each step becomes the node with the same index. Tasks use these nodes only for their names, topics
-//! and counters.
+//! Each step becomes the node with the same index. Tasks use these nodes only for their names,
+//! topics and counters.
 
 use super::split::group;
 use super::{

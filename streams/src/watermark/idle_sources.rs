@@ -1,8 +1,9 @@
 //! Detects the idle source partitions of a [`BatchGraph`](crate::batch::BatchGraph).
 //!
-//! Batch processors merge watermarks themselves, and only need to know which writers not to wait for.
-//! A partition is idle if it is committed to its end, and that end has not moved for some time. A task
-//! that is slow, restoring or offline has uncommitted input, so it is never treated as idle.
+//! Batch processors merge watermarks themselves, and only need to know which writers not to wait
+//! for. A partition is idle if it is committed to its end, and that end has not moved for some
+//! time. A task that is slow, restoring or offline has uncommitted input, so it is never treated as
+//! idle.
 
 use super::Offsets;
 use super::monitor::MIN_IDLE_MS;
