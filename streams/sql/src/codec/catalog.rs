@@ -1,0 +1,168 @@
+//! Describes topics by the latest schemas of the subjects `TOPIC-key` and `TOPIC-value`.
+//!
+//! A topic is a table if it has change events, or if its records are named `NAME.Key` and
+//! `NAME.Value`. Change data capture names unwrapped rows so, and so does the sink of an updating
+//! view. Any other topic is append-only, because a key alone does not say that rows are replaced.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::mem;
+use std::sync::Arc;
+
+use connect_api::Schema;
+use connect_formats::registry::RegistryError;
+use parking_lot::Mutex;
+use sql::relation::{Definition, Envelope, Format, Origin, Source, Topic};
+use sql::{Catalog, Relation};
+use sql_expr::user::UserFunction;
+use sql_types::{Error, Field, Result, SqlState, Type};
+
+use super::connect::column_of;
+use super::registry::{Registry, WriterSchema};
+
+/// The number of topics that one text can look up.
+const MAX_TOPICS: usize = 256;
+const NOT_FOUND: u16 = 404;
+
+/// The relations of the topics whose schemas have been loaded. It has no functions.
+#[derive(Clone, Debug, Default)]
+pub struct RegistryCatalog {
+    topics: BTreeMap<String, Result<Option<Relation>>>,
+    /// The topics that the planner asked for before they were loaded. Clones share it.
+    requested: Arc<Mutex<BTreeSet<String>>>,
+}
+
+impl RegistryCatalog {
+    /// Loads the topics that `plan` looks up.
+    ///
+    /// The planner cannot wait, and stops at the first topic that it does not find. So `plan` is
+    /// repeated until it asks for no new topic.
+    ///
+    /// # Errors
+    ///
+    /// If the registry is unavailable or denies access. An unusable schema is instead an error of
+    /// the statement that reads its topic.
+    pub async fn load(
+        registry: &Registry,
+        mut plan: impl FnMut(&Self),
+    ) -> Result<Self, RegistryError> {
+        let mut catalog = Self::default();
+        loop {
+            plan(&catalog);
+            let requested = mem::take(&mut *catalog.requested.lock());
+            if requested.is_empty() {
+                return Ok(catalog);
+            }
+            if catalog.topics.len() + requested.len() > MAX_TOPICS {
+                let reason =
+                    format!("more than {MAX_TOPICS} topics are read without a declaration");
+                return Err(RegistryError::Unusable(reason));
+            }
+            for topic in requested {
+                let relation = match fetch(registry, &topic).await {
+                    Err(RegistryError::Unusable(reason)) => Err(unusable(&topic, &reason)),
+                    fetched => Ok(fetched?),
+                };
+                catalog.topics.insert(topic, relation);
+            }
+        }
+    }
+}
+
+impl Catalog for RegistryCatalog {
+    fn topic(&self, name: &str) -> Result<Option<Relation>> {
+        self.topics.get(name).cloned().unwrap_or_else(|| {
+            self.requested.lock().insert(name.to_owned());
+            Ok(None)
+        })
+    }
+
+    fn function(&self, _name: &str) -> Option<Arc<UserFunction>> {
+        None
+    }
+
+    fn names(&self) -> Vec<String> {
+        let found = self.topics.iter().filter(|(_, relation)| matches!(relation, Ok(Some(_))));
+        found.map(|(name, _)| name.clone()).collect()
+    }
+}
+
+async fn fetch(registry: &Registry, topic: &str) -> Result<Option<Relation>, RegistryError> {
+    let Some(value) = latest(registry, &format!("{topic}-value")).await? else { return Ok(None) };
+    let key = latest(registry, &format!("{topic}-key")).await?;
+    Ok(Some(describe(topic, key, value)))
+}
+
+async fn latest(
+    registry: &Registry,
+    subject: &str,
+) -> Result<Option<(Format, Schema)>, RegistryError> {
+    let registered = match registry.client().latest(subject).await {
+        Err(RegistryError::Refused { status: NOT_FOUND, .. }) => return Ok(None),
+        response => response?.1,
+    };
+    let described = WriterSchema::new(&registered).and_then(|it| Ok((it.format, it.schema?)));
+    described.map(Some).map_err(|error| RegistryError::Unusable(error.to_string()))
+}
+
+fn unusable(topic: &str, reason: &str) -> Error {
+    let message = format!("cannot derive columns from the schema of topic \"{topic}\": {reason}");
+    let error = Error::new(SqlState::FeatureNotSupported, message);
+    error.with_hint("declare the columns with CREATE SOURCE or CREATE TABLE")
+}
+
+fn describe(name: &str, key: Option<(Format, Schema)>, value: (Format, Schema)) -> Relation {
+    let (key_format, key) = key.unzip();
+    let (value_format, value) = value;
+    let changed_row = changed_row(&value);
+    let envelope = if changed_row.is_some() { Envelope::Debezium } else { Envelope::None };
+    let is_table = changed_row.is_some() || key.as_ref().is_some_and(|key| is_row(key, &value));
+
+    let mut columns = columns_of(changed_row.unwrap_or(&value), "value", Origin::Value);
+    let mut primary_key = None;
+    if let Some(key) = &key {
+        let mut indexes = Vec::new();
+        for (field, origin) in columns_of(key, "_key", Origin::Key) {
+            let index = columns.iter().position(|(column, _)| column.name == field.name);
+            indexes.push(index.unwrap_or(columns.len()));
+            if index.is_none() {
+                columns.push((field, origin));
+            }
+        }
+        primary_key = is_table.then_some(indexes);
+    }
+
+    let (columns, origins) = columns.into_iter().unzip();
+    let mut not_null = primary_key.clone().unwrap_or_default();
+    not_null.sort_unstable();
+    let topic = Topic {
+        name: name.to_owned(),
+        key_format,
+        value_format: Some(value_format),
+        envelope,
+        options: Vec::new(),
+    };
+    let source = Source { topic, origins, not_null, primary_key, watermark: None };
+    let definition = Definition::Source(source);
+    Relation { name: name.to_owned(), columns, definition, location: None }
+}
+
+/// Returns the fields of a record, or else one column with this name and origin.
+fn columns_of(schema: &Schema, name: &str, origin: Origin) -> Vec<(Field, Origin)> {
+    let whole = column_of(name, schema);
+    match &whole.ty {
+        Type::Record(fields) => fields.iter().map(|field| (field.clone(), Origin::Field)).collect(),
+        _ => vec![(whole, origin)],
+    }
+}
+
+/// Returns the schema of the row, if `value` describes change events.
+fn changed_row(value: &Schema) -> Option<&Schema> {
+    let (_, after) = value.field("after")?;
+    let is_event = ["before", "op", "source"].into_iter().all(|name| value.field(name).is_some());
+    (is_event && !after.fields().is_empty()).then_some(after)
+}
+
+fn is_row(key: &Schema, value: &Schema) -> bool {
+    let table = key.name().and_then(|name| name.strip_suffix(".Key"));
+    table.is_some() && table == value.name().and_then(|name| name.strip_suffix(".Value"))
+}

@@ -1,0 +1,59 @@
+//! The column types of registered schemas.
+
+use connect_api::{Schema, Type as Physical};
+use connect_formats::avro;
+use sql_types::{Field, Modifier, Type};
+
+use super::fields;
+use crate::codec::logical::{Logical, PRECISION};
+
+/// The name of the struct that stands for a `oneOf` in a JSON Schema.
+const JSON_UNION: &str = "io.confluent.connect.json.OneOf";
+/// PostgreSQL's limit for the precision and the scale of a `numeric`.
+const MAX_DECLARED_DIGITS: u16 = 1000;
+
+/// Returns the column that holds the values of `schema`. Maps, unions and nested arrays are `jsonb`.
+pub(in crate::codec) fn column_of(name: &str, schema: &Schema) -> Field {
+    let logical = Logical::of(schema);
+    let ty = logical.sql_type().unwrap_or_else(|| physical_type(schema));
+    let modifier = match logical {
+        Logical::Decimal(scale) => decimal_modifier(schema, scale),
+        _ => None,
+    };
+    Field { name: name.to_owned(), ty, modifier }
+}
+
+fn physical_type(schema: &Schema) -> Type {
+    match schema.type_() {
+        Physical::Boolean => Type::Bool,
+        Physical::Int8 | Physical::Int16 => Type::Int2,
+        Physical::Int32 => Type::Int4,
+        Physical::Int64 => Type::Int8,
+        Physical::Float32 => Type::Float4,
+        Physical::Float64 => Type::Float8,
+        Physical::String => Type::Text,
+        Physical::Bytes => Type::Bytea,
+        Physical::Array => match schema.value_schema() {
+            Some(item) if item.type_() != Physical::Array => column_of("", item).ty.array(),
+            _ => Type::Jsonb,
+        },
+        Physical::Map => Type::Jsonb,
+        Physical::Struct if is_union(schema) || schema.fields().is_empty() => Type::Jsonb,
+        Physical::Struct => {
+            let columns = fields(schema).map(|(_, field)| column_of(&field.name, &field.schema));
+            Type::Record(columns.collect())
+        }
+    }
+}
+
+fn is_union(schema: &Schema) -> bool {
+    avro::is_union(schema) || schema.name() == Some(JSON_UNION)
+}
+
+fn decimal_modifier(schema: &Schema, scale: i32) -> Option<Modifier> {
+    let precision = schema.parameters().get(PRECISION)?.parse().ok()?;
+    let scale = i16::try_from(scale).ok()?;
+    let is_valid = (1..=MAX_DECLARED_DIGITS).contains(&precision)
+        && scale.unsigned_abs() <= MAX_DECLARED_DIGITS;
+    is_valid.then_some(Modifier::Decimal { precision, scale })
+}

@@ -1,0 +1,129 @@
+//! Turns the rows of a view into records.
+//!
+//! The value has all columns of the view. The key is a record of the key's columns in the same
+//! format, so the JDBC sink can upsert and delete with `pk.mode=record_key`.
+
+mod part;
+
+use sql::relation::{Envelope, Format};
+use sql_incremental::Sink;
+use sql_types::{Datum, Error, Field, Result, Type, Zone};
+
+use self::part::{Part, PartEncoder};
+use super::options::Options;
+use super::registry::Requests;
+use super::{Formats, Schemas, invalid_data};
+
+/// The key of a view that has at most one row. A table cannot have a primary key without columns.
+const SINGLE_ROW_COLUMN: &str = "_row";
+const SINGLE_ROW_KEY: [Datum; 1] = [Datum::Int4(1)];
+
+/// The bytes of a record. They are valid until the next row is encoded.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Encoded<'a> {
+    pub key: Option<&'a [u8]>,
+    pub value: Option<&'a [u8]>,
+}
+
+#[derive(Clone, Debug)]
+pub struct SinkEncoder {
+    zone: Zone,
+    key: Option<PartEncoder>,
+    /// Whether the key is [`SINGLE_ROW_KEY`] instead of a part of the row.
+    has_single_row: bool,
+    value: PartEncoder,
+    is_append_only: bool,
+}
+
+impl SinkEncoder {
+    /// Creates an encoder. The default format is Avro with a registry, and otherwise JSON.
+    ///
+    /// # Errors
+    ///
+    /// If an option is unknown or invalid, or the format cannot hold the view's columns.
+    pub fn new(sink: &Sink, zone: &Zone, schemas: &Schemas) -> Result<Self> {
+        Self::plan(sink, zone, schemas).map_err(|error| error.at(sink.definition.location))
+    }
+
+    fn plan(sink: &Sink, zone: &Zone, schemas: &Schemas) -> Result<Self> {
+        let topic = &sink.definition.topic;
+        if topic.envelope != Envelope::None {
+            let alternative = "remove it; the sink of an updating view writes rows and tombstones";
+            return Err(Error::unsupported("an envelope in a sink", alternative));
+        }
+        let default = if schemas.registry().is_some() { Format::Avro } else { Format::Json };
+        let value_format = topic.value_format.unwrap_or(default);
+        let namespace = namespace(&sink.definition.name);
+        let mut options =
+            Options::new(&topic.options, &["topic", "format", "key.format", "primary_key"]);
+        let mut encoder = |format, fields: &[Field], columns: Vec<usize>, role, name: &str| {
+            let part = Part {
+                fields: columns.iter().map(|&index| fields[index].clone()).collect(),
+                columns,
+                role,
+                subject: format!("{}-{role}", topic.name),
+                record_name: format!("{namespace}.{name}"),
+            };
+            PartEncoder::new(part, format, schemas, &mut options)
+        };
+
+        let mut columns: Vec<_> = (0..sink.definition.view.columns.len()).collect();
+        if matches!(value_format, Format::Text | Format::Bytes) && columns.len() > 1 {
+            columns.retain(|index| !sink.key.iter().flatten().any(|key| key == index));
+        }
+        let value = encoder(value_format, &sink.columns, columns, "value", "Value")?;
+
+        let key_format = topic.key_format.unwrap_or(match value_format {
+            Format::Bytes => Format::Text,
+            format => format,
+        });
+        // By this name, the catalog knows whether records replace each other.
+        let key_name = if sink.is_append_only { "PartitionKey" } else { "Key" };
+        let has_single_row = sink.key.as_ref().is_some_and(Vec::is_empty);
+        let single_row = [Field::new(SINGLE_ROW_COLUMN, Type::Int4)];
+        let key = match &sink.key {
+            None => None,
+            Some(_) if has_single_row => {
+                Some(encoder(key_format, &single_row, vec![0], "key", key_name)?)
+            }
+            Some(key) => Some(encoder(key_format, &sink.columns, key.clone(), "key", key_name)?),
+        };
+        options.finish()?;
+        let is_append_only = sink.is_append_only;
+        Ok(Self { zone: zone.clone(), key, has_single_row, value, is_append_only })
+    }
+
+    /// Returns the formats that register the schemas before the first row is encoded.
+    pub fn formats(&self) -> Formats {
+        Formats {
+            key: Requests::format(self.key.as_ref().and_then(PartEncoder::requests)),
+            value: Requests::format(self.value.requests()),
+        }
+    }
+
+    /// Encodes a row of the sink's columns, or with `is_delete` the tombstone for its key.
+    ///
+    /// # Errors
+    ///
+    /// If the format cannot hold a value.
+    pub fn encode(&mut self, row: &[Datum], is_delete: bool) -> Result<Encoded<'_>> {
+        let key = match &mut self.key {
+            Some(key) if self.has_single_row => key.encode(&SINGLE_ROW_KEY, &self.zone)?,
+            Some(key) => key.encode(row, &self.zone)?,
+            None => None,
+        };
+        let value = if is_delete { None } else { self.value.encode(row, &self.zone)? };
+        if !self.is_append_only && (key.is_none() || (value.is_none() && !is_delete)) {
+            let message = "a null in the format 'text' or 'bytes' would lose or delete its row";
+            return Err(invalid_data(message).with_hint("use coalesce(), or the format 'json'"));
+        }
+        Ok(Encoded { key, value })
+    }
+}
+
+/// Returns a namespace that is valid in every schema language.
+fn namespace(sink: &str) -> String {
+    let name = sink.replace(|c: char| !c.is_ascii_alphanumeric(), "_");
+    let prefix = if name.starts_with(|c: char| c.is_ascii_alphabetic()) { "" } else { "v" };
+    format!("vltava.sql.{prefix}{name}")
+}

@@ -1,0 +1,149 @@
+//! Decides which reader fills each column of a source.
+
+use connect_api::Role;
+use sql::relation::{Definition, Envelope, Format, Origin, Source};
+use sql_types::{Error, Field, Result, SqlState, Zone};
+
+use super::columns::{FieldReader, WholeReader};
+use super::key::KeyReader;
+use super::metadata::Metadata;
+use super::payload::Parser;
+use super::{RowReader, SourceDecoder};
+use crate::codec::options::Options;
+use crate::codec::registry::Schemas;
+use crate::codec::scalar::Settings;
+
+/// The columns of a relation, and those of them that its rows have.
+struct Layout<'a> {
+    columns: &'a [Field],
+    source: &'a Source,
+    projection: &'a [usize],
+}
+
+pub(super) fn plan(
+    input: &sql_incremental::Source,
+    zone: &Zone,
+    schemas: &Schemas,
+) -> Result<SourceDecoder> {
+    let Definition::Source(source) = &input.relation.definition else {
+        return Err(Error::internal("a view is decoded as a source"));
+    };
+    let layout = Layout { columns: &input.relation.columns, source, projection: &input.columns };
+    let topic = &source.topic;
+    let has_events = topic.envelope == Envelope::Debezium;
+
+    let mut options = Options::new(&topic.options, &["topic", "format", "key.format", "envelope"]);
+    let mut settings = Settings::new(zone, &mut options)?;
+    settings.has_json_in_strings = has_events;
+    let mut parser = Parser::new(Role::Value, topic.value_format, schemas, &mut options)?;
+    let inherited = (topic.value_format)
+        .filter(|format| matches!(format, Format::Csv | Format::Text | Format::Bytes));
+    let key_parser = Parser::new(Role::Key, topic.key_format.or(inherited), schemas, &mut options)?;
+    options.finish()?;
+
+    if has_events && !parser.has_names() {
+        return Err(invalid("change events cannot have the format 'csv', 'text' or 'bytes'"));
+    }
+    if has_events && source.primary_key.is_none() {
+        let error = invalid("the change events of this topic have no key");
+        return Err(error.with_hint("declare it with CREATE TABLE name (*, PRIMARY KEY (..))"));
+    }
+    if !has_events && layout.with(&Origin::Field).any(|i| layout.columns[i].name == "schema") {
+        parser.keep_envelopes();
+    }
+
+    let identity = layout.identity();
+    let rows = RowReader {
+        settings,
+        fields: layout.field_reader(|_| true),
+        identity_fields: layout.field_reader(|index| identity.contains(&index)),
+        wholes: layout.whole_readers(&Origin::Value),
+        has_whole_value: source.origins.contains(&Origin::Value),
+        key: layout.key_reader(key_parser, &identity),
+        metadata: layout.metadata(),
+        is_table: source.primary_key.is_some(),
+    };
+    let row = vec![None; input.columns.len()];
+    Ok(SourceDecoder { parser, has_events, rows, deleted: row.clone(), row })
+}
+
+impl Layout<'_> {
+    fn slot(&self, column: usize) -> Option<usize> {
+        self.projection.binary_search(&column).ok()
+    }
+
+    fn with(&self, origin: &Origin) -> impl Iterator<Item = usize> {
+        (0..self.columns.len()).filter(move |&index| self.source.origins[index] == *origin)
+    }
+
+    /// Returns the columns of the value that the primary key consists of or is generated from.
+    fn identity(&self) -> Vec<usize> {
+        let mut columns = Vec::new();
+        for &index in self.source.primary_key.iter().flatten() {
+            let inputs = match &self.source.origins[index] {
+                Origin::Generated(value) => value.columns(),
+                _ => vec![index],
+            };
+            for input in inputs {
+                let is_in_value =
+                    matches!(self.source.origins[input], Origin::Field | Origin::Value);
+                if is_in_value && !columns.contains(&input) {
+                    columns.push(input);
+                }
+            }
+        }
+        columns
+    }
+
+    /// Every reader knows all names, because an unread column can decide which field is another's.
+    fn field_reader(&self, is_read: impl Fn(usize) -> bool) -> FieldReader {
+        let slot = |index| self.slot(index).filter(|_| is_read(index));
+        FieldReader::new(self.with(&Origin::Field).map(|i| (self.columns[i].clone(), slot(i))))
+    }
+
+    fn whole_reader(&self, index: usize) -> Option<WholeReader> {
+        Some(WholeReader::new(&self.columns[index], self.slot(index)?))
+    }
+
+    fn whole_readers(&self, origin: &Origin) -> Vec<WholeReader> {
+        self.with(origin).filter_map(|index| self.whole_reader(index)).collect()
+    }
+
+    fn key_reader(&self, parser: Parser, identity: &[usize]) -> KeyReader {
+        let fields = if parser.is_csv() {
+            FieldReader::new(identity.iter().map(|&i| (self.columns[i].clone(), self.slot(i))))
+        } else {
+            self.field_reader(|_| true)
+        };
+        let only_column = match self.source.primary_key.as_deref() {
+            Some(&[index]) if identity == [index] => self.whole_reader(index),
+            _ => None,
+        };
+        KeyReader {
+            parser,
+            fields,
+            only_column,
+            wholes: self.whole_readers(&Origin::Key),
+            identity: identity.iter().filter_map(|&index| self.slot(index)).collect(),
+            found: vec![None; self.projection.len()],
+        }
+    }
+
+    fn metadata(&self) -> Vec<(usize, Metadata)> {
+        let columns = self.projection.iter().enumerate().filter_map(|(slot, &index)| {
+            let metadata = match self.source.origins[index] {
+                Origin::Partition => Metadata::Partition,
+                Origin::Offset => Metadata::Offset,
+                Origin::Timestamp => Metadata::Timestamp,
+                Origin::Headers => Metadata::Headers,
+                Origin::Field | Origin::Key | Origin::Value | Origin::Generated(_) => return None,
+            };
+            Some((slot, metadata))
+        });
+        columns.collect()
+    }
+}
+
+fn invalid(message: &str) -> Error {
+    Error::new(SqlState::InvalidTableDefinition, message)
+}

@@ -1,0 +1,52 @@
+use sql_types::{Datum, Field, Type};
+
+use super::{ALL_TYPES, ALL_VALUES, NULL_VALUES, Reader, encoder, record, row, sink};
+use crate::codec::{Encoded, Schemas};
+
+fn texts(encoded: Encoded<'_>) -> [Option<&str>; 2] {
+    [encoded.key, encoded.value].map(|bytes| bytes.map(|bytes| str::from_utf8(bytes).unwrap()))
+}
+
+#[test]
+fn sources_read_what_sinks_write() {
+    for (written, read) in [
+        ("format = 'json'", "format = 'json'"),
+        ("format = 'json', 'schemas.enable' = 'true'", "format = 'json'"),
+        ("format = 'csv', delimiter = '\\t'", "format = 'csv', delimiter = '\\t'"),
+    ] {
+        let sink = sink(ALL_TYPES, &format!("WITH ({written})"), &[0]);
+        let mut encoder = encoder(&sink, &Schemas::None).unwrap();
+        let table = format!("CREATE TABLE t ({ALL_TYPES}, PRIMARY KEY (id)) WITH ({read})");
+        let mut reader = Reader::new(&table);
+        for values in [ALL_VALUES, NULL_VALUES] {
+            let Encoded { key, value } = encoder.encode(&row(&sink, values), false).unwrap();
+            assert_eq!(reader.read(&record(key, value)), format!("+{values}"), "{written}");
+        }
+        let Encoded { key, value } = encoder.encode(&row(&sink, ALL_VALUES), true).unwrap();
+        assert!(reader.read(&record(key, value)).starts_with("-1|NULL"), "{written}");
+    }
+}
+
+#[test]
+fn copy_number_is_only_in_the_key() {
+    let mut sink = sink("a text", "", &[0, 1]);
+    sink.columns.push(Field::new("copy", Type::Int8));
+    let mut encoder = encoder(&sink, &Schemas::None).unwrap();
+    let encoded = encoder.encode(&row(&sink, "x|2"), false).unwrap();
+    assert_eq!(texts(encoded), [Some(r#"{"a":"x","copy":2}"#), Some(r#"{"a":"x"}"#)]);
+}
+
+#[test]
+fn single_row_has_a_constant_key() {
+    let mut encoder = encoder(&sink("total float8", "", &[]), &Schemas::None).unwrap();
+    let encoded = encoder.encode(&[Datum::Float8(f64::NAN)], false).unwrap();
+    assert_eq!(texts(encoded), [Some(r#"{"_row":1}"#), Some(r#"{"total":"NaN"}"#)]);
+}
+
+#[test]
+fn null_text_does_not_become_a_tombstone() {
+    let sink = sink("word text, n bigint", "WITH (format = 'text')", &[0]);
+    let mut encoder = encoder(&sink, &Schemas::None).unwrap();
+    assert_eq!(texts(encoder.encode(&row(&sink, "a|2"), false).unwrap()), [Some("a"), Some("2")]);
+    assert!(encoder.encode(&row(&sink, "a|NULL"), false).is_err());
+}
