@@ -12,7 +12,7 @@ const JSON_UNION: &str = "io.confluent.connect.json.OneOf";
 /// PostgreSQL's limit for the precision and the scale of a `numeric`.
 const MAX_DECLARED_DIGITS: u16 = 1000;
 
-/// Returns the column that holds the values of `schema`. Maps, unions and nested arrays are `jsonb`.
+/// Returns the column for the values of `schema`. Maps, unions and nested arrays are `jsonb`.
 pub(in crate::codec) fn column_of(name: &str, schema: &Schema) -> Field {
     let logical = Logical::of(schema);
     let ty = logical.sql_type().unwrap_or_else(|| physical_type(schema));

@@ -6,7 +6,8 @@
 //! |---|---|
 //! | `numeric(p, s)`, `date`, `timestamptz(0..3)` | Connect's `Decimal`, `Date` and `Timestamp` |
 //! | `numeric` | Debezium's `VariableScaleDecimal` |
-//! | `time`, `timestamp`, `timestamptz` | Debezium's `MicroTime`, `MicroTimestamp` and `ZonedTimestamp` |
+//! | `time`, `timestamp` | Debezium's `MicroTime` and `MicroTimestamp` |
+//! | `timestamptz` | Debezium's `ZonedTimestamp` |
 //! | `interval`, `uuid`, `jsonb` | Debezium's `Interval`, `Uuid` and `Json` |
 //!
 //! Every field is optional, so that a view can gain and lose columns compatibly.

@@ -105,7 +105,7 @@ fn accepts_the_same_syntax_as_serde_json() {
             _ => chars.insert(index, alphabet[rng.usize(..alphabet.len())]),
         }
         let text: String = chars.into_iter().collect();
-        let is_valid = serde_json::from_str::<serde::de::IgnoredAny>(&text).is_ok();
+        let is_valid = serde_json::from_str::<&serde_json::value::RawValue>(&text).is_ok();
         assert_eq!(validate(&text).is_ok(), is_valid, "{text}");
         for slots in [&all, &none] {
             assert!(is_valid || read(&text, &columns, slots).is_err(), "{text}");

@@ -8,7 +8,7 @@
 //! |---|---|
 //! | A value | An insertion, which in a table replaces the row with the same primary key |
 //! | A tombstone, or the JSON `null` | In a table, a deletion |
-//! | An event `c`, `r` or `u` | An insertion of `after`, after a deletion if `before` has another key |
+//! | An event `c`, `r` or `u` | An insertion of `after`, and a deletion if the key has changed |
 //! | An event `d` | A deletion |
 //!
 //! A deletion has only the primary key and the record's metadata. The rest of `before` is not

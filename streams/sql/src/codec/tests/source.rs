@@ -33,7 +33,11 @@ fn converts_json_values_exactly_or_names_the_column() {
         ("struct<b int>", "{\"b\": []}", "error: column \"a\": field \"b\""),
     ] {
         let value = format!("{{\"a\":{json}}}");
-        Reader::new(&format!("CREATE SOURCE s (a {ty})")).check(&[(None, Some(&value), expected)]);
+        Reader::new(&format!("CREATE SOURCE s (a {ty})")).check(&[(
+            None,
+            Some(value.as_str()),
+            expected,
+        )]);
     }
 }
 
