@@ -2,12 +2,17 @@
 
 use client::{Admin, Client, ClientError};
 use futures_util::future::BoxFuture;
-use operator::{AppLibrary, AppProblem, ResetFailure};
+use operator::{AppLibrary, AppProblem, AppTopics, ResetFailure};
 use serde::Deserialize as _;
 use serde_json::Value;
 use streams::app::Diagnostic;
 use streams::app::spec::AppSpec;
 use streams::{Reset, ResetError, Topology};
+
+use crate::app_sql;
+
+const RESET_NEEDS_SCHEMAS: &str = "the operator cannot find the state of SQL that takes its columns \
+    from the schema registry; set replicas to 0, remove the annotation, and run `vltava app reset`";
 
 pub(crate) struct Library;
 
@@ -19,7 +24,16 @@ fn compile(spec: &Value) -> Result<(AppSpec, Topology), Vec<AppProblem>> {
     Ok((spec, topology))
 }
 
+/// Returns whether only a worker can compile the application. The operator does not send requests
+/// to an address that an application chooses.
+fn needs_schemas(spec: &Value) -> bool {
+    AppSpec::deserialize(spec).is_ok_and(|spec| app_sql::topics_if_schemas_needed(&spec).is_some())
+}
+
 pub(crate) fn check_app(spec: &Value) -> Vec<AppProblem> {
+    if needs_schemas(spec) {
+        return Vec::new();
+    }
     compile(spec).err().unwrap_or_default()
 }
 
@@ -33,7 +47,13 @@ impl AppLibrary for Library {
     }
 
     fn supports_rolling_upgrade(&self, spec: &Value) -> bool {
-        compile(spec).ok().is_none_or(|(_, topology)| topology.supports_rolling_upgrade())
+        !needs_schemas(spec)
+            && compile(spec).ok().is_none_or(|(_, topology)| topology.supports_rolling_upgrade())
+    }
+
+    fn sql_topics(&self, sql: &str) -> AppTopics {
+        let topics = app_sql::topics(sql).unwrap_or_default();
+        AppTopics { inputs: topics.inputs, outputs: topics.outputs }
     }
 
     fn check_partitions<'a>(
@@ -44,10 +64,10 @@ impl AppLibrary for Library {
         keeps_state: bool,
     ) -> BoxFuture<'a, Result<Vec<AppProblem>, ClientError>> {
         Box::pin(async move {
-            let Ok((_, topology)) = compile(spec) else { return Ok(Vec::new()) };
+            let Ok((spec, topology)) = compile(spec) else { return Ok(Vec::new()) };
             let sources = topology.source_topics();
             let is_kept = |topic: &str| keeps_state || sources.contains(topic);
-            partition_problems(&topology, admin, application_id, is_kept).await
+            partition_problems(&spec, &topology, admin, application_id, is_kept).await
         })
     }
 
@@ -63,13 +83,13 @@ impl AppLibrary for Library {
             if !keeps_state {
                 return self.check_partitions(&admin, application_id, spec, false).await;
             }
-            let Ok((_, topology)) = compile(spec) else { return Ok(Vec::new()) };
+            let Ok((spec, topology)) = compile(spec) else { return Ok(Vec::new()) };
             let preview = topology.preview_edit(client, application_id).await;
             if let Some(message) = preview.rejection {
-                return Ok(vec![pipelines_problem(message)]);
+                return Ok(vec![topology_problem(&spec, message)]);
             }
             let is_kept = |topic: &str| !preview.deleted_topics.contains(topic);
-            partition_problems(&topology, &admin, application_id, is_kept).await
+            partition_problems(&spec, &topology, &admin, application_id, is_kept).await
         })
     }
 
@@ -82,6 +102,10 @@ impl AppLibrary for Library {
         let topologies: Vec<_> =
             versions.iter().flat_map(compile).map(|(_, topology)| topology).collect();
         Box::pin(async move {
+            // Deleting the offsets but not the state would count the input twice.
+            if versions.iter().any(needs_schemas) {
+                return Err(ResetFailure::Refused(RESET_NEEDS_SCHEMAS.to_owned()));
+            }
             let versions: Vec<_> = topologies.iter().collect();
             let reset = Reset::plan(admin, application_id, &versions).await.map_err(failure)?;
             reset.carry_out(admin).await.map_err(failure)
@@ -90,6 +114,7 @@ impl AppLibrary for Library {
 }
 
 async fn partition_problems(
+    spec: &AppSpec,
     topology: &Topology,
     admin: &Admin,
     application_id: &str,
@@ -98,15 +123,21 @@ async fn partition_problems(
     let mut partitions = topology.describe_partitions(admin, application_id).await?;
     partitions.retain(|topic, _| is_kept(topic));
     let rejected = topology.check_partitions(application_id, &partitions).err();
-    Ok(Vec::from_iter(rejected.map(|error| pipelines_problem(error.to_string()))))
+    Ok(Vec::from_iter(rejected.map(|error| topology_problem(spec, error.to_string()))))
 }
 
-fn pipelines_problem(message: String) -> AppProblem {
-    AppProblem { path: "pipelines".to_owned(), message }
+fn topology_problem(spec: &AppSpec, message: String) -> AppProblem {
+    AppProblem { path: app_sql::topology_path(spec).to_owned(), message }
 }
 
 fn problems(diagnostics: Vec<Diagnostic>) -> Vec<AppProblem> {
-    diagnostics.into_iter().map(|d| AppProblem { path: d.path, message: d.message }).collect()
+    let problem = |Diagnostic { path, message, line, column, .. }: Diagnostic| {
+        let has_position = path == app_sql::PATH && line > 0;
+        let position =
+            if has_position { format!("line {line}, column {column}: ") } else { String::new() };
+        AppProblem { path, message: position + &message }
+    };
+    diagnostics.into_iter().map(problem).collect()
 }
 
 fn failure(error: ResetError) -> ResetFailure {
@@ -137,6 +168,27 @@ mod tests {
         let problems = check_app(&app("string", "valeu != ''"));
         assert_eq!(problems[0].path, "pipelines[0].steps[0].filter.where");
         assert!(problems[0].message.contains("valeu"), "{}", problems[0].message);
+    }
+
+    #[cfg(feature = "sql")]
+    #[test]
+    fn reports_the_position_of_a_sql_error() {
+        let sql = "CREATE SOURCE a (n int);\nCREATE MATERIALIZED VIEW b AS SELECT m FROM a";
+        let problems = check_app(&serde_json::json!({"sql": sql}));
+        assert_eq!(problems[0].path, "sql");
+        assert!(problems[0].message.starts_with("line 2, column 38: "), "{problems:?}");
+    }
+
+    #[cfg(feature = "sql")]
+    #[test]
+    fn finds_the_topics_of_sql_without_its_registry() {
+        let sql = "CREATE MATERIALIZED VIEW revenue AS SELECT sum(amount) FROM orders";
+        let registry = serde_json::json!({"url": "http://demo-registry:8081"});
+        assert_eq!(check_app(&serde_json::json!({"sql": sql, "schemaRegistry": registry})), []);
+        assert_eq!(check_app(&serde_json::json!({"sql": sql})).len(), 1);
+        let topics = Library.sql_topics(sql);
+        assert_eq!(Vec::from_iter(topics.inputs), ["orders"]);
+        assert_eq!(Vec::from_iter(topics.outputs), ["revenue"]);
     }
 
     #[test]

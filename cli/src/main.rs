@@ -8,6 +8,7 @@
 mod aliases;
 #[cfg(feature = "kubernetes")]
 mod app_library;
+mod app_sql;
 mod args;
 mod commands;
 mod connect_topics;
@@ -29,6 +30,8 @@ mod rack;
 mod record_filter;
 #[cfg(feature = "jdbc")]
 mod sql_lookup;
+#[cfg(feature = "sql")]
+mod sql_reference;
 mod terminal;
 #[cfg(feature = "tools")]
 mod tools;

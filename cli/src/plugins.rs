@@ -7,6 +7,8 @@ use streams::app::spec::AppSpec;
 use streams::app::{Diagnostic, Environment, compile_app_in, with_sql_driver};
 use streams::lookup::{Backend, SqlDriver, SqlUse};
 
+use crate::app_sql::Schemas;
+
 /// Builds the error message for a component whose feature is disabled.
 macro_rules! not_built {
     ($component:literal, $feature:literal) => {
@@ -32,6 +34,8 @@ pub(crate) const NO_KUBERNETES: &str = not_built!("Kubernetes support", "kuberne
 #[cfg(not(feature = "mirror"))]
 pub(crate) const NO_MIGRATE: &str = not_built!("migration tool", "mirror");
 pub(crate) const NO_OIDC: &str = not_built!("OpenID Connect support", "oidc");
+#[cfg(not(feature = "sql"))]
+pub(crate) const NO_SQL: &str = not_built!("SQL engine", "sql");
 #[cfg(not(feature = "tools"))]
 pub(crate) const NO_TOOLS: &str = not_built!("Kafka tools", "tools");
 
@@ -57,25 +61,27 @@ impl SqlDriver for AppSqlDriver {
     }
 }
 
-/// Returns the formats and the function engine in this build.
-pub(crate) fn app_environment() -> Environment<'static> {
+/// Returns the formats, the function engine and the SQL compiler in this build.
+pub(crate) fn app_environment(schemas: &Schemas) -> Environment<'_> {
     let environment = Environment::new(&APP_FORMATS);
     #[cfg(feature = "javascript")]
     let environment = environment.with_engine(&javascript::JavaScript);
     #[cfg(not(feature = "javascript"))]
     let environment = environment.without_engine(not_built!("JavaScript engine", "javascript"));
-    environment
+    schemas.add_compiler(environment)
 }
 
 /// Compiles a StreamsApp with the formats and drivers in this build.
-pub(crate) fn compile_app(spec: &AppSpec) -> Result<Topology, Vec<Diagnostic>> {
-    with_sql_driver(compile_app_in(spec, app_environment())?, AppSqlDriver)
+pub(crate) fn compile_app(spec: &AppSpec, schemas: &Schemas) -> Result<Topology, Vec<Diagnostic>> {
+    with_sql_driver(compile_app_in(spec, app_environment(schemas))?, AppSqlDriver)
 }
 
 /// Like [`compile_app`], but neither parses nor runs the bodies of functions.
 #[cfg(feature = "kubernetes")]
 pub(crate) fn inspect_app(spec: &AppSpec) -> Result<Topology, Vec<Diagnostic>> {
-    with_sql_driver(compile_app_in(spec, app_environment().with_signatures_only())?, AppSqlDriver)
+    let schemas = Schemas::default();
+    let environment = app_environment(&schemas).with_signatures_only();
+    with_sql_driver(compile_app_in(spec, environment)?, AppSqlDriver)
 }
 
 /// The classes that each feature adds.

@@ -96,7 +96,7 @@ mod testing;
 mod webhook;
 mod workload;
 
-pub use config::app_library::{AppLibrary, ResetFailure};
+pub use config::app_library::{AppLibrary, AppTopics, ResetFailure};
 pub use config::extensions::{BrokerConfigCheck, Extensions};
 pub use config::{AppCheck, AppProblem, OperatorConfig, WebhookConfig};
 pub use kubernetes::redact::Redactor;

@@ -14,8 +14,8 @@ const LTO: &str = "CARGO_PROFILE_RELEASE_LTO";
 pub(crate) const FULL: &str = "--features=vltava/full";
 /// Enables the features of the binary except the connectors, which take long to compile, and
 /// Kerberos, which changes a library under the broker and the client.
-const CORE: &str =
-    "--features=vltava/javascript,vltava/kubernetes,vltava/registry,vltava/rest,vltava/tools";
+const CORE: &str = "--features=vltava/javascript,vltava/kubernetes,vltava/registry,vltava/rest,\
+                    vltava/sql,vltava/tools";
 
 /// A way to build the binary.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

@@ -23,6 +23,8 @@ pub(crate) fn run(check: bool) -> Result<()> {
     let mut cli = String::from("# Command line\n\nGenerated from `vltava --help`.\n");
     help(&mut cli, &vltava, &[])?;
     write_or_check(&dir.join("cli.md"), &cli, check, "generate")?;
+    let functions = output(command(&vltava).args(["app", "sql-functions"]))? + "\n";
+    write_or_check(&dir.join("sql-functions.md"), &functions, check, "generate")?;
     write_or_check(&dir.join("crds.md"), &crds_page(), check, "generate")?;
     write_or_check(&dir.join("reasons.md"), &reasons_page(), check, "generate")?;
     write_or_check(&dir.join("config.md"), &run_example("config-reference")?, check, "generate")?;

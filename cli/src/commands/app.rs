@@ -1,7 +1,7 @@
-//! `vltava app`: checks, tests and draws StreamsApps without a broker, and resets them.
+//! `vltava app`: checks, tests, explains and draws StreamsApps without a broker, and resets them.
 
 use std::io::Write;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::process::ExitCode;
 
 use ::streams::Reset;
@@ -12,22 +12,26 @@ use super::cluster::ClusterArgs;
 use crate::escape;
 use crate::output;
 use crate::terminal::Terminal;
-use crate::up::apps::{self, Apps, DesiredApp};
+use crate::up::apps::{self, Apps, DesiredApp, SchemaLookup};
 
 const EXAMPLES: &str = "Examples:
   vltava app test examples/wordcount/app.yaml
   vltava app check examples/wordcount
+  vltava app explain examples/sql/app.yaml
   vltava app graph examples/wordcount/app.yaml > wordcount.svg
   vltava app reset examples/wordcount/app.yaml --dry-run
 
 Exit codes: 0 success, 1 an app does not compile, a test failed or a reset was rejected, 2 usage error.";
 
-/// Check, test, draw and reset StreamsApps
+/// Check, test, explain, draw and reset StreamsApps
 #[derive(Debug, Args)]
 #[command(after_help = EXAMPLES)]
 pub(crate) struct AppArgs {
     #[command(subcommand)]
     command: AppCommand,
+    /// Schema registry for SQL that declares no columns [default: the app's schemaRegistry]
+    #[arg(long, global = true, value_name = "URL")]
+    registry: Option<String>,
 }
 
 #[derive(Debug, Subcommand)]
@@ -44,6 +48,16 @@ enum AppCommand {
         #[arg(required = true, value_name = "FILE|DIR")]
         files: Vec<PathBuf>,
     },
+    /// Print the plan of a SQL app, and mark the state that grows without bound
+    Explain {
+        /// File with one StreamsApp
+        #[arg(value_name = "FILE")]
+        file: PathBuf,
+    },
+    /// Print the reference of SQL functions as Markdown
+    #[cfg(feature = "sql")]
+    #[command(hide = true)]
+    SqlFunctions,
     /// Print an app's topology as SVG
     Graph {
         /// File with one StreamsApp
@@ -64,15 +78,19 @@ enum AppCommand {
 }
 
 pub(crate) async fn run(args: AppArgs, terminal: &Terminal) -> anyhow::Result<ExitCode> {
+    let lookup = SchemaLookup::Once { url: args.registry.as_deref() };
     let (files, with_tests) = match args.command {
         AppCommand::Test { files } => (files, true),
         AppCommand::Check { files } => (files, false),
-        AppCommand::Graph { file } => return graph(&file),
+        AppCommand::Explain { file } => return explain(&apps::read_one(&file, lookup).await?),
+        #[cfg(feature = "sql")]
+        AppCommand::SqlFunctions => return sql_functions(),
+        AppCommand::Graph { file } => return graph(&apps::read_one(&file, lookup).await?),
         AppCommand::Reset { file, dry_run, cluster } => {
-            return reset(&file, dry_run, &cluster).await;
+            return reset(&apps::read_one(&file, lookup).await?, dry_run, &cluster).await;
         }
     };
-    let Apps { apps, errors, image_apps } = apps::read(files);
+    let Apps { apps, errors, image_apps } = apps::read(files, lookup).await;
     for error in &errors {
         terminal.error(error);
     }
@@ -89,9 +107,9 @@ pub(crate) async fn run(args: AppArgs, terminal: &Terminal) -> anyhow::Result<Ex
             is_ok &= test(app, &mut out)?;
             continue;
         }
-        let problems = ::streams::app::check_app_in(&app.spec, crate::plugins::app_environment());
+        let problems = ::streams::app::check_app_in(&app.spec, app.environment());
         for problem in &problems {
-            terminal.error(&format!("{}: {}", app.location(&problem.path), problem.message));
+            terminal.error(&app.locate(problem).to_string());
             is_ok = false;
         }
         if problems.is_empty() {
@@ -102,16 +120,35 @@ pub(crate) async fn run(args: AppArgs, terminal: &Terminal) -> anyhow::Result<Ex
     Ok(if is_ok { ExitCode::SUCCESS } else { ExitCode::FAILURE })
 }
 
-fn graph(file: &Path) -> anyhow::Result<ExitCode> {
-    let app = apps::read_one(file)?;
+fn explain(app: &DesiredApp) -> anyhow::Result<ExitCode> {
+    let name = &app.declared.name;
+    let plan = app.topology.plan().with_context(|| {
+        format!("'{name}' has no SQL to explain; `vltava app graph` draws its pipelines")
+    })?;
+    let mut out = output::stdout();
+    for line in plan.lines() {
+        writeln!(out, "{}", escape::line(line))?;
+    }
+    out.flush()?;
+    Ok(ExitCode::SUCCESS)
+}
+
+#[cfg(feature = "sql")]
+fn sql_functions() -> anyhow::Result<ExitCode> {
+    let mut out = output::stdout();
+    crate::sql_reference::write(&mut out)?;
+    out.flush()?;
+    Ok(ExitCode::SUCCESS)
+}
+
+fn graph(app: &DesiredApp) -> anyhow::Result<ExitCode> {
     let mut out = output::stdout();
     out.write_all(::streams::app::graph_svg(&app.topology, &app.declared.name).as_bytes())?;
     out.flush()?;
     Ok(ExitCode::SUCCESS)
 }
 
-async fn reset(file: &Path, dry_run: bool, cluster: &ClusterArgs) -> anyhow::Result<ExitCode> {
-    let app = apps::read_one(file)?;
+async fn reset(app: &DesiredApp, dry_run: bool, cluster: &ClusterArgs) -> anyhow::Result<ExitCode> {
     let admin = cluster.client()?.admin();
     let id = app.application_id();
     let context = || format!("cannot reset '{id}'");
@@ -131,7 +168,7 @@ async fn reset(file: &Path, dry_run: bool, cluster: &ClusterArgs) -> anyhow::Res
 
 /// Runs an app's tests and prints the results.
 fn test(app: &DesiredApp, out: &mut impl Write) -> anyhow::Result<bool> {
-    let report = ::streams::app::test_app_in(&app.spec, crate::plugins::app_environment());
+    let report = ::streams::app::test_app_in(&app.spec, app.environment());
     writeln!(out, "{}", app.declared.name)?;
     for test in &report.tests {
         let name = escape::line(&test.name);

@@ -16,6 +16,7 @@ use crate::output;
 const USAGE: &str = "\
 Examples:
   vltava init demo && vltava up -f demo --once
+  vltava init revenue --sql
   vltava init alerts --example fraud-alerts
 
 The examples `orders`, `outbox` and `lake` need PostgreSQL, and `lake` also needs an S3 bucket.";
@@ -29,6 +30,9 @@ pub(crate) struct InitArgs {
     /// Example to write
     #[arg(long, value_name = "NAME", default_value = "wordcount")]
     example: Example,
+    /// Write the SQL example; the same as --example sql
+    #[arg(long, conflicts_with = "example")]
+    sql: bool,
 }
 
 #[derive(Debug, Clone)]
@@ -83,6 +87,10 @@ const EXAMPLES: &[Example] = embed! {
     "payments": [
         "app.yaml", "cluster.yaml", "payments.txt", "sink.yaml", "source.yaml", "topics.yaml"
     ],
+    "sql": [
+        "app.yaml", "cluster.yaml", "customers.jsonl", "orders.jsonl", "sink.yaml", "source.yaml",
+        "topics.yaml"
+    ],
     "user-sessions": [
         "app.yaml", "cluster.yaml", "events.jsonl", "sink.yaml", "source.yaml", "topics.yaml"
     ],
@@ -94,7 +102,9 @@ const EXAMPLES: &[Example] = embed! {
     ],
 };
 
-pub(crate) fn run(InitArgs { dir, example }: &InitArgs) -> anyhow::Result<ExitCode> {
+pub(crate) fn run(InitArgs { dir, example, sql }: &InitArgs) -> anyhow::Result<ExitCode> {
+    let example =
+        if *sql { &Example::from_str("sql", false).map_err(anyhow::Error::msg)? } else { example };
     let display = dir.display();
     fs::create_dir_all(dir).with_context(|| format!("cannot create directory {display}"))?;
     // `vltava up` applies every manifest in the directory, so existing ones would run too.
@@ -110,6 +120,10 @@ pub(crate) fn run(InitArgs { dir, example }: &InitArgs) -> anyhow::Result<ExitCo
     writeln!(out, "Wrote the {} example to {display}.", example.name)?;
     if example.files.iter().any(|(name, _)| *name == "setup.sql") {
         writeln!(out, "It needs a PostgreSQL database: see setup.sql and source.yaml.")?;
+    }
+    #[cfg(not(feature = "sql"))]
+    if example.name == "sql" {
+        writeln!(out, "It needs SQL, but {}.", crate::plugins::NO_SQL)?;
     }
     writeln!(out, "Run it with: vltava up -f {}", shell_quote(&dir.to_string_lossy()))?;
     if Path::new(up::DEFAULT_DATA_DIR).exists() {
@@ -151,7 +165,7 @@ mod tests {
         for example in EXAMPLES {
             let root = tempfile::tempdir().unwrap();
             let dir = root.path().join("new/demo");
-            run(&InitArgs { dir: dir.clone(), example: example.clone() }).unwrap();
+            run(&InitArgs { dir: dir.clone(), example: example.clone(), sql: false }).unwrap();
             for entry in fs::read_dir(Path::new("../examples").join(example.name)).unwrap() {
                 let source = entry.unwrap().path();
                 if source.extension().is_some_and(|kind| kind == "yaml" || kind == "sql") {
@@ -166,7 +180,8 @@ mod tests {
     fn leaves_a_non_empty_directory_unchanged() {
         let dir = tempfile::tempdir().unwrap();
         fs::write(dir.path().join("topics.yaml"), "mine").unwrap();
-        let args = InitArgs { dir: dir.path().to_owned(), example: EXAMPLES[0].clone() };
+        let args =
+            InitArgs { dir: dir.path().to_owned(), example: EXAMPLES[0].clone(), sql: false };
         assert!(run(&args).unwrap_err().to_string().contains("is not empty"));
         assert_eq!(fs::read_dir(dir.path()).unwrap().count(), 1);
     }

@@ -9,7 +9,7 @@ use clap::Args;
 
 use super::cluster::BrokersArgs;
 use crate::shutdown;
-use crate::up::apps;
+use crate::up::apps::{self, SchemaLookup};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -34,11 +34,14 @@ pub(crate) struct StreamsArgs {
 
 pub(crate) async fn run(args: StreamsArgs) -> anyhow::Result<ExitCode> {
     let stop = shutdown::on_signal()?;
-    let app = apps::read_one(&args.app)?;
+    let app = tokio::select! {
+        app = apps::read_one(&args.app, SchemaLookup::Wait) => app?,
+        () = stop.cancelled() => return Ok(ExitCode::SUCCESS),
+    };
     let properties = args.worker.command_config().properties()?;
     let bootstrap = args.cluster.bootstrap(&properties);
     let id = app.application_id();
-    let topology = Arc::new(apps::worker_topology(&app.declared)?);
+    let topology = Arc::new(app.worker_topology()?);
     let interval_ms = app.commit_interval_ms();
     args.worker.run(bootstrap, id, topology, interval_ms, stop.cancelled()).await?;
     Ok(ExitCode::SUCCESS)

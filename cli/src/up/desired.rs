@@ -13,8 +13,10 @@ use super::archive::declared::DesiredArchive;
 use super::files::Files;
 use super::load::{Loaded, absolute, load};
 use super::object::{Declared, Kind, Location, ObjectKey, ValidationError};
+use super::pending_app::PendingApp;
 use super::reconcile::streams_app::{self, DesiredApp};
 use super::references::{References, check_unique, duplicate_error};
+use crate::app_sql::{self, Schemas};
 
 /// Default name of the cluster and the Connect group.
 pub(crate) const DEFAULT_NAME: &str = "local";
@@ -39,6 +41,8 @@ pub(crate) struct Desired {
     pub(crate) topics: BTreeMap<String, Declared<TopicSpec>>,
     pub(crate) connectors: BTreeMap<String, Declared<ConnectorSpec>>,
     pub(crate) apps: BTreeMap<String, DesiredApp>,
+    /// SQL apps that wait for registered schemas.
+    pub(crate) pending_apps: BTreeMap<String, PendingApp>,
     /// Apps with `runtime: external`, which the user starts.
     pub(crate) external_apps: BTreeMap<String, Declared<StreamsAppSpec>>,
     pub(crate) archive: DesiredArchive,
@@ -81,11 +85,17 @@ impl Desired {
         keys.extend(self.users.iter().map(key_of(Kind::User)));
         keys.extend(self.topics.keys().map(key_of(Kind::Topic)));
         keys.extend(self.connectors.keys().map(key_of(Kind::Connector)));
-        keys.extend(
-            self.apps.keys().chain(self.external_apps.keys()).map(key_of(Kind::StreamsApp)),
-        );
+        let apps = self.apps.keys().chain(self.pending_apps.keys());
+        keys.extend(apps.chain(self.external_apps.keys()).map(key_of(Kind::StreamsApp)));
         keys.extend(self.archive.keys());
         keys
+    }
+
+    /// Returns the object of a valid app.
+    pub(crate) fn app_object(&self, name: &str) -> Option<&Declared<StreamsAppSpec>> {
+        let compiled = self.apps.get(name).map(|app| &app.declared);
+        let pending = self.pending_apps.get(name).map(|app| &app.declared);
+        compiled.or(pending).or(self.external_apps.get(name))
     }
 
     /// Returns the Topic object that declares `kafka_name`.
@@ -226,12 +236,8 @@ impl Desired {
         for app in apps {
             let key = ObjectKey::new(Kind::StreamsApp, app.name.clone());
             let reference = app.origin.at(&["spec", "clusterRef", "name"]);
-            let duplicate = self
-                .apps
-                .get(&app.name)
-                .map(|first| &first.declared)
-                .or(self.external_apps.get(&app.name))
-                .map(|first| first.origin.at(&["metadata", "name"]));
+            let duplicate =
+                self.app_object(&app.name).map(|first| first.origin.at(&["metadata", "name"]));
             let checked = match duplicate {
                 Some(first) => Err(duplicate_error(
                     Kind::StreamsApp,
@@ -245,7 +251,13 @@ impl Desired {
                 self.external_apps.insert(app.name.clone(), app);
                 continue;
             }
-            match checked.and_then(|()| streams_app::compile(app)) {
+            if checked.is_ok()
+                && let Some(topics) = app_sql::topics_if_schemas_needed(&app.spec.app())
+            {
+                self.pending_apps.insert(app.name.clone(), PendingApp::new(app, topics));
+                continue;
+            }
+            match checked.and_then(|()| streams_app::compile(app, Schemas::default())) {
                 Ok(app) => {
                     self.apps.insert(app.declared.name.clone(), app);
                 }
@@ -259,9 +271,7 @@ impl Desired {
         let is_duplicate = match key.kind {
             Kind::Topic => self.topics.contains_key(&key.name),
             Kind::Connector => self.connectors.contains_key(&key.name),
-            Kind::StreamsApp => {
-                self.apps.contains_key(&key.name) || self.external_apps.contains_key(&key.name)
-            }
+            Kind::StreamsApp => self.app_object(&key.name).is_some(),
             _ => false,
         };
         if is_duplicate {

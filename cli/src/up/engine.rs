@@ -169,6 +169,7 @@ impl Engine {
             return Ok(None);
         }
         let Some(platform) = &self.platform else { return Ok(None) };
+        self.desired.compile_pending_apps(platform, self.display.statuses()).await;
         let actual = match observe::observe(platform, &self.desired).await {
             Ok(actual) => actual,
             Err(error) => {

@@ -114,7 +114,7 @@ impl Desired {
             Kind::SchemaRegistry => self.registry.as_ref().map(|object| &object.origin),
             Kind::Topic => self.topics.get(&key.name).map(|object| &object.origin),
             Kind::Connector => self.connectors.get(&key.name).map(|object| &object.origin),
-            Kind::StreamsApp => self.apps.get(&key.name).map(|app| &app.declared.origin),
+            Kind::StreamsApp => self.app_object(&key.name).map(|app| &app.origin),
             Kind::Backup => self.archive.backups.get(&key.name).map(|it| &it.origin),
             Kind::ScheduledBackup => self.archive.schedules.get(&key.name).map(|it| &it.origin),
             Kind::Restore => self.archive.restores.get(&key.name).map(|it| &it.origin),

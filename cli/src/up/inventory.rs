@@ -129,8 +129,9 @@ impl Inventory {
         }
         let connectors = desired.connectors.iter();
         let connectors = connectors.map(|(name, o)| (Kind::Connector, name, &o.origin));
-        let apps = desired.apps.iter();
-        let apps = apps.map(|(name, app)| (Kind::StreamsApp, name, &app.declared.origin));
+        let apps = desired.apps.values().map(|app| &app.declared);
+        let apps = apps.chain(desired.pending_apps.values().map(|app| &app.declared));
+        let apps = apps.map(|app| (Kind::StreamsApp, &app.name, &app.origin));
         for (kind, name, origin) in connectors.chain(apps) {
             let key = ObjectKey::new(kind, name.clone());
             // Until it matches its spec, the connector may be an unmanaged one created through

@@ -49,6 +49,7 @@ mod missing;
 mod object;
 mod observe;
 mod once;
+mod pending_app;
 mod plan;
 mod platform;
 mod preflight;

@@ -46,26 +46,37 @@ pub(crate) async fn delay_apps(
     desired: &Desired,
     statuses: &BTreeMap<ObjectKey, Status>,
 ) {
-    let stages = sort_upstream_first(stages(desired));
-    for (index, app) in stages.iter().enumerate() {
-        let is_start = |(key, action): &(ObjectKey, Action)| {
-            *key == app.key && matches!(action, Action::StartApp { .. })
-        };
-        let Some(start) = plan.actions.iter().position(is_start) else { continue };
-        for Stage { key, .. } in stages[..index].iter().filter(|stage| stage.may_feed(app)) {
-            let has_ended = match statuses.get(key).map(|status| &status.state) {
-                Some(State::Ready) => is_done(platform, desired, key).await,
-                Some(State::Stalled(_)) => true,
-                Some(State::Reconciling) | None => false,
-            };
-            if !has_ended {
-                plan.actions.remove(start);
-                let status = Status::reconciling(format!("waiting for {key} to finish"));
-                plan.statuses.insert(app.key.clone(), status);
-                break;
-            }
+    for (key, action) in std::mem::take(&mut plan.actions) {
+        if matches!(action, Action::StartApp { .. })
+            && let Some(wait) = wait_for_upstream(&key, platform, desired, statuses).await
+        {
+            plan.statuses.insert(key, wait);
+        } else {
+            plan.actions.push((key, action));
         }
     }
+}
+
+/// Returns the status of an app while a stage that feeds it is neither drained nor stalled.
+pub(crate) async fn wait_for_upstream(
+    app: &ObjectKey,
+    platform: &Platform,
+    desired: &Desired,
+    statuses: &BTreeMap<ObjectKey, Status>,
+) -> Option<Status> {
+    let stages = sort_upstream_first(stages(desired));
+    let index = stages.iter().position(|stage| stage.key == *app)?;
+    for Stage { key, .. } in stages[..index].iter().filter(|stage| stage.may_feed(&stages[index])) {
+        let has_ended = match statuses.get(key).map(|status| &status.state) {
+            Some(State::Ready) => is_done(platform, desired, key).await,
+            Some(State::Stalled(_)) => true,
+            Some(State::Reconciling) | None => false,
+        };
+        if !has_ended {
+            return Some(Status::reconciling(format!("waiting for {key} to finish")));
+        }
+    }
+    None
 }
 
 /// Returns the record counts of all apps in this run as the end of the final message, if there are apps.
@@ -112,7 +123,14 @@ fn stages(desired: &Desired) -> Vec<Stage> {
         reads_any: false,
         writes_any: false,
     });
-    connectors.chain(apps).collect()
+    let pending_apps = desired.pending_apps.values().map(|app| Stage {
+        key: ObjectKey::new(Kind::StreamsApp, app.declared.name.clone()),
+        inputs: app.topics.inputs.iter().cloned().collect(),
+        outputs: app.topics.outputs.iter().cloned().collect(),
+        reads_any: false,
+        writes_any: false,
+    });
+    connectors.chain(apps).chain(pending_apps).collect()
 }
 
 async fn is_done(platform: &Platform, desired: &Desired, key: &ObjectKey) -> bool {

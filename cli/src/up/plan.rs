@@ -137,6 +137,9 @@ pub(crate) fn plan(
             };
         plan.add(ObjectKey::new(Kind::StreamsApp, name.clone()), step);
     }
+    for (name, app) in &desired.pending_apps {
+        plan.statuses.insert(ObjectKey::new(Kind::StreamsApp, name.clone()), app.status.clone());
+    }
     for (name, app) in &desired.external_apps {
         plan.notes.push(streams_app::external_note(app, &running.client_address));
         if actual.apps.contains_key(name) {

@@ -10,6 +10,7 @@ use super::object::Kind;
 use super::reconcile::schema_registry::{self, RegistryState};
 use super::reconcile::streams_app;
 use super::settings::Config;
+use crate::app_sql::Schemas;
 
 /// Suffix of the config keys that hold registry URLs.
 const KEY: &str = "schema.registry.url";
@@ -43,9 +44,16 @@ impl Desired {
             let mut declared = app.declared.clone();
             if let Some(registry) = &mut declared.spec.schema_registry
                 && replace_url(&mut registry.url, &service, address)
-                && let Ok(local) = streams_app::compile(declared)
+                && let Ok(local) = streams_app::compile(declared, Schemas::default())
             {
                 *app = local;
+                self.registry_apps.insert(name.clone());
+            }
+        }
+        for (name, app) in &mut self.pending_apps {
+            if let Some(registry) = &mut app.declared.spec.schema_registry
+                && replace_url(&mut registry.url, &service, address)
+            {
                 self.registry_apps.insert(name.clone());
             }
         }

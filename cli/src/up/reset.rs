@@ -96,6 +96,10 @@ pub(super) fn can_reread_input(desired: &Desired) -> bool {
         .filter(|source| file::running_source_path(source).is_some_and(|path| path.is_file()))
         .flat_map(connector::outputs)
         .collect();
+    let mut pending_inputs = desired.pending_apps.values().flat_map(|app| &app.topics.inputs);
+    if !pending_inputs.all(|topic| from_files.contains(topic)) {
+        return false;
+    }
     desired.apps.iter().all(|(name, app)| {
         let others = desired.apps.iter().filter(|(other, _)| *other != name);
         let from_apps: Vec<String> = others.flat_map(|(_, other)| other.output_topics()).collect();

@@ -79,7 +79,10 @@ fn app_without_pipelines_requires_image() {
     for text in [with_source.replace("  image: anagrams:1\n", ""), with_source] {
         example.write("app.yaml", &text);
         let stderr = rejection("check");
-        assert!(stderr.contains("an application has pipelines, or else an image"), "{stderr}");
+        assert!(
+            stderr.contains("an application has sql or pipelines, or else an image"),
+            "{stderr}"
+        );
     }
 }
 

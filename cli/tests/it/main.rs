@@ -31,4 +31,5 @@ mod repair;
 mod reset;
 mod restarts;
 mod settings;
+mod sql;
 mod tools;

@@ -159,7 +159,8 @@ impl Example {
         let from = Path::new(env!("CARGO_MANIFEST_DIR")).join("../examples").join(name);
         for entry in std::fs::read_dir(from).expect("an example") {
             let path = entry.expect("an entry").path();
-            if path.extension().is_some_and(|extension| extension == "yaml" || extension == "txt") {
+            let extension = path.extension().and_then(|extension| extension.to_str());
+            if matches!(extension, Some("yaml" | "txt" | "jsonl")) {
                 std::fs::copy(&path, dir.path().join(path.file_name().expect("a name")))
                     .expect("copied");
             }

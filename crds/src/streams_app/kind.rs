@@ -14,7 +14,7 @@ macro_rules! streams_app {
             derive = "PartialEq",
             shortname = "vsa",
             category = "vltava",
-            doc = "A Kafka Streams application: it reads topics, works on their records step by step with CEL expressions, and writes topics. Its state is kept in volumes and in changelog topics. Deleting it stops the workers.",
+            doc = "A Kafka Streams application: it reads topics, processes their records with SQL or step by step with CEL expressions, and writes topics. Its state is kept in volumes and in changelog topics. Deleting it stops the workers.",
             scale(
                 spec_replicas_path = ".spec.replicas",
                 status_replicas_path = ".status.replicas",

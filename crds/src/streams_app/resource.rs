@@ -25,18 +25,19 @@ pub const LOOKUP_CREDENTIALS_KEY: &str = "lookup.credentials";
 super::kind::streams_app! {
     /// Desired state of the application.
     #[derive(KubeSchema)]
-    #[x_kube(validation = Rule::new("has(self.image) && (!has(self.pipelines) || size(self.pipelines) == 0) || has(self.sources) && size(self.sources) > 0 || has(self.tables) && size(self.tables) > 0").message("an application needs input: give it sources or tables"))]
-    #[x_kube(validation = Rule::new("has(self.pipelines) && size(self.pipelines) > 0 || has(self.image) && !has(self.sources) && !has(self.tables) && !has(self.processing) && !has(self.tests)").message("an application has pipelines, or else an image with a built-in topology and no sources, \
+    #[x_kube(validation = Rule::new("has(self.sql) || has(self.image) && (!has(self.pipelines) || size(self.pipelines) == 0) || has(self.sources) && size(self.sources) > 0 || has(self.tables) && size(self.tables) > 0").message("an application needs input: give it sources or tables"))]
+    #[x_kube(validation = Rule::new("has(self.sql) || has(self.pipelines) && size(self.pipelines) > 0 || has(self.image) && !has(self.sources) && !has(self.tables) && !has(self.processing) && !has(self.tests)").message("an application has sql or pipelines, or else an image with a built-in topology and no sources, \
      tables, processing or tests"))]
-    #[x_kube(validation = Rule::new("!has(self.runtime) || self.runtime != 'external' || has(self.image) && !has(self.pipelines) && !has(self.schemaRegistry)").message("runtime: external runs your own program: set image, and remove pipelines and schemaRegistry"))]
+    #[x_kube(validation = Rule::new("!has(self.runtime) || self.runtime != 'external' || has(self.image) && !has(self.sql) && !has(self.pipelines) && !has(self.schemaRegistry)").message("runtime: external runs your own program: set image, and remove sql, pipelines and schemaRegistry"))]
+    #[x_kube(validation = Rule::new("!has(self.sql) || !has(self.sources) && !has(self.tables) && !has(self.pipelines)").message("sql replaces sources, tables and pipelines: remove them"))]
     #[x_kube(validation = Rule::new("!has(self.container) || has(self.runtime) && self.runtime == 'external'").message("container applies only to runtime: external"))]
     #[non_exhaustive]
     pub struct StreamsAppSpec {
         /// Cluster that the application reads and writes.
         pub cluster_ref: LocalRef,
-        /// Implementation of the workers. `vltava`, the default, runs `pipelines` or a topology
-        /// written with Vltava's library. `external` runs `image` with its own command, such as a
-        /// Java Kafka Streams application; list its topics in `access`. Immutable.
+        /// Implementation of the workers. `vltava`, the default, runs `sql`, `pipelines` or a
+        /// topology written with Vltava's library. `external` runs `image` with its own command,
+        /// such as a Java Kafka Streams application; list its topics in `access`. Immutable.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub runtime: Option<AppRuntime>,
         /// Kafka Streams' `application.id`: the group of the workers and the prefix of internal
@@ -58,6 +59,11 @@ super::kind::streams_app! {
         /// Schema registry for `avro`, `protobuf` and `jsonSchema` keys and values.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub schema_registry: Option<SchemaRegistry>,
+        /// SQL statements that declare sources, tables, materialized views and sinks, in
+        /// PostgreSQL's dialect. An alternative to `sources`, `tables` and `pipelines`.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        #[schemars(length(min = 1, max = 524_288))]
+        pub sql: Option<String>,
         /// Topics that are read as streams of records.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         #[schemars(length(max = 64), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
@@ -70,7 +76,8 @@ super::kind::streams_app! {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         #[schemars(length(max = 64), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
         pub functions: Vec<Function>,
-        /// Processing pipelines. If omitted, the workers run the topology built into `image`.
+        /// Processing pipelines. Without these or `sql`, the workers run the topology built into
+        /// `image`.
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         #[schemars(length(max = 64), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
         pub pipelines: Vec<Pipeline>,
@@ -78,8 +85,8 @@ super::kind::streams_app! {
         #[serde(default, skip_serializing_if = "Vec::is_empty")]
         #[schemars(length(max = 64), extend("x-kubernetes-list-type" = "map", "x-kubernetes-list-map-keys" = ["name"]))]
         pub tests: Vec<AppTest>,
-        /// Permissions on a secured cluster in addition to those derived from sources, tables and
-        /// pipelines. Use this for a topology built into `image`.
+        /// Permissions on a secured cluster in addition to those derived from `sql`, sources,
+        /// tables and pipelines. Use this for a topology built into `image`.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub access: Option<Access>,
         /// State volume of each worker. A lost volume is restored from the changelog topics.
@@ -150,7 +157,7 @@ impl StreamsAppSpec {
 
     /// Returns whether the topology is built into the image rather than declared.
     pub fn has_own_topology(&self) -> bool {
-        self.image.is_some() && self.pipelines.is_empty()
+        self.image.is_some() && self.sql.is_none() && self.pipelines.is_empty()
     }
 
     /// Returns the application specification.
@@ -158,6 +165,7 @@ impl StreamsAppSpec {
         let mut app = AppSpec::default();
         app.processing.clone_from(&self.processing);
         app.schema_registry.clone_from(&self.schema_registry);
+        app.sql.clone_from(&self.sql);
         app.sources.clone_from(&self.sources);
         app.tables.clone_from(&self.tables);
         app.functions.clone_from(&self.functions);
@@ -166,7 +174,7 @@ impl StreamsAppSpec {
         app
     }
 
-    /// Returns all input and output topics, excluding internal ones.
+    /// Returns all input and output topics, excluding internal ones and those that `sql` names.
     pub fn topics(&self) -> impl Iterator<Item = &str> {
         let sources = self.sources.iter().map(|source| &*source.topic);
         let tables = self.tables.iter().map(|table| &*table.topic);

@@ -49,7 +49,7 @@ fn api_server_rejects_unknown_field_and_wrong_type() -> Result<()> {
         let with_sources = format!("{custom}  sources: [{{name: in, topic: lines}}]\n");
         for app in [with_sources, custom.replace("  image: anagrams:1\n", "")] {
             let message = namespace.rejected(&apply, &app)?;
-            ensure!(message.contains("an application has pipelines, or else"), "{message}");
+            ensure!(message.contains("an application has sql or pipelines, or else"), "{message}");
         }
         Ok(())
     })

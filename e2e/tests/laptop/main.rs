@@ -7,3 +7,4 @@ mod killed;
 mod project;
 mod quickstart;
 mod readme;
+mod sql;

@@ -1,6 +1,9 @@
 //! The operator's interface to the Streams library, which it does not link.
 
+use std::collections::BTreeSet;
+
 use client::{Admin, Client, ClientError};
+use crds::streams_app::resource::StreamsAppSpec;
 use futures_util::future::BoxFuture;
 use serde_json::Value;
 
@@ -17,6 +20,11 @@ pub trait AppLibrary: Sync {
     /// Returns whether workers of different releases can run the application together.
     fn supports_rolling_upgrade(&self, _spec: &Value) -> bool {
         true
+    }
+
+    /// Returns the topics that `spec.sql` reads and writes. There are none if it does not parse.
+    fn sql_topics(&self, _sql: &str) -> AppTopics {
+        AppTopics::default()
     }
 
     /// Returns the partition count problems that workers would reject. Checks internal topics only
@@ -51,6 +59,36 @@ pub trait AppLibrary: Sync {
         application_id: &'a str,
         versions: &'a [Value],
     ) -> BoxFuture<'a, Result<(), ResetFailure>>;
+}
+
+/// The topics that an application reads and writes, excluding internal ones.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct AppTopics {
+    /// The topics that it reads.
+    pub inputs: BTreeSet<String>,
+    /// The topics that it writes its results to.
+    pub outputs: BTreeSet<String>,
+}
+
+impl AppTopics {
+    /// Returns the topics of an application's SQL, or else of its sources, tables and pipelines.
+    pub(crate) fn of(spec: &StreamsAppSpec, library: Option<&dyn AppLibrary>) -> Self {
+        if let Some(sql) = &spec.sql {
+            return library.map(|library| library.sql_topics(sql)).unwrap_or_default();
+        }
+        let app = spec.app();
+        Self {
+            inputs: app.input_topics().map(|(_, topic)| topic.to_owned()).collect(),
+            outputs: app.output_topics().map(|(_, topic)| topic.to_owned()).collect(),
+        }
+    }
+
+    /// Returns these topics and the side topics of `spec`, such as that for dead letters.
+    pub(crate) fn with_side_topics(&self, spec: &StreamsAppSpec) -> BTreeSet<String> {
+        let side_topics = spec.processing.iter().flat_map(|processing| processing.side_topics());
+        let topics = self.inputs.iter().chain(&self.outputs).cloned();
+        topics.chain(side_topics.map(str::to_owned)).collect()
+    }
 }
 
 /// An error resetting an application.

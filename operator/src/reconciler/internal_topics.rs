@@ -9,8 +9,10 @@ use kube::api::DynamicObject;
 use kube::{Client, ResourceExt as _};
 use serde_json::Value;
 
+use crate::config::app_library::AppTopics;
 use crate::kubernetes::{KubeError, Namespaced, api};
 use crate::names;
+use crate::reconciler::Context;
 
 /// Endings of an application's internal topics, which begin with its id.
 const APP_SUFFIXES: [&str; 2] = ["-changelog", "-repartition"];
@@ -26,10 +28,11 @@ pub(crate) struct InternalTopics {
 
 impl InternalTopics {
     pub(crate) async fn read(
-        client: &Client,
+        ctx: &Context,
         namespace: &str,
         cluster: &str,
     ) -> Result<Self, KubeError> {
+        let client = &ctx.client;
         let (connects, registries, apps) = tokio::try_join!(
             workloads::<Connect>(client, namespace, cluster),
             workloads::<SchemaRegistry>(client, namespace, cluster),
@@ -54,9 +57,8 @@ impl InternalTopics {
             let prefix = format!("{id}-");
             all.by_prefix.insert(prefix.clone(), format!("StreamsApp {}", app.name_any()));
             if let Ok(app) = app.try_parse::<StreamsApp>() {
-                all.declared.extend(
-                    app.spec.topics().filter(|topic| topic.starts_with(&prefix)).map(str::to_owned),
-                );
+                let topics = AppTopics::of(&app.spec, ctx.apps).with_side_topics(&app.spec);
+                all.declared.extend(topics.into_iter().filter(|topic| topic.starts_with(&prefix)));
             }
         }
         Ok(all)

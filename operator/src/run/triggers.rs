@@ -64,9 +64,13 @@ pub(crate) fn on_topic(
     move |topic: Guarded<Topic>| {
         let Ok(topic) = topic.0 else { return Vec::new() };
         let state = store.state();
+        let name = topic.kafka_name();
+        // A search is cheaper than parsing for every event, and an extra reconcile is harmless.
+        let is_in_sql = |sql: &str| sql.to_ascii_lowercase().contains(&name.to_ascii_lowercase());
         let uses_topic = |app: &StreamsApp| {
             app.namespace() == topic.namespace()
-                && app.spec.topics().any(|name| name == topic.kafka_name())
+                && (app.spec.topics().any(|used| used == name)
+                    || app.spec.sql.as_deref().is_some_and(is_in_sql))
         };
         let dependents = state.iter().filter(|guard| guard.0.as_ref().is_ok_and(uses_topic));
         dependents.map(|guard| ObjectRef::from_obj(guard.as_ref())).collect()

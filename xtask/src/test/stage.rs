@@ -69,8 +69,8 @@ const ROLLOUT_TESTS: [&str; 2] = ["java::", "scenarios::"];
 const MUTATION_TESTS: &str = "detects_planted";
 /// The test of the `laptop` suite that needs Python. [`Stage::Clients`] runs it.
 const PYTHON_TEST: &str = "dashboard";
-/// The test of the `laptop` suite that needs optional components. [`Stage::Features`] runs it.
-const JAVASCRIPT_TEST: &str = "embedded_tests";
+/// The tests of the `laptop` suite that need optional components. [`Stage::Features`] runs them.
+const FEATURE_TESTS: [&str; 2] = ["embedded_tests", "sql::"];
 /// Optimises the crates in which the simulation spends its time.
 const SIMULATION_PROFILE: &str = "--config=testing/sim/profile.toml";
 
@@ -148,14 +148,14 @@ impl Stage {
             }
             Self::Unit => unit::run_basic(),
             Self::Laptop => {
-                let skipped = ["--skip", PYTHON_TEST, "--skip", JAVASCRIPT_TEST];
-                run(e2e("laptop", Build::Basic)?.args(skipped))
+                let skipped = FEATURE_TESTS.into_iter().chain([PYTHON_TEST]);
+                run(e2e("laptop", Build::Basic)?.args(skipped.flat_map(|test| ["--skip", test])))
             }
             // Afterwards, the stages that always run need not wait for a background compilation.
             Self::Components => e2e("kubernetes", Build::Core).map(drop),
             Self::Generated => generated::check(),
             Self::Features => {
-                unit::run_features().and(run(e2e("laptop", Build::Test)?.arg(JAVASCRIPT_TEST)))
+                unit::run_features().and(run(e2e("laptop", Build::Test)?.args(FEATURE_TESTS)))
             }
             Self::Faults => {
                 // The control run loses records on purpose, which proves that the checker works.

@@ -1,14 +1,16 @@
 //! Streams apps: type-checked when they are read, run by a worker in this process.
 
+use std::collections::BTreeSet;
 use std::collections::hash_map::DefaultHasher;
 use std::fmt;
 use std::hash::{Hash, Hasher};
 use std::sync::Arc;
 
 use crds::streams_app::resource::{StreamsAppSpec, USER_INFO_VARIABLE};
-use streams::app::Diagnostic;
 use streams::app::spec::AppSpec;
+use streams::app::{Diagnostic, Environment};
 
+use crate::app_sql::{self, Schemas};
 use crate::up::action::{Action, Step};
 use crate::up::actual::{Actual, ActualApp, AppState};
 use crate::up::desired::Desired;
@@ -28,6 +30,8 @@ pub(crate) struct DesiredApp {
     pub(crate) declared: Declared<StreamsAppSpec>,
     pub(crate) spec: Arc<AppSpec>,
     pub(crate) topology: Arc<streams::Topology>,
+    /// The registered schemas with which the topology was compiled.
+    schemas: Schemas,
     /// Hash of the spec.
     pub(crate) fingerprint: u64,
 }
@@ -64,26 +68,53 @@ impl DesiredApp {
     }
 
     /// Returns the input topics and their source locations.
-    fn inputs(&self) -> Vec<(&str, Location)> {
-        self.spec.input_topics().map(|(path, topic)| (topic, self.location(&path))).collect()
+    fn inputs(&self) -> Vec<(String, Location)> {
+        if self.spec.sql.is_some() {
+            return self.locate_in_sql(&self.topology.source_topics());
+        }
+        let topics = self.spec.input_topics();
+        topics.map(|(path, topic)| (topic.to_owned(), self.location(&path))).collect()
     }
 
     /// Returns the output topics and their source locations.
-    fn outputs(&self) -> Vec<(&str, Location)> {
-        self.spec.output_topics().map(|(path, topic)| (topic, self.location(&path))).collect()
+    fn outputs(&self) -> Vec<(String, Location)> {
+        if self.spec.sql.is_some() {
+            return self.locate_in_sql(&self.topology.sink_topics());
+        }
+        let topics = self.spec.output_topics();
+        topics.map(|(path, topic)| (topic.to_owned(), self.location(&path))).collect()
+    }
+
+    fn locate_in_sql(&self, topics: &BTreeSet<impl ToString>) -> Vec<(String, Location)> {
+        topics.iter().map(|topic| (topic.to_string(), self.location(app_sql::PATH))).collect()
     }
 
     pub(crate) fn input_topics(&self) -> Vec<String> {
-        self.inputs().into_iter().map(|(topic, _)| topic.to_owned()).collect()
+        self.inputs().into_iter().map(|(topic, _)| topic).collect()
     }
 
     pub(crate) fn output_topics(&self) -> Vec<String> {
-        self.outputs().into_iter().map(|(topic, _)| topic.to_owned()).collect()
+        self.outputs().into_iter().map(|(topic, _)| topic).collect()
     }
 
     /// Returns the location of a spec path such as `tests[0]`.
     pub(crate) fn location(&self, path: &str) -> Location {
         location(&self.declared, path)
+    }
+
+    /// Returns a diagnostic with its location in the file.
+    pub(crate) fn locate(&self, diagnostic: &Diagnostic) -> ValidationError {
+        locate(&self.declared, diagnostic)
+    }
+
+    /// Returns the components with which the app was compiled.
+    pub(crate) fn environment(&self) -> Environment<'_> {
+        crate::plugins::app_environment(&self.schemas)
+    }
+
+    /// Compiles a topology that logs record data only if the spec enables that, unlike `vltava up`.
+    pub(crate) fn worker_topology(&self) -> Result<streams::Topology, ValidationError> {
+        topology(&self.declared, &self.schemas)
     }
 }
 
@@ -104,7 +135,10 @@ pub(crate) fn external_note(app: &Declared<StreamsAppSpec>, bootstrap: &str) -> 
 }
 
 /// Validates and compiles the spec, including its expressions.
-pub(crate) fn compile(declared: Declared<StreamsAppSpec>) -> Result<DesiredApp, ValidationError> {
+pub(crate) fn compile(
+    declared: Declared<StreamsAppSpec>,
+    schemas: Schemas,
+) -> Result<DesiredApp, ValidationError> {
     if declared.spec.has_own_topology() {
         return Err(declared.reject(&[], NO_PIPELINES));
     }
@@ -113,23 +147,31 @@ pub(crate) fn compile(declared: Declared<StreamsAppSpec>) -> Result<DesiredApp, 
     let mut hasher = DefaultHasher::new();
     json.to_string().hash(&mut hasher);
     Ok(DesiredApp {
-        topology: Arc::new(worker_topology(&declared)?.with_record_data_in_logs()),
+        topology: Arc::new(topology(&declared, &schemas)?.with_record_data_in_logs()),
         fingerprint: hasher.finish(),
         spec: Arc::new(declared.spec.app()),
         declared,
+        schemas,
     })
 }
 
-/// Compiles a topology that logs record data only if the spec enables that, unlike `vltava up`.
-pub(crate) fn worker_topology(
+fn topology(
     declared: &Declared<StreamsAppSpec>,
+    schemas: &Schemas,
 ) -> Result<streams::Topology, ValidationError> {
+    let spec = spec_with_credentials(declared)?;
+    crate::plugins::compile_app(&spec, schemas)
+        .map_err(|errors| validation_error(declared, &errors))
+}
+
+/// Returns the spec with the registry's credentials from the environment.
+pub(crate) fn spec_with_credentials(
+    declared: &Declared<StreamsAppSpec>,
+) -> Result<AppSpec, ValidationError> {
     let user_info = std::env::var(USER_INFO_VARIABLE).ok();
-    let spec =
-        registry_credentials::add(&declared.spec.app(), user_info.as_deref()).map_err(|error| {
-            declared.reject(&["schemaRegistry", "credentialsSecret"], error.to_string())
-        })?;
-    crate::plugins::compile_app(&spec).map_err(|errors| validation_error(declared, &errors))
+    registry_credentials::add(&declared.spec.app(), user_info.as_deref()).map_err(|error| {
+        declared.reject(&["schemaRegistry", "credentialsSecret"], error.to_string())
+    })
 }
 
 /// Combines diagnostics into one error located at the first. The others follow, one per line.
@@ -150,7 +192,12 @@ fn locate(app: &Declared<StreamsAppSpec>, diagnostic: &Diagnostic) -> Validation
     let mut location = location(app, &diagnostic.path);
     let line_offset = diagnostic.line.saturating_sub(1);
     location.at.line = location.at.line.saturating_add(line_offset);
-    ValidationError::new(location, diagnostic.message.clone())
+    let Diagnostic { path, message, line, column, .. } = diagnostic;
+    if path == app_sql::PATH && *line > 0 {
+        let message = format!("{message} (line {line}, column {column} of the SQL)");
+        return ValidationError::new(location, message);
+    }
+    ValidationError::new(location, message.clone())
 }
 
 /// Plans an app, and adds an edit's effects on state to `notes`.
@@ -162,7 +209,7 @@ pub(crate) fn plan(
 ) -> Step {
     let current = app.running(actual);
     for (topic, location) in app.inputs().into_iter().chain(app.outputs()) {
-        match topics::availability(topic, location, desired, actual) {
+        match topics::availability(&topic, location, desired, actual) {
             Availability::Exists => {}
             Availability::Pending(dependency) if current.is_none() => {
                 return Step::idle(Status::waiting_for(dependency));
@@ -210,11 +257,30 @@ fn start(app: &DesiredApp, actual: &Actual, notes: &mut Vec<String>) -> Step {
     let partitions = app.topology.check_partitions(id, &actual.app_partitions).err();
     let rejection = actual.app_rejections.get(name).cloned();
     if let Some(error) = rejection.or(partitions.map(|error| error.to_string())) {
-        let rejection = ValidationError::new(app.location("pipelines"), error);
+        let rejection =
+            ValidationError::new(app.location(app_sql::topology_path(&app.spec)), error);
         return Step::idle(Status::stalled(rejection));
     }
     notes.extend(changes.iter().map(|change| format!("StreamsApp/{name}: {change}")));
+    notes.extend(compaction_notes(app, actual));
     Step::with_action(Action::StartApp { app: Box::new(app.clone()) })
+}
+
+/// Warns about each declared topic whose retention would delete unchanged rows of a view.
+fn compaction_notes(app: &DesiredApp, actual: &Actual) -> Vec<String> {
+    let name = &app.declared.name;
+    let notes = app.topology.table_topics().into_iter().filter_map(|topic| {
+        // Only declared topics are described.
+        let found = actual.topics.get(&*topic).filter(|found| found.partitions > 0)?;
+        let policy = found.config.get("cleanup.policy");
+        policy.is_none_or(|policy| policy != "compact").then(|| {
+            format!(
+                "StreamsApp/{name}: topic '{topic}' holds the rows of a view; set its \
+                 cleanup.policy to compact, so that retention does not delete them"
+            )
+        })
+    });
+    notes.collect()
 }
 
 /// Returns additional status details of a running app.

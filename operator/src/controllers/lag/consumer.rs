@@ -15,6 +15,7 @@ use serde_json::{Value, json};
 
 use super::autoscale::Autoscaler;
 use super::scrape::Groups;
+use crate::config::app_library::{AppLibrary, AppTopics};
 use crate::kubernetes::{KubeError, conditions};
 use crate::leader_election::installation::Manager;
 use crate::reconciler::lag_throttle::Written;
@@ -46,16 +47,14 @@ pub(super) struct History {
 }
 
 impl Consumer {
-    pub(super) fn of_app(app: &StreamsApp) -> Self {
+    pub(super) fn of_app(app: &StreamsApp, library: Option<&dyn AppLibrary>) -> Self {
         let autoscaling = if app.spec.replicas > 0 { app.spec.autoscaling } else { None };
-        let sources = app.spec.sources.iter().map(|source| (*source.topic).to_owned());
-        let tables = app.spec.tables.iter().map(|table| (*table.topic).to_owned());
         let topics = match &app.spec.access {
             Some(access) if app.spec.is_external() && !access.reads.is_empty() => {
                 let internal = format!("{}-*", app.application_id());
                 access.reads.iter().cloned().chain([internal]).collect()
             }
-            _ => sources.chain(tables).collect(),
+            _ => Vec::from_iter(AppTopics::of(&app.spec, library).inputs),
         };
         Self {
             topics,

@@ -57,7 +57,7 @@ impl Publisher {
         now: Instant,
     ) {
         let mut previous = std::mem::take(history);
-        for ((namespace, name), consumers) in self.consumers() {
+        for ((namespace, name), consumers) in self.consumers(ctx) {
             let groups = self.groups(ctx, url, (&namespace, &name)).await.unwrap_or_default();
             for consumer in consumers {
                 let mut consumer_history = previous.remove(&consumer.uid).unwrap_or_default();
@@ -88,11 +88,11 @@ impl Publisher {
     }
 
     /// Returns the apps and sinks, by the namespace and name of their Cluster.
-    fn consumers(&self) -> BTreeMap<(String, String), Vec<Consumer>> {
+    fn consumers(&self, ctx: &Context) -> BTreeMap<(String, String), Vec<Consumer>> {
         let mut all = BTreeMap::<_, Vec<_>>::new();
         for app in self.apps.state().iter().flat_map(|app| &app.0) {
             let cluster = (app.namespace().unwrap_or_default(), app.spec.cluster_ref.name.clone());
-            all.entry(cluster).or_default().push(Consumer::of_app(app));
+            all.entry(cluster).or_default().push(Consumer::of_app(app, ctx.apps));
         }
         for sink in self.connectors.state().iter().flat_map(|connector| &connector.0) {
             let namespace = sink.namespace().unwrap_or_default();

@@ -6,6 +6,7 @@ use k8s_openapi::api::core::v1::{ConfigMap, PersistentVolumeClaim, Pod};
 use kube::{Resource as _, ResourceExt as _};
 
 use crate::clients::kafka::KafkaError;
+use crate::config::app_library::AppTopics;
 use crate::controllers::rollout;
 use crate::controllers::user::worker::{Certificates, Kind, WorkerAuth};
 use crate::kubernetes::{KubeError, api};
@@ -22,6 +23,8 @@ pub(crate) struct Live {
     pub(crate) pods: Vec<Pod>,
     /// Claims of current and former workers.
     pub(crate) claims: Vec<PersistentVolumeClaim>,
+    /// The inputs and outputs of the spec.
+    pub(crate) used_topics: AppTopics,
     pub(crate) topics: Topics,
     pub(crate) login: WorkerAuth,
     pub(crate) certificates: Certificates,
@@ -57,8 +60,11 @@ pub(crate) async fn dereference(object: &StreamsApp, ctx: &Context) -> Result<Li
         api::list(&ctx.client, &namespace, &labels),
         WorkerAuth::read(ctx, Kind::StreamsApp, &namespace, &name, &object.spec.cluster_ref.name),
     )?;
+    let used_topics = AppTopics::of(&object.spec, ctx.apps);
     let topics = match &cluster {
-        Some(cluster) if cluster.is_serving => topics(object, ctx, &cluster.address).await,
+        Some(cluster) if cluster.is_serving => {
+            topics(object, &used_topics, ctx, &cluster.address).await
+        }
         _ => Topics::Present,
     };
     let needs_one_image = ctx.apps.is_some_and(|library| {
@@ -78,6 +84,7 @@ pub(crate) async fn dereference(object: &StreamsApp, ctx: &Context) -> Result<Li
         config,
         pods,
         claims,
+        used_topics,
         topics,
         login,
         certificates,
@@ -86,13 +93,11 @@ pub(crate) async fn dereference(object: &StreamsApp, ctx: &Context) -> Result<Li
     })
 }
 
-async fn topics(object: &StreamsApp, ctx: &Context, address: &str) -> Topics {
-    let mut names: Vec<String> = object.spec.topics().map(str::to_owned).collect();
+async fn topics(object: &StreamsApp, used: &AppTopics, ctx: &Context, address: &str) -> Topics {
+    let names = Vec::from_iter(used.with_side_topics(&object.spec));
     if names.is_empty() {
         return Topics::Present;
     }
-    names.sort();
-    names.dedup();
     match ctx.kafka.missing(address, &names).await {
         Ok(missing) if missing.is_empty() => Topics::Present,
         Ok(missing) => {

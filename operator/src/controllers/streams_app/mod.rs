@@ -74,7 +74,8 @@ async fn reconcile(
     }
     let mut children = build::build(&desired);
     let step = Step { set: live.set.as_ref(), pods: &live.pods, next: &children.set };
-    if let Err(health) = worker::apply(ctx, &live.login, step, permissions::of(object)).await? {
+    let permissions = permissions::of(object, &live.used_topics);
+    if let Err(health) = worker::apply(ctx, &live.login, step, permissions).await? {
         return blocked(health).await;
     }
     let cluster = &object.spec.cluster_ref.name;

@@ -7,6 +7,7 @@ use crds::user::AclOperation::{
 use crds::user::AclResourceType::{Group, Topic, TransactionalId};
 
 use super::dereference::Live;
+use crate::config::app_library::AppTopics;
 use crate::controllers::user::Permissions;
 use crate::controllers::user::worker::Login;
 use crate::kubernetes::Health;
@@ -24,18 +25,17 @@ pub(super) fn rejection(object: &StreamsApp, live: &Live) -> Option<Health> {
         .then(|| Health::invalid_spec(text))
 }
 
-pub(super) fn of(object: &StreamsApp) -> Permissions {
+pub(super) fn of(object: &StreamsApp, topics: &AppTopics) -> Permissions {
     let spec = &object.spec;
     let id = object.application_id();
     // An external application has no API whose callers' ACLs it must read.
     let mut permissions =
         if spec.is_external() { Permissions::default() } else { Permissions::of_workers() };
-    let tables = spec.tables.iter().map(|table| &*table.topic);
-    for topic in spec.sources.iter().map(|source| &*source.topic).chain(tables) {
+    for topic in &topics.inputs {
         permissions.allow(Topic, topic, &[Read, DescribeConfigs]);
     }
     // A rebuild reads the outputs to find the rows to retract.
-    for (_, topic) in spec.pipelines.iter().flat_map(|p| &p.to).flat_map(|to| to.topics()) {
+    for topic in &topics.outputs {
         permissions.allow(Topic, topic, &[Read, Write, DescribeConfigs]);
     }
     for topic in spec.processing.iter().flat_map(|p| p.side_topics()) {
@@ -59,4 +59,25 @@ pub(super) fn of(object: &StreamsApp) -> Permissions {
     }
     permissions.add_access(spec.access.as_ref());
     permissions
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn sql_has_the_permissions_of_pipelines_with_the_same_topics() {
+        let app = |spec| StreamsApp::new("revenue", serde_json::from_value(spec).unwrap());
+        let sql = app(json!({"clusterRef": {"name": "demo"}, "image": "vltava:1", "sql": ".."}));
+        let pipelines = app(json!({
+            "clusterRef": {"name": "demo"},
+            "sources": [{"name": "in", "topic": "orders"}],
+            "pipelines": [{"name": "copy", "from": "in", "to": {"topic": "revenue"}}]}));
+        let topics = AppTopics::of(&pipelines.spec, None);
+        assert_eq!(Vec::from_iter(&topics.inputs), ["orders"]);
+        assert_eq!(Vec::from_iter(&topics.outputs), ["revenue"]);
+        assert_eq!(of(&sql, &topics), of(&pipelines, &topics));
+    }
 }

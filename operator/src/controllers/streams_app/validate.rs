@@ -105,7 +105,9 @@ pub(crate) fn validate(
         Some(_) => cluster_exists(object, live.cluster.as_ref(), reference)?,
     };
     cluster.check_prefix("spec.applicationId", object.application_id())?;
-    spec.topics().try_for_each(|topic| cluster.check_prefix("topic", topic))?;
+    for topic in live.used_topics.with_side_topics(spec) {
+        cluster.check_prefix("topic", &topic)?;
+    }
     cluster.check_autoscaling(spec.autoscaling.as_ref())?;
     check_topics(object, &live.topics, reference, live.set.is_some())?;
     let app = app(object)?;

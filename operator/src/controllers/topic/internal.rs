@@ -19,7 +19,7 @@ pub(super) async fn owner(
 ) -> Result<Option<String>, KubeError> {
     let namespace = object.namespace().unwrap_or_default();
     let cluster = &object.spec.cluster_ref.name;
-    let read = async { InternalTopics::read(&ctx.client, &namespace, cluster).await.map(Arc::new) };
+    let read = async { InternalTopics::read(ctx, &namespace, cluster).await.map(Arc::new) };
     let internal_topics =
         ctx.internal_topic_reads.get(ctx, &namespace, cluster, Box::pin(read)).await?;
     // A tenant's Connect adds the prefix to the names of its topics.

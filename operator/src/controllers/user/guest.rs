@@ -48,7 +48,7 @@ impl Grant {
         let home = cluster.namespace().unwrap_or_default();
         let name = cluster.name_any();
         let prefix = format!("{guest}.");
-        let internal = InternalTopics::read(&ctx.client, &home, &name).await?;
+        let internal = InternalTopics::read(ctx, &home, &name).await?;
         let workers = read_worker_acls(ctx, &home, &name).await?;
         let (mut internal_topics, mut home_topics): (BTreeSet<String>, BTreeSet<String>) =
             brokers.topics().await?.into_iter().partition(|topic| internal.owner(topic).is_some());

@@ -47,6 +47,17 @@ fn children(app: &StreamsApp) -> Children {
 }
 
 #[test]
+fn sql_with_an_image_is_passed_to_the_workers() {
+    let app = app(|app| {
+        app["spec"] =
+            serde_json::json!({"clusterRef": {"name": "demo"}, "image": "vltava:2", "sql": "text"});
+    });
+    let desired = validate(&app, &live(Topics::Present), "vltava:1", |_| Vec::new()).unwrap();
+    assert!(!desired.has_own_topology);
+    assert!(desired.app.contains(r#""sql": "text""#), "{}", desired.app);
+}
+
+#[test]
 fn app_file_omits_operator_fields() {
     let children = children(&app(|_| ()));
     let text = &children.shared.config.unwrap().data.unwrap()["app.yaml"];
