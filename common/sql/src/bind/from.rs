@@ -20,7 +20,7 @@ pub(super) struct FromItem {
 }
 
 /// Returns the name of a relation. It can contain dots, as the name of a topic often does.
-pub(super) fn relation_name(name: &ast::ObjectName) -> String {
+pub(crate) fn relation_name(name: &ast::ObjectName) -> String {
     match syntax::fold_parts(name).as_slice() {
         [schema, name] if schema == "public" => name.clone(),
         parts => parts.join("."),

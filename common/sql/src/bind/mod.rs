@@ -41,6 +41,7 @@ use sql_types::{Datum, Error, Field, Result, Type, Zone};
 use sqlparser::ast;
 
 use self::columns::{ColumnId, Columns};
+pub(crate) use self::from::relation_name;
 use self::join::Markers;
 use self::namespace::Namespace;
 pub(crate) use self::query::BoundQuery;

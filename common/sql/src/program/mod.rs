@@ -4,6 +4,7 @@ mod source;
 #[cfg(test)]
 mod tests;
 mod topic;
+mod usage;
 mod view;
 
 use std::collections::HashMap;
@@ -11,6 +12,7 @@ use std::sync::Arc;
 
 use sql_types::{Error, Field, Location, Result, SqlState, Zone};
 
+pub use self::usage::TopicUsage;
 use crate::bind::{Binder, expr};
 use crate::relation::{Definition, Topic};
 use crate::syntax::{self, Name, Statement, StatementKind};

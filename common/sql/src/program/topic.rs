@@ -112,7 +112,7 @@ fn set<T: Copy>(setting: &mut Option<T>, option: &TopicOption, values: &[(&str, 
     Ok(())
 }
 
-fn check_name(name: &str) -> Result<()> {
+pub(super) fn check_name(name: &str) -> Result<()> {
     let is_legal = |byte: u8| byte.is_ascii_alphanumeric() || b"._-".contains(&byte);
     let is_reserved = matches!(name, "" | "." | "..");
     if is_reserved || name.len() > MAX_TOPIC_NAME_BYTES || !name.bytes().all(is_legal) {
