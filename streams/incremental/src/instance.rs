@@ -141,7 +141,7 @@ impl Instance {
         for &id in ids {
             let node = &dataflow.nodes[id.0];
             let runner = match node.kind {
-                NodeKind::Source => Runner::Source,
+                NodeKind::Source(_) => Runner::Source,
                 NodeKind::Receiver(exchange) => {
                     let writers = dataflow.exchanges[exchange.0].writer.map_or(Ok(0), count_of)?;
                     let store = node.stores.first().copied();

@@ -2,21 +2,11 @@
 
 use sql::Relation;
 use sql::relation::{Definition, Source};
-use sql_incremental::{Dataflow, ExchangeId, Fragment, Parallelism, SinkId, SourceId};
+use sql_incremental::{Dataflow, ExchangeId, Node, Parallelism, Role};
 use sql_types::{Error, Result};
 use streams::batch::StepId;
 
 use crate::codec::{Schemas, SinkEncoder, SourceDecoder};
-
-/// The part that a step has in the runtime's view of a dataflow.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Role {
-    Source(SourceId),
-    Receiver(ExchangeId),
-    Operator,
-    Sender(ExchangeId),
-    Sink(SinkId),
-}
 
 #[derive(Debug)]
 pub(crate) struct App {
@@ -39,7 +29,7 @@ impl App {
         let encoders = dataflow.sinks.iter().map(|it| SinkEncoder::new(it, zone, schemas));
         let decoders = decoders.collect::<Result<_>>()?;
         let encoders = encoders.collect::<Result<_>>()?;
-        let roles = roles(&dataflow)?;
+        let roles = roles(&dataflow);
         let subtopologies = subtopologies(&dataflow)?;
         Ok(Self { dataflow, roles, subtopologies, decoders, encoders })
     }
@@ -67,33 +57,10 @@ pub(crate) fn source_of(relation: &Relation) -> Result<&Source> {
     }
 }
 
-/// A fragment lists its exchanges and its sinks in the order of their nodes.
-fn roles(dataflow: &Dataflow) -> Result<Vec<Role>> {
-    let mut roles = vec![Role::Operator; dataflow.nodes.len()];
-    for Fragment { parallelism, nodes, inputs, outputs, sinks, .. } in &dataflow.fragments {
-        let mut source = match parallelism {
-            Parallelism::Source(source) => Some(*source),
-            Parallelism::Partitioned | Parallelism::Single => None,
-        };
-        let mut inputs = inputs.iter().copied();
-        let mut outputs = outputs.iter().copied();
-        let mut sinks = sinks.iter().copied();
-        for node in nodes {
-            let role = match dataflow.nodes[node.0].title {
-                "Source" => source.take().map(Role::Source),
-                "Receive" => inputs.next().map(Role::Receiver),
-                "Send" => outputs.next().map(Role::Sender),
-                "Sink" => sinks.next().map(Role::Sink),
-                _ => Some(Role::Operator),
-            };
-            roles[node.0] = role.ok_or_else(|| Error::internal("a node has no topic"))?;
-        }
-        if source.is_some() || outputs.next().is_some() || sinks.next().is_some() {
-            return Err(Error::internal("a topic has no node"));
-        }
-        roles.extend(inputs.map(Role::Receiver));
-    }
-    Ok(roles)
+fn roles(dataflow: &Dataflow) -> Vec<Role> {
+    let empty = dataflow.exchanges.iter().enumerate().filter(|(_, it)| it.writer.is_none());
+    let receivers = empty.map(|(index, _)| Role::Receiver(ExchangeId(index)));
+    dataflow.nodes.iter().map(Node::role).chain(receivers).collect()
 }
 
 /// A partition belongs to one task, so all fragments that read its topic run there.

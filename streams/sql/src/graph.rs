@@ -3,13 +3,13 @@
 use std::sync::Arc;
 
 use sql::relation::{Envelope, Format, Topic};
-use sql_incremental::{ExchangeId, Node, Parallelism, SinkId, SourceId};
+use sql_incremental::{ExchangeId, Node, Parallelism, Role, SinkId, SourceId};
 use sql_types::{Error, Result};
 use streams::Serde;
 use streams::batch::{BatchGraph, Exchange, ExternalTopic, Step, StepId, StepKind, Store, StoreId};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::app::{App, Role, source_of};
+use crate::app::{App, source_of};
 use crate::codec::Formats;
 use crate::processor::Supplier;
 

@@ -1,11 +1,11 @@
 //! Turns the rows and failures that leave a task into records and dead letters.
 
-use sql_incremental::{Batch, Cause, ExchangeId, Failure, NodeId, Outputs, Row, SinkId};
+use sql_incremental::{Batch, Cause, ExchangeId, Failure, NodeId, Outputs, Role, Row, SinkId};
 use sql_types::{Datum, Error, Zone, text};
 use streams::ProcessError;
 use streams::batch::{FailureKind, RawRecord, StepId, Subject, Writer};
 
-use crate::app::{App, Role};
+use crate::app::App;
 use crate::codec::{Encoded, SinkEncoder};
 
 /// The number of copies that [`Sinks::write_copies`] writes in one call.

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use sql_incremental::{Batch, FragmentId, Instance, Limits, Parallelism, SourceId, Task};
+use sql_incremental::{Batch, FragmentId, Instance, Limits, Parallelism, Role, SourceId, Task};
 use sql_types::{Error, Result, Timestamp};
 use streams::batch::{
     BatchContext, BatchProcessor, BatchSupplier, FailureKind, Progress, StepId, Subject,
@@ -10,7 +10,7 @@ use streams::batch::{
 };
 use streams::{DropReason, Input, ProcessError};
 
-use crate::app::{App, Role, source_of};
+use crate::app::{App, source_of};
 use crate::codec::{Decoded, SourceDecoder};
 use crate::outputs::{Sinks, TaskOutputs, describe, fatal};
 use crate::storage::TaskStorage;

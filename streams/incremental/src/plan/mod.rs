@@ -96,9 +96,31 @@ pub struct Node {
     pub(crate) kind: NodeKind,
 }
 
+impl Node {
+    pub fn role(&self) -> Role {
+        match self.kind {
+            NodeKind::Source(source) => Role::Source(source),
+            NodeKind::Receiver(exchange) => Role::Receiver(exchange),
+            NodeKind::Operator(_) => Role::Operator,
+            NodeKind::Sender(exchange) => Role::Sender(exchange),
+            NodeKind::Sink(sink) => Role::Sink(sink),
+        }
+    }
+}
+
+/// The topic that a node reads or writes, if any.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Role {
+    Source(SourceId),
+    Receiver(ExchangeId),
+    Operator,
+    Sender(ExchangeId),
+    Sink(SinkId),
+}
+
 #[derive(Debug)]
 pub(crate) enum NodeKind {
-    Source,
+    Source(SourceId),
     Receiver(ExchangeId),
     Operator(Factory),
     Sender(ExchangeId),

@@ -268,7 +268,7 @@ impl Planner {
         let id = SourceId(self.dataflow.sources.len());
         let fragment = self.add_fragment(Parallelism::Source(id));
         self.dataflow.sources.push(Source { relation: relation.clone(), columns, fragment });
-        self.add_node(fragment, &[], step, NodeKind::Source)
+        self.add_node(fragment, &[], step, NodeKind::Source(id))
     }
 
     pub(crate) fn add_sink(&mut self, input: &Stream, sink: Sink) {
@@ -307,7 +307,7 @@ impl Planner {
         kind: NodeKind,
     ) -> Stream {
         let Step { title, details, store, mut properties } = step;
-        let mut is_bounded = !matches!(kind, NodeKind::Source)
+        let mut is_bounded = !matches!(kind, NodeKind::Source(_))
             && inputs.iter().all(|input| self.dataflow.nodes[input.node.0].is_bounded);
         if let Some(store) = store {
             let retention = &mut self.dataflow.stores[store.0].retention;
