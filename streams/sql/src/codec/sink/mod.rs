@@ -107,9 +107,10 @@ impl SinkEncoder {
     ///
     /// If the format cannot hold a value.
     pub fn encode(&mut self, row: &[Datum], is_delete: bool) -> Result<Encoded<'_>> {
+        let single_row = SINGLE_ROW_KEY;
+        let key_row = if self.has_single_row { &single_row } else { row };
         let key = match &mut self.key {
-            Some(key) if self.has_single_row => key.encode(&SINGLE_ROW_KEY, &self.zone)?,
-            Some(key) => key.encode(row, &self.zone)?,
+            Some(key) => key.encode(key_row, &self.zone)?,
             None => None,
         };
         let value = if is_delete { None } else { self.value.encode(row, &self.zone)? };
