@@ -69,7 +69,7 @@ fn members<'a>(event: &'a Payload<'_>, names: [&str; 3]) -> Result<[Option<Paylo
             let Value::Struct(record) = &**value else { return None };
             Some(Payload::Connect(Cow::Borrowed(record.get(name)?), schema_of(schema, name)))
         }),
-        Payload::Csv(..) | Payload::Raw(_) => [None, None, None],
+        Payload::Csv(..) | Payload::Raw => [None, None, None],
     };
     Ok(found.map(|member| member.filter(|member| !member.is_null())))
 }

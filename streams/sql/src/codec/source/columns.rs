@@ -71,7 +71,7 @@ impl FieldReader {
                 Ok(())
             }
             Payload::Csv(csv, cells) => csv.read(cells, columns, slots, settings, row),
-            Payload::Raw(_) => Ok(()),
+            Payload::Raw => Ok(()),
         }
     }
 }

@@ -52,7 +52,7 @@ impl KeyReader {
         for whole in &mut self.wholes {
             // A key can be any bytes, unless its format says that they have a schema.
             let is_raw = whole.is_bytea() && !self.parser.is_framed();
-            let payload = if is_raw { Payload::Raw(key) } else { self.parser.parse(key)? };
+            let payload = if is_raw { Payload::Raw } else { self.parser.parse(key)? };
             row[whole.slot] = Some(whole.read(&payload, key, settings)?);
         }
         Ok(())

@@ -27,7 +27,7 @@ pub(super) enum Payload<'a> {
     Connect(Cow<'a, Value>, Option<Schema>),
     Csv(&'a Csv, Vec<Cow<'a, str>>),
     /// Text or bytes without fields.
-    Raw(&'a [u8]),
+    Raw,
 }
 
 impl Payload<'_> {
@@ -35,7 +35,7 @@ impl Payload<'_> {
         match self {
             Self::Json(text, _) => *text == "null",
             Self::Connect(value, _) => value.is_null(),
-            Self::Csv(..) | Self::Raw(_) => false,
+            Self::Csv(..) | Self::Raw => false,
         }
     }
 
@@ -44,7 +44,7 @@ impl Payload<'_> {
             Self::Json(text, _) => text.starts_with('{'),
             Self::Connect(value, _) => matches!(**value, Value::Struct(_)),
             Self::Csv(..) => true,
-            Self::Raw(_) => false,
+            Self::Raw => false,
         }
     }
 }
@@ -119,15 +119,13 @@ impl Parser {
         let Self { role, encoding, registry, schemas, envelopes } = self;
         let has_magic_byte = matches!(bytes.first(), Some(0 | 1));
         match (&*encoding, registry.as_ref()) {
-            (Encoding::Raw, _) => Ok(Payload::Raw(bytes)),
+            (Encoding::Raw, _) => Ok(Payload::Raw),
             (Encoding::Csv(csv), _) => Ok(Payload::Csv(csv, csv.split(utf8(bytes)?)?)),
             (Encoding::Framed, Some(registry)) => parse_framed(bytes, registry, schemas),
             (Encoding::Undeclared, Some(registry)) if has_magic_byte => {
                 parse_framed(bytes, registry, schemas)
             }
-            (Encoding::Undeclared, _) if *role == Role::Key && !is_json(bytes) => {
-                Ok(Payload::Raw(bytes))
-            }
+            (Encoding::Undeclared, _) if *role == Role::Key && !is_json(bytes) => Ok(Payload::Raw),
             _ if has_magic_byte => Err(framed_json()),
             _ => {
                 let text = json_text(bytes)?;
