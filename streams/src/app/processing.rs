@@ -54,7 +54,7 @@ pub(super) fn check(compiler: &mut Compiler<'_>, processing: &Processing) {
         None => {}
         Some(1) if compiler.spec.sql.is_some() => {}
         Some(1) => {
-            compiler.report("processing.parallelism", "it applies only to an app with `sql`")
+            compiler.report("processing.parallelism", "it applies only to an app with `sql`");
         }
         Some(_) => {
             let message = "it must be 1: remove the field to run one task per input partition";
