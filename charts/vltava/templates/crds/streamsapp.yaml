@@ -61,15 +61,15 @@ spec:
     name: v1alpha1
     schema:
       openAPIV3Schema:
-        description: "A Kafka Streams application: it reads topics, works on their records step by step with CEL expressions, and writes topics. Its state is kept in volumes and in changelog topics. Deleting it stops the workers."
+        description: "A Kafka Streams application: it reads topics, processes their records with SQL or step by step with CEL expressions, and writes topics. Its state is kept in volumes and in changelog topics. Deleting it stops the workers."
         properties:
           spec:
             description: Desired state of the application.
             properties:
               access:
                 description: >-
-                  Permissions on a secured cluster in addition to those derived from sources,
-                  tables and pipelines. Use this for a topology built into `image`.
+                  Permissions on a secured cluster in addition to those derived from `sql`,
+                  sources, tables and pipelines. Use this for a topology built into `image`.
                 properties:
                   groups:
                     description: >-
@@ -263,8 +263,8 @@ spec:
                 type: string
               pipelines:
                 description: >-
-                  Processing pipelines. If omitted, the workers run the topology built into
-                  `image`.
+                  Processing pipelines. Without these or `sql`, the workers run the topology
+                  built into `image`.
                 items:
                   description: A chain of steps with one input and an optional output topic.
                   properties:
@@ -1700,7 +1700,7 @@ spec:
                     description: "Whether an edit rebuilds the tables and compacted outputs that it changes, by reading their input again. With false, it applies only to later records, and is rejected if it would misread or corrupt state. Default: true."
                     type: boolean
                   cacheMaxBytes:
-                    description: "Kafka Streams' `statestore.cache.max.bytes`: the size of a worker's record cache. Only the latest table update per key is forwarded, on commit or when the cache is full. This applies to output topics, and with `exactly_once_v2` also to downstream state. By default, only the input of a `summarize` step is merged, where that cannot change its final results. 0 forwards every update immediately."
+                    description: "Kafka Streams' `statestore.cache.max.bytes`: the size of a worker's record cache. Only the latest table update per key is forwarded, on commit or when the cache is full. This applies to output topics, and with `exactly_once_v2` also to downstream state. By default, only the input of a `summarize` step is merged, where that cannot change its final results. 0 forwards every update immediately. With `sql`, it is the memory for the views' state instead."
                     format: int64
                     minimum: 0
                     type: integer
@@ -1799,6 +1799,16 @@ spec:
                     format: int64
                     minimum: 0
                     type: integer
+                  parallelism:
+                    description: >-
+                      With 1, a single task computes all views of `sql`, so that every commit is
+                      correct for a prefix of each input partition. By default, there is one task per
+                      partition, and views that repartition their rows are correct once the app has caught
+                      up.
+                    format: int32
+                    maximum: 1
+                    minimum: 1
+                    type: integer
                   standbyReplicas:
                     description: "Kafka Streams' `num.standby.replicas`: the number of other workers that keep a copy of each task's state, for failover without restoration. Default: the group's `streams.num.standby.replicas`, which defaults to 0."
                     format: int32
@@ -1841,8 +1851,8 @@ spec:
                 type: object
               runtime:
                 description: >-
-                  Implementation of the workers. `vltava`, the default, runs `pipelines` or a
-                  topology written with Vltava's library. `external` runs `image` with its own
+                  Implementation of the workers. `vltava`, the default, runs `sql`, `pipelines`
+                  or a topology written with Vltava's library. `external` runs `image` with its own
                   command, such as a Java Kafka Streams application; list its topics in `access`.
                   Immutable.
                 enum:
@@ -1993,6 +2003,13 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+              sql:
+                description: >-
+                  SQL statements that declare sources, tables, materialized views and sinks, in
+                  PostgreSQL's dialect. An alternative to `sources`, `tables` and `pipelines`.
+                maxLength: 524288
+                minLength: 1
+                type: string
               storage:
                 default:
                   size: 10Gi
@@ -2260,17 +2277,20 @@ spec:
             x-kubernetes-validations:
             - message: "an application needs input: give it sources or tables"
               rule: >-
-                has(self.image) && (!has(self.pipelines) || size(self.pipelines) == 0) ||
-                has(self.sources) && size(self.sources) > 0 || has(self.tables) && size(self.tables) >
-                0
+                has(self.sql) || has(self.image) && (!has(self.pipelines) ||
+                size(self.pipelines) == 0) || has(self.sources) && size(self.sources) > 0 || has(self.tables) &&
+                size(self.tables) > 0
             - message: >-
-                an application has pipelines, or else an image with a built-in topology and no
-                sources, tables, processing or tests
+                an application has sql or pipelines, or else an image with a built-in topology
+                and no sources, tables, processing or tests
               rule: >-
-                has(self.pipelines) && size(self.pipelines) > 0 || has(self.image) &&
-                !has(self.sources) && !has(self.tables) && !has(self.processing) && !has(self.tests)
-            - message: "runtime: external runs your own program: set image, and remove pipelines and schemaRegistry"
-              rule: "!has(self.runtime) || self.runtime != 'external' || has(self.image) && !has(self.pipelines) && !has(self.schemaRegistry)"
+                has(self.sql) || has(self.pipelines) && size(self.pipelines) > 0 ||
+                has(self.image) && !has(self.sources) && !has(self.tables) && !has(self.processing) &&
+                !has(self.tests)
+            - message: "runtime: external runs your own program: set image, and remove sql, pipelines and schemaRegistry"
+              rule: "!has(self.runtime) || self.runtime != 'external' || has(self.image) && !has(self.sql) && !has(self.pipelines) && !has(self.schemaRegistry)"
+            - message: "sql replaces sources, tables and pipelines: remove them"
+              rule: "!has(self.sql) || !has(self.sources) && !has(self.tables) && !has(self.pipelines)"
             - message: "container applies only to runtime: external"
               rule: "!has(self.container) || has(self.runtime) && self.runtime == 'external'"
           status:
