@@ -19,6 +19,7 @@
 //! A hashed row goes to the partition `xxh3_64(key) % partitions`, where `key` has the columns in
 //! the format of `sql_types::key`. State depends on this, so it must never change.
 
+mod buffer;
 mod receiver;
 mod sender;
 
@@ -28,6 +29,7 @@ pub(crate) use self::receiver::Receiver;
 pub(crate) use self::sender::Sender;
 
 const VERSION: u8 = 1;
+const MAX_INTEGER_BYTES: usize = 10;
 
 /// The choice of a row's partition.
 #[derive(Clone, Debug, PartialEq, Eq)]

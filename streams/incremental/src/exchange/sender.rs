@@ -1,25 +1,21 @@
 //! The writer of an exchange.
 
-use sql_types::{Datum, Error, Order, SqlState, Timestamp, key, row};
+use sql_types::{Datum, Order, Timestamp, key};
 use xxhash_rust::xxh3::xxh3_64;
 
-use super::{Routing, VERSION};
+use super::buffer::Buffer;
+use super::{MAX_INTEGER_BYTES, Routing, VERSION};
 use crate::encoding::{write_integer, write_length};
 use crate::operator::{Context, Failures};
 use crate::{Batch, ExchangeId, Outputs};
-
-/// The size at which a partition's rows are sent before a flush. It amortizes the cost of a record,
-/// and limits the rows that the reader decodes at a time.
-const FULL_RECORD_BYTES: usize = 16 << 10;
-const MAX_INTEGER_BYTES: usize = 10;
 
 #[derive(Debug)]
 pub(crate) struct Sender {
     exchange: ExchangeId,
     routing: Routing,
     writer: u32,
-    /// The encoded rows that wait for each partition.
-    buffers: Vec<Vec<u8>>,
+    /// One per partition.
+    buffers: Vec<Buffer>,
     /// The size limit of a record's rows.
     max_bytes: usize,
     watermark_columns: Vec<usize>,
@@ -43,7 +39,7 @@ impl Sender {
             exchange,
             routing,
             writer,
-            buffers: vec![Vec::new(); partitions as usize],
+            buffers: vec![Buffer::default(); partitions as usize],
             max_bytes: record_bytes.saturating_sub(header_bytes),
             sent_watermarks: vec![Timestamp::NEG_INFINITY; watermark_columns.len()],
             watermark_columns,
@@ -56,23 +52,11 @@ impl Sender {
         for row in rows.rows() {
             let partition = self.partition_of(row.values);
             let buffer = &mut self.buffers[partition];
-            let start = buffer.len();
-            // Whether a row fits must not depend on its weight, which its retraction does not share.
-            write_integer(row.weight, buffer);
-            let values_start = buffer.len();
-            for value in row.values {
-                row::encode(value, buffer);
+            if let Err(error) = buffer.push(row, self.max_bytes) {
+                failures.row(row, error);
             }
-            let end = buffer.len();
-            let row_bytes = MAX_INTEGER_BYTES + end - values_start;
-            if row_bytes > self.max_bytes {
-                buffer.truncate(start);
-                buffer.shrink_to(2 * FULL_RECORD_BYTES);
-                failures.row(row, too_large(row_bytes, self.max_bytes));
-            } else if end > self.max_bytes {
-                self.send(partition, start, false, out);
-            } else if end >= FULL_RECORD_BYTES {
-                self.send(partition, end, false, out);
+            while let Some(bytes) = self.buffers[partition].full_record(self.max_bytes) {
+                self.send(partition, bytes, false, out);
             }
         }
     }
@@ -125,17 +109,7 @@ impl Sender {
         for watermark in watermarks {
             write_integer(watermark.0, &mut self.record);
         }
-        let buffer = &mut self.buffers[partition];
-        self.record.extend_from_slice(&buffer[..bytes]);
-        buffer.drain(..bytes);
-        buffer.shrink_to(2 * FULL_RECORD_BYTES);
+        self.buffers[partition].take(bytes, &mut self.record);
         out.send(self.exchange, partition as u32, &self.record);
     }
-}
-
-#[cold]
-fn too_large(bytes: usize, max_bytes: usize) -> Error {
-    let message = format!("a row of {bytes} bytes exceeds the limit of {max_bytes} for a record");
-    Error::new(SqlState::ProgramLimitExceeded, message)
-        .with_hint("select fewer columns, or raise processing.maxRecordBytes")
 }

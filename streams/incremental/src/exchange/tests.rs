@@ -61,6 +61,55 @@ fn records_stay_within_the_limit_and_only_an_oversized_row_fails() {
 }
 
 #[test]
+fn update_stays_within_one_record() {
+    let cases: [(usize, &[i64]); 4] = [
+        (1 << 20, &[1, -1, 1]),
+        (1 << 20, &[-1, -1, -1, 1, 1, 1, 1]),
+        (1000, &[1, -1, 1]),
+        (1000, &[-1, -1, 1, 1, 1]),
+    ];
+    for (record_bytes, weights) in cases {
+        let mut sender = Sender::new(ExchangeId(0), Routing::Single, 0, 1, vec![], record_bytes);
+        let mut records = Records::default();
+        let mut failures = Failures::default();
+        let mut random = fastrand::Rng::with_seed(1);
+        for weight in weights.iter().cycle().take(5000) {
+            let mut rows = Batch::new(1);
+            rows.push([Datum::from("x".repeat(random.usize(..200)))], *weight);
+            sender.push(&rows, &mut failures, &mut records);
+        }
+        assert!(records.0.len() > 20);
+        for record in &records.0 {
+            let mut rows = Batch::new(1);
+            Receiver::new(1, Vec::new(), None).receive(record, &mut rows, &mut failures).unwrap();
+            let unpaired = rows.rows().fold(0, |unpaired, row| (unpaired - row.weight).max(0));
+            assert_eq!(unpaired, 0, "{record_bytes}, {weights:?}");
+            assert!(record.len() <= record_bytes);
+        }
+    }
+}
+
+#[test]
+fn update_after_many_deletions_stays_within_one_record() {
+    for deletions in 0..20 {
+        let mut sender = Sender::new(ExchangeId(0), Routing::Single, 0, 1, Vec::new(), 100);
+        let mut rows = Batch::new(1);
+        for weight in [vec![-1; deletions], vec![-1, 1]].concat() {
+            rows.push([Datum::from("x".repeat(10))], weight);
+        }
+        let mut records = Records::default();
+        let mut failures = Failures::default();
+        sender.push(&rows, &mut failures, &mut records);
+        let mut receiver = Receiver::new(1, Vec::new(), None);
+        let mut received = Batch::new(1);
+        for record in &records.0 {
+            receiver.receive(record, &mut received, &mut failures).unwrap();
+        }
+        assert_ne!(received.len(), deletions + 1);
+    }
+}
+
+#[test]
 fn watermark_waits_for_all_active_writers_and_survives_a_restart() {
     let start = || Receiver::new(2, vec![0], Some(StoreId(0)));
     let mut storage = MemoryStorage::default();

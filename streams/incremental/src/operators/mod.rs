@@ -7,6 +7,7 @@ pub(crate) mod map;
 pub(crate) mod now_filter;
 pub(crate) mod on_close;
 pub(crate) mod over;
+mod partitions;
 pub(crate) mod session;
 pub(crate) mod sink;
 pub(crate) mod source;

@@ -297,7 +297,7 @@ fn window_joins_expire_with_their_windows() {
 fn windowed_aggregate_joins_a_plain_stream() {
     check_expiry(
         "SELECT l.id FROM l JOIN (
-             SELECT max(k) AS k, window_end FROM TUMBLE(l, ts, INTERVAL '10 seconds')
+             SELECT max(k) AS k, window_end FROM TUMBLE(r, ts, INTERVAL '10 seconds')
              GROUP BY window_end
          ) m ON l.k = m.k AND l.ts BETWEEN m.window_end - INTERVAL '10 seconds' AND m.window_end",
         "",

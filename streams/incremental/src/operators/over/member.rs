@@ -40,7 +40,8 @@ impl Member {
 
 impl Value for Member {
     fn is_empty(&self) -> bool {
-        self.input.is_empty() && self.results.is_empty()
+        // A deleted row changes its neighbors even if it had no results.
+        self.input.is_empty() && self.results.is_empty() && !self.is_changed
     }
 
     fn encode(&self, bytes: &mut Vec<u8>) {

@@ -10,7 +10,6 @@
 //! a later change recomputes them.
 
 mod member;
-pub(super) mod partitions;
 mod reach;
 mod span;
 #[cfg(test)]
@@ -24,9 +23,9 @@ use sql_expr::window::{self, WindowCall, WindowFunction};
 use sql_types::{Datum, Result, Timestamp};
 
 use self::member::Member;
-use self::partitions::{Expiry, Partitioning, clear};
 use self::reach::Reach;
 use self::span::Span;
+use super::partitions::{Expiry, Partitioning, clear};
 use crate::operator::{Context, Input, Operator};
 use crate::plan::{Planner, Step, Stream};
 use crate::state::{Groups, Key, State};

@@ -7,7 +7,7 @@ use sql_types::{Datum, Result, Timestamp};
 
 use crate::encoding::{read_row, row_size, set_key, write_row};
 use crate::operator::{Context, Input, Operator};
-use crate::operators::over::partitions::{Expiry, Partitioning};
+use crate::operators::partitions::{Expiry, Partitioning};
 use crate::state::{State, Table, Value};
 use crate::{Batch, Progress, StoreId};
 

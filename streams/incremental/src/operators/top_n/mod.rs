@@ -20,7 +20,7 @@ use sql_types::Result;
 use self::first::First;
 use self::ranked::Ranked;
 use self::ranks::Selection;
-use super::over::partitions::Partitioning;
+use super::partitions::Partitioning;
 use crate::Retention;
 use crate::operator::Operator;
 use crate::plan::{Planner, Properties, Step, Stream};

@@ -11,7 +11,7 @@ use sql_types::{Result, Timestamp};
 
 use super::ranks::{Candidate, Ranker, Selection, is_beyond};
 use crate::operator::{Context, Input, Operator};
-use crate::operators::over::partitions::{Expiry, Partitioning, clear};
+use crate::operators::partitions::{Expiry, Partitioning, clear};
 use crate::state::{Groups, Key, State, Table, Value};
 use crate::{Batch, Direction, Progress, Row, Storage, StoreId};
 
