@@ -115,7 +115,7 @@ fn check(postgres: &Postgres, view: &View, random: &mut Random) -> Result<Option
     for round in 0..ROUNDS {
         let count = if round == 0 { 0 } else { 1 + random.below(MAX_CHANGES_PER_ROUND) };
         let changes: Vec<_> = (0..count).map(|_| database.change(random)).collect();
-        let reference = view.with_inputs(database.common_table_expressions());
+        let reference = view.as_reference(database.common_table_expressions());
         let context = format!("round {round}, {options:?}, {driver_options:?}\n{reference}");
         let expected = match postgres.rows(&reference)? {
             Ok(rows) => rows,

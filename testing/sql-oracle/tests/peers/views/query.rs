@@ -8,6 +8,10 @@ use crate::Random;
 const MAX_DEPTH: usize = 3;
 /// Limits the joins, set operations and subqueries of a view, and so the size of its result.
 const MAX_BRANCHES: usize = 4;
+/// Ends a subquery with a window function. For PostgreSQL it becomes `OFFSET 0`, which keeps outer
+/// conditions out of the subquery. Version 15 otherwise turns a correlated condition into a *run
+/// condition* of the window, and reuses stale results when the outer row changes.
+const WINDOW_END: &str = " /* OFFSET 0 */";
 
 /// A query, and the views that it reads.
 #[derive(Debug)]
@@ -38,8 +42,13 @@ impl View {
         self.with_inputs(Vec::new())
     }
 
+    /// Returns the query for PostgreSQL. `tables` define the relations, as in a `WITH` clause.
+    pub(super) fn as_reference(&self, tables: Vec<String>) -> String {
+        self.with_inputs(tables).replace(WINDOW_END, " OFFSET 0")
+    }
+
     /// Returns the query after a `WITH` clause that has these expressions and the input views.
-    pub(super) fn with_inputs(&self, mut expressions: Vec<String>) -> String {
+    fn with_inputs(&self, mut expressions: Vec<String>) -> String {
         expressions.extend(self.inputs.iter().map(|it| format!("{} AS ({})", it.name, it.query)));
         if expressions.is_empty() {
             return self.query.clone();
@@ -343,7 +352,8 @@ impl<'a> Generator<'a> {
         let (outputs, kinds): (Vec<_>, Vec<_>) = columns.into_iter().unzip();
 
         let alias = self.alias();
-        let mut sql = format!("(SELECT {} FROM {input}) AS {alias}", select_list(&outputs));
+        let outputs = select_list(&outputs);
+        let mut sql = format!("(SELECT {outputs} FROM {input}{WINDOW_END}) AS {alias}");
         if is_top_n {
             let bound = self.random.pick(&["= 1", "<= 1", "<= 2", "< 4", "= 2", "BETWEEN 2 AND 3"]);
             sql = format!("(SELECT * FROM {sql} WHERE c1 {bound}) AS {alias}");
