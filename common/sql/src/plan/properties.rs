@@ -48,10 +48,6 @@ impl Plan {
         self.properties().constant.get(column).copied().unwrap_or(false)
     }
 
-    pub fn has_at_most_one_row(&self) -> bool {
-        self.is_unique(&[])
-    }
-
     pub fn has_exactly_one_row(&self) -> bool {
         match &self.node {
             Node::Values(rows) => rows.len() == 1,

@@ -2,6 +2,7 @@
 
 pub(crate) mod aggregate;
 pub(crate) mod expand;
+mod expiry;
 pub(crate) mod join;
 pub(crate) mod map;
 pub(crate) mod now_filter;

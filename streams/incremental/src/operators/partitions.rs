@@ -1,21 +1,15 @@
-//! The order and the expiry of partitions, which window functions and top-N share.
-
-use std::ops::ControlFlow;
+//! The keys and the order of partitions, which window functions and top-N share.
 
 use sql_expr::SortKey;
 use sql_types::{Datum, Order, Result, key, row};
 use xxhash_rust::xxh3::xxh3_128;
 
+use super::expiry::Lifetime;
 use crate::encoding::{set_key, set_sort_key};
-use crate::operator::Context;
 use crate::plan::{Stream, list, names};
-use crate::state::{ALL, Groups, Timers, Value};
-use crate::{Direction, Progress, Retention, Storage, StoreId};
 
 /// Peers whose other columns agree in this many bytes are ordered by a hash of the rest.
 const MAX_TIE_BYTES: usize = 8 << 10;
-/// The number of partitions that one call removes, so that the instance can limit their memory.
-const MAX_EXPIRED_PER_CALL: usize = 1024;
 
 /// A `PARTITION BY` and an `ORDER BY` clause.
 #[derive(Clone, Debug)]
@@ -24,8 +18,7 @@ pub(crate) struct Partitioning {
     pub order: Vec<SortKey>,
     /// The columns that can differ between peers.
     others: Vec<usize>,
-    /// A partition column with a watermark.
-    time: Option<usize>,
+    pub lifetime: Lifetime,
 }
 
 impl Partitioning {
@@ -37,12 +30,8 @@ impl Partitioning {
             columns: columns.to_vec(),
             order: order.to_vec(),
             others: (0..input.columns.len()).filter(is_other).collect(),
-            time: columns.iter().copied().find(|column| input.watermarks.contains(column)),
+            lifetime: Lifetime::new(input, columns),
         }
-    }
-
-    pub(crate) fn retention(&self) -> Retention {
-        if self.time.is_some() { Retention::Watermark } else { Retention::Unbounded }
     }
 
     /// Returns the partition columns that have a watermark. No row changes another partition.
@@ -118,61 +107,4 @@ fn has_one_representation(value: &Datum) -> bool {
             | Datum::TimestampTz(_)
             | Datum::Uuid(_)
     )
-}
-
-/// Removes the state of a partition.
-type Remove<'a> = dyn FnMut(&[u8], &mut dyn Storage) -> Result<()> + 'a;
-
-/// Finds the partitions that a watermark has made final.
-#[derive(Debug)]
-pub(crate) struct Expiry {
-    column: Option<usize>,
-    pub timers: Timers,
-}
-
-impl Expiry {
-    pub(crate) fn new(partitioning: &Partitioning, store: StoreId, tag: u8) -> Self {
-        Self { column: partitioning.time, timers: Timers::new(store, tag) }
-    }
-
-    /// Schedules the expiry of a row's partition.
-    pub(crate) fn track(&mut self, values: &[Datum], partition: &[u8]) -> Result<()> {
-        if let Some(column) = self.column {
-            self.timers.set(values[column].as_timestamp()?, partition);
-        }
-        Ok(())
-    }
-
-    /// Calls `remove` for each final partition. The operator must have emitted all its changes.
-    pub(crate) fn run(
-        &mut self,
-        cx: &mut Context<'_>,
-        remove: &mut Remove<'_>,
-    ) -> Result<Progress> {
-        let Some(watermark) = self.column.and_then(|column| cx.watermark(0, column)) else {
-            return Ok(Progress::Done);
-        };
-        for _ in 0..MAX_EXPIRED_PER_CALL {
-            let Some((_, partition)) = self.timers.pop_before(watermark, cx.storage)? else {
-                return Ok(Progress::Done);
-            };
-            remove(&partition, cx.storage)?;
-        }
-        Ok(Progress::More)
-    }
-}
-
-/// Deletes all entries of a partition.
-pub(crate) fn clear<V: Value>(
-    rows: &mut Groups<V>,
-    partition: &[u8],
-    storage: &mut dyn Storage,
-) -> Result<()> {
-    let slot = rows.slot(partition, storage)?;
-    // Cached entries are removed from a vector, which is cheapest at its end.
-    let _ = rows.scan(slot, ALL, Direction::Descending, storage, &mut |entry| {
-        *entry.value_mut() = V::default();
-        Ok(ControlFlow::Continue(()))
-    })?;
-    Ok(())
 }

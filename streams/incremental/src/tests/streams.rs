@@ -1,7 +1,7 @@
 //! Sources, stateless operators and sinks.
 
 use super::{Harness, RELATIONS, check, plan};
-use crate::{Driver, DriverOptions, Limits};
+use crate::{Driver, DriverOptions, Limits, Retention, StoreId};
 
 const EVENTS: &str = "CREATE SOURCE e (id int, ts timestamp,
     WATERMARK FOR ts AS ts - interval '10 seconds');";
@@ -53,6 +53,31 @@ fn shifting_all_keys_of_a_sink_loses_no_row() {
             }
             let expected: Vec<_> = rows.iter().map(|(a, k)| format!("{a}, {k}")).collect();
             assert_eq!(app.rows("shifted"), expected, "seed {seed}");
+        }
+    }
+}
+
+#[test]
+fn state_of_a_sink_expires_with_the_watermark_of_its_key() {
+    let sql = format!(
+        "{EVENTS} CREATE MATERIALIZED VIEW v AS SELECT window_end, count(*) AS n
+         FROM TUMBLE(e, ts, interval '1 second') GROUP BY window_end, id;
+         CREATE SINK keyed FROM v WITH (topic = 'keyed', primary_key = 'window_end')"
+    );
+    for seed in 0..4 {
+        let mut app = Harness::new(&sql, seed);
+        let stores = app.driver.dataflow().stores.clone();
+        assert!(stores.iter().all(|store| store.retention != Retention::Unbounded));
+        app.insert("e", "1, 2020-01-01 00:00:01").insert("e", "2, 2020-01-01 00:00:01");
+        app.insert("e", "1, 2020-01-01 00:00:05").advance("2020-01-01 00:00:04");
+        app.insert("e", "1, 2020-01-01 00:00:05").advance("2020-01-02");
+        let rows = ["2020-01-01 00:00:02, 1", "2020-01-01 00:00:02, 1", "2020-01-01 00:00:06, 2"];
+        assert_eq!(app.rows("v"), rows);
+        assert_eq!(app.rows("keyed"), rows[1..]);
+        for (index, store) in stores.iter().enumerate() {
+            if store.retention == Retention::Watermark {
+                assert_eq!(app.driver.stored_keys(StoreId(index)), 0, "{}", store.name);
+            }
         }
     }
 }

@@ -25,7 +25,8 @@ use sql_types::{Datum, Result, Timestamp};
 use self::member::Member;
 use self::reach::Reach;
 use self::span::Span;
-use super::partitions::{Expiry, Partitioning, clear};
+use super::expiry::{Expiry, clear};
+use super::partitions::Partitioning;
 use crate::operator::{Context, Input, Operator};
 use crate::plan::{Planner, Step, Stream};
 use crate::state::{Groups, Key, State};
@@ -51,7 +52,7 @@ pub(crate) fn plan(planner: &mut Planner, plan: &Plan, node: &Over) -> Result<St
     if !reach.is_bounded() {
         details.push(format!("recomputes partitions of up to {} rows", span::MAX_ROWS));
     }
-    let store = planner.store(plan, "over", partitioning.retention());
+    let store = planner.store(plan, "over", partitioning.lifetime.retention());
     let step = Step { title: "Over", details: details.join(", "), store: Some(store), properties };
 
     let retries_failures = !reach.is_bounded() && order_watermark.is_none();
@@ -61,7 +62,7 @@ pub(crate) fn plan(planner: &mut Planner, plan: &Plan, node: &Over) -> Result<St
         Box::new(WindowFunctions {
             definition: definition.clone(),
             rows: Groups::new(store, 0),
-            expiry: Expiry::new(&definition.partitioning, store, 1),
+            expiry: Expiry::new(definition.partitioning.lifetime, store, 1),
             changes: BTreeSet::new(),
             change_bytes: 0,
             paused: None,

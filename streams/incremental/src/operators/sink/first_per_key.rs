@@ -5,15 +5,17 @@ use sql_types::Result;
 
 use crate::encoding::set_key;
 use crate::operator::{Context, Input, Operator};
+use crate::operators::expiry::{Expiry, Lifetime, clear};
 use crate::plan::{Planner, Properties, Step, Stream, names};
 use crate::state::{Counted, Groups, State};
-use crate::{Batch, Retention};
+use crate::{Batch, Progress};
 
 pub(super) fn plan(planner: &mut Planner, scan: &Plan, input: Stream, key: &[usize]) -> Stream {
     let input = planner.partition(scan, "sink", input, key);
     // The state depends on the key, which this plan has in its fingerprint.
     let keyed = scan.clone().aggregate(key.to_vec(), Vec::new());
-    let store = planner.store(&keyed, "sink", Retention::Unbounded);
+    let lifetime = Lifetime::new(&input, key);
+    let store = planner.store(&keyed, "sink", lifetime.retention());
     let details = format!("by ({})", names(&input.columns, key));
     let key = key.to_vec();
     let properties = Properties {
@@ -22,7 +24,12 @@ pub(super) fn plan(planner: &mut Planner, scan: &Plan, input: Stream, key: &[usi
     };
     let step = Step { title: "One row per key", details, store: Some(store), properties };
     planner.add(&[&input], step, move || {
-        Box::new(FirstPerKey { columns: key.clone(), rows: Groups::new(store, 0), key: Vec::new() })
+        Box::new(FirstPerKey {
+            columns: key.clone(),
+            rows: Groups::new(store, 0),
+            expiry: Expiry::new(lifetime, store, 1),
+            key: Vec::new(),
+        })
     })
 }
 
@@ -31,6 +38,7 @@ pub(super) fn plan(planner: &mut Planner, scan: &Plan, input: Stream, key: &[usi
 struct FirstPerKey {
     columns: Vec<usize>,
     rows: Groups<Counted>,
+    expiry: Expiry,
     key: Vec<u8>,
 }
 
@@ -41,6 +49,7 @@ impl Operator for FirstPerKey {
                 cx.failures.row(row, error);
                 continue;
             }
+            self.expiry.track(row.values, &self.key)?;
             let slot = self.rows.slot(&self.key, cx.storage)?;
             let old = self.rows.first(slot, cx.storage)?;
             self.key.clear();
@@ -59,7 +68,11 @@ impl Operator for FirstPerKey {
         Ok(())
     }
 
+    fn flush(&mut self, _: &mut Batch, cx: &mut Context<'_>) -> Result<Progress> {
+        self.expiry.run(cx, &mut |key, storage| clear(&mut self.rows, key, storage))
+    }
+
     fn states(&mut self) -> Vec<&mut dyn State> {
-        vec![&mut self.rows]
+        vec![&mut self.rows, &mut self.expiry.timers]
     }
 }

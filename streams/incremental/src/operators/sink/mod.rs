@@ -7,6 +7,8 @@
 //! * `first_per_key`, if the view has a key. After an exchange, a key's new row can arrive before
 //!   the retraction of its old row, which must then not delete the key.
 //! * `copies`, if it has none. All columns form the key, together with the number of the copy.
+//!
+//! Their state expires if a column of the key has a watermark.
 
 mod copies;
 mod first_per_key;

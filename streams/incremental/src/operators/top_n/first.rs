@@ -7,7 +7,8 @@ use sql_types::{Datum, Result, Timestamp};
 
 use crate::encoding::{read_row, row_size, set_key, write_row};
 use crate::operator::{Context, Input, Operator};
-use crate::operators::partitions::{Expiry, Partitioning};
+use crate::operators::expiry::Expiry;
+use crate::operators::partitions::Partitioning;
 use crate::state::{State, Table, Value};
 use crate::{Batch, Progress, StoreId};
 
@@ -34,7 +35,7 @@ impl First {
         Self {
             rank: has_rank.then_some(Datum::Int8(1)),
             winners: Table::new(store, 0),
-            expiry: Expiry::new(&partitioning, store, 1),
+            expiry: Expiry::new(partitioning.lifetime, store, 1),
             partitioning,
             key: Vec::new(),
         }

@@ -73,8 +73,11 @@ impl Builder<'_> {
             (Stage::Final, true) => ("Deduplicate", "deduplicate"),
             (Stage::Final, false) => ("Top-N", "top-n"),
         };
-        let retention =
-            if self.has_fixed_size { Retention::Constant } else { partitioning.retention() };
+        let retention = if self.has_fixed_size {
+            Retention::Constant
+        } else {
+            partitioning.lifetime.retention()
+        };
         let store = planner.store(self.plan, role, retention);
 
         let mut details = partitioning.describe(input);

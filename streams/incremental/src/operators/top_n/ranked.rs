@@ -11,7 +11,8 @@ use sql_types::{Result, Timestamp};
 
 use super::ranks::{Candidate, Ranker, Selection, is_beyond};
 use crate::operator::{Context, Input, Operator};
-use crate::operators::partitions::{Expiry, Partitioning, clear};
+use crate::operators::expiry::{Expiry, clear};
+use crate::operators::partitions::Partitioning;
 use crate::state::{Groups, Key, State, Table, Value};
 use crate::{Batch, Direction, Progress, Row, Storage, StoreId};
 
@@ -63,7 +64,7 @@ impl Ranked {
             is_append_only,
             rows: Groups::new(store, 0),
             summaries: Table::new(store, 1),
-            expiry: Expiry::new(&partitioning, store, 2),
+            expiry: Expiry::new(partitioning.lifetime, store, 2),
             partitioning,
             paused: None,
             partition: Vec::new(),
