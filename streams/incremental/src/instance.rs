@@ -227,8 +227,9 @@ impl Instance {
         Ok(())
     }
 
-    /// Stops waiting for the watermarks of a task that writes an exchange, until its next record.
-    /// This takes effect in the next flush, and is forgotten in a restart.
+    /// Reports that a writer of an exchange has been idle at a time after its previous report.
+    /// The watermarks that other writers had sent before that report no longer wait for it. This
+    /// takes effect in the next flush, and is forgotten in a restart.
     pub fn set_idle(&mut self, exchange: ExchangeId, writer: u32) -> Result<()> {
         find_receiver(&mut self.nodes, exchange)?.1.set_idle(writer);
         self.has_input = true;

@@ -61,6 +61,9 @@ pub trait BatchProcessor: Debug + Send {
 
     /// Reports that `receiver` has had all records of the task `writer`, whose input is idle. See
     /// [`Exchange::has_watermarks`].
+    ///
+    /// The input may have resumed since. A report therefore holds only for the records of other
+    /// writers that `receiver` had before the previous report. Reports repeat during the idleness.
     fn set_idle(&mut self, receiver: StepId, writer: u32) -> Result<(), ProcessError>;
 
     /// Reports the end of a bounded input, so that the next flush emits the results that wait for

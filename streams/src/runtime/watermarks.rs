@@ -122,7 +122,7 @@ impl StreamThread {
             return Ok(());
         };
         if !is_bounded && let Some(sources) = &mut watermarks.idle_sources {
-            for idle in sources.update(&offsets, watermarks.requested_ms) {
+            for idle in sources.update(&offsets, watermarks.requested_ms, now_ms()) {
                 session.set_idle_source(&idle);
             }
             return Ok(());

@@ -37,7 +37,8 @@ struct Link {
 #[derive(Debug)]
 pub(crate) struct IdleSources {
     links: Vec<Link>,
-    /// The first snapshot in which each partition was committed to its current end, and its time.
+    /// The first snapshot in which each partition was committed to its current end, and the time of
+    /// that snapshot or of the last report.
     caught_up: BTreeMap<TopicPartition, (Arc<Offsets>, i64)>,
     idle_ms: i64,
 }
@@ -65,28 +66,33 @@ impl IdleSources {
         (!links.is_empty()).then(|| IdleSources { links, caught_up: BTreeMap::new(), idle_ms })
     }
 
-    /// Returns the writers that are idle in the snapshot `offsets`, which was taken at `now_ms`.
-    pub(crate) fn update(&mut self, offsets: &Arc<Offsets>, now_ms: i64) -> Vec<IdleSource> {
+    /// Returns the writers that are idle in the snapshot `offsets`, which was requested at
+    /// `requested_ms`. The caller reports them at `now_ms`, which restarts their idle time.
+    pub(crate) fn update(
+        &mut self,
+        offsets: &Arc<Offsets>,
+        requested_ms: i64,
+        now_ms: i64,
+    ) -> Vec<IdleSource> {
         self.caught_up.retain(|id, (since, _)| {
             since.end(id) == offsets.end(id) && offsets.has_reached(offsets, [id])
         });
         let mut idle = Vec::new();
-        for link in &self.links {
-            for id in offsets.ends.keys().filter(|id| id.topic == link.source) {
-                if !offsets.has_reached(offsets, [id]) {
-                    continue;
-                }
-                let first = || (offsets.clone(), now_ms);
-                let (since, since_ms) = self.caught_up.entry(id.clone()).or_insert_with(first);
-                if now_ms.saturating_sub(*since_ms) >= self.idle_ms {
-                    idle.push(IdleSource {
-                        writer: id.partition.unsigned_abs(),
-                        exchange: link.exchange.clone(),
-                        reader: link.reader,
-                        receiver: link.receiver,
-                        since: since.clone(),
-                    });
-                }
+        for id in offsets.ends.keys().filter(|id| offsets.has_reached(offsets, [*id])) {
+            let first = || (offsets.clone(), requested_ms);
+            let (since, since_ms) = self.caught_up.entry(id.clone()).or_insert_with(first);
+            if requested_ms.saturating_sub(*since_ms) < self.idle_ms {
+                continue;
+            }
+            *since_ms = now_ms;
+            for link in self.links.iter().filter(|link| link.source == id.topic) {
+                idle.push(IdleSource {
+                    writer: id.partition.unsigned_abs(),
+                    exchange: link.exchange.clone(),
+                    reader: link.reader,
+                    receiver: link.receiver,
+                    since: since.clone(),
+                });
             }
         }
         idle
@@ -112,9 +118,12 @@ mod tests {
             (5, 5, 9_100, false),
             (7, 7, 9_400, false),
             (7, 7, 9_600, true),
+            (7, 7, 9_700, false),
+            (7, 7, 9_800, true),
         ] {
             let offsets = Arc::new(Offsets { committed: at(committed), ends: at(end) });
-            assert_eq!(!sources.update(&offsets, now_ms).is_empty(), is_idle, "at {now_ms}");
+            let idle = sources.update(&offsets, now_ms, now_ms);
+            assert_eq!(!idle.is_empty(), is_idle, "at {now_ms}");
         }
     }
 }

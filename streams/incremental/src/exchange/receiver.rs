@@ -14,8 +14,9 @@ const WATERMARKS_KEY: &[u8] = &[0];
 
 /// Decodes records, and merges the watermarks of their writers.
 ///
-/// A column's watermark is the lowest of the writers that are not idle. If all are idle, it is the
-/// highest. A writer that was idle can therefore send late rows, which are dropped.
+/// A column's watermark is the lowest of its writers. An idle writer follows the others, but only
+/// as far as they had come before it was found idle. When all writers resume after a pause, the
+/// first therefore cannot make the backlog of the others late.
 #[derive(Debug)]
 pub(crate) struct Receiver {
     /// The columns that have a watermark. The other lists of watermarks follow this one.
@@ -30,19 +31,33 @@ pub(crate) struct Receiver {
 #[derive(Clone, Debug)]
 struct Writer {
     watermarks: Vec<Timestamp>,
-    is_idle: bool,
+    /// The highest watermarks of all writers when this one was last reported idle.
+    pending: Vec<Timestamp>,
+    /// The watermarks that need not wait for this writer, until its next record.
+    released: Vec<Timestamp>,
 }
 
 impl Receiver {
     pub(crate) fn new(writers: u32, columns: Vec<usize>, store: Option<StoreId>) -> Self {
         let merged = vec![Timestamp::NEG_INFINITY; columns.len()];
-        let writers = vec![Writer { watermarks: merged.clone(), is_idle: false }; writers as usize];
+        let writer = Writer {
+            watermarks: merged.clone(),
+            pending: merged.clone(),
+            released: merged.clone(),
+        };
+        let writers = vec![writer; writers as usize];
         Self { columns, store, merged, writers, is_loaded: false, has_changed: false }
     }
 
+    /// See [`Instance::set_idle`](crate::Instance::set_idle).
     pub(crate) fn set_idle(&mut self, writer: u32) {
+        let highest = |index: usize| {
+            let watermarks = self.writers.iter().map(|writer| writer.watermarks[index]);
+            watermarks.fold(Timestamp::NEG_INFINITY, Timestamp::max)
+        };
+        let highest: Vec<_> = (0..self.columns.len()).map(highest).collect();
         if let Some(writer) = self.writers.get_mut(writer as usize) {
-            writer.is_idle = true;
+            writer.released = mem::replace(&mut writer.pending, highest);
         }
     }
 
@@ -78,7 +93,7 @@ impl Receiver {
         // A partition that was added to a source can write before this task knows of it.
         let mut writer = writer.and_then(|writer| self.writers.get_mut(writer));
         if let Some(writer) = &mut writer {
-            writer.is_idle = false;
+            writer.released.fill(Timestamp::NEG_INFINITY);
         }
         for index in 0..read_length(record)? {
             let time = Timestamp(read_integer(record)?);
@@ -124,10 +139,8 @@ impl Receiver {
             }
         }
         for (index, merged) in self.merged.iter_mut().enumerate() {
-            let watermark = |writer: &Writer| writer.watermarks[index];
-            let active = self.writers.iter().filter(|writer| !writer.is_idle);
-            let lowest = active.map(watermark).min();
-            let time = lowest.or_else(|| self.writers.iter().map(watermark).max());
+            let watermark = |writer: &Writer| writer.watermarks[index].max(writer.released[index]);
+            let time = self.writers.iter().map(watermark).min();
             if let Some(time) = time.filter(|time| *time > *merged) {
                 *merged = time;
                 self.has_changed = true;

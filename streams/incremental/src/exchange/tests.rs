@@ -120,6 +120,8 @@ fn watermark_waits_for_all_active_writers_and_survives_a_restart() {
     receiver.receive(&record(0, 20, &[]), &mut rows, &mut failures).unwrap();
     assert_eq!(merge(&mut receiver, &mut storage), None);
     receiver.set_idle(1);
+    assert_eq!(merge(&mut receiver, &mut storage), None);
+    receiver.set_idle(1);
     assert_eq!(merge(&mut receiver, &mut storage), Some(20));
 
     let mut receiver = start();
@@ -138,4 +140,25 @@ fn rejects_truncated_and_unknown_records() {
         let mut receiver = Receiver::new(1, vec![0], None);
         assert!(receiver.receive(record, &mut Batch::new(1), &mut Failures::default()).is_err());
     }
+}
+
+#[test]
+fn writer_that_resumes_first_does_not_make_the_backlog_of_another_late() {
+    let mut receiver = Receiver::new(2, vec![0], Some(StoreId(0)));
+    let mut storage = MemoryStorage::default();
+    let mut failures = Failures::default();
+    let mut rows = Batch::new(1);
+    receiver.receive(&record(0, 20, &[]), &mut rows, &mut failures).unwrap();
+    for writer in [0, 1, 0, 1] {
+        receiver.set_idle(writer);
+    }
+    assert_eq!(merge(&mut receiver, &mut storage), Some(20));
+
+    receiver.receive(&record(0, 90, &[]), &mut rows, &mut failures).unwrap();
+    // This report is from a snapshot that preceded the record.
+    receiver.set_idle(1);
+    assert_eq!(merge(&mut receiver, &mut storage), Some(20));
+    receiver.receive(&record(1, 30, &[25]), &mut rows, &mut failures).unwrap();
+    assert_eq!(rows.len(), 1);
+    assert_eq!(merge(&mut receiver, &mut storage), Some(30));
 }
