@@ -143,9 +143,11 @@ impl Instance {
             let runner = match node.kind {
                 NodeKind::Source(_) => Runner::Source,
                 NodeKind::Receiver(exchange) => {
-                    let writers = dataflow.exchanges[exchange.0].writer.map_or(Ok(0), count_of)?;
+                    let planned = &dataflow.exchanges[exchange.0];
+                    let writers = planned.writer.map_or(Ok(0), count_of)?;
                     let store = node.stores.first().copied();
-                    let receiver = Receiver::new(writers, node.watermarks.clone(), store);
+                    let receiver = Receiver::new(writers, node.watermarks.clone(), store)
+                        .with_versions(planned.has_versions);
                     Runner::Receiver(exchange, receiver)
                 }
                 NodeKind::Operator(ref factory) => Runner::Operator(factory.0()),

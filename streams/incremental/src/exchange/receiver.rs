@@ -2,7 +2,7 @@
 
 use std::mem;
 
-use sql_types::{Error, Result, Timestamp, row};
+use sql_types::{Datum, Error, Result, Timestamp, row};
 
 use super::VERSION;
 use crate::encoding::{read_integer, read_length, write_integer};
@@ -21,6 +21,7 @@ const WATERMARKS_KEY: &[u8] = &[0];
 pub(crate) struct Receiver {
     /// The columns that have a watermark. The other lists of watermarks follow this one.
     columns: Vec<usize>,
+    has_versions: bool,
     store: Option<StoreId>,
     merged: Vec<Timestamp>,
     writers: Vec<Writer>,
@@ -46,7 +47,20 @@ impl Receiver {
             released: merged.clone(),
         };
         let writers = vec![writer; writers as usize];
-        Self { columns, store, merged, writers, is_loaded: false, has_changed: false }
+        Self {
+            columns,
+            has_versions: false,
+            store,
+            merged,
+            writers,
+            is_loaded: false,
+            has_changed: false,
+        }
+    }
+
+    /// Sets whether the rows are versions of a table, which are kept even if they are late.
+    pub(crate) fn with_versions(self, has_versions: bool) -> Self {
+        Self { has_versions, ..self }
     }
 
     /// See [`Instance::set_idle`](crate::Instance::set_idle).
@@ -79,7 +93,7 @@ impl Receiver {
                 Ok(())
             })?;
             if !self.columns.is_empty() {
-                self.drop_last_if_late(out, failures)?;
+                self.check_last_row(out, failures)?;
             }
         }
         Ok(())
@@ -106,18 +120,30 @@ impl Receiver {
         Ok(())
     }
 
-    fn drop_last_if_late(&self, out: &mut Batch, failures: &mut Failures) -> Result<()> {
+    /// If the last row is late, reports and drops it, or raises its time if it is a version.
+    fn check_last_row(&self, out: &mut Batch, failures: &mut Failures) -> Result<()> {
         let Some(row) = out.last() else { return Ok(()) };
         let mut is_late = false;
         for (column, watermark) in self.columns.iter().zip(&self.merged) {
             is_late |= row.values[*column].as_timestamp()? < *watermark;
         }
-        if is_late {
-            if row.weight > 0 {
-                failures.add(row, Cause::Late);
-            }
-            out.pop();
+        if !is_late {
+            return Ok(());
         }
+        if !self.has_versions {
+            failures.add(row, Cause::Late);
+            out.pop();
+            return Ok(());
+        }
+        let weight = row.weight;
+        let mut values = row.values.to_vec();
+        for (column, watermark) in self.columns.iter().zip(&self.merged) {
+            if let Datum::Timestamp(time) | Datum::TimestampTz(time) = &mut values[*column] {
+                *time = (*time).max(*watermark);
+            }
+        }
+        out.pop();
+        out.push(values, weight);
         Ok(())
     }
 

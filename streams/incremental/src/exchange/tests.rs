@@ -162,3 +162,22 @@ fn writer_that_resumes_first_does_not_make_the_backlog_of_another_late() {
     assert_eq!(rows.len(), 1);
     assert_eq!(merge(&mut receiver, &mut storage), Some(30));
 }
+
+#[test]
+fn late_retraction_is_reported_unless_it_is_a_version() {
+    for has_versions in [false, true] {
+        let mut receiver = Receiver::new(1, vec![0], Some(StoreId(0))).with_versions(has_versions);
+        let mut failures = Failures::default();
+        let mut rows = Batch::new(1);
+        receiver.receive(&record(0, 20, &[]), &mut rows, &mut failures).unwrap();
+        merge(&mut receiver, &mut MemoryStorage::default());
+        let mut late = record(0, 20, &[]);
+        write_integer(-1, &mut late);
+        sql_types::row::encode(&Datum::Timestamp(Timestamp(5)), &mut late);
+        receiver.receive(&late, &mut rows, &mut failures).unwrap();
+
+        let kept = rows.last().map(|row| (row.values[0].as_timestamp().unwrap().0, row.weight));
+        assert_eq!(kept, has_versions.then_some((20, -1)));
+        assert_eq!(failures.drain().count(), usize::from(!has_versions));
+    }
+}

@@ -162,6 +162,8 @@ pub struct Exchange {
     pub reader: FragmentId,
     /// Whether the records carry watermarks, so that the reader must learn of idle writers.
     pub has_watermarks: bool,
+    /// See [`Properties::has_versions`].
+    pub(crate) has_versions: bool,
     pub(crate) routing: Routing,
 }
 

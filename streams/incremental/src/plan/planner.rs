@@ -293,6 +293,7 @@ impl Planner {
                 writer: None,
                 reader,
                 has_watermarks: false,
+                has_versions: false,
                 routing: Routing::Single,
             });
         }
@@ -445,8 +446,15 @@ impl Planner {
         let has_watermarks = !input.watermarks.is_empty();
         let fingerprint = self.fingerprint(plan, &format);
         let writer = Some(input.fragment);
-        let exchange =
-            Exchange { name: name.clone(), fingerprint, writer, reader, has_watermarks, routing };
+        let exchange = Exchange {
+            name: name.clone(),
+            fingerprint,
+            writer,
+            reader,
+            has_watermarks,
+            has_versions: input.has_versions,
+            routing,
+        };
         let id = self.add_exchange(exchange);
 
         let details = format!("{name}, {target}");

@@ -29,6 +29,8 @@ pub(crate) struct Properties {
     pub is_append_only: bool,
     /// The `timestamp` and `timestamptz` columns that have a watermark.
     pub watermarks: Vec<usize>,
+    /// Whether the rows are versions of a table. A late one is never dropped: its time is raised.
+    pub has_versions: bool,
     pub distribution: Distribution,
     /// Columns that are unique at the end of every flush, and whose values always belong to the
     /// same task. A sink with such a key needs no state. A key of the query is not enough, since an
@@ -62,6 +64,7 @@ impl Properties {
             columns: columns.to_vec(),
             is_append_only: false,
             watermarks: Vec::new(),
+            has_versions: false,
             distribution,
             unique_key: None,
         }
@@ -75,6 +78,7 @@ impl Properties {
             columns: columns.to_vec(),
             is_append_only: self.is_append_only,
             watermarks: self.watermarks.iter().filter_map(|column| map(*column)).collect(),
+            has_versions: self.has_versions,
             distribution: self.distribution.map(&map),
             unique_key: self.unique_key.as_ref().and_then(map_key),
         }

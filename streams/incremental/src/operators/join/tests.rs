@@ -363,6 +363,15 @@ fn temporal_join_uses_the_version_at_the_time_of_each_row() {
 }
 
 #[test]
+fn temporal_join_keeps_the_late_rows_of_only_its_table() {
+    let query = "SELECT l.id, rate FROM l JOIN rates FOR SYSTEM_TIME AS OF l.ts ON l.k = rates.k";
+    let dataflow = plan(&over_events(query, WATERMARK)).unwrap();
+    let of_versions = dataflow.exchanges.iter().filter(|exchange| exchange.has_versions);
+    let names: Vec<_> = of_versions.map(|exchange| exchange.name.as_str()).collect();
+    assert_eq!(names, ["v-join-right"]);
+}
+
+#[test]
 fn temporal_join_sees_a_deletion_and_then_forgets_the_key() {
     let query = "SELECT l.id, rate FROM l JOIN rates FOR SYSTEM_TIME AS OF l.ts ON l.k = rates.k";
     for seed in 0..4 {

@@ -35,6 +35,7 @@ pub(super) fn plan(
     let store = planner.store(&scan, "watermark", Retention::Constant);
     let mut properties = input.stream.properties.clone();
     if is_table {
+        properties.has_versions = true;
         properties.watermarks = vec![properties.columns.len()];
         properties.columns.push(Field::new("version_time", field.ty.clone()));
     } else {
