@@ -10,7 +10,7 @@ use sql_types::{Error, Result, Timestamp};
 use crate::exchange::{Receiver, Sender};
 use crate::operator::{Context, Failures, Input, Operator};
 use crate::plan::NodeKind;
-use crate::state::Usage;
+use crate::state::{SplitStorage, SplitStores, Usage};
 use crate::{Batch, Dataflow, ExchangeId, Failure, FragmentId, NodeId, Progress, SinkId, Storage};
 
 /// The number of calls after which [`Instance::run`] returns.
@@ -28,7 +28,8 @@ pub struct Task {
 pub struct Limits {
     /// The memory for cached and changed state.
     pub memory_bytes: usize,
-    /// The size limit of an exchange's record. A larger row fails.
+    /// The size limit of an exchange's record, and of a stored key with its value. A larger row
+    /// fails in an exchange, and a larger value is stored in parts.
     pub record_bytes: usize,
     /// A time that is further ahead of the clock does not advance its source's watermark.
     pub max_ahead_micros: Option<i64>,
@@ -72,6 +73,7 @@ pub struct Instance {
     calls: Vec<Call>,
     eval: sql_expr::Context,
     failures: Failures,
+    split_stores: SplitStores,
     limits: Limits,
     now: Timestamp,
     source_watermark: Option<Timestamp>,
@@ -193,6 +195,7 @@ impl Instance {
             calls: Vec::new(),
             eval: sql_expr::Context::new(dataflow.zone.clone()),
             failures: Failures::default(),
+            split_stores: SplitStores::new(),
             limits,
             now,
             source_watermark: None,
@@ -292,11 +295,14 @@ impl Instance {
 
     /// Does a bounded part of the scheduled work.
     pub fn run(&mut self, storage: &mut dyn Storage, out: &mut dyn Outputs) -> Result<Progress> {
+        let mut split_stores = mem::take(&mut self.split_stores);
+        let mut storage = SplitStorage::new(storage, &mut split_stores, self.limits.record_bytes);
         for _ in 0..MAX_CALLS_PER_RUN {
             let Some(call) = self.calls.pop() else { break };
-            self.execute(call, storage, out)?;
-            self.limit_memory(storage)?;
+            self.execute(call, &mut storage, out)?;
+            self.limit_memory(&mut storage)?;
         }
+        self.split_stores = split_stores;
         Ok(if self.calls.is_empty() { Progress::Done } else { Progress::More })
     }
 

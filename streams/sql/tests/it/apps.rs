@@ -134,3 +134,19 @@ fn diagram_has_topics_and_operators() {
     let svg = graph_svg(&compile(&spec(&[ORDERS, TOTALS], json!({}))), "app");
     assert!(["orders", "totals", "Aggregate"].iter().all(|name| svg.contains(name)), "{svg}");
 }
+
+#[test]
+fn state_row_can_exceed_the_record_limit() {
+    let view = "CREATE MATERIALIZED VIEW longest AS
+        SELECT length(max(customer || 'a')) + length(min(customer || 'b')) AS n FROM orders";
+    let app =
+        spec(&[ORDERS, view], json!({"processing": {"maxRecordBytes": 1024, "parallelism": 1}}));
+    let mut driver = TestDriver::new(compile(&app)).unwrap();
+    for customer in ["x".repeat(799), "y".repeat(599)] {
+        let value = json!({"customer": customer}).to_string();
+        driver.pipe_bytes("orders", None, Some(value.into()), 0).unwrap();
+        driver.restart().unwrap();
+    }
+    let last = driver.written("longest").last().unwrap().value.clone().unwrap();
+    assert_eq!(serde_json::from_slice::<Value>(&last).unwrap()["n"], 1400);
+}
