@@ -173,3 +173,11 @@ fn results_keep_their_causes_when_others_are_removed() {
     assert_eq!(results, ['b', 'c', 'd']);
     assert_eq!([0, 1, 2].map(|result| causes.of(result).unwrap().offset), [-2, 8, -3]);
 }
+
+#[test]
+fn only_exchanges_and_updating_outputs_need_every_record() {
+    let topology = topology(1, 1);
+    for (topic, expected) in [("app-values-repartition", true), ("out", true), ("late", false)] {
+        assert_eq!(topology.needs_every_record(&topic.into(), "app"), expected, "{topic}");
+    }
+}

@@ -97,6 +97,11 @@ pub(super) enum SessionError {
     )]
     ChangelogRejected(ProduceError),
     #[error(
+        "{0}; a view would be wrong without that record, so it is not skipped: raise the topic's \
+         limits, such as max.message.bytes, and restart"
+    )]
+    ChangeRejected(String),
+    #[error(
         "the dead-letter topic `{topic}` cannot be written: {reason}; the records that belong there are tried again. Create \
          the topic, or name one that is there as processing.deadLetterTopic"
     )]
@@ -129,6 +134,7 @@ impl SessionError {
         matches!(
             self,
             Self::ChangelogRejected(_)
+                | Self::ChangeRejected(_)
                 | Self::Record(_)
                 | Self::Keys(_)
                 | Self::ConflictingSchemas(_)

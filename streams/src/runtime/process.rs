@@ -223,6 +223,13 @@ impl StreamThread {
     /// Handles inputs whose results were rejected since the last call.
     pub(super) fn handle_rejected(&self, session: &mut Session) -> Result<(), SessionError> {
         let rejected = session.sender.take_rejected();
+        // The step of a rejected result is its topic.
+        let is_required = |failure: &&Failure| {
+            self.context.topology.needs_every_record(&failure.step, &self.context.application_id)
+        };
+        if let Some(failure) = rejected.iter().find(is_required) {
+            return Err(SessionError::ChangeRejected(failure.message.clone()));
+        }
         self.handle_failures(session, self.context.topology.error_handlers().production, rejected)
     }
 

@@ -48,6 +48,11 @@ impl Causes {
         Some(Cow::Borrowed(input))
     }
 
+    /// Returns whether the results are those of a batch processor.
+    pub(super) fn is_batch(&self) -> bool {
+        self.batch.is_some()
+    }
+
     /// Takes the inputs, leaving the same capacity.
     pub(super) fn take(&mut self) -> Causes {
         let inputs = Vec::with_capacity(self.inputs.len().min(MAX_RECORDS));

@@ -79,10 +79,19 @@ impl Transactions {
         skipped: &mut Vec<Failure>,
     ) -> Result<(), SessionError> {
         if !self.rejections.is_empty() {
+            let is_batch = results.causes.is_batch();
             results.retain(|record, input| {
                 let error =
                     self.rejections.for_result(&SentRecord::new(Some(fingerprint(record)), input));
-                skipped.extend(error.map(|error| rejected(&record.topic, input, error)));
+                if let Some(error) = error {
+                    let mut failure = rejected(&record.topic, input, error);
+                    // No single record has caused this result, so its dead letter has the result.
+                    if is_batch && input.offset < 0 {
+                        failure.input.key.clone_from(&record.key);
+                        failure.input.value.clone_from(&record.value);
+                    }
+                    skipped.push(failure);
+                }
                 error.is_none()
             });
         }

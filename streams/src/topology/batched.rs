@@ -187,6 +187,20 @@ impl Topology {
         tables.map(|(topic, _)| Str::copy(topic)).collect()
     }
 
+    /// Returns whether `topic` is an exchange of a batch graph.
+    pub(crate) fn is_exchange(&self, topic: &Str, app: &str) -> bool {
+        let mut sources = self.subtopologies.iter().flat_map(|part| &part.sources);
+        self.batch_graph.is_some()
+            && sources.any(|source| source.is_repartition() && source.full_name(app) == *topic)
+    }
+
+    /// Returns whether a record that `topic` rejects must stop the app. A record of an exchange has
+    /// many rows, and without one of an updating output, the key's previous row would stay.
+    pub(crate) fn needs_every_record(&self, topic: &Str, app: &str) -> bool {
+        self.is_exchange(topic, app)
+            || (self.batch_graph.is_some() && self.table_topics().contains(topic))
+    }
+
     /// Returns whether the sources of `part` need the same number of partitions.
     pub(crate) fn is_copartitioned(&self, part: &Subtopology) -> bool {
         !part.stores.is_empty() || (self.batch_graph.is_some() && part.sources.len() > 1)

@@ -140,3 +140,18 @@ async fn windows_close_despite_an_empty_partition_and_at_the_end_of_input() {
     cluster.expect("visits", ("page", "n"), json!({"a": 2, "b": 1})).await;
     running.worker.shutdown().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn rejected_row_of_an_updating_view_stops_the_app() {
+    let cluster = Cluster::start(&["orders"]).await;
+    let totals = NewTopic::new("totals").with_config("max.message.bytes", "1024");
+    cluster.client.admin().create_topics(vec![totals]).await.unwrap().remove(0).1.unwrap();
+    // The name must stay too large after compression.
+    let mut random = fastrand::Rng::with_seed(1);
+    let customer: String = (0..4_000).map(|_| random.alphanumeric()).collect();
+    cluster.produce("orders", [(0, json!({"customer": customer, "amount": 1}))]).await;
+    let running = cluster.run(&[ORDERS, TOTALS]).await;
+    let outcome = tokio::time::timeout(TIMEOUT, running.worker.caught_up()).await.unwrap();
+    let error = format!("{:?}", outcome.unwrap_err());
+    assert!(error.contains("the topic `totals` rejected"), "{error}");
+}
