@@ -5,7 +5,7 @@ use crate::Input;
 use client::{ProduceError, ProducerRecord, TopicPartition};
 use protocol::Str;
 use std::collections::{BTreeMap, VecDeque};
-use xxhash_rust::xxh3::xxh3_64_with_seed;
+use xxhash_rust::xxh3::{xxh3_64, xxh3_64_with_seed};
 
 /// Maximum remembered rejections. The oldest is evicted, and rediscovered if necessary.
 const MAX_REJECTIONS: usize = 1_000;
@@ -26,6 +26,16 @@ pub(super) struct SentRecord {
     of: Input,
     /// `None` for a dead letter.
     result: Option<Fingerprint>,
+    /// See [`letter_hash`]. It is 0 for a result.
+    letter: u64,
+}
+
+/// Distinguishes the dead letters of intermediate results, which have a value but no offset.
+fn letter_hash(input: &Input) -> u64 {
+    match &input.value {
+        Some(value) if input.offset < 0 => xxh3_64(value),
+        _ => 0,
+    }
 }
 
 impl SentRecord {
@@ -33,7 +43,8 @@ impl SentRecord {
         let topic = of.topic.clone();
         let partition = of.partition;
         let offset = of.offset;
-        SentRecord { of: Input { topic, partition, offset, ..Input::default() }, result }
+        let letter = if result.is_none() { letter_hash(of) } else { 0 };
+        SentRecord { of: Input { topic, partition, offset, ..Input::default() }, result, letter }
     }
 
     fn partition(&self) -> TopicPartition {
@@ -50,6 +61,7 @@ impl SentRecord {
         let this_result = self.result.as_ref();
         let other_result = other.result.as_ref();
         self.is_from(&other.of)
+            && self.letter == other.letter
             && this_result.map(|result| &result.0) == other_result.map(|result| &result.0)
     }
 }
@@ -112,7 +124,10 @@ impl Rejections {
 
     /// Returns the rejection of each attempted form of the input's dead letter.
     pub(super) fn for_dead_letter(&self, input: &Input) -> impl Iterator<Item = &ProduceError> {
-        let letters = self.0.iter().filter(|rejection| rejection.sent.result.is_none());
+        let hash = letter_hash(input);
+        let letters = self.0.iter().filter(move |rejection| {
+            rejection.sent.result.is_none() && rejection.sent.letter == hash
+        });
         letters.filter(|rejection| rejection.sent.is_from(input)).map(|rejection| &rejection.error)
     }
 
@@ -197,5 +212,14 @@ mod tests {
             reject(&mut rejections, sent(5, value));
         }
         assert!(rejections.for_result(&sent(5, "third")).is_some());
+    }
+
+    #[test]
+    fn rejected_dead_letter_of_an_intermediate_result_affects_no_other() {
+        let input = |value: &'static str| Input { value: Some(value.into()), ..Input::none() };
+        let mut rejections = Rejections::default();
+        reject(&mut rejections, SentRecord::new(None, &input("large")));
+        assert_eq!(rejections.for_dead_letter(&input("large")).count(), 1);
+        assert_eq!(rejections.for_dead_letter(&input("small")).count(), 0);
     }
 }
