@@ -55,8 +55,8 @@ struct SourceReader {
     step: StepId,
     decoder: SourceDecoder,
     rows: Batch,
-    /// Whether the fragment stores a watermark.
-    has_watermark: bool,
+    /// Whether results can wait for the source's watermark.
+    uses_watermark: bool,
 }
 
 impl Processor {
@@ -172,7 +172,7 @@ impl BatchProcessor for Processor {
     fn end_input(&mut self) -> bool {
         let mut has_watermark = false;
         for fragment in &mut self.fragments {
-            if fragment.source.as_ref().is_some_and(|source| source.has_watermark) {
+            if fragment.source.as_ref().is_some_and(|source| source.uses_watermark) {
                 fragment.instance.advance_watermark(Timestamp::INFINITY);
                 has_watermark = true;
             }
@@ -207,12 +207,12 @@ impl RunningFragment {
 impl SourceReader {
     fn new(app: &App, id: SourceId) -> Result<Self> {
         let source = &app.dataflow.sources[id.0];
-        let has_state = !app.dataflow.fragments[source.fragment.0].stores.is_empty();
         Ok(Self {
             step: app.step(Role::Source(id))?,
             decoder: app.decoders[id.0].clone(),
             rows: Batch::new(source.columns.len()),
-            has_watermark: has_state && source_of(&source.relation)?.watermark.is_some(),
+            uses_watermark: source_of(&source.relation)?.watermark.is_some()
+                && app.dataflow.uses_watermark(id),
         })
     }
 

@@ -108,6 +108,10 @@ impl StreamThread {
         }
         let is_bounded = self.end_of_input.is_declared.load(Ordering::Relaxed);
         tasks.queues.values_mut().for_each(|queues| queues.is_bounded = is_bounded);
+        if is_bounded && watermarks.idle_sources.take().is_some() {
+            // A snapshot that was requested to detect idleness can lack the last records.
+            watermarks.request = None;
+        }
         let needs_offsets = match is_bounded {
             true => restoration.tasks.is_empty() && !tasks.is_empty(),
             false => tasks.queues.values().any(InputQueues::awaits_writers),
@@ -145,7 +149,25 @@ impl StreamThread {
         let is_reached = open.is_empty() && offsets.is_caught_up();
         self.end_of_input.is_reached.store(is_reached, Ordering::Relaxed);
         open.retain(|id| watermarks.monitor.is_complete(id.subtopology, &offsets, &unflushed));
+        // A flush would close the state to all later input, although it has no results to release.
+        if !open.is_empty() && self.is_empty_batch_input(&offsets) {
+            for id in open {
+                if let Some(task) = session.tasks.tasks.get_mut(&id) {
+                    task.skip_flush();
+                }
+            }
+            return self.commit(session);
+        }
         open.into_iter().try_for_each(|id| self.flush_task(session, id))
+    }
+
+    /// Returns whether the app has batch processors, and its source topics have never had a record.
+    fn is_empty_batch_input(&self, offsets: &Offsets) -> bool {
+        if self.context.topology.batch_graph.is_none() {
+            return false;
+        }
+        let sources = self.context.topology.source_topics();
+        offsets.ends.iter().all(|(id, end)| *end == 0 || !sources.contains(&id.topic))
     }
 
     fn advance_idle_steps(

@@ -233,6 +233,11 @@ impl Task {
         self.event_time.is_flushed
     }
 
+    /// Treats the task as flushed until its next input, without ending its time.
+    pub(crate) fn skip_flush(&mut self) {
+        self.event_time.is_flushed = true;
+    }
+
     /// Emits some of the results that wait for stream time. Call until [`Task::is_flushed`], and
     /// drain [`Task::next_results`] after each call.
     pub(crate) fn flush(

@@ -221,4 +221,21 @@ impl Dataflow {
     pub fn plan(program: &Program, options: Options) -> Result<Self> {
         program::plan(program, options)
     }
+
+    /// Returns whether a stateful operator receives a watermark that derives from `source`.
+    /// Otherwise no result waits for the end of that source's input.
+    pub fn uses_watermark(&self, source: SourceId) -> bool {
+        // One per node.
+        let mut is_downstream: Vec<bool> = Vec::new();
+        for node in &self.nodes {
+            let mut inputs = node.inputs.iter().filter(|input| is_downstream[input.0]).peekable();
+            let is_reached = inputs.peek().is_some() || node.role() == Role::Source(source);
+            let has_state = node.role() == Role::Operator && !node.stores.is_empty();
+            if has_state && inputs.any(|input| !self.nodes[input.0].watermarks.is_empty()) {
+                return true;
+            }
+            is_downstream.push(is_reached);
+        }
+        false
+    }
 }

@@ -115,6 +115,18 @@ fn drops_rows_behind_the_watermark_also_after_restarts() {
 }
 
 #[test]
+fn only_stateful_operators_use_a_watermark() {
+    for (query, expected) in [
+        ("SELECT * FROM e", false),
+        ("SELECT id, count(*) FROM e GROUP BY id", false),
+        ("SELECT count(*) FROM TUMBLE(e, ts, interval '1 minute') GROUP BY window_start", true),
+    ] {
+        let dataflow = plan(&format!("{EVENTS} CREATE MATERIALIZED VIEW v AS {query}")).unwrap();
+        assert_eq!(dataflow.uses_watermark(crate::SourceId(0)), expected, "{query}");
+    }
+}
+
+#[test]
 fn time_far_in_the_future_makes_no_row_late() {
     let dataflow = plan(&format!("{EVENTS} CREATE MATERIALIZED VIEW v AS SELECT id FROM e"));
     let limits = Limits { max_ahead_micros: Some(60_000_000), ..Limits::default() };

@@ -155,3 +155,16 @@ async fn rejected_row_of_an_updating_view_stops_the_app() {
     let error = format!("{:?}", outcome.unwrap_err());
     assert!(error.contains("the topic `totals` rejected"), "{error}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn end_of_an_empty_input_closes_no_windows() {
+    let cluster = Cluster::start(&["clicks", "visits"]).await;
+    for clicks in [Vec::new(), vec![click(0, "a", "00:00:01")]] {
+        cluster.produce("clicks", clicks).await;
+        let running = cluster.run(&[CLICKS]).await;
+        running.worker.end_input();
+        running.catch_up().await;
+        running.worker.shutdown().await;
+    }
+    cluster.expect("visits", ("page", "n"), json!({"a": 1})).await;
+}
