@@ -181,3 +181,9 @@ fn only_exchanges_and_updating_outputs_need_every_record() {
         assert_eq!(topology.needs_every_record(&topic.into(), "app"), expected, "{topic}");
     }
 }
+
+#[test]
+fn transaction_timeout_grows_even_if_transactions_were_requested() {
+    let topology = topology(1, 1).with_guarantee(Guarantee::ExactlyOnceV2);
+    assert!(topology.may_raise_transaction_timeout());
+}

@@ -224,11 +224,10 @@ impl StreamThread {
         first.saturating_mul(factor).min(MAX_TRANSACTION_TIMEOUT)
     }
 
-    /// Raises the transaction timeout after a failed session. An app that did not request
-    /// transactions may have slower steps than it allows.
+    /// Raises the transaction timeout after a failed session.
     pub(super) fn raise_timeout(&self, sender: &Sender) {
         let timeout = self.transaction_timeout();
-        if self.context.topology.guarantee() != Some(Guarantee::ExactlyOnceV2)
+        if self.context.topology.may_raise_transaction_timeout()
             && timeout < MAX_TRANSACTION_TIMEOUT
             && sender.state_transactions().is_some_and(|open| open.is_open_longer_than(timeout))
         {

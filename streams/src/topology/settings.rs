@@ -124,6 +124,13 @@ impl Topology {
         self.settings.guarantee
     }
 
+    /// Returns whether the transaction timeout grows after it has expired. An app that did not
+    /// request transactions may have slower steps than it allows, and the flush of a batch
+    /// processor cannot be divided between transactions.
+    pub(crate) fn may_raise_transaction_timeout(&self) -> bool {
+        self.guarantee() != Some(Guarantee::ExactlyOnceV2) || self.batch_graph.is_some()
+    }
+
     /// Returns the guarantee that a worker starts with. If none is configured, it enables
     /// transactions before opening a task of a stateful app, or when a timer requires them.
     pub fn initial_guarantee(&self) -> Guarantee {
