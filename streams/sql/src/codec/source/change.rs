@@ -28,6 +28,7 @@ pub(super) enum Change<'a> {
     },
     /// A message in the database's log, which changes no row.
     Message,
+    Truncate,
 }
 
 impl<'a> Change<'a> {
@@ -46,13 +47,19 @@ impl<'a> Change<'a> {
             ("c" | "r" | "u", None) => Err(invalid_data("the change event has no \"after\"")),
             ("d", _) => Ok(Self::Delete { before }),
             ("m", _) => Ok(Self::Message),
-            ("t", _) => Err(Error::unsupported(
-                "TRUNCATE of a captured table",
-                "reset the app to a new snapshot of the table, and use DELETE in future",
-            )),
+            ("t", _) => Ok(Self::Truncate),
             _ => Err(invalid_data("the change event has an unknown \"op\"").with_value(operation)),
         }
     }
+}
+
+/// Returns the error for [`Change::Truncate`], which does not name the rows that it deletes.
+#[cold]
+pub(super) fn truncated() -> Error {
+    Error::unsupported(
+        "TRUNCATE of a captured table",
+        "capture a new snapshot into an empty topic, reset the app, and use DELETE in future",
+    )
 }
 
 /// Returns the members with these names that are not null.

@@ -10,6 +10,7 @@
 //! | A tombstone, or the JSON `null` | In a table, a deletion |
 //! | An event `c`, `r` or `u` | An insertion of `after`, and a deletion if the key has changed |
 //! | An event `d` | A deletion |
+//! | An event `t` | None. The task stops |
 //!
 //! A deletion has only the primary key and the record's metadata. The rest of `before` is not
 //! used, because PostgreSQL's connector fills it with zeros unless the whole old row is logged.
@@ -43,7 +44,7 @@ pub enum Decoded {
     Tombstone,
     /// The record holds no row, such as the header of a CSV file.
     Skipped,
-    /// The records that follow would be misread, so the task must stop.
+    /// The records that follow would be misread or give wrong results, so the task must stop.
     Stop(Error),
 }
 
@@ -127,6 +128,7 @@ impl SourceDecoder {
                 Ok(push(deleted, -1, batch))
             }
             Change::Message => Ok(Decoded::Skipped),
+            Change::Truncate => Ok(Decoded::Stop(change::truncated())),
         }
     }
 }

@@ -62,7 +62,8 @@ impl Reader {
     fn check(&mut self, cases: &[(Option<&str>, Option<&str>, &str)]) {
         for (key, value, expected) in cases {
             let found = self.read(&record(key.map(str::as_bytes), value.map(str::as_bytes)));
-            let is_error = expected.starts_with("error") && found.starts_with(expected);
+            let is_prefix = expected.starts_with("error") || expected.starts_with("stop");
+            let is_error = is_prefix && found.starts_with(expected);
             assert!(is_error || found == *expected, "{key:?} {value:?}: {found}");
         }
     }

@@ -104,7 +104,7 @@ fn applies_change_events() {
         (key, Some(r#"{"op":"d"}"#), "-1|NULL"),
         (key, None, "-1|NULL"),
         (None, Some(r#"{"op":"m"}"#), "Skipped"),
-        (None, Some(r#"{"op":"t"}"#), "error: TRUNCATE"),
+        (None, Some(r#"{"op":"t"}"#), "stop: TRUNCATE"),
         (key, Some(r#"{"id":1}"#), "error: it is not a change event"),
         (
             key,
