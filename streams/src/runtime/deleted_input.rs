@@ -29,10 +29,40 @@ impl WorkerContext {
         Ok(listed.into_iter().filter_map(|(id, listed)| Some((id, listed.ok()?.offset))).collect())
     }
 
-    fn report_deleted_input(&self, id: &TopicPartition, log_start: i64) {
+    /// Reports a loss of records in an exchange. A purge never passes the group's offset, which is
+    /// read after the log start, and so tells the two apart even in a worker that was replaced.
+    fn check_exchange(&self, id: &TopicPartition, log_start: i64) -> Result<(), SessionError> {
+        if !self.topology.is_exchange(&id.topic, &self.application_id) {
+            return Ok(());
+        }
+        let read = async {
+            timeout(LOOKUP_TIMEOUT, self.admin.committed_offsets(&self.application_id)).await
+        };
+        let committed = match self.wait(read)? {
+            Ok(Ok(committed)) => committed.get(id).copied(),
+            _ => None,
+        };
+        // If the offset is unavailable, a false report is better than a silent loss.
+        if committed.is_none_or(|next| next < log_start) {
+            let message = format!(
+                "records before offset {log_start} of partition {} were deleted before the app \
+                 read them, so its views are wrong: reset the app",
+                id.partition
+            );
+            let problem = Reason::MissedInput.problem(&id.topic, &message, now_ms());
+            self.report_recurring(Some(id), problem);
+        }
+        Ok(())
+    }
+
+    fn report_deleted_input(
+        &self,
+        id: &TopicPartition,
+        log_start: i64,
+    ) -> Result<(), SessionError> {
         // The app purges its repartition topics, possibly ahead of a replaced worker.
         if !self.topology.source_topics().contains(&id.topic) {
-            return;
+            return self.check_exchange(id, log_start);
         }
         let message = format!(
             "records before offset {log_start} of partition {} were deleted before the app read \
@@ -40,6 +70,7 @@ impl WorkerContext {
             id.partition
         );
         self.report_recurring(Some(id), Reason::MissedInput.problem(&id.topic, &message, now_ms()));
+        Ok(())
     }
 }
 
@@ -62,7 +93,7 @@ impl StreamThread {
             Basis::Reset => false,
         };
         if has_missed_records {
-            self.context.report_deleted_input(id, log_start);
+            self.context.report_deleted_input(id, log_start)?;
         }
         session.consumer.seek(id, log_start)?;
         self.begin_at(session, id, log_start);
@@ -90,7 +121,7 @@ impl StreamThread {
         consumer.seek(id, log_start)?;
         let planned = session.plan.topic_id(&id.topic);
         if processed < log_start && consumer.topic_id(id).is_none_or(|found| found == planned) {
-            self.context.report_deleted_input(id, log_start);
+            self.context.report_deleted_input(id, log_start)?;
         }
         Ok(())
     }

@@ -168,3 +168,26 @@ async fn end_of_an_empty_input_closes_no_windows() {
     }
     cluster.expect("visits", ("page", "n"), json!({"a": 1})).await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn reports_exchange_records_that_were_deleted_unread() {
+    let cluster = Cluster::start(&["orders", "totals"]).await;
+    cluster.produce("orders", orders(6)).await;
+    let running = cluster.run(&[ORDERS, TOTALS]).await;
+    running.catch_up().await;
+    assert!(running.worker.data_problems().is_empty());
+    running.worker.shutdown().await;
+
+    let topics = compile(&spec(&[ORDERS, TOTALS], json!({}))).internal_topics("app");
+    let exchange = topics.iter().find(|topic| topic.name.ends_with("-repartition")).unwrap();
+    let admin = cluster.client.admin();
+    let committed = admin.committed_offsets("app").await.unwrap();
+    let id = committed.into_keys().find(|id| id.topic == exchange.name).unwrap();
+    cluster.produce(&id.topic, [1, 2].map(|value| (id.partition, json!(value)))).await;
+    admin.delete_records(&[(id, -1)]).await.unwrap().remove(0).1.unwrap();
+
+    let running = cluster.run(&[ORDERS, TOTALS]).await;
+    running.catch_up().await;
+    assert_eq!(running.worker.data_problems().problems()[0].reason, "MissedInput");
+    running.worker.shutdown().await;
+}
