@@ -98,9 +98,16 @@ impl Topics {
     }
 
     pub(crate) fn ends(&self, topics: &[String]) -> Result<Offsets> {
-        let all = topics.iter().flat_map(|topic| self.partitions(topic));
-        let requested: Vec<_> = all.map(|id| (id, OffsetSpec::Latest)).collect();
         self.wait("list offsets", async {
+            let mut requested = Vec::new();
+            // A worker chooses the number of partitions of its repartition topics.
+            for topic in self.admin.describe_topics(topics).await? {
+                topic.error.map_or(Ok(()), Err)?;
+                for partition in 0..i32::try_from(topic.partitions.len())? {
+                    let id = TopicPartition::new(topic.name.clone(), partition);
+                    requested.push((id, OffsetSpec::Latest));
+                }
+            }
             let listed = self.admin.list_offsets(&requested).await;
             listed.into_iter().map(|(id, listed)| Ok((id, listed?.offset))).collect()
         })

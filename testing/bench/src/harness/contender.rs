@@ -25,6 +25,9 @@ pub(crate) enum Role {
 pub(crate) struct Series {
     pub(crate) name: String,
     pub(crate) role: Role,
+    /// Whether reports show the geometric mean of its ratios across workloads.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(crate) is_averaged: bool,
     pub(crate) warm_up: WarmUp,
     pub(crate) rounds: Vec<Round>,
 }
@@ -39,7 +42,8 @@ pub(crate) struct Contender<'a> {
 impl<'a> Contender<'a> {
     pub(crate) fn new(name: &str, role: Role, round: impl FnMut() -> Result<Round> + 'a) -> Self {
         let name = name.to_owned();
-        let series = Series { name, role, warm_up: WarmUp::Skipped, rounds: Vec::new() };
+        let series =
+            Series { name, role, is_averaged: false, warm_up: WarmUp::Skipped, rounds: Vec::new() };
         Self { series, is_cold: false, round: Box::new(round) }
     }
 
@@ -58,6 +62,16 @@ impl<'a> Contender<'a> {
     /// Skips the warm-up, for a system that starts a new process in every round.
     pub(crate) fn cold(self) -> Self {
         Self { is_cold: true, ..self }
+    }
+
+    /// Reports the geometric mean of its ratios across workloads.
+    pub(crate) fn averaged(mut self) -> Self {
+        self.series.is_averaged = true;
+        self
+    }
+
+    pub(super) fn name(&self) -> &str {
+        &self.series.name
     }
 
     pub(super) fn is_peer(&self) -> bool {

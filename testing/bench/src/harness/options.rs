@@ -4,8 +4,12 @@ use std::path::PathBuf;
 
 use clap::{Parser, value_parser};
 
+use super::Contender;
+
 /// Minimum number of measured rounds in published results.
 const MIN_ROUNDS: u32 = 5;
+/// With more input, the timestamps of the last records would be in the future.
+const MAX_MULTIPLY: i64 = 100;
 
 /// Benchmarks Vltava against its peers and updates docs/performance.md.
 #[derive(Debug, Clone, Parser)]
@@ -27,6 +31,13 @@ pub(crate) struct Options {
     /// Divide the size of each round, to test a workload; results are not saved
     #[arg(long, default_value_t = 1, value_parser = value_parser!(u64).range(1..))]
     pub(super) shrink: u64,
+    /// Multiply the input of the Streams throughput workloads
+    #[arg(long, value_name = "FACTOR", default_value_t = 1)]
+    #[arg(value_parser = value_parser!(u32).range(1..=MAX_MULTIPLY))]
+    pub(crate) multiply: u32,
+    /// Run only the system with this name in the tables; can be repeated; results are not saved
+    #[arg(long, value_name = "SYSTEM")]
+    pub(super) only: Vec<String>,
     /// Skip the other products, to profile Vltava; results are not saved
     #[arg(long)]
     pub(crate) without_peers: bool,
@@ -58,7 +69,13 @@ pub(crate) struct Options {
 
 impl Options {
     pub(super) fn saves_results(&self) -> bool {
-        !self.no_save && !self.without_peers && self.shrink == 1 && self.rounds >= MIN_ROUNDS
+        let has_all_systems = !self.without_peers && self.only.is_empty();
+        !self.no_save && has_all_systems && self.shrink == 1 && self.rounds >= MIN_ROUNDS
+    }
+
+    pub(super) fn includes(&self, contender: &Contender<'_>) -> bool {
+        let is_named = self.only.iter().any(|name| name == contender.name());
+        (is_named || self.only.is_empty()) && !(self.without_peers && contender.is_peer())
     }
 }
 
@@ -72,6 +89,7 @@ mod tests {
         assert!(saves("produce") && saves("--rounds=7"));
         assert!(saves("--without-flush-off") && saves("--baseline=vltava"));
         assert!(!saves("--rounds=4") && !saves("--shrink=2") && !saves("--no-save"));
-        assert!(!saves("--without-peers"));
+        assert!(!saves("--without-peers") && !saves("--only=Vltava"));
+        assert!(saves("--multiply=10"));
     }
 }

@@ -17,7 +17,13 @@ use crate::report::{self, Measurement, Results};
 /// Calls `workloads` twice. The first call only collects their names, so anything expensive belongs
 /// in a fixture or a workload.
 pub(crate) fn run(options: Options, workloads: impl Fn(&mut Bench)) -> Result<()> {
-    let mut bench = Bench { options, catalog: Vec::new(), is_running: false, failed: Vec::new() };
+    let mut bench = Bench {
+        options,
+        catalog: Vec::new(),
+        is_running: false,
+        measured: Vec::new(),
+        failed: Vec::new(),
+    };
     workloads(&mut bench);
     for name in &bench.options.names {
         let is_known = bench.catalog.iter().any(|workload| workload.matches(name));
@@ -33,6 +39,7 @@ pub(crate) fn run(options: Options, workloads: impl Fn(&mut Bench)) -> Result<()
     bench.save(None)?;
     bench.is_running = true;
     workloads(&mut bench);
+    print!("{}", report::summary(&Vec::from_iter(&bench.measured)));
     ensure!(bench.failed.is_empty(), "failed workloads: {}", bench.failed.join(" "));
     Ok(())
 }
@@ -41,6 +48,7 @@ pub(crate) struct Bench {
     options: Options,
     catalog: Vec<Workload>,
     is_running: bool,
+    measured: Vec<Measurement>,
     failed: Vec<String>,
 }
 
@@ -125,12 +133,14 @@ impl<F> Suite<'_, F> {
         };
         let limit = (!workload.is_cold).then(|| Duration::from_secs(options.warm_up_limit));
         let mut contenders = contenders(&fixture.0)?;
-        contenders.retain(|contender| !(options.without_peers && contender.is_peer()));
+        contenders.retain(|contender| options.includes(contender));
+        ensure!(!contenders.is_empty(), "no system of this workload matches --only");
         let series = compare(contenders, limit, options.rounds)?;
         // A fixture is reused only after a success, when its state is known.
         self.fixture = Some(fixture);
         let measurement = Measurement::new(workload, series);
         println!("{}", report::tables(&[&measurement]));
+        self.bench.measured.push(measurement.clone());
         self.bench.save(Some(measurement))
     }
 }

@@ -3,6 +3,7 @@
 mod chart;
 mod metric;
 mod results;
+mod summary;
 mod table;
 
 use std::collections::BTreeSet;
@@ -11,6 +12,7 @@ use std::path::Path;
 use anyhow::{Context, Result, ensure};
 
 pub(crate) use self::results::{Measurement, Results};
+pub(crate) use self::summary::summary;
 pub(crate) use self::table::tables;
 
 const PAGE: &str = "performance.md";
@@ -63,7 +65,7 @@ mod tests {
         let series = |name: &str, role, warm_up, peak_bytes, cpu: [f64; 3]| {
             let round = Round { records: 12_000, seconds: 2.0, peak_bytes, ..Round::default() };
             let rounds = cpu.map(|cpu_seconds| Round { cpu_seconds, ..round }).into();
-            Series { name: name.to_owned(), role, warm_up, rounds }
+            Series { name: name.to_owned(), role, is_averaged: false, warm_up, rounds }
         };
         let stable = WarmUp::Stable { rounds: 2 };
         let rising = WarmUp::LimitReached { rounds: 9 };
@@ -101,6 +103,18 @@ mod tests {
         for text in ["| Commits/s | Commits/CPU s |", "| Kafka † | 6000 | 1500 (", "**3.00×**"] {
             assert!(table.contains(text), "{text}: {table}");
         }
+    }
+
+    #[test]
+    fn summary_has_the_geometric_mean_of_averaged_subjects() {
+        let mut first = example();
+        assert_eq!(summary(&[&first, &first]), "");
+        first.series[0].is_averaged = true;
+        let mut second = first.clone();
+        second.series[0].rounds.iter_mut().for_each(|round| round.records *= 4);
+        let rows = "| A & B † | 3.00× |\n| A & B † | 12.0× |\n| Geometric mean | **6.00×** |\n";
+        let table = tables(&[&first, &second]);
+        assert!(table.contains(rows), "{table}");
     }
 
     #[test]

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use super::Measurement;
 use super::metric::{Metric, WARM_UP_NOTE, warm_up_mark};
+use super::{Measurement, summary};
 use crate::harness::stats::Spread;
 use crate::harness::{Kind, Role};
 
@@ -21,6 +21,7 @@ pub(crate) fn tables(measurements: &[&Measurement]) -> String {
             text += &format!("| Workload | System | {headings} |\n|---|---|--:|--:|--:|\n{body}\n");
         }
     }
+    text += &summary(measurements);
     if text.contains('†') {
         text += &format!("{WARM_UP_NOTE}\n\n");
     }
@@ -56,7 +57,7 @@ fn cell(spread: Option<Spread>, format_median: fn(f64) -> String) -> String {
     if min == max { median } else { format!("{median} ({min}–{max})") }
 }
 
-fn number(value: f64) -> String {
+pub(super) fn number(value: f64) -> String {
     let decimals = match value {
         100.0.. => 0,
         10.0.. => 1,

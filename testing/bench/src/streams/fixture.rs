@@ -17,6 +17,8 @@ const PARTITIONS: i32 = 4;
 const INPUT_AGE: Duration = Duration::from_secs(12 * 60 * 60);
 /// The default of both systems with transactions. Their other default, 30 s, outlasts a round.
 const COMMIT_INTERVAL_MS: u64 = 100;
+/// Timeout for processing an input that is not multiplied.
+const JOB_TIMEOUT: Duration = Duration::from_secs(120);
 
 pub(super) struct Fixture {
     pub(super) environment: Environment,
@@ -71,6 +73,7 @@ impl Fixture {
             bootstrap: self.topics.bootstrap().to_owned(),
             directory: self.environment.directory(&id)?,
             id,
+            timeout: JOB_TIMEOUT * self.environment.options.multiply,
             kafka_settings: "",
         })
     }

@@ -1,12 +1,25 @@
 //! Configuration of one app run for each system.
 
 use std::path::PathBuf;
+use std::time::Duration;
 
+use anyhow::Result;
+
+use super::sql::View;
 use super::worker::System;
 
 /// Matches the producer of a Vltava worker. The other settings shorten startup and shutdown.
 const KAFKA_SETTINGS: &str = "compression.type=lz4\nbatch.size=131072\n\
     retry.backoff.ms=10\nfetch.max.wait.ms=100\n";
+/// The beginning of an app in SQL.
+const SQL_APP: &str = "\
+apiVersion: vltava.dev/v1alpha1
+kind: StreamsApp
+metadata:
+  name: $ID
+spec:
+  clusterRef: {name: bench}
+";
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Guarantee {
@@ -50,6 +63,7 @@ pub(super) struct Job {
     pub(super) bootstrap: String,
     /// Directory for state and logs.
     pub(super) directory: PathBuf,
+    pub(super) timeout: Duration,
     /// Additional Kafka Streams properties.
     pub(super) kafka_settings: &'static str,
 }
@@ -108,13 +122,29 @@ impl Job {
     }
 
     /// For `vltava streams`.
-    pub(super) fn yaml(&self, system: System) -> Option<String> {
-        let yaml = template(self.app, system)?
+    pub(super) fn yaml(&self, system: System) -> Result<Option<String>> {
+        let template = match template(self.app, system) {
+            Some(template) => template.to_owned(),
+            None if system == System::Sql => self.sql_template()?,
+            None => return Ok(None),
+        };
+        let yaml = template
             .replace("$ID", &self.id)
             .replace("$INPUT", &self.input)
             .replace("$OUTPUT", &self.output)
             .replace("$GUARANTEE", self.guarantee.setting())
             .replace("$COMMIT_MS", &self.commit_interval_ms.to_string());
-        Some(yaml)
+        Ok(Some(yaml))
+    }
+
+    /// Keeps the default settings, except for the commit interval without transactions, which
+    /// outlasts a round.
+    fn sql_template(&self) -> Result<String> {
+        let statements = View::of(self.app)?.statements.replace('\n', "\n    ");
+        let processing = match self.guarantee {
+            Guarantee::AtLeastOnce => "  processing: {commitIntervalMs: $COMMIT_MS}\n",
+            Guarantee::ExactlyOnce => "",
+        };
+        Ok(format!("{SQL_APP}{processing}  sql: |\n    {}\n", statements.trim_end()))
     }
 }

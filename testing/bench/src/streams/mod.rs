@@ -11,6 +11,7 @@ mod nexmark;
 mod restoration;
 mod rows;
 mod scaling;
+mod sql;
 mod throughput;
 mod worker;
 

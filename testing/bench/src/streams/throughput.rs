@@ -8,6 +8,7 @@ use anyhow::Result;
 use super::fixture::Fixture;
 use super::job::{self, Guarantee, Job};
 use super::rows::{Row, Shape};
+use super::sql::View;
 use super::worker::System;
 use crate::digest::{Compare, Digest};
 use crate::harness::{Contender, Round};
@@ -25,13 +26,21 @@ pub(super) fn contenders<'a>(
     row: &'a Row,
     guarantee: Guarantee,
 ) -> Result<Vec<Contender<'a>>> {
-    let input = fixture.input(row.input, fixture.environment.scaled(row.records))?;
+    let records = row.records * u64::from(fixture.environment.options.multiply);
+    let input = fixture.input(row.input, fixture.environment.scaled(records))?;
     let minimal_input = fixture.input(row.input, FIXED_COST_RECORDS)?;
-    let mut systems =
-        vec![System::Rust, System::Cached, System::Declared, System::Summarized, System::Kafka];
+    let mut systems = vec![
+        System::Rust,
+        System::Cached,
+        System::Declared,
+        System::Summarized,
+        System::Sql,
+        System::Kafka,
+    ];
     systems.retain(|system| match system {
         System::Cached => row.shape == Shape::Aggregate,
         System::Declared | System::Summarized => job::template(row.app, *system).is_some(),
+        System::Sql => guarantee == row.default_guarantee(),
         System::Rust | System::Kafka => true,
     });
     let run = move |system, input: &str| {
@@ -72,7 +81,10 @@ pub(super) fn measure(
         worker.wait_for_commit(topics, job, &inputs)?;
         meter.finish(records)
     })?;
-    let output = topics.digest(&job.output, compare)?;
+    let output = match system {
+        System::Sql => View::of(job.app)?.digest(topics, &job.output, compare)?,
+        _ => topics.digest(&job.output, compare)?,
+    };
     topics.delete(&job.id)?;
     Ok((round, output))
 }

@@ -15,7 +15,6 @@ const JAVA_SOURCES: [(&str, &str); 4] = [
     ("Nexmark.java", include_str!("../../drivers/streams/Nexmark.java")),
     ("Worker.java", include_str!("../../drivers/streams/Worker.java")),
 ];
-const TIMEOUT: Duration = Duration::from_secs(120);
 /// Infrequent, because status requests cost the worker CPU time.
 const STATUS_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -29,6 +28,8 @@ pub(super) enum System {
     Declared,
     /// Like `Declared`, with a built-in aggregate after the repartition topic.
     Summarized,
+    /// Vltava, with the app in SQL.
+    Sql,
     Kafka,
 }
 
@@ -46,6 +47,7 @@ impl System {
                 Self::Cached => Contender::subject("Vltava, cache", round).cold(),
                 Self::Declared => Contender::subject("Vltava, YAML", round).cold(),
                 Self::Summarized => Contender::subject("Vltava, summarize", round).cold(),
+                Self::Sql => Contender::subject("Vltava, SQL", round).cold().averaged(),
                 Self::Kafka => Contender::peer("Kafka Streams", round),
             }
         };
@@ -91,7 +93,7 @@ impl Worker {
 
     pub(super) fn vltava(environment: &Environment, system: System, job: &Job) -> Result<Self> {
         let mut command;
-        if let Some(yaml) = job.yaml(system) {
+        if let Some(yaml) = job.yaml(system)? {
             let file = job.directory.join("app.yaml");
             std::fs::write(&file, yaml)?;
             command = environment.vltava()?;
@@ -167,7 +169,7 @@ impl Worker {
                 self.check_health()?;
                 checked = Instant::now();
             }
-            ensure!(started.elapsed() < TIMEOUT, "timed out with the offsets {committed:?}");
+            ensure!(started.elapsed() < job.timeout, "timed out with the offsets {committed:?}");
             std::thread::sleep(POLL);
         }
     }
