@@ -246,14 +246,18 @@ impl Binder<'_> {
             return Err(Error::unsupported("this table version", "use FOR SYSTEM_TIME AS OF"));
         };
         if is_proctime(time) {
-            return Ok(JoinMode::Temporal { time: None });
+            // Nothing orders two topics, so a row could arrive before the table has been loaded.
+            let alternative = "remove FOR SYSTEM_TIME AS OF to follow the table's current rows, \
+                               or name a left column that has a WATERMARK to join earlier versions";
+            let error = Error::unsupported("FOR SYSTEM_TIME AS OF PROCTIME()", alternative);
+            return Err(error.at(syntax::location(time)));
         }
         let value = self.in_clause(Clause::From, namespace.clone(), |b| expr::bind(b, time))?;
         let is_timestamp = matches!(value.ty, Type::Timestamp | Type::TimestampTz);
         match stage::resolve(value, &left.ids).as_column() {
-            Some(column) if is_timestamp => Ok(JoinMode::Temporal { time: Some(column) }),
+            Some(column) if is_timestamp => Ok(JoinMode::Temporal { time: column }),
             _ => {
-                let alternative = "name a timestamp column of the left side, or use PROCTIME()";
+                let alternative = "name a timestamp column of the left side";
                 let error = Error::unsupported("this time in FOR SYSTEM_TIME AS OF", alternative);
                 Err(error.at(syntax::location(time)))
             }

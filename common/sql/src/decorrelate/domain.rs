@@ -121,7 +121,7 @@ impl Rewriter<'_> {
                 let feature = "an outer reference in the table of FOR SYSTEM_TIME AS OF";
                 return Err(Error::unsupported(feature, "move the reference to the ON clause"));
             }
-            *time = time.map(|column| column + count);
+            *time += count;
         }
         let left = if in_left { self.apply_to_copy(&domain, *left)? } else { *left };
         let right = if in_right { self.apply_to_copy(&domain, *right)? } else { *right };

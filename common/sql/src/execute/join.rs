@@ -23,14 +23,14 @@ struct HashTable<'a> {
 impl Executor<'_> {
     pub(super) fn join(&self, join: &Join, sink: Sink<'_>) -> Result<()> {
         match join.mode {
-            JoinMode::Regular | JoinMode::Temporal { time: None } => self.hash_join(join, sink),
+            JoinMode::Regular => self.hash_join(join, sink),
             JoinMode::Dependent { scope } => self.run(&join.left, &mut |row| {
                 let mut right = (*join.right).clone();
                 bind_outer(&mut right, scope, &row);
                 let mut table = self.build(join, &right)?;
                 self.probe(join, &mut table, row, sink)
             }),
-            JoinMode::Temporal { time: Some(_) } => Err(Error::unsupported(
+            JoinMode::Temporal { .. } => Err(Error::unsupported(
                 "FOR SYSTEM_TIME AS OF a column outside a materialized view",
                 "create a materialized view with the join, or join the table's current rows",
             )),

@@ -158,7 +158,7 @@ fn prune_join(join: &mut Join, needed: &[usize]) -> Vec<usize> {
     let mut required = [needed, &join.condition.columns()].concat();
     required.extend(join.keys.iter().flat_map(|key| [key.left, width + key.right]));
     if let JoinMode::Temporal { time } = join.mode {
-        required.extend(time);
+        required.push(time);
         required.extend(version_columns(&join.right).into_iter().map(|column| width + column));
     }
     let kept = sorted(required);
@@ -172,7 +172,7 @@ fn prune_join(join: &mut Join, needed: &[usize]) -> Vec<usize> {
         key.left = position(left, key.left);
         key.right = position(&right, key.right);
     }
-    if let JoinMode::Temporal { time: Some(time) } = &mut join.mode {
+    if let JoinMode::Temporal { time } = &mut join.mode {
         *time = position(left, *time);
     }
     if matches!(join.kind, JoinKind::Semi | JoinKind::Anti) { left.to_vec() } else { kept }

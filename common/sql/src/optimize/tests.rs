@@ -160,10 +160,10 @@ fn merges_projections_without_exponential_growth() {
 
 #[test]
 fn leaves_the_table_of_a_temporal_join_unfiltered() {
-    let mode = JoinMode::Temporal { time: Some(2) };
+    let mode = JoinMode::Temporal { time: 2 };
     let joined = scan("s").join(Inner, scan("k"), equal(column(1), column(3)), mode);
     let plan = optimized(joined.filter(less(column(4), number(5))).select([4]));
     assert_eq!(shape(&plan), "Inner/1(s, k)");
     let Node::Join(join) = &plan.inputs()[0].node else { panic!("{plan}") };
-    assert_eq!(join.mode, JoinMode::Temporal { time: Some(1) });
+    assert_eq!(join.mode, JoinMode::Temporal { time: 1 });
 }

@@ -94,8 +94,7 @@ fn write_join(join: &Join, f: &mut Formatter<'_>) -> fmt::Result {
     match join.mode {
         JoinMode::Regular => {}
         JoinMode::Dependent { scope } => write!(f, " dependent (scope {scope})")?,
-        JoinMode::Temporal { time: Some(time) } => write!(f, " as of #{time}")?,
-        JoinMode::Temporal { time: None } => f.write_str(" as of now")?,
+        JoinMode::Temporal { time } => write!(f, " as of #{time}")?,
     }
     let keys = join.keys.iter().map(|key| {
         let operator = if key.matches_null { "IS NOT DISTINCT FROM" } else { "=" };

@@ -25,11 +25,20 @@ pub struct Plan {
 #[derive(Clone, Debug, PartialEq)]
 pub enum Node {
     /// Reads these columns of a source, a table or a view.
-    Scan { relation: Arc<Relation>, columns: Vec<usize> },
+    Scan {
+        relation: Arc<Relation>,
+        columns: Vec<usize>,
+    },
     /// Rows of expressions that read no column.
     Values(Vec<Vec<Expr>>),
-    Project { input: Box<Plan>, exprs: Vec<Expr> },
-    Filter { input: Box<Plan>, condition: Expr },
+    Project {
+        input: Box<Plan>,
+        exprs: Vec<Expr>,
+    },
+    Filter {
+        input: Box<Plan>,
+        condition: Expr,
+    },
     Expand(Expand),
     Aggregate(Aggregate),
     Join(Join),
@@ -40,7 +49,10 @@ pub enum Node {
     TimeWindow(TimeWindow),
     /// Orders the result of a query. It is only the root of a plan, or the input of a root
     /// projection.
-    Sort { input: Box<Plan>, order: Vec<SortKey> },
+    Sort {
+        input: Box<Plan>,
+        order: Vec<SortKey>,
+    },
 }
 
 /// Appends the results of set-returning functions to each row, then an optional `bigint` ordinal.
@@ -110,10 +122,14 @@ pub enum JoinMode {
     Regular,
     /// The right input is evaluated for each left row, which it reads through `Outer` expressions
     /// with this scope. Subqueries and `LATERAL` become such joins, and decorrelation removes them.
-    Dependent { scope: usize },
+    Dependent {
+        scope: usize,
+    },
     /// `FOR SYSTEM_TIME AS OF`: a left row sees the version of a table at the time in this left
-    /// column, or the current version if there is none.
-    Temporal { time: Option<usize> },
+    /// column.
+    Temporal {
+        time: usize,
+    },
 }
 
 /// Keeps, in each partition, the rows whose rank is in `offset + 1..=offset + limit`.

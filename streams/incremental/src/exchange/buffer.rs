@@ -2,8 +2,8 @@
 //!
 //! An update is one or more retractions, followed by their insertions. A reader processes a record
 //! without interruption, so it never sees half of an update that is within one record. Otherwise a
-//! lookup join could permanently miss a row. Only an update that exceeds the size limit of a record
-//! is divided.
+//! commit could show the row as deleted. Only an update that exceeds the size limit of a record is
+//! divided.
 
 use sql_types::{Error, Result, SqlState, row};
 

@@ -112,7 +112,7 @@ fn join_text(join: &Join) -> String {
     let mode = match join.mode {
         JoinMode::Regular => "regular".to_owned(),
         JoinMode::Dependent { scope } => format!("dependent {scope}"),
-        JoinMode::Temporal { time } => format!("temporal {time:?}"),
+        JoinMode::Temporal { time } => format!("temporal {time}"),
     };
     let keys: Vec<_> =
         join.keys.iter().map(|key| (key.left, key.right, key.matches_null)).collect();

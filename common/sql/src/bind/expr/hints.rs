@@ -21,10 +21,7 @@ const FOREIGN_FUNCTIONS: &[(&[&str], &str)] = &[
     (&["from_unixtime", "to_timestamp_ltz"], "to_timestamp(seconds)"),
     (&["unix_timestamp"], "extract(epoch FROM t)"),
     (&["getdate", "sysdate", "curdate"], "now() or current_date"),
-    (
-        &["proctime"],
-        "INCLUDE TIMESTAMP on the source; PROCTIME() only follows FOR SYSTEM_TIME AS OF",
-    ),
+    (&["proctime"], "INCLUDE TIMESTAMP on the source"),
     (&["tumble", "hop", "session"], "it in FROM, and group by window_start and window_end"),
     (&["tumble_start", "tumble_end", "hop_start", "hop_end"], "window_start or window_end"),
     (&["group_concat", "listagg"], "string_agg(x, ',')"),

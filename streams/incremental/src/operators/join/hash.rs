@@ -21,16 +21,8 @@ pub(super) struct Config {
     pub right: Layout,
     /// Whether a row without a match is emitted only when it expires, so that it is final.
     pub defers_unmatched: bool,
-    /// The output columns that have a watermark.
-    pub watermarks: Vec<(usize, Watermark)>,
-}
-
-/// The origin of an output column's watermark.
-#[derive(Clone, Copy, Debug)]
-pub(super) enum Watermark {
-    /// The watermark of this left column.
-    Left(usize),
-    Horizon(Band),
+    /// The output columns that have a watermark, which is the horizon of their band.
+    pub watermarks: Vec<(usize, Band)>,
 }
 
 #[derive(Debug)]
@@ -39,7 +31,7 @@ pub(super) struct HashJoin {
     left: Index,
     right: Index,
     defers_unmatched: bool,
-    watermarks: Vec<(usize, Watermark)>,
+    watermarks: Vec<(usize, Band)>,
     /// The join key of the current row.
     key: Vec<u8>,
     /// The progress of the current row, if the last call stopped within it.
@@ -105,7 +97,7 @@ impl HashJoin {
         let counts_own = presence > 0 && matcher.tracks(side);
         let counts_other = presence != 0 && matcher.tracks(side.other());
         let has_effect = matcher.emits_pairs() || counts_own || counts_other;
-        if !has_effect || other.layout.row_id.is_none() {
+        if !has_effect {
             return Ok(());
         }
         // Matches need an exact count only if they can be retracted.
@@ -207,10 +199,8 @@ impl Operator for HashJoin {
     }
 
     fn watermark(&self, column: usize, cx: &Context<'_>) -> Option<Timestamp> {
-        match self.watermarks.iter().find(|(output, _)| *output == column)?.1 {
-            Watermark::Left(column) => cx.watermark(Side::Left.port(), column),
-            Watermark::Horizon(band) => band.horizon(cx),
-        }
+        let (_, band) = self.watermarks.iter().find(|(output, _)| *output == column)?;
+        band.horizon(cx)
     }
 
     fn states(&mut self) -> Vec<&mut dyn State> {

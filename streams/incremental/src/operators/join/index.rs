@@ -26,8 +26,7 @@ pub(super) struct Layout {
     /// The keys in which a null matches nothing.
     pub strict_keys: Vec<usize>,
     pub is_append_only: bool,
-    /// `None` if rows are not stored, so that they see only earlier rows of the other side.
-    pub row_id: Option<RowId>,
+    pub row_id: RowId,
     pub band: Option<Band>,
 }
 
@@ -129,19 +128,22 @@ impl Index {
         row: Row<'_>,
         cx: &mut Context<'_>,
     ) -> Result<Change> {
-        let unstored = Change { weight: row.weight, presence: 1, matches: 0, is_stored: false };
-        let Some(row_id) = self.layout.row_id else { return Ok(unstored) };
         self.row_key.clear();
         let mut expiry = None;
         if let Some(band) = self.layout.band {
             let time = row.values[band.column].as_timestamp()?;
             if self.layout.is_append_only && Some(time) < band.first_reachable(cx) {
-                return Ok(unstored);
+                return Ok(Change {
+                    weight: row.weight,
+                    presence: 1,
+                    matches: 0,
+                    is_stored: false,
+                });
             }
             self.row_key.extend_from_slice(&time_key(time));
             expiry = band.expires().then_some(time);
         }
-        match row_id {
+        match self.layout.row_id {
             RowId::Identity => append_identity(&mut self.row_key, row.values),
             RowId::Sequence => {
                 let slot = self.sequence.slot(&[], cx.storage)?;

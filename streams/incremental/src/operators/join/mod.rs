@@ -3,12 +3,10 @@
 //! - A *regular join* keeps the rows of both inputs.
 //! - An *interval join* keeps rows until they can no longer match. Its condition bounds a time of
 //!   one input by a time of the other, and both have a watermark. Equal window bounds qualify.
-//! - A *lookup join*, `FOR SYSTEM_TIME AS OF PROCTIME()`, keeps only the right rows. Its result
-//!   depends on the order in which rows arrive.
 //! - A *temporal join*, `FOR SYSTEM_TIME AS OF` a column, keeps recent versions of a table, and the
 //!   left rows that wait for theirs.
 //!
-//! The first three are configurations of [`HashJoin`].
+//! The first two are configurations of [`HashJoin`].
 //!
 //! # Rows without a match
 //!
@@ -33,7 +31,7 @@ use sql::plan::{Join, JoinKey, JoinKind, JoinMode};
 use sql_types::{Error, Result};
 
 use self::band::Band;
-use self::hash::{Config, HashJoin, Watermark};
+use self::hash::{Config, HashJoin};
 use self::index::{Layout, RowId};
 use self::matcher::Matcher;
 use crate::Retention;
@@ -96,13 +94,15 @@ pub(crate) fn plan(planner: &mut Planner, plan: &Plan, node: &Join) -> Result<St
             "FOR SYSTEM_TIME AS OF in a right or full join",
             "use an inner or a left join",
         )),
-        JoinMode::Temporal { time: None } => plan_lookup(planner, plan, node),
-        JoinMode::Temporal { time: Some(time) } => temporal::plan(planner, plan, node, time),
+        JoinMode::Temporal { time } => temporal::plan(planner, plan, node, time),
     }
 }
 
 fn plan_regular(planner: &mut Planner, plan: &Plan, node: &Join) -> Result<Stream> {
-    let (left, right) = plan_inputs(planner, plan, node)?;
+    let left = planner.plan(&node.left)?;
+    let right = planner.plan(&node.right)?;
+    let pairs: Vec<_> = node.keys.iter().map(|key| (key.left, key.right)).collect();
+    let (left, right) = planner.copartition(plan, left, right, &pairs);
     let matcher = Matcher::new(node, node.condition.clone());
 
     // The first band orders and expires the state. Any others only give watermarks.
@@ -152,41 +152,6 @@ fn plan_regular(planner: &mut Planner, plan: &Plan, node: &Join) -> Result<Strea
     Ok(planner.add(&[&left, &right], step, move || Box::new(HashJoin::new(config.clone(), store))))
 }
 
-/// Plans a join of each left row with the right rows that have arrived before it.
-fn plan_lookup(planner: &mut Planner, plan: &Plan, node: &Join) -> Result<Stream> {
-    let (left, right) = plan_inputs(planner, plan, node)?;
-    if !left.is_append_only {
-        return Err(Error::unsupported(
-            "FOR SYSTEM_TIME AS OF PROCTIME() with a left input that updates or deletes rows",
-            "remove FOR SYSTEM_TIME AS OF, so that the result follows both inputs",
-        ));
-    }
-    let matcher = Matcher::new(node, node.condition.clone());
-    let config = Config {
-        left: Layout { row_id: None, ..stored_layout(Side::Left, &left, &node.keys, &matcher) },
-        right: stored_layout(Side::Right, &right, &node.keys, &matcher),
-        matcher,
-        defers_unmatched: false,
-        watermarks: left.watermarks.iter().map(|&it| (it, Watermark::Left(it))).collect(),
-    };
-    let store = planner.store(plan, "lookup-join", Retention::Unbounded);
-    let properties = Properties {
-        is_append_only: true,
-        watermarks: left.watermarks.clone(),
-        ..Properties::new(&plan.columns, left.distribution.clone())
-    };
-    let step =
-        Step { title: "Lookup join", details: details(node), store: Some(store), properties };
-    Ok(planner.add(&[&left, &right], step, move || Box::new(HashJoin::new(config.clone(), store))))
-}
-
-fn plan_inputs(planner: &mut Planner, plan: &Plan, node: &Join) -> Result<(Stream, Stream)> {
-    let left = planner.plan(&node.left)?;
-    let right = planner.plan(&node.right)?;
-    let pairs: Vec<_> = node.keys.iter().map(|key| (key.left, key.right)).collect();
-    Ok(planner.copartition(plan, left, right, &pairs))
-}
-
 /// Returns the layout of an input whose rows are stored and do not expire.
 fn stored_layout(side: Side, input: &Stream, keys: &[JoinKey], matcher: &Matcher) -> Layout {
     let column = |key: &JoinKey| side.swap(key.left, key.right).0;
@@ -198,7 +163,7 @@ fn stored_layout(side: Side, input: &Stream, keys: &[JoinKey], matcher: &Matcher
     let is_append_only = input.is_append_only;
     let needs_identity = !is_append_only || has_only_keys || is_only_tested;
     let row_id = if needs_identity { RowId::Identity } else { RowId::Sequence };
-    Layout { side, keys, strict_keys, is_append_only, row_id: Some(row_id), band: None }
+    Layout { side, keys, strict_keys, is_append_only, row_id, band: None }
 }
 
 /// Returns whether the result can have nulls in place of a row of `side`.
@@ -212,7 +177,7 @@ fn is_padded(kind: JoinKind, side: Side) -> bool {
 }
 
 /// Returns the time columns of `bands` whose rows stop changing, and are never padded.
-fn output_watermarks(node: &Join, matcher: &Matcher, bands: &[Band]) -> Vec<(usize, Watermark)> {
+fn output_watermarks(node: &Join, matcher: &Matcher, bands: &[Band]) -> Vec<(usize, Band)> {
     let mut watermarks = Vec::new();
     for (side, first_column) in [(Side::Left, 0), (Side::Right, node.left.width())] {
         let is_returned = side == Side::Left || matcher.emits_pairs();
@@ -220,7 +185,7 @@ fn output_watermarks(node: &Join, matcher: &Matcher, bands: &[Band]) -> Vec<(usi
             continue;
         }
         for band in bands.iter().map(|band| band.of_side(side)).filter(|band| band.expires()) {
-            watermarks.push((first_column + band.column, Watermark::Horizon(band)));
+            watermarks.push((first_column + band.column, band));
         }
     }
     watermarks.sort_by_key(|(column, _)| *column);

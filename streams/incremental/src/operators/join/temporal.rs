@@ -33,13 +33,13 @@ pub(super) fn plan(planner: &mut Planner, plan: &Plan, node: &Join, time: usize)
     if !left.watermarks.contains(&time) {
         return Err(Error::unsupported(
             format!("FOR SYSTEM_TIME AS OF \"{}\" without a watermark", time_field.name),
-            "declare WATERMARK FOR the column in its source, or use PROCTIME()",
+            "declare WATERMARK FOR the column in its source, or use a regular join",
         ));
     }
     let Some(versions) = source::versions(planner, &node.right)? else {
         return Err(Error::unsupported(
             "FOR SYSTEM_TIME AS OF a column for a relation without versions",
-            "join a table that has a PRIMARY KEY and a WATERMARK, or use PROCTIME()",
+            "join a table that has a PRIMARY KEY and a WATERMARK, or use a regular join",
         ));
     };
     if versions.stream.columns[versions.time].ty != time_field.ty {

@@ -385,31 +385,15 @@ fn temporal_join_sees_a_deletion_and_then_forgets_the_key() {
 }
 
 #[test]
-fn lookup_join_does_not_revise_its_results() {
-    let query = "SELECT s.k, u.b FROM s LEFT JOIN u FOR SYSTEM_TIME AS OF PROCTIME() ON s.a = u.k";
-    for seed in 0..4 {
-        let mut harness = Harness::new(&over_tables(query), seed);
-        assert_eq!(harness.insert("s", "1, 7, 0").changes("v"), ["+1, NULL"]);
-        assert!(harness.insert("u", "7, 0, 10").changes("v").is_empty());
-        assert_eq!(harness.insert("s", "2, 7, 0").changes("v"), ["+2, 10"]);
-        assert!(harness.insert("u", "7, 0, 11").changes("v").is_empty());
-        assert_eq!(harness.insert("s", "3, 7, 0").changes("v"), ["+3, 11"]);
-        assert!(harness.delete("u", "7").changes("v").is_empty());
-        assert_eq!(harness.insert("s", "4, 7, 0").changes("v"), ["+4, NULL"]);
-        assert_eq!(stored_keys(&harness), 0);
-    }
-}
-
-#[test]
 fn rejects_temporal_joins_whose_results_cannot_be_maintained() {
     let as_of = |from: &str, condition: &str, watermark: &str| {
         let query =
             format!("SELECT l.id FROM l JOIN {from} FOR SYSTEM_TIME AS OF l.ts ON {condition}");
         over_events(&query, watermark)
     };
-    let updating = "SELECT t.k FROM t JOIN u FOR SYSTEM_TIME AS OF PROCTIME() ON t.a = u.k";
+    let lookup = "SELECT s.k FROM s JOIN u FOR SYSTEM_TIME AS OF PROCTIME() ON s.a = u.k";
     for (sql, reason) in [
-        (over_tables(updating), "updates or deletes"),
+        (over_tables(lookup), "PROCTIME()"),
         (as_of("rates", "l.k = rates.k", ""), "without a watermark"),
         (as_of("r", "l.k = r.k", WATERMARK), "without versions"),
         (as_of("rates", "l.k = rate", WATERMARK), "primary key"),
