@@ -17,6 +17,10 @@ pub const TIMESTAMP: &str = "org.apache.kafka.connect.data.Timestamp";
 /// The parameter of a [`DECIMAL`] schema that holds its scale.
 pub const SCALE: &str = "scale";
 
+/// The parameter with which a SQL view declares the type of a column, such as `timestamptz`. A sink
+/// that creates tables can follow it without changing how it treats other producers' records.
+pub const SQL_TYPE: &str = "vltava.sql.type";
+
 /// Maximum unscaled size in bytes for formatting, whose cost is quadratic.
 pub const MAX_DECIMAL_BYTES: usize = 1024;
 

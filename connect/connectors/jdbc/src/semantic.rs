@@ -1,7 +1,7 @@
 //! Debezium's semantic types, whose schema name gives a number or string its meaning.
 
 use connect_api::TimeUnit::{self, Micros};
-use connect_api::{Schema, TimeKind, TimeType};
+use connect_api::{Schema, TimeKind, TimeType, logical};
 
 use crate::cell::{Cell, Target};
 
@@ -23,6 +23,8 @@ pub(crate) enum Semantic {
     /// Little-endian bytes, and the number of bits if it is fixed.
     Bits(Option<u16>),
     Json,
+    /// A `jsonb` column of a SQL view.
+    Jsonb,
     Uuid,
     Xml,
 }
@@ -42,6 +44,16 @@ impl Semantic {
             "data.Xml" => Self::Xml,
             _ => return None,
         })
+    }
+
+    /// Returns the type that a SQL view declares for its column.
+    pub(crate) fn from_sql_type(schema: &Schema) -> Option<Semantic> {
+        match schema.parameters().get(logical::SQL_TYPE)?.as_str() {
+            // The names of their schemas can also stand for `json` and `timestamp`.
+            "jsonb" => Some(Self::Jsonb),
+            "timestamptz" => Some(Self::Instant(Micros)),
+            _ => Self::from_schema(schema),
+        }
     }
 
     fn from_time_type(type_: &TimeType) -> Option<Semantic> {

@@ -119,7 +119,7 @@ pub(crate) trait Dialect: Send + Sync + std::fmt::Debug {
     fn column_type(&self, type_: SqlType, is_key: bool, is_array: bool) -> Option<String>;
 
     /// Returns the type for a new column, if the database has one with this meaning.
-    fn semantic_type(&self, semantic: Semantic) -> Option<&'static str>;
+    fn semantic_type(&self, semantic: Semantic, is_key: bool) -> Option<&'static str>;
 
     /// Returns the upsert clause for an `INSERT`. The names are already quoted.
     fn upsert(&self, keys: &[String], non_keys: &[String]) -> String;

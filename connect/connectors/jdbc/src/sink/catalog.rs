@@ -239,7 +239,9 @@ async fn run_ddl(
 
 fn definition(settings: &Settings, field: &Field, is_key: bool) -> String {
     let dialect = settings.database.dialect;
-    let type_ = match field.semantic_type {
+    let semantic_type =
+        field.column_semantic.and_then(|semantic| dialect.semantic_type(semantic, is_key));
+    let type_ = match semantic_type {
         Some(name) if field.is_array => format!("{name}[]"),
         Some(name) => name.to_owned(),
         None => dialect.column_type(field.type_, is_key, field.is_array).unwrap_or_default(),

@@ -39,8 +39,8 @@ pub(super) struct Field {
     pub(super) target: Target,
     /// The precision of that column.
     pub(super) precision: Precision,
-    /// The type for a new column, if it follows the field's meaning instead of its encoding.
-    pub(super) semantic_type: Option<&'static str>,
+    /// The meaning that decides the type of a new column, unless the field's encoding does.
+    pub(super) column_semantic: Option<Semantic>,
     semantic: Option<Semantic>,
     pub(super) source: FieldSource,
     default: Option<Value>,
@@ -78,7 +78,8 @@ impl Field {
             (Some(Semantic::Instant(unit)), Some(Semantic::WallClock(unit)))
         } else {
             let semantic = Semantic::from_schema(element);
-            (semantic, semantic.filter(|_| settings.events.is_some()))
+            let of_event = semantic.filter(|_| settings.events.is_some());
+            (semantic, Semantic::from_sql_type(element).or(of_event))
         };
         let type_ = sql_type(element).filter(|type_| {
             settings.database.dialect.column_type(*type_, false, is_array).is_some()
@@ -97,9 +98,7 @@ impl Field {
             is_instant: !is_listed && matches!(semantic, Some(Semantic::Instant(_))),
             target: type_.into(),
             precision: Precision::Full,
-            semantic_type: column_semantic.and_then(|column_semantic| {
-                settings.database.dialect.semantic_type(column_semantic)
-            }),
+            column_semantic,
             semantic,
             source,
             default: schema.default_value().filter(|_| settings.fills_defaults).cloned(),

@@ -2,7 +2,7 @@
 
 use connect_api::{
     ConnectRecord, OpenedPartition, Plugin, Schema, SchemaAndValue, SchemaBuilder, Struct,
-    TopicPartition, Value,
+    TopicPartition, Value, logical,
 };
 
 use crate::database::Database;
@@ -14,6 +14,7 @@ on_both!(
     rejects_truncate_from_topic_with_several_partitions,
     rejects_rows_without_quoting_them,
     converts_semantic_types,
+    creates_the_types_that_a_view_declares,
     rejects_numbers_without_a_unit,
     writes_string_values
 );
@@ -135,6 +136,30 @@ async fn converts_semantic_types(db: Database) {
     let expected =
         format!("1997-08-28|00:01:01.000001|1969-12-31 23:59:59.999999|2001-02-03 02:05:06{rest}");
     assert_eq!(db.run(&format!("SELECT a, b, c, {columns} FROM items")).await, [&*expected; 2]);
+}
+
+async fn creates_the_types_that_a_view_declares(db: Database) {
+    let field = |name: &str, sql_type: Option<&str>, value: Value| {
+        let mut schema = SchemaBuilder::new(value.type_().unwrap()).name(name);
+        if let Some(sql_type) = sql_type {
+            schema = schema.parameter(logical::SQL_TYPE, sql_type);
+        }
+        SchemaAndValue::new(schema.build(), value)
+    };
+    let micros = "io.debezium.time.MicroTimestamp";
+    let row = record(
+        "row",
+        vec![
+            ("a", field(micros, Some("timestamp"), Value::Int64(1))),
+            ("b", field(logical::TIMESTAMP, Some("timestamptz"), Value::Int64(1))),
+            ("c", field("io.debezium.data.Json", Some("jsonb"), Value::string("[1,2]"))),
+            ("d", field(micros, None, Value::Int64(1))),
+        ],
+    );
+    assert_eq!(Sink::start(&db.config("auto.create=true")).await.put([row]).await, []);
+    let (instant, zeros) = db.either(("b AT TIME ZONE 'UTC'", ""), ("b", "000"));
+    let expected = format!("1970-01-01 00:00:00.000001|1970-01-01 00:00:00.001{zeros}|[1, 2]|1");
+    assert_eq!(db.run(&format!("SELECT a, {instant}, c, d FROM items")).await, [&*expected]);
 }
 
 async fn rejects_numbers_without_a_unit(db: Database) {

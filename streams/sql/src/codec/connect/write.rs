@@ -10,6 +10,8 @@
 //! | `timestamptz` | Debezium's `ZonedTimestamp` |
 //! | `interval`, `uuid`, `jsonb` | Debezium's `Interval`, `Uuid` and `Json` |
 //!
+//! The parameter [`kafka::SQL_TYPE`] names the types that the sink would otherwise not create.
+//!
 //! Every field is optional, so that a view can gain and lose columns compatibly.
 
 use connect_api::{Schema, SchemaBuilder, Struct, Type as Physical, Value, logical as kafka};
@@ -67,6 +69,8 @@ fn record_schema(name: &str, columns: &[Field], mapping: Mapping) -> SchemaBuild
 
 fn schema_of(ty: &Type, modifier: Option<Modifier>, name: &str, mapping: Mapping) -> Schema {
     let named = |physical, name: &str| SchemaBuilder::new(physical).name(name).version(1);
+    let declared =
+        |physical, name: &str, ty: &str| named(physical, name).parameter(kafka::SQL_TYPE, ty);
     let builder = match (ty, modifier) {
         (Type::Bool, _) => SchemaBuilder::new(Physical::Boolean),
         (Type::Int2, _) => SchemaBuilder::new(Physical::Int16),
@@ -83,7 +87,7 @@ fn schema_of(ty: &Type, modifier: Option<Modifier>, name: &str, mapping: Mapping
         }
         (Type::Date, _) => named(Physical::Int32, kafka::DATE),
         (Type::TimestampTz, Some(Modifier::Precision(..=3))) => {
-            named(Physical::Int64, kafka::TIMESTAMP)
+            declared(Physical::Int64, kafka::TIMESTAMP, "timestamptz")
         }
         (Type::Array(element), _) => {
             SchemaBuilder::array(schema_of(element, modifier, name, mapping))
@@ -96,12 +100,16 @@ fn schema_of(ty: &Type, modifier: Option<Modifier>, name: &str, mapping: Mapping
         (Type::Numeric, _) => named(Physical::Struct, VARIABLE_DECIMAL)
             .field("scale", Schema::int32())
             .field("value", Schema::bytes()),
-        (Type::Time, _) => named(Physical::Int64, "io.debezium.time.MicroTime"),
-        (Type::Timestamp, _) => named(Physical::Int64, "io.debezium.time.MicroTimestamp"),
-        (Type::TimestampTz, _) => named(Physical::String, "io.debezium.time.ZonedTimestamp"),
-        (Type::Interval, _) => named(Physical::String, "io.debezium.time.Interval"),
-        (Type::Uuid, _) => named(Physical::String, UUID),
-        (Type::Jsonb, _) => named(Physical::String, JSON),
+        (Type::Time, _) => declared(Physical::Int64, "io.debezium.time.MicroTime", "time"),
+        (Type::Timestamp, _) => {
+            declared(Physical::Int64, "io.debezium.time.MicroTimestamp", "timestamp")
+        }
+        (Type::TimestampTz, _) => {
+            declared(Physical::String, "io.debezium.time.ZonedTimestamp", "timestamptz")
+        }
+        (Type::Interval, _) => declared(Physical::String, "io.debezium.time.Interval", "interval"),
+        (Type::Uuid, _) => declared(Physical::String, UUID, "uuid"),
+        (Type::Jsonb, _) => declared(Physical::String, JSON, "jsonb"),
     };
     builder.optional().build()
 }

@@ -50,3 +50,18 @@ fn null_text_does_not_become_a_tombstone() {
     assert_eq!(texts(encoder.encode(&row(&sink, "a|2"), false).unwrap()), [Some("a"), Some("2")]);
     assert!(encoder.encode(&row(&sink, "a|NULL"), false).is_err());
 }
+
+#[test]
+fn schema_declares_the_sql_types_of_logical_types() {
+    let sink = sink(ALL_TYPES, "WITH (format = 'json', 'schemas.enable' = 'true')", &[0]);
+    let mut encoder = encoder(&sink, &Schemas::None).unwrap();
+    let encoded = encoder.encode(&row(&sink, ALL_VALUES), false).unwrap();
+    let value: serde_json::Value = serde_json::from_slice(encoded.value.unwrap()).unwrap();
+    let fields = value["schema"]["fields"].as_array().unwrap();
+    let declared: Vec<_> = fields
+        .iter()
+        .filter_map(|field| field["parameters"][connect_api::logical::SQL_TYPE].as_str())
+        .collect();
+    let expected = ["time", "timestamp", "timestamptz", "timestamptz", "interval", "uuid", "jsonb"];
+    assert_eq!(declared, expected);
+}

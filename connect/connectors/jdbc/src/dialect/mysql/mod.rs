@@ -99,13 +99,15 @@ impl Dialect for MySql {
         Some(name.to_owned())
     }
 
-    fn semantic_type(&self, semantic: Semantic) -> Option<&'static str> {
+    fn semantic_type(&self, semantic: Semantic, is_key: bool) -> Option<&'static str> {
         match semantic {
             Semantic::Date => Some("DATE"),
             Semantic::Time(_) => Some("TIME(6)"),
             Semantic::WallClock(_) | Semantic::Instant(_) => Some("DATETIME(6)"),
             Semantic::Bits(Some(..=64)) => Some("BIT(64)"),
             Semantic::Json => Some("JSON"),
+            // MySQL cannot index a `JSON` column.
+            Semantic::Jsonb if !is_key => Some("JSON"),
             _ => None,
         }
     }

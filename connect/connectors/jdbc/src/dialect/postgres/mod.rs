@@ -74,7 +74,7 @@ impl Dialect for Postgres {
         Some(format!("{name}{}", if is_array { "[]" } else { "" }))
     }
 
-    fn semantic_type(&self, semantic: Semantic) -> Option<&'static str> {
+    fn semantic_type(&self, semantic: Semantic, _is_key: bool) -> Option<&'static str> {
         Some(match semantic {
             Semantic::Date => "DATE",
             Semantic::Time(_) => "TIME",
@@ -84,6 +84,7 @@ impl Dialect for Postgres {
             Semantic::Duration(_) | Semantic::Period => "INTERVAL",
             Semantic::Bits(_) => "VARBIT",
             Semantic::Json => "JSON",
+            Semantic::Jsonb => "JSONB",
             Semantic::Uuid => "UUID",
             Semantic::Xml => "XML",
         })
