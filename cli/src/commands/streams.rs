@@ -35,7 +35,7 @@ pub(crate) struct StreamsArgs {
 pub(crate) async fn run(args: StreamsArgs) -> anyhow::Result<ExitCode> {
     let stop = shutdown::on_signal()?;
     let app = tokio::select! {
-        app = apps::read_one(&args.app, SchemaLookup::Wait) => app?,
+        app = args.worker.with_probes(apps::read_one(&args.app, SchemaLookup::Wait)) => app??,
         () = stop.cancelled() => return Ok(ExitCode::SUCCESS),
     };
     let properties = args.worker.command_config().properties()?;

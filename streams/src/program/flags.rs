@@ -2,10 +2,12 @@
 
 use super::{CommandConfig, CommandConfigError};
 use crate::query::{ListenError, QueryListener};
+use crate::runtime::admin_http;
 use crate::{StartError, Topology, Worker, WorkerConfig};
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
+use tokio::net::TcpListener;
 use tracing::field::display;
 
 /// State directory and listener flags of a worker, for clap's `#[command(flatten)]`.
@@ -43,6 +45,28 @@ impl WorkerFlags {
     /// Returns the `--command-config` flag.
     pub fn command_config(&self) -> &CommandConfig {
         &self.config
+    }
+
+    /// Awaits `prepare`, such as a topology that needs registered schemas. While it is pending, the
+    /// admin port reports that the worker is live but not ready, so Kubernetes does not restart it.
+    ///
+    /// # Errors
+    /// If the admin port cannot be opened.
+    pub async fn with_probes<T>(&self, prepare: impl Future<Output = T>) -> Result<T, RunError> {
+        let probes = async {
+            if let Some(addr) = self.admin_listen {
+                match TcpListener::bind(addr).await {
+                    Ok(listener) => admin_http::serve_starting(listener).await,
+                    Err(source) => return StartError::AdminListen { addr, source },
+                }
+            }
+            std::future::pending().await
+        };
+        tokio::select! {
+            biased;
+            output = prepare => Ok(output),
+            error = probes => Err(RunError::Start(error)),
+        }
     }
 
     /// Runs a worker until `stop` is ready, and then shuts it down.
@@ -89,5 +113,44 @@ impl WorkerFlags {
         worker.shutdown().await;
         tracing::info!("the Streams worker has stopped");
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use clap::Parser;
+    use tokio::io::{AsyncReadExt, AsyncWriteExt};
+    use tokio::net::TcpStream;
+
+    #[derive(Parser)]
+    struct Arguments {
+        #[command(flatten)]
+        flags: WorkerFlags,
+    }
+
+    async fn get(addr: SocketAddr, path: &str) -> String {
+        let mut client = TcpStream::connect(addr).await.unwrap();
+        let request = format!("GET {path} HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n");
+        client.write_all(request.as_bytes()).await.unwrap();
+        let mut response = String::new();
+        client.read_to_string(&mut response).await.unwrap();
+        response
+    }
+
+    #[tokio::test]
+    async fn preparing_worker_is_live_but_not_ready() {
+        let addr = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
+        let listen = format!("--admin-listen={addr}");
+        let flags = Arguments::parse_from(["worker", "--state-dir=state", &listen]).flags;
+        let prepare = async {
+            // The port opens once the preparation is pending.
+            tokio::task::yield_now().await;
+            [get(addr, "/livez").await, get(addr, "/readyz").await]
+        };
+        let [live, ready] = flags.with_probes(prepare).await.unwrap();
+        assert!(live.starts_with("HTTP/1.1 200"), "{live}");
+        assert!(ready.starts_with("HTTP/1.1 503"), "{ready}");
+        TcpListener::bind(addr).await.expect("the port is free for the worker");
     }
 }

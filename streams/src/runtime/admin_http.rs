@@ -40,6 +40,15 @@ pub(super) async fn serve(
     http_server::serve(listener, router, LIMITS, stop).await;
 }
 
+/// Serves the probes of a worker that has no topology yet: it is live, but not ready. Dropping the
+/// future closes the listener and its connections.
+pub(crate) async fn serve_starting(listener: TcpListener) {
+    let router = Router::new()
+        .route("/livez", get(async || "ok\n"))
+        .fallback(async || (StatusCode::SERVICE_UNAVAILABLE, "starting\n"));
+    http_server::serve(listener, router, LIMITS, CancellationToken::new()).await;
+}
+
 fn routes() -> Router<Arc<Admin>> {
     Router::new()
         .route("/livez", get(livez))

@@ -30,7 +30,7 @@
 //! runtime that started it. Any failure ends the *session*: tasks are abandoned without a partial
 //! commit, the status reports the error, and a new session starts after a backoff.
 
-mod admin_http;
+pub(crate) mod admin_http;
 mod assignment;
 mod background;
 mod batches;
