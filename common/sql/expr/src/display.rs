@@ -22,6 +22,11 @@ impl Expr {
         fmt::from_fn(move |f| Printer { f, columns: Some(columns) }.expr(self))
     }
 
+    /// Displays the expression as [`Expr::display`] does, in parentheses if an operand needs them.
+    pub fn display_operand<'a>(&'a self, columns: &'a [Field]) -> impl Display + 'a {
+        fmt::from_fn(move |f| Printer { f, columns: Some(columns) }.operand(self))
+    }
+
     fn is_operator_call(&self) -> bool {
         let ExprKind::Call { function, .. } = &self.kind else { return false };
         !function.name.starts_with(|c: char| c.is_ascii_alphabetic())
@@ -215,7 +220,16 @@ impl Printer<'_, '_> {
         predicate: &Expr,
     ) -> fmt::Result {
         self.operand(value)?;
-        match predicate.as_plain_comparison() {
+        let comparison = match &predicate.kind {
+            // Only the fingerprinted form needs the implicit casts of the operands.
+            ExprKind::Compare { comparison, left, .. }
+                if self.columns.is_some() && left.columns() == [0] =>
+            {
+                Some(*comparison)
+            }
+            _ => predicate.as_plain_comparison(),
+        };
+        match comparison {
             Some(comparison) => write!(self.f, " {} ", comparison.symbol())?,
             None => write!(self.f, " OPERATOR({predicate}) ")?,
         }
@@ -300,6 +314,22 @@ mod tests {
         ] {
             assert_eq!(expr.to_string(), expected);
         }
+    }
+
+    #[test]
+    fn only_the_fingerprinted_form_shows_the_casts_of_a_quantified_comparison() {
+        let value = Box::new(Expr::column(1, Type::Varchar));
+        let item = ExprKind::Cast { value, modifier: None, is_explicit: false };
+        let kind = ExprKind::Quantified {
+            quantifier: Quantifier::Any,
+            value: name().into(),
+            array: Expr::column(1, Type::Varchar.array()).into(),
+            predicate: Expr::compare(Comparison::Eq, name(), Expr::new(item, Type::Text)).into(),
+        };
+        let expr = Expr::new(kind, Type::Bool);
+        let columns = [Field::new("name", Type::Text), Field::new("list", Type::Varchar.array())];
+        assert_eq!(expr.display(&columns).to_string(), "name = ANY(list)");
+        assert_eq!(expr.to_string(), "#0 OPERATOR(#0 = #1::text) ANY(#1)");
     }
 
     #[test]

@@ -67,6 +67,7 @@ pub(crate) fn run(mut plan: Plan, context: &Context) -> Result<Plan> {
     prune::run(&mut plan);
     project::merge(&mut plan);
     fold::run(&mut plan, context, OnError::Defer)?;
+    plan.name_computed_columns();
     Ok(plan.with_columns(columns))
 }
 

@@ -17,6 +17,10 @@ use crate::Relation;
 /// PostgreSQL's name for a column that has none.
 pub(crate) const UNNAMED: &str = "?column?";
 
+/// The length at which the name of a computed column is cut. Such a name contains those of its
+/// inputs, so it could otherwise grow exponentially.
+const MAX_COMPUTED_NAME_BYTES: usize = 64;
+
 impl Plan {
     /// Returns the plan of an operator, with its default column names.
     ///
@@ -130,6 +134,21 @@ impl Plan {
     pub fn with_columns(mut self, columns: Vec<Field>) -> Self {
         self.columns = columns;
         self
+    }
+
+    /// Names each column that has no name after its expression, for `EXPLAIN`.
+    pub(crate) fn name_computed_columns(&mut self) {
+        self.rewrite(&mut |Self { node, columns, .. }| {
+            for (index, (column, default)) in columns.iter_mut().zip(node.columns()).enumerate() {
+                if column.name != UNNAMED {
+                    continue;
+                }
+                column.name = match &*node {
+                    Node::Project { input, exprs } => computed_name(&exprs[index], &input.columns),
+                    _ => default.name,
+                };
+            }
+        });
     }
 
     /// Moves the plan out of a reference, and leaves an empty one.
@@ -322,6 +341,15 @@ pub(crate) fn field_of(expr: &Expr, input: &[Field]) -> Field {
         }
         _ => Field::new(UNNAMED, ty),
     }
+}
+
+fn computed_name(expr: &Expr, input: &[Field]) -> String {
+    let mut name = expr.display_operand(input).to_string();
+    if name.len() > MAX_COMPUTED_NAME_BYTES {
+        name.truncate(name.floor_char_boundary(MAX_COMPUTED_NAME_BYTES));
+        name.push_str("...");
+    }
+    name
 }
 
 fn pick(columns: &[Field], indexes: &[usize]) -> Vec<Field> {

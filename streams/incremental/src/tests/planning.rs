@@ -40,6 +40,18 @@ Fragment 1: parallel tasks
 }
 
 #[test]
+fn explain_names_computed_keys_after_their_expressions() {
+    for query in [
+        "SELECT max(b) AS highest FROM s GROUP BY a % 10",
+        "SELECT s.b FROM s JOIN t ON s.a % 10 = t.k",
+    ] {
+        let explained = view(query).to_string();
+        assert!(explained.contains("by ((a % 10))"), "{explained}");
+        assert!(!explained.contains("?column?"), "{explained}");
+    }
+}
+
+#[test]
 fn final_projection_and_other_views_do_not_change_state() {
     let original = view("SELECT a, sum(b) AS total FROM s GROUP BY a");
     let edited = plan(&format!(
