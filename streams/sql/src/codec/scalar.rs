@@ -27,6 +27,8 @@ pub(super) struct Settings {
     pub(super) zone: Zone,
     /// Whether a JSON string in a `jsonb` column contains JSON, as it does in a change event.
     pub(super) has_json_in_strings: bool,
+    /// Whether a JSON string without a schema can be a decimal in Base64, as in a change event.
+    pub(super) has_base64_decimals: bool,
     /// The units, in nanoseconds, of numbers to which no schema gives one.
     timestamp_unit: Option<i64>,
     date_unit: Option<i64>,
@@ -38,6 +40,7 @@ impl Settings {
         Ok(Self {
             zone: zone.clone(),
             has_json_in_strings: false,
+            has_base64_decimals: false,
             timestamp_unit: options.choice("timestamp.unit", &UNITS)?,
             date_unit: options.choice("date.unit", &DATE_UNITS)?,
             time_unit: options.choice("time.unit", &UNITS)?,

@@ -12,6 +12,7 @@ const BUCKETS: usize = 64;
 pub(in crate::codec) struct ValuePlan {
     pub(super) field: Field,
     pub(super) logical: Logical,
+    pub(super) has_schema: bool,
     pub(super) parts: Parts,
 }
 
@@ -56,7 +57,7 @@ impl ValuePlan {
             }
             _ => Parts::None,
         };
-        Self { field: field.clone(), logical, parts }
+        Self { field: field.clone(), logical, has_schema: schema.is_some(), parts }
     }
 }
 

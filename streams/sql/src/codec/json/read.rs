@@ -161,7 +161,11 @@ impl<'a> Reader<'a> {
         match (first, &plan.parts) {
             (b'n', _) => self.cursor.skip().map(|()| Datum::Null),
             (b'"', _) if *scalar.ty != Type::Jsonb || has_json_in_string => {
-                string(self.cursor.string(&mut self.scratch.unescaped)?, scalar)
+                let text = self.cursor.string(&mut self.scratch.unescaped)?;
+                if self.settings.has_base64_decimals && !plan.has_schema {
+                    reject_ambiguous_number(text, scalar.ty)?;
+                }
+                string(text, scalar)
             }
             (b'{', _) if plan.logical == Logical::VariableDecimal => {
                 variable_decimal(self.cursor.value()?, scalar)
@@ -214,6 +218,25 @@ fn string(text: &str, scalar: Scalar<'_>) -> Result<Datum> {
         }),
         _ => scalar.text(text),
     }
+}
+
+/// Rejects a number that could also be a decimal in Base64. For example, `+123` encodes −3036.89.
+fn reject_ambiguous_number(text: &str, ty: &Type) -> Result<()> {
+    let is_number = matches!(
+        ty,
+        Type::Int2 | Type::Int4 | Type::Int8 | Type::Float4 | Type::Float8 | Type::Numeric
+    );
+    // `Infinity` is also Base64, but it is how JSON has that floating-point value.
+    let is_ambiguous = is_number
+        && text.len().is_multiple_of(4)
+        && text.starts_with(|c: char| c == '+' || c.is_ascii_digit())
+        && base64::decode(text).is_some();
+    if !is_ambiguous {
+        return Ok(());
+    }
+    let hint = "set schemas.enable=true or decimal.format=NUMERIC in the connector's converter; \
+                if the connector writes decimals as text, set WITH ('decimal.handling.mode' = 'string')";
+    Err(invalid_data("the string may be a decimal in Base64").with_hint(hint).with_value(text))
 }
 
 fn decode_base64(text: &str) -> Result<Vec<u8>> {

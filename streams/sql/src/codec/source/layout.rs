@@ -13,6 +13,9 @@ use crate::codec::options::Options;
 use crate::codec::registry::Schemas;
 use crate::codec::scalar::Settings;
 
+/// Debezium's representations of decimals, and whether JSON has them in Base64.
+const DECIMAL_MODES: [(&str, bool); 3] = [("precise", true), ("double", false), ("string", false)];
+
 /// The columns of a relation, and those of them that its rows have.
 struct Layout<'a> {
     columns: &'a [Field],
@@ -35,6 +38,10 @@ pub(super) fn plan(
     let mut options = Options::new(&topic.options, &["topic", "format", "key.format", "envelope"]);
     let mut settings = Settings::new(zone, &mut options)?;
     settings.has_json_in_strings = has_events;
+    if has_events {
+        let is_base64 = options.choice("decimal.handling.mode", &DECIMAL_MODES)?;
+        settings.has_base64_decimals = is_base64.unwrap_or(true);
+    }
     let mut parser = Parser::new(Role::Value, topic.value_format, schemas, &mut options)?;
     let inherited = (topic.value_format)
         .filter(|format| matches!(format, Format::Csv | Format::Text | Format::Bytes));

@@ -115,6 +115,27 @@ fn applies_change_events() {
 }
 
 #[test]
+fn rejects_numbers_of_change_events_that_may_be_base64() {
+    let table = |options: &str| {
+        Reader::new(&format!(
+            "CREATE TABLE t (a numeric PRIMARY KEY) WITH (envelope = 'debezium'{options})"
+        ))
+    };
+    let ambiguous = Some(r#"{"op":"c","after":{"a":"1234"}}"#);
+    let with_schema = r#"{"schema":{"type":"struct","fields":[{"field":"after","type":"struct",
+        "fields":[{"field":"a","type":"string"}]}]},"payload":{"op":"c","after":{"a":"1234"}}}"#;
+    let error = "error: column \"a\": the string may be a decimal in Base64";
+    table("").check(&[
+        (None, ambiguous, error),
+        (None, Some(r#"{"op":"c","after":{"a":"+123"}}"#), error),
+        (None, Some(r#"{"op":"c","after":{"a":"12.5"}}"#), "+12.5"),
+        (None, Some(r#"{"op":"c","after":{"a":1234}}"#), "+1234"),
+        (None, Some(with_schema), "+1234"),
+    ]);
+    table(", 'decimal.handling.mode' = 'string'").check(&[(None, ambiguous, "+1234")]);
+}
+
+#[test]
 fn takes_logical_types_from_connect_envelopes() {
     let event = r#"{"schema":{"type":"struct","fields":[{"field":"after","type":"struct","fields":[
         {"field":"a","type":"bytes","name":"org.apache.kafka.connect.data.Decimal",
