@@ -2,6 +2,7 @@
 
 use super::causes::Cause;
 use super::{StepId, StoreId};
+use crate::platform::planted;
 use crate::state::arena::Arena;
 use crate::state::{Scan, TaskStores};
 use crate::store::changelog::NOW;
@@ -66,6 +67,8 @@ impl Stores<'_> {
         value: Option<&[u8]>,
     ) -> Result<(), ProcessError> {
         let store = self.index(store)?;
+        planted!(StateNotWrittenBack, return Ok(()));
+        planted!(DeletionsNotWrittenBack if value.is_none() => return Ok(()));
         self.has_changed = true;
         self.stores.put_slice(store, key, value, NOW)
     }

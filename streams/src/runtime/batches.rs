@@ -8,7 +8,7 @@ use super::error::SessionError;
 use super::process::check_stopped;
 use super::results::Results;
 use super::thread::{Session, StreamThread};
-use crate::platform::now_ms;
+use crate::platform::{now_ms, planted};
 use crate::topology::TaskId;
 use crate::watermark::IdleSource;
 
@@ -59,6 +59,7 @@ impl StreamThread {
         for id in session.tasks.ids() {
             // A send that failed because the partitions were lost can leave work behind.
             self.finish_work(session, id)?;
+            planted!(CommitWithoutFlush, continue);
             if session.tasks.tasks.get_mut(&id).is_some_and(|task| task.begin_flush(now_ms())) {
                 self.finish_work(session, id)?;
             }

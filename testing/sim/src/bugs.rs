@@ -311,6 +311,13 @@ catalog! {
         OutdatedRowsKept: "A rebuild leaves the rows that the edited app does not compute.",
     }
 
+    /// Bugs in Streams that only SQL apps expose.
+    STREAMS_SQL {
+        CommitWithoutFlush: "A commit does not flush the batch processors.",
+        StateNotWrittenBack: "A batch processor's changes never reach its stores.",
+        DeletionsNotWrittenBack: "The keys that a batch processor deletes stay in its stores.",
+    }
+
     /// Bugs in `connect-group`.
     CONNECT_GROUP {
         LeaseStartsAtResponse: "The lease starts at the response instead of at the request.",

@@ -26,12 +26,14 @@ pub enum Simulation {
     Streams,
     /// Declared Streams apps.
     StreamsJobs,
+    /// Streams apps in SQL.
+    StreamsSql,
 }
 
 impl Simulation {
     pub fn all() -> Vec<Self> {
         let clusters = Scenario::ALL.map(Self::Cluster);
-        let workers = [Self::Connect, Self::Streams, Self::StreamsJobs];
+        let workers = [Self::Connect, Self::Streams, Self::StreamsJobs, Self::StreamsSql];
         [&[Self::Logs, Self::Journal, Self::Quorum][..], &clusters, &workers].concat()
     }
 
@@ -45,6 +47,7 @@ impl Simulation {
             Self::Connect => "connect",
             Self::Streams => "streams",
             Self::StreamsJobs => "streams-jobs",
+            Self::StreamsSql => "streams-sql",
         }
     }
 
@@ -64,6 +67,7 @@ impl Simulation {
             Self::Connect => format!("{:?}", connect::run(seed, bug, trace)?),
             Self::Streams => format!("{:?}", streams::run(seed, bug, trace)?),
             Self::StreamsJobs => format!("{:?}", streams::jobs::run(seed, bug, trace)?),
+            Self::StreamsSql => format!("{:?}", streams::sql::run(seed, bug, trace)?),
         })
     }
 
@@ -133,6 +137,7 @@ pub fn planted_bugs() -> Vec<(Bug, Simulation)> {
         (bugs::CONNECT_GROUP, Simulation::Connect),
         (bugs::STREAMS, Simulation::Streams),
         (bugs::STREAMS_JOBS, Simulation::StreamsJobs),
+        (bugs::STREAMS_SQL, Simulation::StreamsSql),
     ];
     let others = components.into_iter();
     let others =

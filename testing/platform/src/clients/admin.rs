@@ -58,7 +58,7 @@ fn describe(cluster: &Cluster, name: &str) -> TopicDescription {
         name: name.to_owned(),
         topic_id: topic.map_or(Uuid::ZERO, |topic| topic.id),
         is_internal: false,
-        partitions: (0..topic.map_or(0, |_| PARTITIONS)).map(partition).collect(),
+        partitions: (0..cluster.partition_count(name).unwrap_or(0)).map(partition).collect(),
         error: topic.is_none().then(|| ApiError::new(ErrorCode::UNKNOWN_TOPIC_OR_PARTITION)),
     }
 }
@@ -103,9 +103,10 @@ impl Admin {
     }
 
     pub async fn create_topics(&self, topics: Vec<NewTopic>) -> PerTopic<()> {
-        for NewTopic { name, configs, .. } in &topics {
+        for NewTopic { name, partitions, configs, .. } in &topics {
+            let count = if *partitions > 0 { *partitions } else { PARTITIONS };
             let configs: Vec<_> = configs.iter().map(|(key, value)| (&**key, &**value)).collect();
-            call(|cluster| cluster.create_topic(name, &configs)).await?;
+            call(|cluster| cluster.create_topic_with(name, count, &configs)).await?;
         }
         Ok(topics.into_iter().map(|topic| (topic.name, Ok(()))).collect())
     }

@@ -12,7 +12,7 @@ use crate::cluster::committed_offset;
 use crate::cluster::group::{Group, Subtopology};
 use crate::process::{RETRY, is_offline};
 use crate::time::{Instant, elapsed_ms, sleep};
-use crate::{Cluster, Process, Request, cluster, trace};
+use crate::{Cluster, PARTITIONS, Process, Request, cluster, trace};
 
 #[derive(Debug, Default)]
 pub(super) struct Membership {
@@ -126,9 +126,15 @@ impl GroupMetadata {
     }
 }
 
+/// A topic can be missing while another worker recreates it for a rebuild.
+fn with_partition_count(topic: Str) -> (Str, i32) {
+    let count = cluster(|cluster| cluster.partition_count(&topic)).unwrap_or(PARTITIONS);
+    (topic, count)
+}
+
 impl Consumer {
     pub fn subscribe(&self, topics: Vec<String>) -> Result<(), ConsumeError> {
-        let topics = topics.into_iter().map(Str::from).collect();
+        let topics = topics.into_iter().map(Str::from).map(with_partition_count).collect();
         self.0.lock().membership.subscription =
             vec![Subtopology { id: Str::EMPTY, topics, has_standby: false }];
         Ok(())
@@ -140,6 +146,7 @@ impl Consumer {
         for part in who.topology.subtopologies {
             let mut topics = part.source_topics;
             topics.extend(part.repartition_source_topics.into_iter().map(|topic| topic.name));
+            let topics = topics.into_iter().map(with_partition_count).collect();
             let has_standby = !part.state_changelog_topics.is_empty();
             member.subscription.push(Subtopology { id: part.subtopology_id, topics, has_standby });
         }

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use protocol::{Str, TopicPartition};
 
-use super::PARTITIONS;
 use crate::{Process, trace};
 
 const SESSION_TIMEOUT_MS: u64 = 1_000;
@@ -13,8 +12,15 @@ const SESSION_TIMEOUT_MS: u64 = 1_000;
 #[derive(Debug, Clone)]
 pub(crate) struct Subtopology {
     pub id: Str,
-    pub topics: Vec<Str>,
+    /// Each topic and its partition count.
+    pub topics: Vec<(Str, i32)>,
     pub has_standby: bool,
+}
+
+impl Subtopology {
+    fn task_count(&self) -> i32 {
+        self.topics.iter().map(|(_, count)| *count).max().unwrap_or(0)
+    }
 }
 
 #[derive(Debug)]
@@ -86,11 +92,13 @@ impl Group {
     pub(crate) fn target(&self, id: usize, subtopologies: &[Subtopology]) -> Assignment {
         let rank = self.members.range(..id).count();
         let count = self.members.len();
-        let tasks = subtopologies.iter().flat_map(|part| (0..PARTITIONS).map(move |p| (part, p)));
+        let tasks =
+            subtopologies.iter().flat_map(|part| (0..part.task_count()).map(move |p| (part, p)));
         let mut target = Assignment::default();
         for (turn, (part, partition)) in tasks.enumerate() {
             if turn % count == rank {
-                let topics = part.topics.iter().cloned();
+                let topics = part.topics.iter().filter(|(_, count)| partition < *count);
+                let topics = topics.map(|(topic, _)| topic.clone());
                 target.active.extend(topics.map(|topic| TopicPartition::new(topic, partition)));
             } else if part.has_standby && (turn + 1) % count == rank {
                 target.standbys.push((part.id.clone(), partition));

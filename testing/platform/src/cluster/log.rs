@@ -15,6 +15,8 @@ pub(crate) struct Log {
     records: BTreeMap<i64, (ConsumerRecord, u64)>,
     /// The offsets of each producer's open transaction.
     open: BTreeMap<u64, Vec<i64>>,
+    /// The number of the commit that includes each offset.
+    pub commit_numbers: BTreeMap<i64, u64>,
 }
 
 impl Log {
@@ -26,10 +28,13 @@ impl Log {
         self.end += 1;
     }
 
-    pub(super) fn end_transaction(&mut self, producer: u64, commits: bool) {
+    /// `number` counts the transactions that have ended in the cluster.
+    pub(super) fn end_transaction(&mut self, producer: u64, commits: bool, number: u64) {
         let Some(offsets) = self.open.remove(&producer) else { return };
         planted!(AbortedVisible, commits => true);
-        if !commits {
+        if commits {
+            self.commit_numbers.extend(offsets.into_iter().map(|offset| (offset, number)));
+        } else {
             self.records.retain(|offset, _| !offsets.contains(offset));
         }
         self.end += 1;

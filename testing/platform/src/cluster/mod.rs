@@ -16,7 +16,7 @@ use group::Group;
 use log::Log;
 use transactions::TransactionalProducers;
 
-/// The partition count of every topic.
+/// The partition count of every topic, except those that an app creates with another one.
 pub const PARTITIONS: i32 = 2;
 
 const DEFAULT_CONFIGS: [(&str, &str); 3] =
@@ -26,7 +26,7 @@ const DEFAULT_CONFIGS: [(&str, &str); 3] =
 pub(crate) struct Topic {
     pub id: Uuid,
     pub configs: BTreeMap<String, String>,
-    logs: [Log; PARTITIONS as usize],
+    logs: Vec<Log>,
 }
 
 #[derive(Debug, Default)]
@@ -63,12 +63,22 @@ pub(crate) fn committed_offset(offset: i64, leader_epoch: i32, metadata: Str) ->
 impl Cluster {
     /// Creates the topic unless it exists.
     pub fn create_topic(&mut self, name: &str, configs: &[(&str, &str)]) {
+        self.create_topic_with(name, PARTITIONS, configs);
+    }
+
+    /// Like [`Cluster::create_topic`], with another partition count.
+    pub(crate) fn create_topic_with(&mut self, name: &str, count: i32, configs: &[(&str, &str)]) {
         let configs = DEFAULT_CONFIGS.iter().chain(configs);
         self.topics.entry(Str::copy(name)).or_insert_with(|| Topic {
             id: Uuid::from_random(fastrand::u128(..)),
             configs: configs.map(|&(key, value)| (key.to_owned(), value.to_owned())).collect(),
-            logs: Default::default(),
+            logs: (0..count).map(|_| Log::default()).collect(),
         });
+    }
+
+    /// Returns `None` if the topic does not exist.
+    pub(crate) fn partition_count(&self, topic: &str) -> Option<i32> {
+        self.topics.get(topic).map(|topic| topic.logs.len() as i32)
     }
 
     pub fn topic_names(&self) -> impl Iterator<Item = &Str> {

@@ -18,6 +18,8 @@ pub(super) struct TransactionalProducers {
     /// The transactional id of each producer that is not fenced.
     ids: BTreeMap<u64, String>,
     open: BTreeMap<u64, Transaction>,
+    ended: u64,
+    aborted: u64,
 }
 
 #[derive(Debug)]
@@ -51,8 +53,10 @@ impl Cluster {
     pub(crate) fn end_transaction(&mut self, producer: u64, commits: bool) {
         let Some(transaction) = self.producers.open.remove(&producer) else { return };
         trace(format_args!("ends the transaction of {producer}, commits: {commits}"));
+        self.producers.ended += 1;
+        self.producers.aborted += u64::from(!commits);
         for log in self.topics.values_mut().flat_map(|topic| &mut topic.logs) {
-            log.end_transaction(producer, commits);
+            log.end_transaction(producer, commits, self.producers.ended);
         }
         if commits {
             self.commit_offsets(transaction.offsets);
@@ -70,6 +74,15 @@ impl Cluster {
         {
             self.fence(producer);
         }
+    }
+
+    /// Returns a number that identifies the commit of a record. Later commits have higher numbers.
+    pub fn commit_number(&mut self, id: &TopicPartition, offset: i64) -> Option<u64> {
+        self.log(id).commit_numbers.get(&offset).copied()
+    }
+
+    pub fn aborted_transactions(&self) -> u64 {
+        self.producers.aborted
     }
 
     pub fn has_open_transactions(&self) -> bool {

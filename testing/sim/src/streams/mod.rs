@@ -12,12 +12,14 @@
 //! | `fleet` | workers, their volumes and their faults |
 //! | `scenario` | input, outages, edits, rollbacks and resets |
 //! | [`jobs`] | a second simulation with the same fleet, of apps that are declared in YAML |
+//! | [`sql`] | a third one, of SQL apps |
 
 mod app;
 mod fleet;
 pub mod jobs;
 mod oracle;
 mod scenario;
+pub mod sql;
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -8,6 +8,7 @@ mod lives;
 mod quorum;
 mod streams;
 mod streams_jobs;
+mod streams_sql;
 mod workload;
 
 use sim::{bugs, log_crash, metadata_crash};
