@@ -6,6 +6,41 @@ use sql_types::{Error, SqlState};
 
 use crate::Catalog;
 
+/// Functions of PostgreSQL that we lack, and what replaces them. A final `*` matches any suffix.
+const UNSUPPORTED_FUNCTIONS: &[(&[&str], &str)] = &[
+    (&["to_json", "row_to_json", "array_to_json"], "to_jsonb(x)"),
+    (&["jsonb_path_*"], "->, #>, @> or jsonb_array_elements"),
+    (
+        &["jsonb_to_record*", "jsonb_populate_record*", "json_to_record*", "json_populate_record*"],
+        "->> and a cast for each field, after jsonb_array_elements for an array",
+    ),
+    (&["jsonb_set_lax"], "jsonb_set with coalesce(value, 'null')"),
+    (&["array_fill"], "ARRAY(SELECT x FROM generate_series(1, n))"),
+    (&["setseed"], "md5 of a key for a repeatable pseudorandom value"),
+    (&["nextval", "currval", "lastval", "setval"], "row_number() or gen_random_uuid()"),
+    (&["normalize", "is_normalized", "to_ascii"], "translate or a user-defined function"),
+    (&["unistr"], "chr(code) or a literal such as E'\\u017e'"),
+    (&["to_number"], "a cast to numeric, after replace or translate has removed the separators"),
+    (&["convert"], "convert_from or convert_to with UTF8"),
+    (&["parse_ident"], "string_to_array(text, '.')"),
+    (&["timeofday"], "now()::text"),
+    (&["like", "notlike", "similar_escape"], "LIKE or SIMILAR TO"),
+    (&["to_tsvector", "json_to_tsvector", "jsonb_to_tsvector", "setweight", "ts_*"], TEXT_SEARCH),
+    (&["to_tsquery", "plainto_tsquery", "phraseto_tsquery", "websearch_to_tsquery"], TEXT_SEARCH),
+    (&["int4range", "int8range", "numrange", "daterange", "tsrange", "tstzrange"], RANGE_BOUNDS),
+    (&["isempty", "lower_inc", "lower_inf", "upper_inc", "upper_inf"], RANGE_BOUNDS),
+    (&["range_agg", "range_intersect_agg", "range_merge", "multirange"], RANGE_BOUNDS),
+    (&["enum_first", "enum_last", "enum_range"], "an array of text"),
+    (&["xml*", "xpath*"], "a user-defined function"),
+    (&["point", "line", "lseg", "box", "path", "polygon", "circle"], "a column per coordinate"),
+    (&["host", "hostmask", "masklen", "netmask", "network", "inet_*"], "split_part on text"),
+    (&["version", "current_database", "current_schema*", "current_setting"], "a literal"),
+    (&["set_config"], "SET"),
+];
+
+const TEXT_SEARCH: &str = "ILIKE or a regular expression";
+const RANGE_BOUNDS: &str = "a column per bound, with BETWEEN or OVERLAPS";
+
 /// Functions of other systems, and what replaces them.
 const FOREIGN_FUNCTIONS: &[(&[&str], &str)] = &[
     (&["ifnull", "nvl", "isnull"], "coalesce(x, default)"),
@@ -39,7 +74,6 @@ const FOREIGN_FUNCTIONS: &[(&[&str], &str)] = &[
     (&["split_index"], "split_part(text, delimiter, n), which counts from 1"),
     (&["regexp_extract"], "(regexp_match(text, pattern))[n]"),
     (&["json_value", "json_query", "json_extract", "get_json_object"], "-> or ->> on jsonb"),
-    (&["to_json", "row_to_json", "array_to_json"], "to_jsonb(x)"),
     (&["rand"], "random()"),
 ];
 
@@ -92,7 +126,11 @@ pub(crate) fn did_you_mean(
 }
 
 fn replacement(table: &[(&[&str], &str)], name: &str) -> Option<String> {
-    let entry = table.iter().find(|(names, _)| names.contains(&name));
+    let matches = |pattern: &&str| match pattern.strip_suffix('*') {
+        Some(prefix) => name.starts_with(prefix),
+        None => name == *pattern,
+    };
+    let entry = table.iter().find(|(patterns, _)| patterns.iter().any(matches));
     entry.map(|(_, replacement)| format!("use {replacement}"))
 }
 
@@ -103,6 +141,9 @@ pub(super) fn undefined_function(name: &str, catalog: &dyn Catalog) -> Error {
         && !table.overloads(&format!("jsonb_{suffix}")).is_empty()
     {
         return Error::unsupported(format!("function {name}"), format!("use jsonb_{suffix}"));
+    }
+    if let Some(alternative) = replacement(UNSUPPORTED_FUNCTIONS, name) {
+        return Error::unsupported(format!("function {name}"), alternative);
     }
     if matches!(name, "current_user" | "session_user" | "user" | "current_role" | "current_catalog")
     {
