@@ -45,12 +45,29 @@ fn parse<F: FromStr + Into<f64> + Copy>(text: &str, ty: &Type) -> Result<F> {
         return Ok(value);
     }
     // PostgreSQL reports a number that is out of range before the characters that follow it.
-    let is_other = |c: char| !matches!(c, '0'..='9' | '+' | '-' | '.' | 'e' | 'E');
-    let prefix = trimmed.split(is_other).next().unwrap_or_default();
+    let prefix = number_prefix(trimmed);
     if let Ok(value) = prefix.parse::<F>() {
         check_range(prefix, value.into(), ty)?;
     }
     Err(invalid_syntax(trimmed, ty).with_value(text))
+}
+
+/// Returns the sign, the digits and the exponent with which `text` starts.
+fn number_prefix(text: &str) -> &str {
+    fn skip_digits(text: &str) -> &str {
+        text.trim_start_matches(|c: char| c.is_ascii_digit())
+    }
+    fn skip_sign(text: &str) -> &str {
+        text.strip_prefix(['+', '-']).unwrap_or(text)
+    }
+    let mut rest = skip_digits(skip_sign(text));
+    rest = rest.strip_prefix('.').map_or(rest, skip_digits);
+    if let Some(exponent) = rest.strip_prefix(['e', 'E']).map(skip_sign)
+        && exponent.starts_with(|c: char| c.is_ascii_digit())
+    {
+        rest = skip_digits(exponent);
+    }
+    &text[..text.len() - rest.len()]
 }
 
 /// Rejects an infinity or a zero that is the result of rounding `text`.
