@@ -70,12 +70,28 @@ pub fn apply(
         (Datum::Record(values), Type::Record(from), Type::Record(to)) => {
             convert_record(values, from, to, is_explicit, zone)?
         }
+        // The conversion may belong to a comparison, where PostgreSQL accepts any value.
+        _ if !is_explicit && widens_to_timestamp(from, to) => {
+            convert(value, to, zone).map_err(|_| {
+                let feature = format!("an implicit cast of a value beyond the range of {to}");
+                Error::unsupported(feature, "use 'infinity' or '-infinity'")
+            })?
+        }
         _ => convert(value, to, zone)?,
     };
     match modifier {
         Some(modifier) => constrain(&converted, modifier, is_explicit),
         None => Ok(converted),
     }
+}
+
+/// Returns whether a cast is one of the implicit casts to a timestamp. They fail only for a value
+/// that is out of range, with an error that depends on whether the cast is explicit.
+pub fn widens_to_timestamp(from: &Type, to: &Type) -> bool {
+    matches!(
+        (from, to),
+        (Type::Date, Type::Timestamp | Type::TimestampTz) | (Type::Timestamp, Type::TimestampTz)
+    )
 }
 
 /// Returns the position of a number type in the chain of implicit casts.

@@ -105,9 +105,10 @@ pub(super) fn convert(
         let message = format!("cannot cast type {} to {ty}", value.ty);
         return Err(Error::new(SqlState::CannotCoerce, message));
     }
-    // Only a length depends on the flag. Without one, `x::text` equals the implicit conversion.
+    // The flag is set only where it matters, so that `x::text` equals the implicit conversion.
     let has_length = modifier.is_some() || matches!(ty.element().unwrap_or(ty), Type::Record(_));
-    let is_explicit = has_length && allowed == CastContext::Explicit;
+    let flag_matters = has_length || cast::widens_to_timestamp(&value.ty, ty);
+    let is_explicit = flag_matters && allowed == CastContext::Explicit;
     Ok(Expr::new(ExprKind::Cast { value: Box::new(value), modifier, is_explicit }, ty.clone()))
 }
 

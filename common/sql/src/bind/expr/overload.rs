@@ -51,6 +51,7 @@ pub(super) fn resolve_function(name: &str, args: &[Expr]) -> Result<Resolved> {
 
 impl Request<'_> {
     pub(super) fn resolve(self) -> Result<Resolved> {
+        self.check_supported()?;
         let mut overloads = Table::get().overloads(self.name);
         // An overload with a fixed number of parameters hides a variadic one with the same types.
         overloads.sort_by_key(|function| function.is_variadic);
@@ -70,6 +71,9 @@ impl Request<'_> {
         }
         let index =
             self.choose(&signatures).map_err(|error| self.with_overloads(error, &overloads))?;
+        if self.fits_unsupported_type() {
+            return Err(self.failure(SqlState::AmbiguousFunction, "is not unique"));
+        }
         let function = functions[index];
         let variables = Variables::infer(&signatures[index], self.args).unwrap_or_default();
         let mut params = Vec::new();
@@ -90,6 +94,37 @@ impl Request<'_> {
             several => Type::Record(several.into()),
         };
         Ok(Resolved { function, params, columns, ty })
+    }
+
+    /// Rejects a call that only makes sense for a type that we lack.
+    fn check_supported(self) -> Result<()> {
+        match (self.name, self.args) {
+            ("timezone", [_, Type::Time]) => {
+                Err(Error::unsupported("a time with a time zone", "add a date to the time first"))
+            }
+            ("get_bit" | "set_bit", [Type::Unknown, Type::Int4, ..]) => {
+                Err(Error::unsupported("a bit string", "cast the first argument to bytea"))
+            }
+            ("@>", [Type::Unknown, element]) | ("<@", [element, Type::Unknown])
+                if !matches!(element, Type::Unknown | Type::Jsonb | Type::Array(_)) =>
+            {
+                Err(Error::unsupported("a range", "use BETWEEN, or = ANY for an array"))
+            }
+            _ => Ok(()),
+        }
+    }
+
+    /// Returns whether untyped literals also fit an overload that PostgreSQL has for a type that we
+    /// lack, such as `json`. The call is ambiguous, so adding that type cannot change a statement.
+    fn fits_unsupported_type(self) -> bool {
+        use Type::{Int2, Unknown};
+        matches!(
+            (self.name, self.args),
+            ("->" | "->>" | "#>" | "#>>", [Unknown, _])
+                | ("?|" | "&&", [Unknown, Unknown])
+                | ("age" | "bit_count" | "trunc" | "unnest", [Unknown])
+                | ("get_bit" | "set_bit", [Unknown, Unknown | Int2, ..])
+        )
     }
 
     /// Returns the index of the best signature.

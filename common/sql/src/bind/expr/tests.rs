@@ -152,9 +152,43 @@ fn resolves_overloads() {
         ("int4('7')", "integer 7"),
         ("text(1)", "text 1"),
         ("date '2027-01-01' + '1'", "42725"),
+        ("'{}' -> 'a'", "42725"),
+        ("'{}' -> true", "42883"),
+        ("'{}' && NULL", "42725"),
+        ("'[1,3)' @> 2", "0A000"),
+        ("trunc('1')", "42725"),
+        ("get_bit('1', '0')", "42725"),
+        ("get_bit('1', 0)", "0A000"),
+        ("get_bit('1', 0::int8)", "integer 1"),
+        ("time '1:00' AT TIME ZONE 'UTC'", "0A000"),
         ("nosuch(1)", "42883"),
         ("abs(DISTINCT 1)", "42809"),
         ("make_interval(days => 2)", "interval 2 days"),
+    ]);
+}
+
+#[test]
+fn rejects_missing_postgresql_functions_as_unsupported() {
+    check(&[
+        ("json_agg(n ORDER BY n)", "0A000"),
+        ("row_to_json(ROW(1))", "0A000"),
+        ("array_fill(1, ARRAY[2])", "0A000"),
+        ("setseed(0.5)", "0A000"),
+        ("jsonb_path_query('1', '$')", "0A000"),
+        ("normalize('a', NFC)", "0A000"),
+        ("range_agg(n) OVER ()", "0A000"),
+    ]);
+}
+
+#[test]
+fn computes_cube_roots_as_postgresql() {
+    check(&[
+        ("cbrt(2)", "double precision 1.2599210498948734"),
+        ("cbrt(-10)", "double precision -2.1544346900318834"),
+        ("cbrt(0.125)", "double precision 0.49999999999999994"),
+        ("cbrt('5e-324')", "double precision 1.7031839360032601e-108"),
+        ("cbrt('-0')", "double precision -0"),
+        ("cbrt('inf')", "double precision Infinity"),
     ]);
 }
 
@@ -188,6 +222,8 @@ fn compares_values_and_rows() {
         ("'a '::char(2) = 'a '::varchar", "boolean t"),
         ("'a '::char(2) = 'a '::text", "boolean f"),
         ("date '2027-01-01' < timestamp '2027-01-01 01:00'", "boolean t"),
+        ("date '300000-01-01' > timestamp '2027-01-01'", "0A000"),
+        ("date '300000-01-01'::timestamp", "22008"),
         ("ARRAY[1] = ARRAY[1::int8]", "42883"),
         ("1 = 'a'::text", "42883"),
         ("1 NOT IN (2, NULL)", "boolean NULL"),
