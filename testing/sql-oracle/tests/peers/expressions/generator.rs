@@ -12,6 +12,8 @@ use crate::Random;
 const MAX_DEPTH: usize = 2;
 /// The number of literals that are tried before an operand becomes null.
 const MAX_ATTEMPTS: usize = 5;
+/// The share of productions whose operands are mostly untyped literals. They test type resolution.
+const UNTYPED_CALL_PERCENT: usize = 4;
 
 /// SQL text, and the case that checks it alone. A null or an untyped literal has none.
 type Operand = (String, Option<CaseId>);
@@ -42,6 +44,7 @@ impl<'a> Generator<'a> {
         depth: usize,
     ) -> (String, CaseId) {
         let element = self.element_type(production, ty);
+        let untyped_percent = if self.random.chance(UNTYPED_CALL_PERCENT) { 75 } else { 0 };
         let mut sql = String::new();
         let mut operands = Vec::new();
         for piece in &production.pieces {
@@ -53,7 +56,11 @@ impl<'a> Generator<'a> {
                 }
                 Piece::Operand(param) => {
                     let ty = self.operand_type(param, &element);
-                    let (text, id) = self.operand(&ty, depth);
+                    let (text, id) = if self.random.chance(untyped_percent) {
+                        self.untyped(&ty)
+                    } else {
+                        self.operand(&ty, depth)
+                    };
                     sql += &text;
                     operands.extend(id);
                 }
@@ -102,10 +109,7 @@ impl<'a> Generator<'a> {
         match self.random.below(100) {
             0 => return ("NULL".to_owned(), None),
             1..5 => return null,
-            5..12 => {
-                let literal = self.grammar.pools.pick(&name, &mut self.random);
-                return (literal.unwrap_or("'{}'").to_owned(), None);
-            }
+            5..12 => return self.untyped(ty),
             12..42 if depth > 0 => {
                 let productions = self.grammar.productions.iter();
                 let candidates: Vec<_> = productions.filter(|it| it.can_return(ty)).collect();
@@ -125,6 +129,11 @@ impl<'a> Generator<'a> {
             }
         }
         null
+    }
+
+    fn untyped(&mut self, ty: &Type) -> Operand {
+        let literal = self.grammar.pools.pick(&type_name(ty), &mut self.random);
+        (literal.unwrap_or("'{}'").to_owned(), None)
     }
 
     fn constant(&mut self, ty: &Type, name: &str) -> String {

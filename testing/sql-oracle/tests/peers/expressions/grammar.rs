@@ -160,6 +160,10 @@ fn pool(function: &Function, index: usize, ty: &Type) -> Option<&'static str> {
     if *first == Type::Jsonb && name != "-" && *ty == Type::Text.array() {
         return Some("path");
     }
+    // PostgreSQL 15 wraps around where the fields of an interval overflow.
+    if name == "make_interval" {
+        return Some(if *ty == Type::Float8 { "interval_seconds" } else { "interval_field" });
+    }
     if *ty != Type::Text {
         return None;
     }
@@ -212,10 +216,11 @@ fn aggregate(function: &Function, args: &[String]) -> String {
     let name = function.name;
     match (name, args) {
         (_, []) => format!("{name}(*) {}", rows(args)),
-        ("mode", _) => format!("mode() WITHIN GROUP (ORDER BY x0) {}", rows(args)),
+        ("mode", _) => format!("mode() WITHIN GROUP (ORDER BY x0) {}", untied_rows(args)),
+        ("min" | "max", _) => format!("{name}(x0) {}", untied_rows(args)),
         ("percentile_cont" | "percentile_disc", [fraction, values @ ..]) => {
             let fraction = if fraction.contains("[]") { "{fractions}" } else { "{fraction}" };
-            format!("{name}({fraction}) WITHIN GROUP (ORDER BY x0) {}", rows(values))
+            format!("{name}({fraction}) WITHIN GROUP (ORDER BY x0) {}", untied_rows(values))
         }
         ("string_agg", [_, delimiter]) => {
             format!("string_agg(x0, {delimiter} ORDER BY n) {}", rows(&args[..1]))
@@ -225,7 +230,16 @@ fn aggregate(function: &Function, args: &[String]) -> String {
             let order = if name.ends_with("_agg") { " ORDER BY n" } else { "" };
             let call = format!("{name}({}{order})", columns.join(", "));
             let is_float = matches!(function.returns, Param::Exact(Type::Float4 | Type::Float8));
-            if !is_float || matches!(name, "min" | "max") {
+            let is_sum =
+                matches!(name, "sum" | "avg") || name.starts_with("var") || name.starts_with("std");
+            if !is_float && is_sum {
+                // An operand of a related type must not turn the column into floats.
+                return format!(
+                    "{call} {}",
+                    rows(&[format!("{}::{}", args[0], function.params[0])])
+                );
+            }
+            if !is_float {
                 return format!("{call} {}", rows(args));
             }
             // The rounding errors of a floating-point sum depend on the order of its terms, which
@@ -260,4 +274,11 @@ fn rows(slots: &[String]) -> String {
     }
     let rows: Vec<_> = (1..=INPUT_ROWS).map(|number| format!("({number}{values})")).collect();
     format!("FROM (VALUES {}) AS t ({names})", rows.join(", "))
+}
+
+/// Returns rows of one column `x0` in which equal values are identical. Whether an aggregate picks
+/// `1.0` or `1.00` depends on the order in which PostgreSQL reads them, which is undefined.
+fn untied_rows(slots: &[String]) -> String {
+    let first = "first_value(x0) OVER (PARTITION BY x0 ORDER BY n)";
+    format!("FROM (SELECT {first} AS x0 {}) AS t", rows(slots))
 }
