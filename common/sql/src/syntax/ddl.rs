@@ -314,11 +314,7 @@ impl Reader<'_, '_> {
     /// alias or a hint of the last relation.
     fn embedded_query(&mut self) -> Result<Box<ast::Query>> {
         let mut tokens = Vec::new();
-        while *self.peek(0) != Token::EOF
-            && !self.is_at(0, "EMIT ON WINDOW")
-            && !(self.is_at(0, "WITH") && *self.peek(1) == Token::LParen)
-            && !(self.is_at(0, "FORMAT") && self.is_at(2, "ENCODE"))
-        {
+        while !self.is_at_end_of_query() {
             tokens.push(self.parser.next_token());
         }
         tokens.push(TokenWithSpan::new(Token::EOF, self.span()));
@@ -327,6 +323,13 @@ impl Reader<'_, '_> {
         let query = reader.query()?;
         reader.expect_end()?;
         Ok(query)
+    }
+
+    fn is_at_end_of_query(&self) -> bool {
+        *self.peek(0) == Token::EOF
+            || self.is_at(0, "EMIT ON WINDOW")
+            || (self.is_at(0, "WITH") && *self.peek(1) == Token::LParen)
+            || (self.is_at(0, "FORMAT") && self.is_at(2, "ENCODE"))
     }
 
     fn encoding(&mut self) -> Result<Encoding> {

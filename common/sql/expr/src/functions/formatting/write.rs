@@ -129,7 +129,7 @@ impl Value<'_> {
                 number(field, (date.iso_week().1 - 1) * 7 + date.iso_weekday(), 3, out);
             }
             Pattern::JulianDay => {
-                number(field, self.date(field)?.days() + EPOCH_JULIAN_DAY, 1, out)
+                number(field, self.date(field)?.days() + EPOCH_JULIAN_DAY, 1, out);
             }
             Pattern::ZoneAbbreviation
             | Pattern::OffsetHours
