@@ -130,6 +130,12 @@ pub(crate) fn resolve_unknown(mut value: Expr) -> Expr {
 
 /// Chooses the type of `construct`, such as `UNION`, whose inputs have `types`.
 pub(crate) fn common_type(types: &[&Type], construct: &str) -> Result<Type> {
+    let common = choose_type(types, construct)?;
+    types.iter().try_for_each(|ty| check_convertible(ty, &common, construct))?;
+    Ok(common)
+}
+
+fn choose_type(types: &[&Type], construct: &str) -> Result<Type> {
     let mut known = types.iter().copied().filter(|ty| **ty != Type::Unknown);
     let Some(mut common) = known.next() else { return Ok(Type::Text) };
     for ty in known {
@@ -141,24 +147,29 @@ pub(crate) fn common_type(types: &[&Type], construct: &str) -> Result<Type> {
             common = ty;
         }
     }
-    match types.iter().find(|ty| !is_implicit(ty, common)) {
-        None => Ok(common.clone()),
-        Some(ty) => {
-            let message = format!("{construct} could not convert type {ty} to {common}");
-            Err(Error::new(SqlState::CannotCoerce, message))
-        }
-    }
+    Ok(common.clone())
 }
 
-/// Converts `values` to their [`common_type`].
+fn check_convertible(ty: &Type, common: &Type, construct: &str) -> Result<()> {
+    if !is_implicit(ty, common) {
+        let message = format!("{construct} could not convert type {ty} to {common}");
+        return Err(Error::new(SqlState::CannotCoerce, message));
+    }
+    Ok(())
+}
+
+/// Converts `values` to their [`common_type`], and reports the first one that fails.
 pub(crate) fn unify(
     values: Vec<Expr>,
     construct: &str,
     context: &Context,
 ) -> Result<(Vec<Expr>, Type)> {
     let types: Vec<_> = values.iter().map(|value| &value.ty).collect();
-    let ty = common_type(&types, construct)?;
-    let values = values.into_iter().map(|value| coerce_implicitly(value, &ty, context));
+    let ty = choose_type(&types, construct)?;
+    let values = values.into_iter().map(|value| {
+        check_convertible(&value.ty, &ty, construct)?;
+        coerce_implicitly(value, &ty, context)
+    });
     Ok((values.collect::<Result<_>>()?, ty))
 }
 

@@ -193,6 +193,16 @@ fn computes_cube_roots_as_postgresql() {
 }
 
 #[test]
+fn rounds_at_boundaries_as_postgresql() {
+    check(&[
+        ("0.999999999999999999999 ^ 2.5", "numeric 0.999999999999999999997"),
+        ("exp(-0.00000001)", "numeric 0.9999999900000001"),
+        ("interval '1 day' * 2147483647.5", "interval 2147483647 days 12:00:00"),
+        ("interval '1 month' * -2147483648.5", "22008"),
+    ]);
+}
+
+#[test]
 fn chooses_common_types() {
     check(&[
         ("coalesce(NULL, NULL)", "text NULL"),
@@ -202,6 +212,7 @@ fn chooses_common_types() {
         ("coalesce(date '2027-01-01', time '1:00')", "42846"),
         ("CASE WHEN true THEN 'a'::varchar ELSE 'b'::char END", "character a"),
         ("CASE 2 WHEN 1 THEN 'a' WHEN '2' THEN 'b' END", "text b"),
+        ("coalesce(date '2027-01-01', 'a', time '1:00')", "22007"),
         ("CASE WHEN 1 THEN 2 END", "42804"),
         ("coalesce(generate_series(1, 2))", "0A000"),
         ("greatest(1, 'a'::text)", "42804"),

@@ -111,7 +111,7 @@ impl Interval {
     fn scale(self, scale: &dyn Fn(f64) -> f64) -> Result<Self> {
         let months = scale(self.months.into());
         let days = scale(self.days.into());
-        let valid = f64::from(i32::MIN)..=f64::from(i32::MAX);
+        let valid = f64::from(i32::MIN)..-f64::from(i32::MIN);
         if !valid.contains(&months) || !valid.contains(&days) {
             return Err(out_of_range("interval"));
         }

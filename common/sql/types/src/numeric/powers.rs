@@ -15,7 +15,7 @@ use crate::{Error, Result};
 const MAX_EXP_ARGUMENT: f64 = 6000.0;
 /// The same limit for the first estimate of a power's logarithm, with a margin for its error.
 const MAX_ESTIMATED_EXP_ARGUMENT: f64 = 6020.0;
-/// The additional digits of a logarithm that is an intermediate result.
+/// The additional digits of an intermediate result.
 const EXTRA_DIGITS: i32 = 8;
 
 impl Numeric {
@@ -90,7 +90,15 @@ impl Numeric {
 }
 
 fn exp(value: &Decimal, scale: i32) -> Result<Decimal> {
-    if value.to_f64().abs() < MAX_EXP_ARGUMENT {
+    let magnitude = value.to_f64().abs();
+    if magnitude <= series::MAX_SERIES_ARGUMENT {
+        // PostgreSQL rounds all terms of the series but `1 + x` early. Near 1, the result is often
+        // almost a tie, and that rounding decides its direction.
+        let precision = scale + EXTRA_DIGITS;
+        let linear = Decimal::new(1, 0).plus(value);
+        let rest = series::exp(value, precision + EXTRA_DIGITS).minus(&linear);
+        Ok(linear.plus(&rest.round(precision)).round(scale))
+    } else if magnitude < MAX_EXP_ARGUMENT {
         Ok(series::exp(value, scale))
     } else if value.is_negative() {
         Ok(Decimal::new(0, scale))

@@ -14,7 +14,7 @@ const GUARD_DIGITS: i32 = 30;
 /// The number of square roots that brings any number from 0.1 to 10 within 4% of 1.
 const LN_ROOTS: u32 = 6;
 /// The series of the exponential starts from an argument of at most this size.
-const MAX_SERIES_ARGUMENT: f64 = 0.01;
+pub(super) const MAX_SERIES_ARGUMENT: f64 = 0.01;
 
 /// Returns the natural logarithm of a positive number.
 pub(super) fn ln(value: &Decimal, scale: i32) -> Decimal {
