@@ -222,6 +222,9 @@ fn aggregate(function: &Function, args: &[String]) -> String {
             let fraction = if fraction.contains("[]") { "{fractions}" } else { "{fraction}" };
             format!("{name}({fraction}) WITHIN GROUP (ORDER BY x0) {}", untied_rows(values))
         }
+        ("sum" | "avg", [value]) if value == "{interval}" => {
+            format!("{name}(x0) {}", rows(&["{interval_term}::interval".to_owned()]))
+        }
         ("string_agg", [_, delimiter]) => {
             format!("string_agg(x0, {delimiter} ORDER BY n) {}", rows(&args[..1]))
         }
