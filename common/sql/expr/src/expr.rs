@@ -22,15 +22,32 @@ pub enum ExprKind {
     /// A column of an enclosing query. Only the planner uses it, until it has removed subqueries.
     ///
     /// `scope` identifies the subquery's dependent join, and `column` a column of its left input.
-    Outer { scope: usize, column: usize },
+    Outer {
+        scope: usize,
+        column: usize,
+    },
     Literal(Datum),
     /// A scalar function or an operator.
-    Call { function: &'static Function, args: Vec<Expr> },
-    UserCall { function: Arc<UserFunction>, args: Vec<Expr> },
+    Call {
+        function: &'static Function,
+        args: Vec<Expr>,
+    },
+    UserCall {
+        function: Arc<UserFunction>,
+        args: Vec<Expr>,
+    },
     /// A conversion to the type of this expression. Only an explicit cast truncates text.
-    Cast { value: Box<Expr>, modifier: Option<Modifier>, is_explicit: bool },
+    Cast {
+        value: Box<Expr>,
+        modifier: Option<Modifier>,
+        is_explicit: bool,
+    },
     /// A comparison of two values of one type. It is null if either is null.
-    Compare { comparison: Comparison, left: Box<Expr>, right: Box<Expr> },
+    Compare {
+        comparison: Comparison,
+        left: Box<Expr>,
+        right: Box<Expr>,
+    },
     /// `IS NOT DISTINCT FROM`, for two values of one type.
     NotDistinct(Box<Expr>, Box<Expr>),
     /// Tests the value itself, so a record whose fields are null is not null.
@@ -40,14 +57,25 @@ pub enum ExprKind {
     And(Vec<Expr>),
     /// Evaluates its operands in order, until one is true.
     Or(Vec<Expr>),
-    Case { branches: Vec<When>, otherwise: Box<Expr> },
+    Case {
+        branches: Vec<When>,
+        otherwise: Box<Expr>,
+    },
     Coalesce(Vec<Expr>),
     /// `value op ANY (array)` or `ALL`, where `predicate` reads the value as column 0 and an element
     /// as column 1. It is a separate scope, which refers to nothing else.
-    Quantified { quantifier: Quantifier, value: Box<Expr>, array: Box<Expr>, predicate: Box<Expr> },
+    Quantified {
+        quantifier: Quantifier,
+        value: Box<Expr>,
+        array: Box<Expr>,
+        predicate: Box<Expr>,
+    },
     Array(Vec<Expr>),
     Record(Vec<Expr>),
-    Field { record: Box<Expr>, index: usize },
+    Field {
+        record: Box<Expr>,
+        index: usize,
+    },
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
@@ -208,7 +236,9 @@ impl Expr {
     /// Splits a conjunction into its operands. `true` has none.
     pub fn into_conjuncts(self) -> Vec<Self> {
         match self.kind {
-            ExprKind::And(operands) => operands.into_iter().flat_map(Self::into_conjuncts).collect(),
+            ExprKind::And(operands) => {
+                operands.into_iter().flat_map(Self::into_conjuncts).collect()
+            }
             ExprKind::Literal(Datum::Bool(true)) => Vec::new(),
             _ => vec![self],
         }
