@@ -11,10 +11,12 @@
 //! - An expression that can fail stays behind the conditions that precede it. The exception is the
 //!   one that PostgreSQL makes: a condition on one input of a join is evaluated before the join.
 //! - A condition on the current time remains a separate conjunct, and is a `Filter` unless it
-//!   belongs to the condition of an outer, a semi or an anti join.
+//!   belongs to the condition of an outer, a semi or an anti join. It stays above the operators
+//!   that need a watermark.
 //! - Nothing is added to the right input of a temporal join.
 
 mod derive;
+mod event_time;
 mod fold;
 mod keys;
 mod not_in;

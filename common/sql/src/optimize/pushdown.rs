@@ -8,7 +8,7 @@ use indexmap::IndexSet;
 use sql_expr::{Comparison, Expr, ExprKind};
 use sql_types::Location;
 
-use super::{derive, scalar};
+use super::{derive, event_time, scalar};
 use crate::Plan;
 use crate::plan::{Expand, Join, JoinKind, JoinMode, Node, Over, Ranking};
 use crate::plan::{TimeWindow, TopN, WindowShape};
@@ -25,7 +25,8 @@ fn push(plan: &mut Plan, mut conjuncts: Vec<Expr>, location: Option<Location>) {
     {
         plan.node = Node::TopN(top);
     }
-    let kept = match &mut plan.node {
+    let mut held = event_time::hold_back(plan, &mut conjuncts);
+    let mut kept = match &mut plan.node {
         Node::Filter { input, condition } => {
             let mut all = derive::split(scalar::take(condition));
             all.append(&mut conjuncts);
@@ -76,6 +77,7 @@ fn push(plan: &mut Plan, mut conjuncts: Vec<Expr>, location: Option<Location>) {
         }
         Node::Join(join) => push_into_join(join, conjuncts, location),
     };
+    kept.append(&mut held);
     if !kept.is_empty() {
         *plan = plan.take().filter(Expr::and(distinct(kept))).at(location);
     }
