@@ -116,14 +116,14 @@ fn plan_regular(planner: &mut Planner, plan: &Plan, node: &Join) -> Result<Strea
 
     let are_append_only = left.is_append_only && right.is_append_only;
     let emits_unmatched = !matches!(node.kind, JoinKind::Inner | JoinKind::Semi);
+    // A deferred row can be behind the horizon of another band, whose watermark would be lost. A
+    // full join has no watermarks.
+    let can_defer = bands.len() == 1 || node.kind == JoinKind::Full;
     let defers_unmatched = emits_unmatched
+        && can_defer
         && are_append_only
         && planner.emits_on_close()
         && sides.into_iter().all(|side| expires(side) || !matcher.tracks(side));
-    if defers_unmatched {
-        // A deferred row can be behind the horizon of another band.
-        bands.truncate(1);
-    }
     let watermarks = output_watermarks(node, &matcher, &bands);
 
     // New keys that start with a time are greater than all stored ones, so they need no read.

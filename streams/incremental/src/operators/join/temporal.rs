@@ -213,6 +213,20 @@ impl TemporalJoin {
         let slot = self.versions.slot(&self.key, cx.storage)?;
         self.versions.update(slot, &time_key(time), cx.storage, |stored| *stored = version)?;
         self.version_times.set(time, &self.key);
+        if row.weight < 0 {
+            return Ok(());
+        }
+        // The time of a deletion is an estimate. One that arrived before this row must not hide it.
+        let start = time_key(time);
+        let later = (Bound::Excluded(&start[..]), Bound::Unbounded);
+        let _ =
+            self.versions.scan(slot, later, Direction::Ascending, cx.storage, &mut |entry| {
+                if !matches!(entry.value(), Version::Deleted) {
+                    return Ok(ControlFlow::Break(()));
+                }
+                *entry.value_mut() = Version::Unchanged;
+                Ok(ControlFlow::Continue(()))
+            })?;
         Ok(())
     }
 
@@ -288,14 +302,18 @@ impl TemporalJoin {
             let slot = self.versions.slot(&key, cx.storage)?;
             let last = time_key(time);
             let bounds = (Bound::Unbounded, Bound::Included(&last[..]));
-            // Earlier timers have left at most one older version.
+            // Earlier timers have left at most one older version. It stays if the timer's own
+            // version was a deletion that has been removed.
+            let mut is_replaced = false;
             let _ = self.versions.scan(
                 slot,
                 bounds,
-                Direction::Ascending,
+                Direction::Descending,
                 cx.storage,
                 &mut |entry| {
-                    if entry.key() != last || matches!(entry.value(), Version::Deleted) {
+                    if mem::replace(&mut is_replaced, true)
+                        || matches!(entry.value(), Version::Deleted)
+                    {
                         *entry.value_mut() = Version::Unchanged;
                     }
                     Ok(ControlFlow::Continue(()))
