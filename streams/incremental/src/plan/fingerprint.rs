@@ -155,9 +155,10 @@ fn source_text(relation: &Relation, source: &Source, columns: &[usize]) -> Strin
 fn column_text(relation: &Relation, source: &Source, column: usize) -> String {
     let field = field_text(&relation.columns[column]);
     let Origin::Generated(expr) = &source.origins[column] else {
-        // A CSV field is identified by its position.
+        // A CSV field is identified by its position among the fields.
         let is_positional = source.topic.value_format == Some(Format::Csv);
-        let position = is_positional.then_some(column);
+        let earlier_fields = source.origins[..column].iter().filter(|it| **it == Origin::Field);
+        let position = is_positional.then(|| earlier_fields.count());
         return format!("{field} {:?} {position:?}", source.origins[column]);
     };
     let inputs = expr.columns();

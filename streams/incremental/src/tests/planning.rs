@@ -68,6 +68,20 @@ fn final_projection_and_other_views_do_not_change_state() {
 }
 
 #[test]
+fn fingerprint_follows_the_position_of_a_csv_field() {
+    let with_first_column = |column: &str| {
+        plan(&format!(
+            "CREATE SOURCE c ({column}, a int) WITH (format = 'csv');
+             CREATE MATERIALIZED VIEW v AS SELECT sum(a) FROM c"
+        ))
+        .unwrap()
+    };
+    let second_field = with_first_column("x int");
+    let first_field = with_first_column("x int GENERATED ALWAYS AS (a + 1) STORED");
+    assert_ne!(stores(&second_field), stores(&first_field));
+}
+
+#[test]
 fn exchanges_form_no_cycle() {
     let dataflow = view(
         "SELECT t.*, n FROM t JOIN (SELECT a, count(*) AS n FROM t GROUP BY a) AS c ON c.a = t.k",
