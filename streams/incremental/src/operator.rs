@@ -20,8 +20,9 @@ pub(crate) trait Operator: Debug + Send {
 
     /// Emits buffered changes, and whatever the watermarks or the clock have made due.
     ///
-    /// The inputs have been flushed. A flush is the first call after every start, precedes every
-    /// commit, and also happens when memory is short.
+    /// The inputs have been flushed. A flush follows every start, precedes every commit, and also
+    /// happens when memory is short. Only rows that the inputs emit in their own first flush can
+    /// arrive before the first one.
     fn flush(&mut self, _out: &mut Batch, _cx: &mut Context<'_>) -> Result<Progress> {
         Ok(Progress::Done)
     }

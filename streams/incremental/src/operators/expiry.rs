@@ -13,7 +13,7 @@ use crate::state::{ALL, Groups, Timers, Value};
 use crate::{Direction, Progress, Retention, Storage, StoreId};
 
 /// The number of partitions that one call removes, so that the instance can limit their memory.
-const MAX_EXPIRED_PER_CALL: usize = 1024;
+pub(crate) const MAX_EXPIRED_PER_CALL: usize = 1024;
 
 /// Whether the partitions of a stream become final.
 #[derive(Clone, Copy, Debug)]

@@ -133,6 +133,10 @@ impl<T: Default> Cache<T> {
         }
     }
 
+    pub(super) fn is_dirty(&self, slot: Slot) -> bool {
+        self.slots[slot.0].is_dirty
+    }
+
     pub(super) fn dirty(&self) -> &[Slot] {
         &self.dirty
     }

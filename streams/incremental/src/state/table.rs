@@ -82,6 +82,41 @@ impl<V: Value> Table<V> {
         &mut self.cache.get_mut(slot).value
     }
 
+    /// Replaces a value, and invalidates its slot. Unless the value has other changes, it is written
+    /// immediately, so that a flush can replace more values than fit in memory.
+    pub(crate) fn replace(
+        &mut self,
+        slot: Slot,
+        value: V,
+        storage: &mut dyn Storage,
+    ) -> Result<()> {
+        self.cache.get_mut(slot).value = value;
+        if self.cache.is_dirty(slot) { Ok(()) } else { self.write(slot, storage) }
+    }
+
+    /// Deletes a key, as [`Self::replace`] does.
+    pub(crate) fn remove(&mut self, key: &[u8], storage: &mut dyn Storage) -> Result<()> {
+        let slot = self.slot(key, storage)?;
+        self.replace(slot, V::default(), storage)
+    }
+
+    /// Stores the value of a slot that is not marked as changed, and frees the slot if it is empty.
+    fn write(&mut self, slot: Slot, storage: &mut dyn Storage) -> Result<()> {
+        let cached = self.cache.get_mut(slot);
+        let is_empty = cached.value.is_empty();
+        if cached.is_stored || !is_empty {
+            self.keyspace.write(&[], &cached.key, &cached.value, storage)?;
+        }
+        cached.is_stored = !is_empty;
+        if is_empty {
+            self.cache.remove(slot);
+        } else {
+            let heap_size = cached.value.heap_size();
+            self.cache.set_heap_size(slot, heap_size);
+        }
+        Ok(())
+    }
+
     /// Returns each slot that has changed since the last flush, once.
     pub(crate) fn next_changed(&mut self) -> Option<Slot> {
         let slot = *self.cache.dirty().get(self.reported)?;
@@ -161,18 +196,7 @@ impl<V: Value> State for Table<V> {
     fn write_back(&mut self, storage: &mut dyn Storage) -> Result<()> {
         self.reported = 0;
         for slot in self.cache.take_dirty() {
-            let cached = self.cache.get_mut(slot);
-            let is_empty = cached.value.is_empty();
-            if cached.is_stored || !is_empty {
-                self.keyspace.write(&[], &cached.key, &cached.value, storage)?;
-            }
-            cached.is_stored = !is_empty;
-            if is_empty {
-                self.cache.remove(slot);
-            } else {
-                let heap_size = cached.value.heap_size();
-                self.cache.set_heap_size(slot, heap_size);
-            }
+            self.write(slot, storage)?;
         }
         Ok(())
     }

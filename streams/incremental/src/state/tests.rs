@@ -153,3 +153,16 @@ fn timers_fire_once_and_in_order() {
     timers.write_back(&mut storage).unwrap();
     assert_eq!(storage.count(STORE), model.len());
 }
+
+#[test]
+fn timers_account_for_their_keys() {
+    let mut storage = MemoryStorage::default();
+    let mut timers = Timers::new(STORE, 1);
+    (0..10).for_each(|time| timers.set(Timestamp(time), &[0; 10_000]));
+    assert!(timers.usage().bytes > 100_000 && timers.usage().dirty_bytes > 100_000);
+    timers.evict(0, &mut storage).unwrap();
+    assert_eq!(timers.first(&mut storage).unwrap(), Some(Timestamp(0)));
+    assert!(timers.usage().bytes > 100_000);
+    while timers.pop_before(Timestamp::INFINITY, &mut storage).unwrap().is_some() {}
+    assert_eq!(timers.usage().bytes, 0);
+}

@@ -12,7 +12,7 @@ use crate::encoding::{split_time, time_key};
 
 /// The number of timers that are read from storage at a time.
 const PAGE_TIMERS: usize = 256;
-/// The approximate memory of a cached timer.
+/// The approximate memory of a cached timer, without the heap memory of its key.
 const TIMER_BYTES: usize = 80;
 /// A timer's stored value, which has no meaning.
 const PRESENT: i64 = 1;
@@ -29,6 +29,7 @@ pub(crate) struct Timers {
     /// The first key that may be only in storage, or `None` if all are cached.
     end: Option<Key>,
     unwritten: Vec<Key>,
+    usage: Usage,
     buffer: Vec<u8>,
 }
 
@@ -39,6 +40,7 @@ impl Timers {
             cached: BTreeMap::new(),
             end: Some(Key::default()),
             unwritten: Vec::new(),
+            usage: Usage::default(),
             buffer: Vec::new(),
         }
     }
@@ -50,6 +52,8 @@ impl Timers {
         self.buffer.extend_from_slice(key);
         self.cached.entry(self.buffer[..].into()).or_insert_with_key(|timer| {
             self.unwritten.push(timer.clone());
+            self.usage.bytes += timer_bytes(timer);
+            self.usage.dirty_bytes += timer_bytes(timer);
             false
         });
     }
@@ -64,7 +68,11 @@ impl Timers {
                 self.keyspace.scan(&[], bounds, Direction::Ascending, PAGE_TIMERS + 1, storage)?;
             self.end = page.get(PAGE_TIMERS).map(|(timer, _)| timer[..].into());
             for (timer, _) in page.iter().take(PAGE_TIMERS) {
-                self.cached.insert(timer[..].into(), true);
+                let timer = Key::from(&timer[..]);
+                let bytes = timer_bytes(&timer);
+                if self.cached.insert(timer, true).is_none() {
+                    self.usage.bytes += bytes;
+                }
             }
         }
         self.cached.first_key_value().map(|(timer, _)| Ok(split_time(timer)?.0)).transpose()
@@ -80,6 +88,7 @@ impl Timers {
             return Ok(None);
         }
         let Some((timer, is_stored)) = self.cached.pop_first() else { return Ok(None) };
+        self.usage.bytes -= timer_bytes(&timer);
         if is_stored {
             self.keyspace.delete(&[], &timer, storage)?;
         }
@@ -90,11 +99,11 @@ impl Timers {
 
 impl State for Timers {
     fn usage(&self) -> Usage {
-        let dirty_bytes = self.unwritten.len() * TIMER_BYTES;
-        Usage { bytes: self.cached.len() * TIMER_BYTES, dirty_bytes }
+        self.usage
     }
 
     fn write_back(&mut self, storage: &mut dyn Storage) -> Result<()> {
+        self.usage.dirty_bytes = 0;
         for timer in mem::take(&mut self.unwritten) {
             if let Some(is_stored) = self.cached.get_mut(&timer)
                 && !mem::replace(is_stored, true)
@@ -103,7 +112,7 @@ impl State for Timers {
             }
         }
         if let Some(end) = &self.end {
-            self.cached.split_off(end);
+            self.usage.bytes -= self.cached.split_off(end).keys().map(timer_bytes).sum::<usize>();
         }
         Ok(())
     }
@@ -112,9 +121,16 @@ impl State for Timers {
         if self.usage().bytes > max_bytes {
             self.write_back(storage)?;
         }
-        while self.usage().bytes > max_bytes {
-            self.end = self.cached.pop_last().map(|(timer, _)| timer);
+        while self.usage.bytes > max_bytes
+            && let Some((timer, _)) = self.cached.pop_last()
+        {
+            self.usage.bytes -= timer_bytes(&timer);
+            self.end = Some(timer);
         }
         Ok(())
     }
+}
+
+fn timer_bytes(timer: &Key) -> usize {
+    TIMER_BYTES + timer.heap_size()
 }

@@ -21,8 +21,9 @@ use xxhash_rust::xxh3::xxh3_128;
 use super::calls::{Call, Calls, Inputs, Method};
 use super::summary::Summary;
 use crate::encoding::{row_size, write_length};
-use crate::state::{ALL, Counted, Groups, Key, Slot, State, Table};
-use crate::{Direction, Storage, StoreId};
+use crate::operators::expiry::MAX_EXPIRED_PER_CALL;
+use crate::state::{ALL, Counted, Cursor, Groups, Key, Slot, State, Table};
+use crate::{Direction, Progress, Storage, StoreId};
 
 /// A sort key is shortened to this length. Values that agree in it are stored in no useful order.
 const ORDERED_KEY_BYTES: usize = 1024;
@@ -215,26 +216,37 @@ impl Collections {
         Ok(())
     }
 
-    /// Deletes the distinct values of the groups in `start..end`.
-    pub(super) fn delete_distinct(
+    /// Starts to read the distinct values of the groups in `start..end`.
+    pub(super) fn distinct_values(
         &mut self,
         start: &[u8],
         end: &[u8],
+        storage: &mut dyn Storage,
+    ) -> Result<Cursor> {
+        self.distinct.cursor(start, end, storage)
+    }
+
+    /// Deletes the next values of a cursor from [`Self::distinct_values`].
+    pub(super) fn delete_distinct(
+        &mut self,
+        cursor: &mut Cursor,
         calls: &Calls,
         storage: &mut dyn Storage,
-    ) -> Result<()> {
+    ) -> Result<Progress> {
         let has_variants =
             |call: &Call| matches!(call.method, Method::Distinct { has_variants: true, .. });
         let has_variants = calls.all.iter().any(has_variants);
-        let mut cursor = self.distinct.cursor(start, end, storage)?;
-        while let Some(slot) = self.distinct.next(&mut cursor, storage)? {
-            *self.distinct.get_mut(slot) = 0;
+        for _ in 0..MAX_EXPIRED_PER_CALL {
+            let Some(slot) = self.distinct.next(cursor, storage)? else {
+                return Ok(Progress::Done);
+            };
             if has_variants {
                 let variants = self.values.slot(self.distinct.key(slot), storage)?;
                 self.clear(variants, storage)?;
             }
+            self.distinct.replace(slot, 0, storage)?;
         }
-        Ok(())
+        Ok(Progress::More)
     }
 
     fn clear(&mut self, slot: Slot, storage: &mut dyn Storage) -> Result<()> {

@@ -12,6 +12,7 @@ use super::collections::Collections;
 use super::group::{Group, Status};
 use crate::encoding::{check_key, time_key};
 use crate::operator::{Context, Input, Operator};
+use crate::operators::expiry::MAX_EXPIRED_PER_CALL;
 use crate::state::{Cursor, Slot, State, Table, Timers};
 use crate::{Batch, Progress, StoreId};
 
@@ -51,9 +52,8 @@ pub(super) struct Aggregator {
 /// The groups that the current flush closes.
 #[derive(Debug)]
 struct Closing {
-    start: [u8; 8],
-    end: [u8; 8],
-    cursor: Cursor,
+    groups: Cursor,
+    distinct_values: Cursor,
 }
 
 /// The outcome of computing a group's row.
@@ -164,18 +164,16 @@ impl Aggregator {
         Ok(Outcome::Row)
     }
 
-    /// Emits the change of a group's row.
-    fn emit(&mut self, slot: Slot, out: &mut Batch, cx: &mut Context<'_>) -> Result<()> {
-        let row = match self.compute(slot, cx)? {
-            Outcome::Row => Some(&mut self.row),
-            Outcome::NoRow => None,
+    /// Computes the current row of a group, and returns whether it has one.
+    fn compute_or_report(&mut self, slot: Slot, cx: &mut Context<'_>) -> Result<bool> {
+        match self.compute(slot, cx)? {
+            Outcome::Row => Ok(true),
+            Outcome::NoRow => Ok(false),
             Outcome::Failed(error) => {
                 cx.failures.result(self.groups.get(slot).keys(), error);
-                None
+                Ok(false)
             }
-        };
-        self.groups.get_mut(slot).emit(row, out);
-        Ok(())
+        }
     }
 
     fn emit_changes(&mut self, out: &mut Batch, cx: &mut Context<'_>) -> Result<Progress> {
@@ -185,7 +183,8 @@ impl Aggregator {
             self.open(&[], cx)?;
         }
         while let Some(slot) = self.groups.next_changed() {
-            self.emit(slot, out, cx)?;
+            let has_row = self.compute_or_report(slot, cx)?;
+            self.groups.get_mut(slot).emit(has_row.then_some(&mut self.row), out);
             if out.is_full() {
                 return Ok(Progress::More);
             }
@@ -203,31 +202,38 @@ impl Aggregator {
         };
         while self.times.pop_before(watermark, cx.storage)?.is_some() {}
         let (start, end) = (time_key(first), time_key(watermark));
-        Ok(Some(Closing { start, end, cursor: self.groups.cursor(&start, &end, cx.storage)? }))
+        Ok(Some(Closing {
+            groups: self.groups.cursor(&start, &end, cx.storage)?,
+            distinct_values: self.collections.distinct_values(&start, &end, cx.storage)?,
+        }))
     }
 
     /// Deletes final groups without retracting their rows.
     fn close(
         &mut self,
-        mut closing: Closing,
+        closing: &mut Closing,
         out: &mut Batch,
         cx: &mut Context<'_>,
     ) -> Result<Progress> {
-        while let Some(slot) = self.groups.next(&mut closing.cursor, cx.storage)? {
+        let calls = Arc::clone(&self.config.calls);
+        for _ in 0..MAX_EXPIRED_PER_CALL {
+            let Some(slot) = self.groups.next(&mut closing.groups, cx.storage)? else {
+                let values = &mut closing.distinct_values;
+                return self.collections.delete_distinct(values, &calls, cx.storage);
+            };
             if self.config.emits_on_close {
                 self.check_shape(slot)?;
-                self.emit(slot, out, cx)?;
+                if self.compute_or_report(slot, cx)? {
+                    out.push(self.row.drain(..), 1);
+                }
             }
-            self.collections.delete_group(self.groups.key(slot), &self.config.calls, cx.storage)?;
-            *self.groups.get_mut(slot) = Group::default();
+            self.collections.delete_group(self.groups.key(slot), &calls, cx.storage)?;
+            self.groups.replace(slot, Group::default(), cx.storage)?;
             if out.is_full() {
-                self.closing = Some(closing);
-                return Ok(Progress::More);
+                break;
             }
         }
-        let Closing { start, end, .. } = closing;
-        self.collections.delete_distinct(&start, &end, &self.config.calls, cx.storage)?;
-        Ok(Progress::Done)
+        Ok(Progress::More)
     }
 }
 
@@ -270,16 +276,16 @@ impl Operator for Aggregator {
     }
 
     fn flush(&mut self, out: &mut Batch, cx: &mut Context<'_>) -> Result<Progress> {
-        if let Some(closing) = self.closing.take() {
-            return self.close(closing, out, cx);
+        if self.closing.is_none() {
+            if !self.config.emits_on_close && self.emit_changes(out, cx)? == Progress::More {
+                return Ok(Progress::More);
+            }
+            self.closing = self.start_closing(cx)?;
         }
-        if !self.config.emits_on_close && self.emit_changes(out, cx)? == Progress::More {
-            return Ok(Progress::More);
-        }
-        match self.start_closing(cx)? {
-            Some(closing) => self.close(closing, out, cx),
-            None => Ok(Progress::Done),
-        }
+        let Some(mut closing) = self.closing.take() else { return Ok(Progress::Done) };
+        let progress = self.close(&mut closing, out, cx)?;
+        self.closing = (progress == Progress::More).then_some(closing);
+        Ok(progress)
     }
 
     fn watermark(&self, column: usize, cx: &Context<'_>) -> Option<Timestamp> {

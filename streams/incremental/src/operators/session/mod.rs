@@ -17,6 +17,7 @@ use sql::plan::{TimeWindow, WindowShape};
 use sql_types::{Datum, Error, Result, SqlState, Timestamp};
 
 use self::rows::{Pass, SessionRows, Shape};
+use super::expiry::MAX_EXPIRED_PER_CALL;
 use crate::encoding::set_key;
 use crate::operator::{Context, Input, Operator};
 use crate::plan::{Planner, Step, Stream, names};
@@ -139,33 +140,31 @@ impl Sessions {
             }
             return Ok(Some(Pass::new(partition, session, false)));
         }
-        match cx.watermark(0, self.time) {
-            Some(watermark) => self.next_closed(watermark, cx.storage),
-            None => Ok(None),
-        }
+        Ok(None)
     }
 
-    fn next_closed(
+    /// Handles a timer, and returns the pass that closes a session, if one is final.
+    fn fire(
         &mut self,
+        time: Timestamp,
+        partition: Key,
         watermark: Timestamp,
         storage: &mut dyn Storage,
     ) -> Result<Option<Pass>> {
-        while let Some((time, partition)) = self.timers.pop_before(watermark, storage)? {
-            let slot = self.deadlines.slot(&partition, storage)?;
-            if *self.deadlines.get(slot) != Some(time.0) {
-                continue;
-            }
-            let session = self.rows.find(&partition, i64::MIN, storage)?;
-            *self.deadlines.get_mut(slot) = session.map(|session| session.last + self.gap);
-            let Some(session) = session else { continue };
-            // If this session closes now, the timer fires again and finds the next one.
-            let end = Timestamp(session.last + self.gap);
-            self.timers.set(end, &partition);
-            if end < watermark {
-                return Ok(Some(Pass::new(partition, session, true)));
-            }
+        let slot = self.deadlines.slot(&partition, storage)?;
+        if *self.deadlines.get(slot) != Some(time.0) {
+            return Ok(None);
         }
-        Ok(None)
+        let session = self.rows.find(&partition, i64::MIN, storage)?;
+        let deadline = session.map(|session| session.last + self.gap);
+        if deadline != Some(time.0) {
+            self.deadlines.replace(slot, deadline, storage)?;
+        }
+        let Some(session) = session else { return Ok(None) };
+        // If this session closes now, the timer fires again and finds the next one.
+        let end = Timestamp(session.last + self.gap);
+        self.timers.set(end, &partition);
+        Ok((end < watermark).then(|| Pass::new(partition, session, true)))
     }
 }
 
@@ -185,13 +184,22 @@ impl Operator for Sessions {
     }
 
     fn flush(&mut self, out: &mut Batch, cx: &mut Context<'_>) -> Result<Progress> {
-        while let Some(mut pass) = self.next_pass(cx)? {
+        let watermark = cx.watermark(0, self.time).unwrap_or(Timestamp::NEG_INFINITY);
+        for _ in 0..MAX_EXPIRED_PER_CALL {
+            let mut pass = self.next_pass(cx)?;
+            if pass.is_none() {
+                let Some((time, partition)) = self.timers.pop_before(watermark, cx.storage)? else {
+                    return Ok(Progress::Done);
+                };
+                pass = self.fire(time, partition, watermark, cx.storage)?;
+            }
+            let Some(mut pass) = pass else { continue };
             if self.rows.apply(&mut pass, out, cx.storage)? == Progress::More {
                 self.paused = Some(pass);
-                return Ok(Progress::More);
+                break;
             }
         }
-        Ok(Progress::Done)
+        Ok(Progress::More)
     }
 
     /// A row at the watermark extends a session that ends there, but none that ends earlier.

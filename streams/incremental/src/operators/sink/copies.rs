@@ -69,11 +69,7 @@ impl Operator for Copies {
     }
 
     fn flush(&mut self, _: &mut Batch, cx: &mut Context<'_>) -> Result<Progress> {
-        self.expiry.run(cx, &mut |key, storage| {
-            let slot = self.counts.slot(key, storage)?;
-            *self.counts.get_mut(slot) = 0;
-            Ok(())
-        })
+        self.expiry.run(cx, &mut |key, storage| self.counts.remove(key, storage))
     }
 
     fn states(&mut self) -> Vec<&mut dyn State> {

@@ -78,11 +78,7 @@ impl Operator for First {
                 return Ok(Progress::More);
             }
         }
-        self.expiry.run(cx, &mut |partition, storage| {
-            let slot = self.winners.slot(partition, storage)?;
-            self.winners.get_mut(slot).row = None;
-            Ok(())
-        })
+        self.expiry.run(cx, &mut |partition, storage| self.winners.remove(partition, storage))
     }
 
     fn watermark(&self, column: usize, cx: &Context<'_>) -> Option<Timestamp> {

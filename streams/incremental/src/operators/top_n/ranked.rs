@@ -174,8 +174,7 @@ impl Operator for Ranked {
             }
         }
         self.expiry.run(cx, &mut |partition, storage| {
-            let slot = self.summaries.slot(partition, storage)?;
-            *self.summaries.get_mut(slot) = Summary::default();
+            self.summaries.remove(partition, storage)?;
             clear(&mut self.rows, partition, storage)
         })
     }
