@@ -1,7 +1,9 @@
 //! Helpers that run SQL through the [`Driver`], and the tests of whole dataflows.
 
+mod memory;
 mod planning;
 mod streams;
+mod time;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
