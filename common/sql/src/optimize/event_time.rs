@@ -1,8 +1,8 @@
 //! Keeps filters from removing the watermark that an operator needs.
 //!
 //! A filter on the current time retracts rows of any age, so its result has no watermark. A
-//! correlated filter becomes a join, which usually has none either. Below a window's aggregate or an
-//! interval join, both would keep that operator's state from expiring.
+//! correlated filter becomes a join, which usually has none either. Below a window's aggregate or
+//! an interval join, both would keep that operator's state from expiring.
 
 use sql_expr::{Comparison, Expr, ExprKind, Volatility};
 use sql_types::Type;

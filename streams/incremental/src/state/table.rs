@@ -82,8 +82,8 @@ impl<V: Value> Table<V> {
         &mut self.cache.get_mut(slot).value
     }
 
-    /// Replaces a value, and invalidates its slot. Unless the value has other changes, it is written
-    /// immediately, so that a flush can replace more values than fit in memory.
+    /// Replaces a value, and invalidates its slot. Unless the value has other changes, it is
+    /// written immediately, so that a flush can replace more values than fit in memory.
     pub(crate) fn replace(
         &mut self,
         slot: Slot,

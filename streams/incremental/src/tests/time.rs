@@ -51,7 +51,8 @@ const STAGES: &[&str] = &[
     TEMPORAL_JOIN,
 ];
 
-const TEMPORAL_JOIN: &str = "SELECT a.k, rates.n, a.ts FROM $ a LEFT JOIN rates FOR SYSTEM_TIME AS OF a.ts ON a.k = rates.k";
+const TEMPORAL_JOIN: &str = "SELECT a.k, rates.n, a.ts FROM $ a
+    LEFT JOIN rates FOR SYSTEM_TIME AS OF a.ts ON a.k = rates.k";
 const TEMPORAL_JOIN_IN_BATCH: &str = "SELECT a.k, (
         SELECT h.n FROM history h WHERE h.k = a.k AND h.ts <= a.ts ORDER BY h.ts DESC LIMIT 1
     ) AS n, a.ts FROM $ a";
