@@ -197,6 +197,9 @@ fn pool(function: &Function, index: usize, ty: &Type) -> Option<&'static str> {
 fn call(name: &str, args: &[String]) -> String {
     let is_operator = !name.starts_with(|first: char| first.is_ascii_alphabetic());
     match (name, args) {
+        // PostgreSQL calls the C library, whose last digit is often wrong. Ours is correctly rounded.
+        ("cbrt", [value]) => format!("cbrt({value})::real::double precision"),
+        ("||/", [value]) => format!("(||/ {value})::real::double precision"),
         (_, [operand]) if is_operator => format!("{name} {operand}"),
         (_, [left, right]) if is_operator => format!("{left} {name} {right}"),
         ("extract", [unit, value]) => format!("extract({unit} FROM {value})"),
