@@ -1,4 +1,4 @@
-# Writes a line "region,orders,total" for each change; the last line of a region is its row.
+# Writes a line "region,orders,total" for each change, or "null" when a region is removed.
 apiVersion: vltava.dev/v1alpha1
 kind: Connector
 metadata:

@@ -381,6 +381,11 @@ impl Reader<'_, '_> {
             Token::Word(word) if sign.is_empty() => fold(&word.to_ident(self.span())),
             _ => return Err(self.expected("a string or a number")),
         };
+        if name == "connector" && value.eq_ignore_ascii_case("upsert-kafka") {
+            let alternative = "remove the option, since a table with a PRIMARY KEY reads upserts, and an \
+                 updating view writes them";
+            return Err(Error::unsupported("Flink's 'upsert-kafka'", alternative).at(location));
+        }
         self.advance();
         Ok(TopicOption { name, value, location })
     }

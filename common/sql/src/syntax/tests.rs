@@ -86,6 +86,7 @@ fn accepts_valid_text() {
         "SELECT 'a'\n'b' /* nested /* comment */ */",
         "SET TIME ZONE 'Europe/Prague'",
         "EXPLAIN (SELECT 1)",
+        "SELECT 1 FROM t WINDOW tumbling AS (ORDER BY a)",
     ] {
         only(sql);
     }
@@ -105,6 +106,8 @@ fn errors_name_the_place_and_the_remedy() {
         ("CREATE VIEW v AS SELECT 1 CREATE VIEW", "separate statements with a semicolon"),
         ("CREATE TABLE t (a int PRIMARY KEY, PRIMARY KEY (a))", "only one PRIMARY KEY"),
         ("CREATE SOURCE s (t timestamp, WATERMARK FOR t AS now())", "watermark is not supported"),
+        ("CREATE TABLE t (a int) WITH ('connector' = 'upsert-kafka')", "remove the option"),
+        ("SELECT a FROM t WINDOW TUMBLING (SIZE 1 MINUTE) GROUP BY a", "write FROM TUMBLE("),
         ("INSERT INTO t VALUES (1)", "INSERT is not supported"),
     ] {
         let message = parse(sql).unwrap_err().to_string();

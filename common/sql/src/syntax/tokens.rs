@@ -229,6 +229,17 @@ fn reject_unsupported_clauses(tokens: &[TokenWithSpan]) -> Result<()> {
         };
         return Err(error.at(start(first.span)));
     }
+    for [window, kind, open] in tokens.array_windows() {
+        if is_word(&window.token, "window")
+            && is_any_word(&kind.token, &["tumbling", "hopping", "session"])
+            && open.token == Token::LParen
+        {
+            let alternative = "write FROM TUMBLE(relation, column, INTERVAL '1 minute'), HOP(..) \
+                               or SESSION(..), and GROUP BY window_start";
+            let error = Error::unsupported("ksqlDB's WINDOW clause", alternative);
+            return Err(error.at(start(window.span)));
+        }
+    }
     Ok(())
 }
 

@@ -21,8 +21,9 @@ pub(super) struct Csv {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Line {
     Row,
-    /// A header or a blank line.
-    Skipped,
+    Blank,
+    /// A header that lists the columns in their order.
+    Header,
     /// A header that differs from the columns at this index.
     WrongHeader(usize),
 }
@@ -70,7 +71,7 @@ impl Csv {
     pub(super) fn classify(&self, cells: &[Cow<'_, str>], columns: &[Field]) -> Line {
         let is_empty_line = cells.len() == 1 && columns.len() > 1;
         if (self.has_header || is_empty_line) && are_blank(cells) {
-            return Line::Skipped;
+            return Line::Blank;
         }
         let is_named = |column: &&Field| cells.iter().any(|cell| is_name(cell, &column.name));
         if !self.has_header || 2 * columns.iter().filter(is_named).count() <= columns.len() {
@@ -79,7 +80,7 @@ impl Csv {
         let pairs = cells.iter().zip(columns);
         let matching = pairs.take_while(|(cell, column)| is_name(cell, &column.name)).count();
         if matching == columns.len() && cells.get(matching..).is_some_and(are_blank) {
-            Line::Skipped
+            Line::Header
         } else {
             Line::WrongHeader(matching)
         }

@@ -204,6 +204,22 @@ pub(in crate::codec) fn members<'a, const N: usize>(
     Ok(found)
 }
 
+/// Returns the names of the first `limit` members of `text`, if it is an object.
+pub(in crate::codec) fn member_names(text: &str, limit: usize) -> Result<Vec<String>> {
+    let mut names = Vec::new();
+    let mut cursor = Cursor::new(text);
+    if cursor.peek()? != b'{' {
+        return Ok(names);
+    }
+    cursor.open()?;
+    let mut buffer = String::new();
+    while names.len() < limit && cursor.has_item(b'}', names.is_empty())? {
+        names.push(cursor.name(&mut buffer)?.to_owned());
+        cursor.skip()?;
+    }
+    Ok(names)
+}
+
 /// Checks the digits of the `\u` escapes, which the tokenizer does not.
 fn check_escapes(mut content: &str) -> Option<()> {
     while let Some((_, escape)) = content.split_once('\\') {

@@ -8,7 +8,7 @@ mod read;
 mod tests;
 mod write;
 
-pub(super) use self::cursor::{members, validate};
+pub(super) use self::cursor::{member_names, members, validate};
 pub(super) use self::envelope::{Envelopes, describe_schema};
 pub(super) use self::plan::{ObjectPlan, ValuePlan};
 pub(super) use self::read::{Reader, Scratch};

@@ -16,6 +16,10 @@ const PLACEHOLDER: &str = "__debezium_unavailable_value";
 const PLACEHOLDER_UUID: Uuid = Uuid(0xb68a35a7_17ad_35b3_af2a_ae46edb4545a_u128.to_be_bytes());
 /// Names a field whose null stands for such a value.
 const UNAVAILABLE_HEADER: &str = "__vltava.unavailable";
+/// The fields of an event. A relation that declares one of them reads events as they are.
+pub(super) const EVENT_FIELDS: [&str; 3] = ["op", "before", "after"];
+/// The field with which an unwrapped event marks its row as deleted.
+pub(super) const DELETED_FIELD: &str = "__deleted";
 
 #[derive(Debug)]
 pub(super) enum Change<'a> {
@@ -33,7 +37,7 @@ pub(super) enum Change<'a> {
 
 impl<'a> Change<'a> {
     pub(super) fn parse(event: &'a Payload<'_>) -> Result<Self> {
-        let [operation, before, after] = members(event, ["op", "before", "after"])?;
+        let [operation, before, after] = members(event, EVENT_FIELDS)?;
         let operation = match &operation {
             Some(Payload::Json(text, _)) => text.trim_matches('"'),
             Some(Payload::Connect(Cow::Borrowed(Value::String(text)), _)) => text.as_str(),
@@ -53,6 +57,47 @@ impl<'a> Change<'a> {
     }
 }
 
+/// Rejects a change event that is read as a row, because its columns would be null.
+pub(super) fn reject_event(payload: &Payload<'_>) -> Result<()> {
+    let is_event = may_have_field(payload, "op")
+        && Change::parse(payload).is_ok()
+        && matches!(members(payload, ["source"])?, [Some(source)] if source.has_fields());
+    if !is_event {
+        return Ok(());
+    }
+    Err(invalid_data("it is a change event, not a row").with_hint(
+        "declare a table WITH (envelope = 'debezium'), or a column \"op\" to read the event itself",
+    ))
+}
+
+/// Returns whether an unwrapped event marks its row as deleted.
+#[inline]
+pub(super) fn is_marked_deleted(payload: &Payload<'_>) -> Result<bool> {
+    if !may_have_field(payload, DELETED_FIELD) {
+        return Ok(false);
+    }
+    Ok(match members(payload, [DELETED_FIELD])? {
+        [Some(Payload::Json(text, _))] => text.trim_matches('"') == "true",
+        [Some(Payload::Connect(value, _))] => match &*value {
+            Value::String(text) => text.as_str() == "true",
+            other => matches!(other, Value::Boolean(true)),
+        },
+        _ => false,
+    })
+}
+
+/// Avoids parsing most JSON a second time.
+#[inline]
+fn may_have_field(payload: &Payload<'_>, name: &str) -> bool {
+    match payload {
+        Payload::Json(text, _) => text.contains(name),
+        Payload::Connect(value, _) => {
+            matches!(&**value, Value::Struct(record) if record.get(name).is_some())
+        }
+        Payload::Csv(..) | Payload::Raw => false,
+    }
+}
+
 /// Returns the error for [`Change::Truncate`], which does not name the rows that it deletes.
 #[cold]
 pub(super) fn truncated() -> Error {
@@ -63,11 +108,14 @@ pub(super) fn truncated() -> Error {
 }
 
 /// Returns the members with these names that are not null.
-fn members<'a>(event: &'a Payload<'_>, names: [&str; 3]) -> Result<[Option<Payload<'a>>; 3]> {
+fn members<'a, const N: usize>(
+    event: &'a Payload<'_>,
+    names: [&str; N],
+) -> Result<[Option<Payload<'a>>; N]> {
     let schema_of = |schema: &Option<Schema>, name: &str| -> Option<Schema> {
         Some(schema.as_ref()?.field(name)?.1.clone())
     };
-    let found = match event {
+    let found: [Option<Payload<'a>>; N] = match event {
         Payload::Json(text, schema) => {
             let texts = json::members(text, names)?;
             std::array::from_fn(|i| Some(Payload::Json(texts[i]?, schema_of(schema, names[i]))))
@@ -76,7 +124,7 @@ fn members<'a>(event: &'a Payload<'_>, names: [&str; 3]) -> Result<[Option<Paylo
             let Value::Struct(record) = &**value else { return None };
             Some(Payload::Connect(Cow::Borrowed(record.get(name)?), schema_of(schema, name)))
         }),
-        Payload::Csv(..) | Payload::Raw => [None, None, None],
+        Payload::Csv(..) | Payload::Raw => names.map(|_| None),
     };
     Ok(found.map(|member| member.filter(|member| !member.is_null())))
 }

@@ -1,12 +1,14 @@
 //! Reads the columns that come from the key of a record.
 
+use std::mem;
+
 use bytes::Bytes;
 use sql_types::{Datum, Result};
 
 use super::columns::{FieldReader, WholeReader};
 use super::payload::{Parser, Payload};
 use crate::codec::scalar::Settings;
-use crate::codec::within;
+use crate::codec::{invalid_data, within};
 
 #[derive(Clone, Debug)]
 pub(super) struct KeyReader {
@@ -21,6 +23,10 @@ pub(super) struct KeyReader {
     pub(super) identity: Vec<usize>,
     /// The fields of the current key, in the slots of a row.
     pub(super) found: Vec<Option<Datum>>,
+    /// The row that a tombstone with the current key would delete.
+    pub(super) deleted: Vec<Option<Datum>>,
+    /// Whether the option `key.unrelated` declares that the key does not identify a row.
+    pub(super) is_unrelated: bool,
 }
 
 impl KeyReader {
@@ -41,6 +47,37 @@ impl KeyReader {
     /// Returns whether `row` has every field that identifies it.
     pub(super) fn is_identified(&self, row: &[Option<Datum>]) -> bool {
         self.identity.iter().all(|slot| row[*slot].as_ref().is_some_and(|value| !value.is_null()))
+    }
+
+    /// Rejects a row if a tombstone with its record's key would delete another row.
+    ///
+    /// A key that cannot be read as a primary key is accepted, because its tombstone fails.
+    pub(super) fn check(
+        &mut self,
+        key: Option<&Bytes>,
+        settings: &Settings,
+        row: &[Option<Datum>],
+    ) -> Result<()> {
+        let Some(key) = key else { return Ok(()) };
+        if self.is_unrelated || self.identity.is_empty() {
+            return Ok(());
+        }
+        let mut deleted = mem::take(&mut self.deleted);
+        deleted.fill(None);
+        let is_other_row = self.read_fields(key, settings, &mut deleted).is_ok()
+            && self.is_identified(&deleted)
+            && self.identity.iter().any(|slot| {
+                let values = deleted[*slot].as_ref().zip(row[*slot].as_ref());
+                values.is_some_and(|(in_key, in_row)| in_key.sql_cmp(in_row).is_ne())
+            });
+        self.deleted = deleted;
+        if !is_other_row {
+            return Ok(());
+        }
+        Err(invalid_data("the record's key differs from the row's primary key").with_hint(
+            "declare the record's key as the PRIMARY KEY, or set WITH ('key.unrelated' = 'true') \
+             if no tombstone deletes a row",
+        ))
     }
 
     fn read_wholes(

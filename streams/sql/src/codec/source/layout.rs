@@ -4,6 +4,8 @@ use connect_api::Role;
 use sql::relation::{Definition, Envelope, Format, Origin, Source};
 use sql_types::{Error, Field, Result, SqlState, Zone};
 
+use super::absent::AbsentColumns;
+use super::change::{DELETED_FIELD, EVENT_FIELDS};
 use super::columns::{FieldReader, WholeReader};
 use super::key::KeyReader;
 use super::metadata::Metadata;
@@ -46,29 +48,40 @@ pub(super) fn plan(
     let inherited = (topic.value_format)
         .filter(|format| matches!(format, Format::Csv | Format::Text | Format::Bytes));
     let key_parser = Parser::new(Role::Key, topic.key_format.or(inherited), schemas, &mut options)?;
+    let is_table = source.primary_key.is_some();
+    let is_key_unrelated = is_table && options.flag("key.unrelated")?;
     options.finish()?;
 
     if has_events && !parser.has_names() {
         return Err(invalid("change events cannot have the format 'csv', 'text' or 'bytes'"));
     }
-    if has_events && source.primary_key.is_none() {
+    if has_events && !is_table {
         let error = invalid("the change events of this topic have no key");
         return Err(error.with_hint("declare it with CREATE TABLE name (*, PRIMARY KEY (..))"));
     }
-    if !has_events && layout.with(&Origin::Field).any(|i| layout.columns[i].name == "schema") {
+    if !has_events && layout.has_field("schema") {
         parser.keep_envelopes();
     }
 
     let identity = layout.identity();
+    let fields = layout.field_reader(|_| true);
+    let absent = AbsentColumns::new(&input.relation.name, fields.needed());
+    let has_whole_value = source.origins.contains(&Origin::Value);
+    let reads_events =
+        has_events || has_whole_value || EVENT_FIELDS.iter().any(|name| layout.has_field(name));
     let rows = RowReader {
         settings,
-        fields: layout.field_reader(|_| true),
+        fields,
+        absent,
         identity_fields: layout.field_reader(|index| identity.contains(&index)),
         wholes: layout.whole_readers(&Origin::Value),
-        has_whole_value: source.origins.contains(&Origin::Value),
-        key: layout.key_reader(key_parser, &identity),
+        has_whole_value,
+        key: layout.key_reader(key_parser, &identity, is_key_unrelated),
         metadata: layout.metadata(),
-        is_table: source.primary_key.is_some(),
+        is_table,
+        reads_events,
+        applies_deleted_field: is_table && !layout.has_field(DELETED_FIELD),
+        wrong_header: None,
     };
     let row = vec![None; input.columns.len()];
     Ok(SourceDecoder { parser, has_events, rows, deleted: row.clone(), row })
@@ -81,6 +94,10 @@ impl Layout<'_> {
 
     fn with(&self, origin: &Origin) -> impl Iterator<Item = usize> {
         (0..self.columns.len()).filter(move |&index| self.source.origins[index] == *origin)
+    }
+
+    fn has_field(&self, name: &str) -> bool {
+        self.with(&Origin::Field).any(|index| self.columns[index].name == name)
     }
 
     /// Returns the columns of the value that the primary key consists of or is generated from.
@@ -116,14 +133,16 @@ impl Layout<'_> {
         self.with(origin).filter_map(|index| self.whole_reader(index)).collect()
     }
 
-    fn key_reader(&self, parser: Parser, identity: &[usize]) -> KeyReader {
-        let fields = if parser.is_csv() {
+    fn key_reader(&self, parser: Parser, identity: &[usize], is_unrelated: bool) -> KeyReader {
+        let fields = if is_unrelated {
+            self.field_reader(|index| !identity.contains(&index))
+        } else if parser.is_csv() {
             FieldReader::new(identity.iter().map(|&i| (self.columns[i].clone(), self.slot(i))))
         } else {
             self.field_reader(|_| true)
         };
         let only_column = match self.source.primary_key.as_deref() {
-            Some(&[index]) if identity == [index] => self.whole_reader(index),
+            Some(&[index]) if identity == [index] && !is_unrelated => self.whole_reader(index),
             _ => None,
         };
         KeyReader {
@@ -133,6 +152,8 @@ impl Layout<'_> {
             wholes: self.whole_readers(&Origin::Key),
             identity: identity.iter().filter_map(|&index| self.slot(index)).collect(),
             found: vec![None; self.projection.len()],
+            deleted: vec![None; self.projection.len()],
+            is_unrelated,
         }
     }
 

@@ -8,6 +8,7 @@
 //! |---|---|
 //! | A value | An insertion, which in a table replaces the row with the same primary key |
 //! | A tombstone, or the JSON `null` | In a table, a deletion |
+//! | A value whose undeclared `__deleted` is true | In a table, a deletion |
 //! | An event `c`, `r` or `u` | An insertion of `after`, and a deletion if the key has changed |
 //! | An event `d` | A deletion |
 //! | An event `t` | None. The task stops |
@@ -15,6 +16,7 @@
 //! A deletion has only the primary key and the record's metadata. The rest of `before` is not
 //! used, because PostgreSQL's connector fills it with zeros unless the whole old row is logged.
 
+mod absent;
 mod change;
 mod columns;
 mod key;
@@ -26,6 +28,7 @@ use sql_incremental::{Batch, Source};
 use sql_types::{Datum, Error, Result, Zone};
 use streams::Input;
 
+use self::absent::AbsentColumns;
 use self::change::Change;
 use self::columns::{FieldReader, WholeReader};
 use self::key::KeyReader;
@@ -98,6 +101,9 @@ impl SourceDecoder {
             if !rows.is_table {
                 return Ok(Decoded::Tombstone);
             }
+            if rows.key.is_unrelated {
+                return if *has_events { Ok(Decoded::Skipped) } else { Err(unrelated_key()) };
+            }
             if rows.read_deletion(input, None, deleted)? {
                 return Ok(push(deleted, -1, batch));
             }
@@ -105,10 +111,17 @@ impl SourceDecoder {
             return if *has_events { Ok(Decoded::Skipped) } else { Err(unidentified()) };
         };
         if !*has_events {
-            if let Some(outcome) = rows.classify(&payload) {
-                return Ok(outcome);
+            if rows.skips_line(&payload)? {
+                return Ok(Decoded::Skipped);
+            }
+            if rows.applies_deleted_field && change::is_marked_deleted(&payload)? {
+                if !rows.read_deletion(input, Some(&payload), deleted)? {
+                    return Err(unidentified());
+                }
+                return Ok(push(deleted, -1, batch));
             }
             rows.read_insertion(input, &payload, &payload, row)?;
+            rows.key.check(input.key.as_ref(), &rows.settings, row)?;
             return Ok(push(row, 1, batch));
         }
         match Change::parse(&payload)? {
@@ -118,6 +131,8 @@ impl SourceDecoder {
                     && rows.read_old_key(input, before, row, deleted)?
                 {
                     push(deleted, -1, batch);
+                } else {
+                    rows.key.check(input.key.as_ref(), &rows.settings, row)?;
                 }
                 Ok(push(row, 1, batch))
             }
@@ -145,11 +160,25 @@ fn unidentified() -> Error {
         .with_hint("declare the fields of the record's key as the PRIMARY KEY")
 }
 
+#[cold]
+fn unrelated_key() -> Error {
+    invalid_data("the tombstone identifies no row, because the option \"key.unrelated\" is set")
+        .with_hint("declare the record's key as the PRIMARY KEY, and remove the option")
+}
+
+#[cold]
+fn wrong_header(subject: &str, index: usize) -> Error {
+    let cell = index + 1;
+    invalid_data(format_args!("{subject} differs from the declared columns in cell {cell}"))
+        .with_hint("send the header and its rows again, with the columns in the declared order")
+}
+
 /// Fills the slots of a row, which must be empty.
 #[derive(Clone, Debug)]
 struct RowReader {
     settings: Settings,
     fields: FieldReader,
+    absent: AbsentColumns,
     /// Reads only the fields that identify a row.
     identity_fields: FieldReader,
     /// The columns that hold the whole value.
@@ -159,20 +188,35 @@ struct RowReader {
     key: KeyReader,
     metadata: Vec<(usize, Metadata)>,
     is_table: bool,
+    /// Whether change events are expected, either as changes or as rows.
+    reads_events: bool,
+    /// Whether the field `__deleted` deletes a row. As a column, it is left to the views.
+    applies_deleted_field: bool,
+    /// The index at which the task's latest CSV header differs from the columns.
+    wrong_header: Option<usize>,
 }
 
 impl RowReader {
-    /// Returns the outcome for a line of a CSV file that is not a row.
+    /// Returns whether the payload is a line of a CSV file that is not a row.
+    ///
+    /// The rows after a wrong header fail, because their cells would fill the wrong columns. They
+    /// are not reordered, because other tasks and a restarted one do not know the header.
     #[inline]
-    fn classify(&self, payload: &Payload<'_>) -> Option<Decoded> {
-        let Payload::Csv(csv, cells) = payload else { return None };
+    fn skips_line(&mut self, payload: &Payload<'_>) -> Result<bool> {
+        let Payload::Csv(csv, cells) = payload else { return Ok(false) };
         match csv.classify(cells, self.fields.columns()) {
-            Line::Row => None,
-            Line::Skipped => Some(Decoded::Skipped),
+            Line::Row => match self.wrong_header {
+                Some(index) => Err(wrong_header("the CSV header before this row", index)),
+                None => Ok(false),
+            },
+            Line::Blank => Ok(true),
+            Line::Header => {
+                self.wrong_header = None;
+                Ok(true)
+            }
             Line::WrongHeader(index) => {
-                let cell = index + 1;
-                let error = invalid_data(format_args!("the CSV header differs in column {cell}"));
-                Some(Decoded::Stop(error.with_hint("declare the columns as the header lists them")))
+                self.wrong_header = Some(index);
+                Err(wrong_header("the CSV header", index))
             }
         }
     }
@@ -187,6 +231,9 @@ impl RowReader {
     ) -> Result<()> {
         if !self.fields.columns().is_empty() && self.expects_fields(fields) {
             self.fields.read(fields, &self.settings, row)?;
+            if !self.reads_events && self.fields.needed().any(|(_, slot)| row[slot].is_none()) {
+                change::reject_event(fields)?;
+            }
         } else if let Payload::Json(text, _) = fields {
             json::validate(text)?;
         }
@@ -199,7 +246,9 @@ impl RowReader {
                 change::check_available(column, row[slot].as_ref(), input)?;
             }
         }
-        self.complete(input, row)
+        self.complete(input, row)?;
+        self.absent.observe(fields, self.fields.columns(), row);
+        Ok(())
     }
 
     /// A value that is one column needs no fields, because the others can all be in the key.

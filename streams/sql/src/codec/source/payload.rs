@@ -18,6 +18,8 @@ use crate::codec::registry::{Registry, Requests, Schemas, WriterSchema};
 use crate::codec::scalar::utf8;
 
 const BYTE_ORDER_MARK: char = '\u{feff}';
+/// The number of fields that are searched for a suggestion.
+const MAX_FIELD_NAMES: usize = 256;
 
 /// A key or a value, or a part of one.
 #[derive(Debug)]
@@ -45,6 +47,19 @@ impl Payload<'_> {
             Self::Connect(value, _) => matches!(**value, Value::Struct(_)),
             Self::Csv(..) => true,
             Self::Raw => false,
+        }
+    }
+
+    /// Returns the names of the first fields.
+    pub(super) fn field_names(&self) -> Vec<String> {
+        match self {
+            Self::Json(text, _) => json::member_names(text, MAX_FIELD_NAMES).unwrap_or_default(),
+            Self::Connect(value, _) => {
+                let Value::Struct(record) = &**value else { return Vec::new() };
+                let fields = record.schema().fields().iter().take(MAX_FIELD_NAMES);
+                fields.map(|field| field.name.clone()).collect()
+            }
+            Self::Csv(..) | Self::Raw => Vec::new(),
         }
     }
 }

@@ -82,7 +82,7 @@ fn errors_contain_no_record_data() {
 fn tombstones_delete_by_any_form_of_key() {
     Reader::new("CREATE TABLE t (id text PRIMARY KEY, n int)").check(&[
         (Some("a"), Some(r#"{"n":1}"#), "+a|1"),
-        (Some("other"), Some(r#"{"id":"a","n":1}"#), "+a|1"),
+        (Some("a"), Some(r#"{"id":"a","n":1}"#), "+a|1"),
         (Some("a"), None, "-a|NULL"),
         (Some("007"), Some("null"), "-007|NULL"),
         (Some("\"a\""), None, "-a|NULL"),
@@ -90,6 +90,62 @@ fn tombstones_delete_by_any_form_of_key() {
         (Some(r#"{"other":"a"}"#), None, "error: the record deletes a row"),
         (None, None, "error: the record deletes a row"),
     ]);
+}
+
+#[test]
+fn rejects_rows_whose_record_key_is_another_primary_key() {
+    let sql = "CREATE TABLE t (id int PRIMARY KEY)";
+    let row = Some(r#"{"id":100}"#);
+    let error = "error: the record's key differs";
+    Reader::new(sql).check(&[
+        (Some("7"), row, error),
+        (Some(r#"{"id":7}"#), row, error),
+        (Some("100"), row, "+100"),
+        (Some("cust-5"), row, "+100"),
+        (Some("cust-5"), None, "error: the record's key: column"),
+    ]);
+    Reader::new("CREATE TABLE t (id text PRIMARY KEY)").check(&[(Some("cust-100"), row, error)]);
+    Reader::new(&format!("{sql} WITH ('key.unrelated' = 'true')")).check(&[
+        (Some("7"), row, "+100"),
+        (Some("7"), None, "error: the tombstone identifies no row"),
+    ]);
+}
+
+#[test]
+fn rejects_change_events_without_an_envelope() {
+    let key = Some(r#"{"id":1}"#);
+    let created = Some(r#"{"before":null,"after":{"id":1,"n":5},"source":{},"op":"c"}"#);
+    let deleted = Some(r#"{"before":{"id":1},"after":null,"source":{},"op":"d"}"#);
+    Reader::new("CREATE TABLE t (id int PRIMARY KEY, n int)").check(&[
+        (key, created, "error: it is a change event"),
+        (key, deleted, "error: it is a change event"),
+        (key, Some(r#"{"op":"d","source":"web"}"#), "+1|NULL"),
+    ]);
+    Reader::new("CREATE SOURCE s (op text, n int)").check(&[(key, created, "+c|NULL")]);
+}
+
+#[test]
+fn deleted_field_deletes_a_row_unless_it_is_a_column() {
+    let deleted = Some(r#"{"id":1,"n":5,"__deleted":"true"}"#);
+    Reader::new("CREATE TABLE t (id int PRIMARY KEY, n int)").check(&[
+        (None, Some(r#"{"id":1,"n":5,"__deleted":"false"}"#), "+1|5"),
+        (None, deleted, "-1|NULL"),
+    ]);
+    let sql = "CREATE TABLE t (id int PRIMARY KEY, __deleted text)";
+    Reader::new(sql).check(&[(None, deleted, "+1|true")]);
+}
+
+#[test]
+fn rows_fail_between_a_reordered_header_and_the_next_correct_one() {
+    Reader::new("CREATE SOURCE s (a text, b text) WITH (format = 'csv', header = 'true')").check(
+        &[
+            (None, Some("b,a"), "error: the CSV header differs"),
+            (None, Some(""), "Skipped"),
+            (None, Some("2,1"), "error: the CSV header before this row differs"),
+            (None, Some("a,b"), "Skipped"),
+            (None, Some("1,2"), "+1|2"),
+        ],
+    );
 }
 
 #[test]
@@ -173,8 +229,6 @@ fn reads_metadata_and_whole_parts() {
 fn reads_spreadsheet_exports() {
     let sql = "CREATE SOURCE s (day date, unit_price numeric, note text) \
                WITH (format = 'csv', delimiter = ';', header = 'true')";
-    let stop = "stop: the CSV header differs in column 2; \
-                declare the columns as the header lists them";
     Reader::new(sql).check(&[
         (None, Some("\u{feff}\"Day\";Unit Price;Note\r"), "Skipped"),
         (None, Some("2024-01-02; 1.50 ;\"a;\"\"b\"\"\";;\r\n"), "+2024-01-02|1.50|a;\"b\""),
@@ -184,7 +238,6 @@ fn reads_spreadsheet_exports() {
         (None, Some("2024-01-02;1,50;"), "error: column \"unit_price\""),
         (None, Some("02.01.2024;1;"), "error: column \"day\""),
         (None, Some("2024-01-02,1,a"), "error: expected 3 cells separated by ';', found 1"),
-        (None, Some("day;note;unit_price"), stop),
     ]);
 }
 

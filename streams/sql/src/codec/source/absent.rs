@@ -1,0 +1,140 @@
+//! Warns about columns that no record has a field for, which are probably misspelt.
+//!
+//! Such a row cannot fail, because a valid record can omit `address2` and have `address1`.
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use sql_types::{Datum, Field};
+
+use super::payload::Payload;
+
+/// The number of rows after which a column is reported even if no field has a similar name.
+const MAX_ROWS: usize = 1024;
+
+/// The columns that have had no field so far. Each task has a clone.
+#[derive(Clone, Debug)]
+pub(super) struct AbsentColumns {
+    relation: String,
+    columns: Vec<AbsentColumn>,
+    rows: usize,
+}
+
+#[derive(Clone, Debug)]
+struct AbsentColumn {
+    name: String,
+    slot: usize,
+    /// Whether any task has found the field or has logged the warning.
+    is_settled: Arc<AtomicBool>,
+}
+
+impl AbsentColumns {
+    pub(super) fn new<'a>(relation: &str, read: impl Iterator<Item = (&'a Field, usize)>) -> Self {
+        let columns = read.map(|(column, slot)| AbsentColumn {
+            name: column.name.clone(),
+            slot,
+            is_settled: Arc::default(),
+        });
+        Self { relation: relation.to_owned(), columns: columns.collect(), rows: 0 }
+    }
+
+    /// Takes note of a row that was read from `payload`. `declared` has all columns with a field.
+    #[inline]
+    pub(super) fn observe(
+        &mut self,
+        payload: &Payload<'_>,
+        declared: &[Field],
+        row: &[Option<Datum>],
+    ) {
+        if !self.columns.is_empty() {
+            log(self.update(payload, declared, row));
+        }
+    }
+
+    /// Returns the warnings that are due after this row.
+    #[cold]
+    fn update(
+        &mut self,
+        payload: &Payload<'_>,
+        declared: &[Field],
+        row: &[Option<Datum>],
+    ) -> Vec<String> {
+        self.rows += 1;
+        self.columns.retain(|column| {
+            if row[column.slot].is_some() {
+                column.is_settled.store(true, Ordering::Relaxed);
+            }
+            !column.is_settled.load(Ordering::Relaxed)
+        });
+        // Comparing names is slow, so only a sample of the rows is searched.
+        if self.columns.is_empty() || !self.rows.is_power_of_two() {
+            return Vec::new();
+        }
+        let mut unread = payload.field_names();
+        unread.retain(|name| !declared.iter().any(|it| it.name.eq_ignore_ascii_case(name)));
+        self.report(&unread, self.rows >= MAX_ROWS)
+    }
+
+    /// Returns a warning for each column that resembles an `unread` field, or finally for all.
+    fn report(&mut self, unread: &[String], is_final: bool) -> Vec<String> {
+        let relation = &self.relation;
+        let mut warnings = Vec::new();
+        self.columns.retain(|AbsentColumn { name, is_settled, .. }| {
+            let hint = match protocol::suggest::nearest(name, unread.iter().map(String::as_str)) {
+                Some(field) => format!("did you mean {field:?}?"),
+                None if is_final => "check its name, unless the field is optional".to_owned(),
+                None => return true,
+            };
+            if !is_settled.swap(true, Ordering::Relaxed) {
+                warnings.push(format!(
+                    "column \"{name}\" of \"{relation}\" is null, because no record has had \
+                     such a field so far; {hint}"
+                ));
+            }
+            false
+        });
+        warnings
+    }
+}
+
+/// Reports the columns of an input that has fewer than [`MAX_ROWS`] rows when its task closes.
+impl Drop for AbsentColumns {
+    fn drop(&mut self) {
+        if self.rows > 0 {
+            log(self.report(&[], true));
+        }
+    }
+}
+
+fn log(warnings: Vec<String>) {
+    for warning in warnings {
+        tracing::warn!("{warning}");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use sql_types::Type;
+
+    use super::*;
+
+    #[test]
+    fn warns_once_about_each_column_without_a_field() {
+        let declared = ["line1", "line2", "amont"].map(|name| Field::new(name, Type::Int4));
+        let mut absent = AbsentColumns::new("orders", declared.iter().zip(0..));
+        let mut other_task = absent.clone();
+        let payload = Payload::Json(r#"{"line1":null,"amount":1}"#, None);
+        let row = [Some(Datum::Null), None, None];
+
+        let warnings = absent.update(&payload, &declared, &row);
+        assert_eq!(warnings.len(), 1);
+        assert!(warnings[0].ends_with("did you mean \"amount\"?"), "{warnings:?}");
+        assert!(other_task.update(&payload, &declared, &row).is_empty());
+
+        let later = (1..MAX_ROWS).flat_map(|_| absent.update(&payload, &declared, &row));
+        let warnings: Vec<_> = later.collect();
+        assert_eq!(warnings.len(), 1);
+        assert!(warnings[0].starts_with("column \"line2\" of \"orders\""), "{warnings:?}");
+        assert!(absent.columns.is_empty());
+    }
+}
