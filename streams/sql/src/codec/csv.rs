@@ -21,9 +21,8 @@ pub(super) struct Csv {
 #[derive(Debug, PartialEq, Eq)]
 pub(super) enum Line {
     Row,
-    Blank,
-    /// A header that lists the columns in their order.
-    Header,
+    /// A header or a blank line.
+    Skipped,
     /// A header that differs from the columns at this index.
     WrongHeader(usize),
 }
@@ -71,7 +70,7 @@ impl Csv {
     pub(super) fn classify(&self, cells: &[Cow<'_, str>], columns: &[Field]) -> Line {
         let is_empty_line = cells.len() == 1 && columns.len() > 1;
         if (self.has_header || is_empty_line) && are_blank(cells) {
-            return Line::Blank;
+            return Line::Skipped;
         }
         let is_named = |column: &&Field| cells.iter().any(|cell| is_name(cell, &column.name));
         if !self.has_header || 2 * columns.iter().filter(is_named).count() <= columns.len() {
@@ -80,7 +79,7 @@ impl Csv {
         let pairs = cells.iter().zip(columns);
         let matching = pairs.take_while(|(cell, column)| is_name(cell, &column.name)).count();
         if matching == columns.len() && cells.get(matching..).is_some_and(are_blank) {
-            Line::Header
+            Line::Skipped
         } else {
             Line::WrongHeader(matching)
         }

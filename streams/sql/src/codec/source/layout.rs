@@ -81,7 +81,6 @@ pub(super) fn plan(
         is_table,
         reads_events,
         applies_deleted_field: is_table && !layout.has_field(DELETED_FIELD),
-        wrong_header: None,
     };
     let row = vec![None; input.columns.len()];
     Ok(SourceDecoder { parser, has_events, rows, deleted: row.clone(), row })

@@ -111,8 +111,8 @@ impl SourceDecoder {
             return if *has_events { Ok(Decoded::Skipped) } else { Err(unidentified()) };
         };
         if !*has_events {
-            if rows.skips_line(&payload)? {
-                return Ok(Decoded::Skipped);
+            if let Some(outcome) = rows.classify(&payload) {
+                return Ok(outcome);
             }
             if rows.applies_deleted_field && change::is_marked_deleted(&payload)? {
                 if !rows.read_deletion(input, Some(&payload), deleted)? {
@@ -167,10 +167,10 @@ fn unrelated_key() -> Error {
 }
 
 #[cold]
-fn wrong_header(subject: &str, index: usize) -> Error {
-    let cell = index + 1;
-    invalid_data(format_args!("{subject} differs from the declared columns in cell {cell}"))
-        .with_hint("send the header and its rows again, with the columns in the declared order")
+fn wrong_header(index: usize) -> Error {
+    let advice = "declare the columns in the header's order, or, if the files differ, skip this \
+                  file with `vltava kafka-streams-groups --reset-offsets` and send it again";
+    invalid_data(format_args!("the CSV header differs in column {}", index + 1)).with_hint(advice)
 }
 
 /// Fills the slots of a row, which must be empty.
@@ -192,32 +192,20 @@ struct RowReader {
     reads_events: bool,
     /// Whether the field `__deleted` deletes a row. As a column, it is left to the views.
     applies_deleted_field: bool,
-    /// The index at which the task's latest CSV header differs from the columns.
-    wrong_header: Option<usize>,
 }
 
 impl RowReader {
-    /// Returns whether the payload is a line of a CSV file that is not a row.
+    /// Returns the outcome for a line of a CSV file that is not a row.
     ///
-    /// The rows after a wrong header fail, because their cells would fill the wrong columns. They
-    /// are not reordered, because other tasks and a restarted one do not know the header.
+    /// A wrong header stops the app. The rows after it cannot be skipped or reordered instead,
+    /// because other tasks and a restarted one do not know the header.
     #[inline]
-    fn skips_line(&mut self, payload: &Payload<'_>) -> Result<bool> {
-        let Payload::Csv(csv, cells) = payload else { return Ok(false) };
+    fn classify(&self, payload: &Payload<'_>) -> Option<Decoded> {
+        let Payload::Csv(csv, cells) = payload else { return None };
         match csv.classify(cells, self.fields.columns()) {
-            Line::Row => match self.wrong_header {
-                Some(index) => Err(wrong_header("the CSV header before this row", index)),
-                None => Ok(false),
-            },
-            Line::Blank => Ok(true),
-            Line::Header => {
-                self.wrong_header = None;
-                Ok(true)
-            }
-            Line::WrongHeader(index) => {
-                self.wrong_header = Some(index);
-                Err(wrong_header("the CSV header", index))
-            }
+            Line::Row => None,
+            Line::Skipped => Some(Decoded::Skipped),
+            Line::WrongHeader(index) => Some(Decoded::Stop(wrong_header(index))),
         }
     }
 

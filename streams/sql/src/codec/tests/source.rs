@@ -136,16 +136,12 @@ fn deleted_field_deletes_a_row_unless_it_is_a_column() {
 }
 
 #[test]
-fn rows_fail_between_a_reordered_header_and_the_next_correct_one() {
-    Reader::new("CREATE SOURCE s (a text, b text) WITH (format = 'csv', header = 'true')").check(
-        &[
-            (None, Some("b,a"), "error: the CSV header differs"),
-            (None, Some(""), "Skipped"),
-            (None, Some("2,1"), "error: the CSV header before this row differs"),
-            (None, Some("a,b"), "Skipped"),
-            (None, Some("1,2"), "+1|2"),
-        ],
-    );
+fn stops_at_a_reordered_header() {
+    let stop = "stop: the CSV header differs in column 1; declare the columns in the header's \
+                order, or, if the files differ, skip this file with \
+                `vltava kafka-streams-groups --reset-offsets` and send it again";
+    Reader::new("CREATE SOURCE s (a text, b text) WITH (format = 'csv', header = 'true')")
+        .check(&[(None, Some("a,b"), "Skipped"), (None, Some("b,a"), stop)]);
 }
 
 #[test]
