@@ -143,7 +143,8 @@ impl fmt::Debug for Factory {
 /// those that are unknown. The dataflow checks `NOT NULL` and computes generated columns.
 #[derive(Clone, Debug)]
 pub struct Source {
-    /// Its definition is [`Definition::Source`](sql::relation::Definition::Source).
+    /// Its definition is [`Definition::Source`](sql::relation::Definition::Source). A table has
+    /// two last columns that the program lacks: the partition and the timestamp of the record.
     pub relation: Arc<Relation>,
     /// The relation's columns that a row has, in ascending order. None is generated.
     pub columns: Vec<usize>,

@@ -1,5 +1,7 @@
 //! Sources, stateless operators and sinks.
 
+use sql_types::{Datum, Timestamp};
+
 use super::{Harness, RELATIONS, check, plan};
 use crate::{Driver, DriverOptions, Limits, Retention, StoreId};
 
@@ -150,4 +152,33 @@ fn row_with_more_results_than_a_batch_emits_all_of_them() {
     let mut app = view("SELECT a FROM t, generate_series(1, b)");
     assert_eq!(app.insert("t", "1, 7, 2000").rows("v").len(), 2000);
     assert_eq!(app.insert("t", "1, 7, 3").rows("v"), ["7", "7", "7"]);
+}
+
+#[test]
+fn changes_of_a_key_in_two_partitions_apply_in_any_order() {
+    // The key, `a`, the weight and the timestamp. Key 4 has equal times in both partitions.
+    let first = [(1, 1, 1, 10), (2, 1, 1, 10), (3, 1, 1, 30), (3, 3, 1, 10), (4, 1, 1, 20)];
+    let second = [(1, 2, 1, 20), (2, 2, -1, 20), (3, 2, 1, 20), (4, 2, 1, 20)];
+    let partitions = [&first[..], &second[..]];
+    let sql = format!("{RELATIONS} CREATE MATERIALIZED VIEW v AS SELECT k, a FROM t");
+    for seed in 0..4 {
+        for order in [[0_u8, 1], [1, 0]] {
+            let mut app = Harness::new(&sql, seed);
+            let table = app.driver.source("t").unwrap();
+            for partition in order {
+                for &(key, a, weight, time) in partitions[usize::from(partition)] {
+                    let row = [
+                        Datum::Int4(key),
+                        Datum::Int4(a),
+                        Datum::Null,
+                        Datum::Int4(i32::from(partition)),
+                        Datum::TimestampTz(Timestamp(time)),
+                    ];
+                    app.driver.append(table, u32::from(partition), &row, weight);
+                }
+                app.driver.run().unwrap();
+            }
+            assert_eq!(app.rows("v"), ["1, 2", "3, 3", "4, 2"], "seed {seed}, {order:?}");
+        }
+    }
 }

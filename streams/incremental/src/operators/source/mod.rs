@@ -9,7 +9,8 @@
 //! ```
 //!
 //! A table is repartitioned by the values of its key, so its rows do not depend on the topic's key
-//! encoding or partitioner.
+//! encoding or partitioner. Its records also have their partition and their timestamp, by which
+//! `upsert` orders the changes of a key that are in different partitions.
 
 mod complete;
 mod upsert;
@@ -21,7 +22,7 @@ use std::sync::Arc;
 use sql::plan::Node;
 use sql::relation::{Definition, Origin, Source};
 use sql::{Plan, Program, Relation};
-use sql_types::{Error, Result};
+use sql_types::{Error, Field, Result, Type};
 
 use super::map;
 use crate::plan::{Distribution, Planner, Properties, Step, Stream, list};
@@ -165,14 +166,36 @@ fn plan_records(
             _ => _ = decoded.insert(column),
         }
     }
-    let columns: Vec<_> = decoded.into_iter().collect();
-    let fields: Vec<_> = columns.iter().map(|column| relation.columns[*column].clone()).collect();
-    let details = format!("{} ({})", source.topic.name, list(fields.iter().map(|it| &it.name)));
+    let names = list(decoded.iter().map(|column| &relation.columns[*column].name));
+    let details = format!("{} ({names})", source.topic.name);
     let is_append_only = source.primary_key.is_none();
+    let mut records = relation.clone();
+    if !is_append_only {
+        decoded.extend(stamp_columns(relation));
+        records = Arc::new(with_stamp(relation, source));
+    }
+    let columns: Vec<_> = decoded.into_iter().collect();
+    let fields: Vec<_> = columns.iter().map(|column| records.columns[*column].clone()).collect();
     let properties = Properties { is_append_only, ..Properties::new(&fields, Distribution::Any) };
     let step = Step { title: "Source", details, store: None, properties };
-    let stream = planner.add_source(relation, columns.clone(), step);
+    let stream = planner.add_source(&records, columns.clone(), step);
     complete::plan(planner, relation, source, Layout { stream, columns }, generated)
+}
+
+/// Returns a table with two more columns: the partition and the timestamp of the record.
+fn with_stamp(relation: &Relation, source: &Source) -> Relation {
+    let mut source = source.clone();
+    source.origins.extend([Origin::Partition, Origin::Timestamp]);
+    let mut columns = relation.columns.clone();
+    columns.push(Field::new("_partition", Type::Int4));
+    columns.push(Field::new("_timestamp", Type::TimestampTz));
+    let name = relation.name.clone();
+    Relation { name, columns, definition: Definition::Source(source), location: relation.location }
+}
+
+/// Returns the columns that [`with_stamp`] adds.
+fn stamp_columns(relation: &Relation) -> [usize; 2] {
+    [relation.columns.len(), relation.columns.len() + 1]
 }
 
 /// Plans a stream that has each record, and the relation's watermark.
@@ -182,7 +205,11 @@ fn plan_events(
     source: &Source,
     role: &str,
 ) -> Result<Layout> {
-    let mut layout = shared(planner, relation, Form::Records)?;
+    let records = shared(planner, relation, Form::Records)?;
+    let mut columns = records.columns.clone();
+    columns.retain(|column| !stamp_columns(relation).contains(column));
+    let stream = map::select(planner, &records.stream, &records.positions(&columns)?);
+    let mut layout = Layout { stream, columns };
     if let Some(declared) = source.watermark {
         layout.stream = watermark::plan(planner, relation, &layout, declared)?;
     }
@@ -198,7 +225,8 @@ fn plan_table(
 ) -> Result<Layout> {
     let records = shared(planner, relation, Form::Records)?;
     let columns: Vec<_> = planner.sources.needed(relation, source).into_iter().collect();
-    let stream = map::select(planner, &records.stream, &records.positions(&columns)?);
+    let stamped = [&columns[..], &stamp_columns(relation)[..]].concat();
+    let stream = map::select(planner, &records.stream, &records.positions(&stamped)?);
     let layout = Layout { stream, columns };
     let scan = layout.scan(relation);
     let key = layout.positions(key)?;
