@@ -23,7 +23,7 @@ pub fn check_edit(
     if old.raises_state_version(&new) {
         causes.push("`processing.stateVersion` was raised".to_owned());
     } else if edited.provenance.backfills {
-        let mut outdated = old.outdated(&new, |_| false);
+        let mut outdated = old.outdated(&new, |_| edited.has_views());
         outdated.extend(conflicts.into_iter().map(Conflict::into_outdated));
         causes.extend(outdated.into_iter().map(|cause| cause.reason));
     } else if !conflicts.is_empty() {

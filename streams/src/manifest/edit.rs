@@ -37,6 +37,13 @@ pub(crate) enum Rejection {
          in `{topic}` as new events: undo the edit, or set `processing.backfill: false`"
     )]
     Feedback { cause: String, topic: String },
+    #[error(
+        "this edit needs a rebuild, because {cause}, but that would repeat the rows of the \
+         append-only view in `{topic}`: undo the edit, write that view to a new topic, set \
+         `processing.backfill: false` to apply the edit only to later records, or raise \
+         `processing.stateVersion` to accept the duplicates"
+    )]
+    Duplicates { cause: String, topic: String },
 }
 
 /// The cluster's view of the app.
@@ -55,6 +62,8 @@ pub(crate) struct Scope {
     causes: Vec<String>,
     /// Whether a cause is a record that waits in a removed repartition topic.
     has_unread: bool,
+    /// Whether all causes are append-only views, so that the state could be kept instead.
+    only_fills_views: bool,
     pub inputs: BTreeSet<String>,
     /// The inputs that must have all records that the app has read.
     required: BTreeSet<String>,
@@ -227,7 +236,9 @@ impl<'a> Edit<'a> {
                 return Err(Rejection::Unread(first.reason));
             }
         }
-        outdated.extend(self.stored.outdated(&self.edited, |topic| self.is_compacted(topic)));
+        let has_views = self.topology.has_views();
+        let needs_history = |topic: &str| has_views || self.is_compacted(topic);
+        outdated.extend(self.stored.outdated(&self.edited, needs_history));
         outdated.extend(self.existing.conflicts(&self.edited).map(Conflict::into_outdated));
         if is_forced {
             scope.causes.push("`processing.stateVersion` was raised".to_owned());
@@ -238,6 +249,12 @@ impl<'a> Edit<'a> {
                 .filter(|parts| self.has_history(parts))
                 .partition(|parts| is_forced || outdated.iter().any(|of| self.has(parts, of)));
         outdated.retain(|cause| affected.iter().any(|parts| self.has(parts, cause)));
+        let is_append_only = |cause: &Outdated| match &cause.target {
+            Target::Output(topic) => !self.holds_rows(topic),
+            Target::Store(_) | Target::Input(_) => false,
+        };
+        scope.only_fills_views =
+            has_views && !is_forced && !scope.has_unread && outdated.iter().all(is_append_only);
         scope.causes.extend(outdated.into_iter().map(|cause| cause.reason));
         if !self.topology.provenance.backfills && !is_forced {
             let warning =
@@ -457,6 +474,11 @@ impl<'a> Edit<'a> {
             return Err(Rejection::Feedback { cause, topic: topic.clone() });
         }
         repeated.retain(|topic| !self.is_compacted(topic));
+        if scope.only_fills_views
+            && let Some(topic) = repeated.first()
+        {
+            return Err(Rejection::Duplicates { cause, topic: topic.clone() });
+        }
         let ids = &self.observed.ids;
         repeated.extend(side_topics(self.topology, self.app).filter(|name| ids.contains_key(name)));
 
@@ -521,6 +543,10 @@ impl<'a> Edit<'a> {
         let old = self.stored.outputs.as_ref()?.get(topic)?.as_ref()?;
         let new = self.topology.provenance.outputs.get(topic)?;
         if self.holds_rows(topic) || old.is_table || old.is_deferred || new.is_deferred {
+            return None;
+        }
+        // The rows of another query are not those of this view.
+        if self.topology.has_views() && old.hash != new.hash {
             return None;
         }
         match &self.stored.rebuild {

@@ -39,11 +39,11 @@ pub(crate) struct Outdated {
 
 impl Manifest {
     /// Returns the tables and outputs that `edited` computes differently, or that have missed input.
-    /// `is_compacted` selects the outputs of streams whose topics hold rows.
+    /// `needs_history` selects the outputs of streams that must have the results of earlier input.
     pub(crate) fn outdated(
         &self,
         edited: &Manifest,
-        is_compacted: impl Fn(&str) -> bool,
+        needs_history: impl Fn(&str) -> bool,
     ) -> Vec<Outdated> {
         let mut all = Vec::new();
         for new in edited.entries.iter().filter(|entry| entry.kind == StateKind::Store) {
@@ -55,7 +55,7 @@ impl Manifest {
         let Some(old_outputs) = &self.outputs else { return all };
         for (topic, new) in edited.written() {
             let change = match old_outputs.get(topic) {
-                _ if !new.is_table && !is_compacted(topic) => continue,
+                _ if !new.is_table && !needs_history(topic) => continue,
                 Some(Some(old)) if old.hash == new.hash => continue,
                 Some(Some(_)) => CHANGED,
                 Some(None) => MISSED_INPUT,

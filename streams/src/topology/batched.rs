@@ -187,6 +187,11 @@ impl Topology {
         tables.map(|(topic, _)| Str::copy(topic)).collect()
     }
 
+    /// Returns whether the outputs are views, each of which equals its query over the whole input.
+    pub(crate) fn has_views(&self) -> bool {
+        self.batch_graph.is_some()
+    }
+
     /// Returns whether `topic` is an exchange of a batch graph.
     pub(crate) fn is_exchange(&self, topic: &Str, app: &str) -> bool {
         let mut sources = self.subtopologies.iter().flat_map(|part| &part.sources);

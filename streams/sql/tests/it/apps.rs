@@ -114,7 +114,7 @@ fn changed_query_rebuilds_its_state_or_is_rejected() {
 
 #[test]
 fn unrelated_edit_keeps_state() {
-    let running = compile(&spec(&[ORDERS, TOTALS], json!({})));
+    let running = compile(&spec(&[ORDERS, TOTALS, LARGE], json!({})));
     let edited = spec(&["-- Orders.", ORDERS, LARGE, TOTALS], json!({}));
     let topology = compile(&edited);
     assert_eq!(check_edit(&running, &topology, &edited), Ok(Vec::new()));

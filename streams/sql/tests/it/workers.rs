@@ -60,6 +60,13 @@ impl Cluster {
         Running { worker: Worker::start(config).await.unwrap(), _state: state }
     }
 
+    /// Returns the error with which a worker stops.
+    async fn error(&self, statements: &[&str]) -> String {
+        let running = self.run(statements).await;
+        let outcome = tokio::time::timeout(TIMEOUT, running.worker.caught_up()).await.unwrap();
+        format!("{:?}", outcome.unwrap_err())
+    }
+
     async fn produce(&self, topic: &str, records: impl IntoIterator<Item = (i32, Value)>) {
         let producer = Producer::new(&self.client, ProducerConfig::default());
         for (partition, value) in records {
@@ -100,6 +107,11 @@ impl Running {
     async fn catch_up(&self) {
         tokio::time::timeout(TIMEOUT, self.worker.caught_up()).await.unwrap().unwrap();
     }
+}
+
+/// Returns an append-only view of the orders above an amount.
+fn filter(name: &str, amount: i32) -> String {
+    format!("CREATE MATERIALIZED VIEW {name} AS SELECT * FROM orders WHERE amount > {amount};")
 }
 
 fn orders(count: i32) -> impl Iterator<Item = (i32, Value)> {
@@ -150,9 +162,7 @@ async fn rejected_row_of_an_updating_view_stops_the_app() {
     let mut random = fastrand::Rng::with_seed(1);
     let customer: String = (0..4_000).map(|_| random.alphanumeric()).collect();
     cluster.produce("orders", [(0, json!({"customer": customer, "amount": 1}))]).await;
-    let running = cluster.run(&[ORDERS, TOTALS]).await;
-    let outcome = tokio::time::timeout(TIMEOUT, running.worker.caught_up()).await.unwrap();
-    let error = format!("{:?}", outcome.unwrap_err());
+    let error = cluster.error(&[ORDERS, TOTALS]).await;
     assert!(error.contains("the topic `totals` rejected"), "{error}");
 }
 
@@ -190,4 +200,24 @@ async fn reports_exchange_records_that_were_deleted_unread() {
     running.catch_up().await;
     assert_eq!(running.worker.data_problems().problems()[0].reason, "MissedInput");
     running.worker.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn fills_a_new_append_only_view_and_rejects_a_changed_one() {
+    let cluster = Cluster::start(&["orders", "early", "later"]).await;
+    cluster.produce("orders", orders(2)).await;
+    let early = filter("early", 1);
+    let running = cluster.run(&[ORDERS, &early]).await;
+    running.catch_up().await;
+    running.worker.shutdown().await;
+
+    let later = filter("later", 1);
+    let running = cluster.run(&[ORDERS, &early, &later]).await;
+    cluster.expect("later", ("customer", "amount"), json!({"a": 2, "b": 2})).await;
+    // A rebuild that repeats the rows of `early` would report that.
+    assert!(running.worker.data_problems().is_empty());
+    running.worker.shutdown().await;
+
+    let error = cluster.error(&[ORDERS, &filter("early", 0), &later]).await;
+    assert!(error.contains("the append-only view in `early`"), "{error}");
 }
