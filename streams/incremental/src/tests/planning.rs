@@ -111,3 +111,17 @@ fn rejects_views_that_cannot_be_maintained() {
         assert!(error.location().is_some() && error.hint().is_some(), "{error}");
     }
 }
+
+#[test]
+fn primary_key_of_an_updating_view_must_be_unique() {
+    let keyed = |key: &str, query: &str| {
+        plan(&format!(
+            "{RELATIONS} CREATE MATERIALIZED VIEW v WITH (primary_key = '{key}') AS {query}"
+        ))
+    };
+    let error = keyed("a", "SELECT k, a FROM t").unwrap_err();
+    assert!(error.hint().unwrap().contains("DISTINCT ON (a)"), "{error}");
+    keyed("a, k", "SELECT k, a FROM t").unwrap();
+    keyed("a", "SELECT DISTINCT ON (a) k, a FROM t ORDER BY a, k").unwrap();
+    keyed("a", "SELECT k, a FROM s").unwrap();
+}

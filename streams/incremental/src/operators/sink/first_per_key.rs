@@ -33,7 +33,7 @@ pub(super) fn plan(planner: &mut Planner, scan: &Plan, input: Stream, key: &[usi
     })
 }
 
-/// The order of a key's rows is arbitrary, but does not depend on the order of their arrival.
+/// A key has several rows only until a retraction arrives. Their order is arbitrary.
 #[derive(Debug)]
 struct FirstPerKey {
     columns: Vec<usize>,

@@ -15,10 +15,10 @@ mod first_per_key;
 mod net_changes;
 
 use sql::Plan;
-use sql_types::Result;
+use sql_types::{Error, Result, SqlState};
 
 use crate::Sink;
-use crate::plan::Planner;
+use crate::plan::{Planner, names};
 
 pub(crate) fn plan(planner: &mut Planner, definition: &sql::program::Sink) -> Result<()> {
     let scan = Plan::scan(definition.view.clone());
@@ -32,6 +32,9 @@ pub(crate) fn plan(planner: &mut Planner, definition: &sql::program::Sink) -> Re
             Some(columns) => {
                 let unique = stream.unique_key.as_ref();
                 if !unique.is_some_and(|unique| unique.iter().all(|it| columns.contains(it))) {
+                    if !scan.is_unique(&columns) {
+                        return Err(not_unique(&names(&stream.columns, &columns)));
+                    }
                     stream = first_per_key::plan(planner, &scan, stream, &columns);
                 }
                 columns
@@ -49,4 +52,12 @@ pub(crate) fn plan(planner: &mut Planner, definition: &sql::program::Sink) -> Re
     let sink = Sink { definition: definition.clone(), columns, key, is_append_only, fingerprint };
     planner.add_sink(&stream, sink);
     Ok(())
+}
+
+/// A task cannot report such a conflict, because it also sees two rows while a valid key changes.
+fn not_unique(key: &str) -> Error {
+    let message = format!("the view can have several rows with the same primary_key ({key})");
+    Error::new(SqlState::InvalidTableDefinition, message).with_hint(format!(
+        "remove the option, add columns to it, or choose one row with SELECT DISTINCT ON ({key})"
+    ))
 }
