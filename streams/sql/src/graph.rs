@@ -108,6 +108,7 @@ fn describe_sink(app: &App, id: SinkId, has_registry: bool) -> StepKind {
         topic: describe_topic(topic, app.encoders[id.0].formats()),
         fingerprint: xxh3_64(text.to_string().as_bytes()),
         is_table: !sink.is_append_only,
+        has_key: sink.key.is_some(),
     }
 }
 

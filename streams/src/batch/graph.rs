@@ -61,6 +61,8 @@ pub enum StepKind {
         fingerprint: u64,
         /// Whether a record replaces the row with its key.
         is_table: bool,
+        /// Whether the records have keys, which a compacted topic requires.
+        has_key: bool,
     },
 }
 

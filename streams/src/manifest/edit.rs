@@ -44,6 +44,11 @@ pub(crate) enum Rejection {
          `processing.stateVersion` to accept the duplicates"
     )]
     Duplicates { cause: String, topic: String },
+    #[error(
+        "the topic `{0}` is compacted, so it rejects the records of its view, which have no key: \
+         set the view's option `primary_key`, or the topic's `cleanup.policy` to `delete`"
+    )]
+    MissingKey(String),
 }
 
 /// The cluster's view of the app.
@@ -221,6 +226,9 @@ impl<'a> Edit<'a> {
 
     /// Returns what must be rebuilt. `unread` are the abandoned topics in which records wait.
     pub(crate) fn scope(&mut self, unread: &BTreeSet<String>) -> Result<Option<Scope>, Rejection> {
+        if let Some(topic) = self.topology.keyless_views().find(|topic| self.is_compacted(topic)) {
+            return Err(Rejection::MissingKey(topic.to_owned()));
+        }
         // State without a manifest is assumed to match the app.
         if *self.stored == Manifest::default() {
             return Ok(None);

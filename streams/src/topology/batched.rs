@@ -192,6 +192,15 @@ impl Topology {
         self.batch_graph.is_some()
     }
 
+    /// Returns the topics of the views whose records have no key.
+    pub(crate) fn keyless_views(&self) -> impl Iterator<Item = &str> {
+        let steps = self.batch_graph.iter().flat_map(|graph| &graph.steps);
+        steps.filter_map(|step| match &step.kind {
+            StepKind::Sink { topic, has_key: false, .. } => Some(topic.name.as_str()),
+            _ => None,
+        })
+    }
+
     /// Returns whether `topic` is an exchange of a batch graph.
     pub(crate) fn is_exchange(&self, topic: &Str, app: &str) -> bool {
         let mut sources = self.subtopologies.iter().flat_map(|part| &part.sources);

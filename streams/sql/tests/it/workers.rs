@@ -221,3 +221,13 @@ async fn fills_a_new_append_only_view_and_rejects_a_changed_one() {
     let error = cluster.error(&[ORDERS, &filter("early", 0), &later]).await;
     assert!(error.contains("the append-only view in `early`"), "{error}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn view_without_a_key_on_a_compacted_topic_stops_the_app() {
+    let cluster = Cluster::start(&["orders"]).await;
+    let latest = NewTopic::new("latest").with_config("cleanup.policy", "compact");
+    cluster.client.admin().create_topics(vec![latest]).await.unwrap().remove(0).1.unwrap();
+    cluster.produce("orders", orders(1)).await;
+    let error = cluster.error(&[ORDERS, &filter("latest", 1)]).await;
+    assert!(error.contains("`primary_key`"), "{error}");
+}
