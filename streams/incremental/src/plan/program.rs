@@ -1,14 +1,16 @@
 //! Plans the views and the sinks of a program.
 
-use sql::plan::Node;
+use sql::plan::{Node, TimeWindow, WindowShape};
 use sql::relation::{Definition, Origin, View};
 use sql::{Plan, Program};
 use sql_expr::{Expr, Volatility};
-use sql_types::{Error, Result};
+use sql_types::{Error, Result, Type, Zone};
 
 use super::{Dataflow, Options, Planner, Stream};
 use crate::operators::source::Sources;
 use crate::operators::{map, on_close, sink};
+
+const UTC_NAMES: [&str; 4] = ["UTC", "Etc/UTC", "GMT", "Etc/GMT"];
 
 pub(super) fn plan(program: &Program, options: Options) -> Result<Dataflow> {
     let mut planner = Planner::new(program.zone.clone(), options, Sources::new(program));
@@ -38,7 +40,7 @@ pub(super) fn plan(program: &Program, options: Options) -> Result<Dataflow> {
 }
 
 fn plan_view(planner: &mut Planner, view: &View) -> Result<Stream> {
-    check_plan(&view.plan)?;
+    check_plan(&view.plan, planner.zone())?;
     if !view.emits_on_close {
         return planner.plan(&view.plan);
     }
@@ -66,12 +68,36 @@ fn plan_closed(planner: &mut Planner, plan: &Plan) -> Result<Stream> {
     Ok(on_close::plan(planner, plan, &stream, column))
 }
 
-fn check_plan(plan: &Plan) -> Result<()> {
+fn check_plan(plan: &Plan, zone: &Zone) -> Result<()> {
     let allows_clock = matches!(plan.node, Node::Filter { .. });
     for expr in plan.exprs() {
         check_reproducible(expr, allows_clock).map_err(|error| error.at(plan.location))?;
     }
-    plan.inputs().into_iter().try_for_each(check_plan)
+    if let Node::TimeWindow(window) = &plan.node {
+        check_days(window, zone).map_err(|error| error.at(plan.location))?;
+    }
+    plan.inputs().into_iter().try_for_each(|input| check_plan(input, zone))
+}
+
+/// Rejects windows that look like local days. Windows have a fixed size and are aligned to UTC.
+fn check_days(window: &TimeWindow, zone: &Zone) -> Result<()> {
+    let WindowShape::Fixed { size, slide, .. } = window.shape else { return Ok(()) };
+    let has_days = size.days != 0 || slide.days != 0;
+    let is_utc = UTC_NAMES.iter().any(|name| name.eq_ignore_ascii_case(zone.name()));
+    let time = &window.input.columns[window.time];
+    if !has_days || is_utc || time.ty != Type::TimestampTz {
+        return Ok(());
+    }
+    Err(Error::unsupported(
+        "a window of days over timestamptz in a time zone other than UTC",
+        format!(
+            "for local days, use a generated column `local_time timestamp AS {} AT TIME ZONE '{}'`, \
+             with a watermark whose delay covers a change of the clocks; for days of UTC, write \
+             INTERVAL '24 hours'",
+            time.name,
+            zone.name()
+        ),
+    ))
 }
 
 /// Rejects an expression whose value could differ when its row is retracted.

@@ -125,3 +125,24 @@ fn primary_key_of_an_updating_view_must_be_unique() {
     keyed("a", "SELECT DISTINCT ON (a) k, a FROM t ORDER BY a, k").unwrap();
     keyed("a", "SELECT k, a FROM s").unwrap();
 }
+
+#[test]
+fn rejects_windows_of_days_over_timestamptz_outside_utc() {
+    let count = |zone: &str, windows: &str| {
+        plan(&format!(
+            "SET TIME ZONE '{zone}';
+             CREATE SOURCE e (ts timestamptz, local_time timestamp AS ts AT TIME ZONE '{zone}');
+             CREATE MATERIALIZED VIEW v AS
+             SELECT window_start, count(*) FROM {windows} GROUP BY window_start"
+        ))
+    };
+    for windows in
+        ["TUMBLE(e, ts, interval '1 day')", "HOP(e, ts, interval '1 hour', interval '1 day')"]
+    {
+        let error = count("Europe/Prague", windows).unwrap_err();
+        assert!(error.hint().unwrap().contains("AT TIME ZONE 'Europe/Prague'"), "{error}");
+        count("UTC", windows).unwrap();
+    }
+    count("Europe/Prague", "TUMBLE(e, ts, interval '24 hours')").unwrap();
+    count("Europe/Prague", "TUMBLE(e, local_time, interval '1 day')").unwrap();
+}
