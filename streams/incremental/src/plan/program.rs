@@ -59,13 +59,22 @@ fn plan_closed(planner: &mut Planner, plan: &Plan) -> Result<Stream> {
         return Ok(stream);
     }
     let Some(&column) = stream.watermarks.first() else {
+        let advice = if plan.any(&mut is_session) {
+            "group by window_end too, because only the end of a session has a watermark, and declare \
+             WATERMARK FOR on the session's column"
+        } else {
+            "declare WATERMARK FOR on a source and group by a window over that column"
+        };
         return Err(Error::unsupported(
             "EMIT ON WINDOW CLOSE for rows that no watermark makes final",
-            "declare WATERMARK FOR on a source and group by a window over that column, or remove \
-             the clause",
+            format!("{advice}, or remove the clause"),
         ));
     };
     Ok(on_close::plan(planner, plan, &stream, column))
+}
+
+fn is_session(plan: &Plan) -> bool {
+    matches!(plan.node, Node::TimeWindow(TimeWindow { shape: WindowShape::Session { .. }, .. }))
 }
 
 fn check_plan(plan: &Plan, zone: &Zone) -> Result<()> {

@@ -146,3 +146,18 @@ fn rejects_windows_of_days_over_timestamptz_outside_utc() {
     count("Europe/Prague", "TUMBLE(e, ts, interval '24 hours')").unwrap();
     count("Europe/Prague", "TUMBLE(e, local_time, interval '1 day')").unwrap();
 }
+
+#[test]
+fn session_that_cannot_close_names_window_end() {
+    let grouped = |bounds: &str| {
+        plan(&format!(
+            "CREATE SOURCE e (id int, ts timestamp, WATERMARK FOR ts AS ts);
+             CREATE MATERIALIZED VIEW v AS SELECT id, window_start, count(*)
+             FROM SESSION(TABLE e PARTITION BY id, ts, interval '1 minute')
+             GROUP BY id, {bounds} EMIT ON WINDOW CLOSE"
+        ))
+    };
+    let error = grouped("window_start").unwrap_err();
+    assert!(error.hint().unwrap().contains("window_end"), "{error}");
+    grouped("window_start, window_end").unwrap();
+}
