@@ -60,8 +60,8 @@ fn plan_closed(planner: &mut Planner, plan: &Plan) -> Result<Stream> {
     }
     let Some(&column) = stream.watermarks.first() else {
         let advice = if plan.any(&mut is_session) {
-            "group by window_end too, because only the end of a session has a watermark, and declare \
-             WATERMARK FOR on the session's column"
+            "group by window_end too, because only the end of a session has a watermark, and \
+             declare WATERMARK FOR on the session's column"
         } else {
             "declare WATERMARK FOR on a source and group by a window over that column"
         };
@@ -100,9 +100,9 @@ fn check_days(window: &TimeWindow, zone: &Zone) -> Result<()> {
     Err(Error::unsupported(
         "a window of days over timestamptz in a time zone other than UTC",
         format!(
-            "for local days, use a generated column `local_time timestamp AS {} AT TIME ZONE '{}'`, \
-             with a watermark whose delay covers a change of the clocks; for days of UTC, write \
-             INTERVAL '24 hours'",
+            "for local days, use a generated column `local_time timestamp AS {} AT TIME ZONE \
+             '{}'`, with a watermark whose delay covers a change of the clocks; for days of UTC, \
+             write INTERVAL '24 hours'",
             time.name,
             zone.name()
         ),
