@@ -16,6 +16,8 @@ const UNSUPPORTED_FUNCTIONS: &[(&[&str], &str)] = &[
     ),
     (&["jsonb_set_lax"], "jsonb_set with coalesce(value, 'null')"),
     (&["array_fill"], "ARRAY(SELECT x FROM generate_series(1, n))"),
+    (&["sind", "cosd", "tand", "cotd"], "radians(), as in sin(radians(x))"),
+    (&["asind", "acosd", "atand", "atan2d"], "degrees(), as in degrees(asin(x))"),
     (&["setseed"], "md5 of a key for a repeatable pseudorandom value"),
     (&["nextval", "currval", "lastval", "setval"], "row_number() or gen_random_uuid()"),
     (&["normalize", "is_normalized", "to_ascii"], "translate or a user-defined function"),

@@ -164,6 +164,7 @@ fn resolves_overloads() {
         ("nosuch(1)", "42883"),
         ("abs(DISTINCT 1)", "42809"),
         ("make_interval(days => 2)", "interval 2 days"),
+        ("make_interval(2147483647, 10)", "22008"),
     ]);
 }
 
@@ -173,6 +174,8 @@ fn rejects_missing_postgresql_functions_as_unsupported() {
         ("json_agg(n ORDER BY n)", "0A000"),
         ("row_to_json(ROW(1))", "0A000"),
         ("array_fill(1, ARRAY[2])", "0A000"),
+        ("sind(30)", "0A000"),
+        ("atan2d(1, 0)", "0A000"),
         ("setseed(0.5)", "0A000"),
         ("jsonb_path_query('1', '$')", "0A000"),
         ("normalize('a', NFC)", "0A000"),

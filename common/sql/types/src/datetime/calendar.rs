@@ -1,4 +1,8 @@
 //! The proleptic Gregorian calendar, for years far beyond the four digits that `jiff` covers.
+//!
+//! The conversions between dates and day numbers are Howard Hinnant's public-domain algorithms
+//! `civil_from_days` and `days_from_civil`:
+//! <https://howardhinnant.github.io/date_algorithms.html>.
 
 use super::{MICROS_PER_SECOND, SECONDS_PER_DAY, Time, Timestamp, Zone, out_of_range};
 use crate::Result;

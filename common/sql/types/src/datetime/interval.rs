@@ -1,4 +1,13 @@
 //! The type `interval`.
+//!
+//! Multiplication and division follow the carry rules of PostgreSQL 15, because they decide the
+//! result: `interval '1 month' * 1.55` is `1 mon 16 days 12:00:00`.
+//!
+//! - Each part is scaled separately, in double precision.
+//! - A fraction of a month becomes days, at 30 days per month. A fraction of a day becomes seconds,
+//!   at 24 hours per day. Both are rounded to six decimal places.
+//! - If these fractions add up to a whole day, it counts as a day. The scaled time never does.
+//! - The time is rounded to microseconds, with ties to even.
 
 use std::cmp::Ordering;
 

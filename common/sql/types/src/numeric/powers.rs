@@ -1,4 +1,23 @@
 //! Roots, powers and logarithms: their special cases and the scales of their results.
+//!
+//! The scale of a result is visible in its text: `sqrt(2.0)` is `1.414213562373095`. The scales, the
+//! limits and the special cases here are therefore those of PostgreSQL 15, which is their source.
+//! The digits are computed by [`series`] and [`Decimal`].
+//!
+//! A result has the scale that gives it about 16 significant digits, but at least the scale of its
+//! operands and at most 1000. The position of its first digit is only estimated. A better estimate
+//! would change the scale of some results, so each one must equal PostgreSQL's:
+//!
+//! | Result | Estimated power of ten of its first digit |
+//! |---|---|
+//! | `sqrt(x)` | Half the integer digits of `x`, counted in groups of four, minus 1 |
+//! | `exp(x)` | `x * log10(e)` |
+//! | `ln(x)` | [`ln_exponent`] |
+//! | `log(b, x)` | The estimate for `ln(x)` minus that for `ln(b)` |
+//! | `x ^ n` for a 32-bit integer `n` | 0 |
+//! | Any other `x ^ y` | `y * ln(x) * log10(e)`, with about eight digits of `ln(x)` |
+//!
+//! An exponential overflows from `e^6000`, and is zero from `e^-6000`.
 
 use std::cmp::Ordering;
 use std::f64::consts::{LN_10, LOG10_E};

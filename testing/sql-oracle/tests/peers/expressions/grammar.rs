@@ -53,6 +53,7 @@ impl Grammar {
             }
         }
         productions.extend(casts());
+        productions.extend(row_fields());
         for line in data_lines(include_str!("syntax.txt")) {
             let fields: Vec<_> = line.splitn(3, " | ").collect();
             productions.push(Production::new(fields[1], fields[2], parse_param(fields[0])));
@@ -114,8 +115,7 @@ fn casts() -> Vec<Production> {
         };
         for (from_name, from) in &SCALAR_TYPES {
             // Any type has a cast from text, which fails for most texts.
-            let is_text = matches!(from, Type::Text | Type::Varchar | Type::Char);
-            if !is_text && from != to && cast::context(from, to).is_some() {
+            if !is_text(from) && from != to && cast::context(from, to).is_some() {
                 add(&format!("{{{from_name}}}::{to_name}"), to.clone());
             }
         }
@@ -125,6 +125,22 @@ fn casts() -> Vec<Production> {
         add(&format!("({{anyarray}})::{to_name}[]"), to.clone().array());
     }
     productions
+}
+
+/// Returns the selections of a field that can be operands. PostgreSQL loses the collation of a
+/// computed field, so they exclude the text types and their arrays.
+fn row_fields() -> Vec<Production> {
+    let scalars = SCALAR_TYPES.iter().map(|(_, ty)| ty).filter(|ty| !is_text(ty));
+    let production = |ty: Type| {
+        let name = type_name(&ty);
+        let template = format!("(ROW({{any}}, {{{name}}}::{name})).f2");
+        Production::new("ROW", &template, Some(Param::Exact(ty)))
+    };
+    scalars.flat_map(|ty| [ty.clone(), ty.clone().array()]).map(production).collect()
+}
+
+fn is_text(ty: &Type) -> bool {
+    matches!(ty, Type::Text | Type::Varchar | Type::Char)
 }
 
 fn calls(function: &Function) -> Vec<Production> {
@@ -197,9 +213,9 @@ fn pool(function: &Function, index: usize, ty: &Type) -> Option<&'static str> {
 fn call(name: &str, args: &[String]) -> String {
     let is_operator = !name.starts_with(|first: char| first.is_ascii_alphabetic());
     match (name, args) {
-        // PostgreSQL calls the C library, whose last digit is often wrong. Ours is correctly rounded.
-        ("cbrt", [value]) => format!("cbrt({value})::real::double precision"),
-        ("||/", [value]) => format!("(||/ {value})::real::double precision"),
+        // PostgreSQL's last digit depends on its C library. The cast to `numeric` keeps 15 digits.
+        ("cbrt", [value]) => format!("cbrt({value})::numeric::double precision"),
+        ("||/", [value]) => format!("(||/ {value})::numeric::double precision"),
         (_, [operand]) if is_operator => format!("{name} {operand}"),
         (_, [left, right]) if is_operator => format!("{left} {name} {right}"),
         ("extract", [unit, value]) => format!("extract({unit} FROM {value})"),

@@ -11,6 +11,15 @@ const MAX_BRANCHES: usize = 4;
 /// Ends a subquery with a window function. For PostgreSQL it becomes `OFFSET 0`, which keeps outer
 /// conditions out of the subquery. Version 15 otherwise turns a correlated condition into a *run
 /// condition* of the window, and reuses stale results when the outer row changes.
+///
+/// On PostgreSQL 15.18, with the rows 1, 2, 3 in `o(k)` and 10, 20, 30 in `i(v)`, this query returns
+/// 1, 1, 1. With `OFFSET 0` at the end of `s`, it returns the correct 1, 2, 3.
+///
+/// ```sql
+/// select (select count(*) from (
+///   select distinct c from (select row_number() over (order by v) c from i) s where c <= k
+/// ) z) from o
+/// ```
 const WINDOW_END: &str = " /* OFFSET 0 */";
 
 /// A query, and the views that it reads.

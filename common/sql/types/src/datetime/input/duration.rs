@@ -1,4 +1,16 @@
 //! Interprets text as an interval: `1 day 2 hours ago`, `1-2 3 4:05:06` or `P1DT2H`.
+//!
+//! The accepted forms, the limits and the carry rules are those of PostgreSQL 15, which is their
+//! source. Each is visible in a result or in an error code:
+//!
+//! - A number without a unit counts days before hours or a clock, as in `3 4:05`. At the end of the
+//!   text, it has the last field of the qualifier.
+//! - Each unit can appear once, except in ISO 8601 text.
+//! - A fraction of a year is rounded to months. A fraction of a month, a week or a day is carried
+//!   into days and microseconds, at 30 days per month and 24 hours per day.
+//! - Years, months and days each have 32 bits, and microseconds have 64.
+//! - Terms count from right to left. This order decides whether a sum overflows, and which of
+//!   several errors is reported.
 
 use super::lexer::{Kind, Token, tokenize};
 use super::{Clock, Invalid, fraction, integer, split_digits};
@@ -32,73 +44,126 @@ pub(super) fn parse(
     Ok(Interval::new(months, sum.days.into(), sum.micros.into())?)
 }
 
-/// Reads the tokens backwards, so that a unit is known before its number.
+/// A token of the form `1 day 2:03 ago`. Its numbers include their sign.
+#[derive(Clone, Copy)]
+enum Term {
+    Ago,
+    Unit(Unit),
+    Clock {
+        hours: i64,
+        micros: i64,
+    },
+    /// The form `years-months`, as a number of months.
+    Months(i64),
+    Number {
+        whole: i64,
+        part: f64,
+    },
+}
+
+impl Term {
+    fn parse(token: &Token<'_>, prefers_seconds: bool) -> Result<Self, Invalid> {
+        let text = token.text;
+        let sign: i64 = if text.starts_with('-') { -1 } else { 1 };
+        let unsigned = text.trim_start_matches(['+', '-']).trim_ascii_start();
+        match token.kind {
+            Kind::Word if text == "ago" => Ok(Self::Ago),
+            Kind::Word => Unit::parse(text).map(Self::Unit).ok_or(Invalid::Format),
+            Kind::Clock | Kind::Signed if text.contains(':') => {
+                let clock = match Clock::parse(unsigned, prefers_seconds) {
+                    Err(_) if token.kind == Kind::Signed => return Err(Invalid::Format),
+                    result => result?,
+                };
+                let micros = clock.minutes * MICROS_PER_MINUTE + clock.micros;
+                Ok(Self::Clock { hours: sign * clock.hours, micros: sign * micros })
+            }
+            _ => Self::parse_number(unsigned, sign),
+        }
+    }
+
+    fn parse_number(digits: &str, sign: i64) -> Result<Self, Invalid> {
+        let narrow = |value: i128| i64::try_from(value).map_err(|_| Invalid::Field);
+        let (whole, rest) = integer::<i128>(digits)?;
+        let whole = whole * i128::from(sign);
+        if let Some(months) = rest.strip_prefix('-') {
+            let months = whole.saturating_mul(12).saturating_add(months_part(months, sign)?);
+            return Ok(Self::Months(narrow(months)?));
+        }
+        let part = fraction(rest)? * sign as f64;
+        Ok(Self::Number { whole: narrow(whole)?, part })
+    }
+}
+
+/// Adds up terms from right to left.
+struct Terms {
+    sum: Sum,
+    /// The unit of a number to the left of the terms so far.
+    unit: Option<Unit>,
+    used_units: u32,
+    is_ago: bool,
+}
+
+impl Terms {
+    fn prepend(&mut self, term: Term) -> Result<(), Invalid> {
+        match term {
+            Term::Ago => {
+                self.is_ago = true;
+                self.unit = None;
+            }
+            Term::Unit(unit) => self.unit = Some(unit),
+            Term::Clock { hours, micros } => {
+                // As in PostgreSQL, a clock replaces the time from a later fraction of a day.
+                self.sum.micros = 0;
+                self.sum.add(hours, 0.0, Unit::Hour)?;
+                self.sum.add(micros, 0.0, Unit::Microsecond)?;
+                self.use_once(CLOCK_UNITS)?;
+                self.unit = Some(Unit::Day);
+            }
+            Term::Months(months) => self.add(months, 0.0, Unit::Month)?,
+            Term::Number { whole, part } => {
+                self.add(whole, part, self.unit.ok_or(Invalid::Format)?)?;
+            }
+        }
+        Ok(())
+    }
+
+    fn add(&mut self, whole: i64, part: f64, unit: Unit) -> Result<(), Invalid> {
+        self.sum.add(whole, part, unit)?;
+        self.unit = Some(if unit == Unit::Hour { Unit::Day } else { unit });
+        self.use_once(if unit == Unit::Second && part != 0.0 { SECOND_UNITS } else { bit(unit) })
+    }
+
+    fn use_once(&mut self, units: u32) -> Result<(), Invalid> {
+        if self.used_units & units != 0 {
+            return Err(Invalid::Format);
+        }
+        self.used_units |= units;
+        Ok(())
+    }
+
+    fn finish(self) -> Result<Sum, Invalid> {
+        if self.used_units == 0 {
+            return Err(Invalid::Format);
+        }
+        if self.is_ago { self.sum.negated().ok_or(Invalid::Field) } else { Ok(self.sum) }
+    }
+}
+
 fn parse_units(text: &str, leading: IntervalField, last: IntervalField) -> Result<Sum, Invalid> {
     let prefers_seconds = leading == IntervalField::Minute && last == IntervalField::Second;
-    let mut next_unit = Some(match last {
+    let unit = match last {
         IntervalField::Year => Unit::Year,
         IntervalField::Month => Unit::Month,
         IntervalField::Day => Unit::Day,
         IntervalField::Hour => Unit::Hour,
         IntervalField::Minute => Unit::Minute,
         IntervalField::Second => Unit::Second,
-    });
-    let mut sum = Sum::default();
-    let mut seen = 0;
-    let mut is_ago = false;
-    for Token { kind, text } in tokenize(text, MAX_BYTES)?.into_iter().rev() {
-        let sign: i64 = if text.starts_with('-') { -1 } else { 1 };
-        let unsigned = text.trim_start_matches(['+', '-']).trim_ascii_start();
-        let units = match kind {
-            Kind::Word if text == "ago" => {
-                is_ago = true;
-                next_unit = None;
-                continue;
-            }
-            Kind::Word => {
-                next_unit = Some(Unit::parse(text).ok_or(Invalid::Format)?);
-                continue;
-            }
-            Kind::Clock | Kind::Signed if text.contains(':') => {
-                let clock = match Clock::parse(unsigned, prefers_seconds) {
-                    Err(_) if kind == Kind::Signed => return Err(Invalid::Format),
-                    result => result?,
-                };
-                // As in PostgreSQL, a clock replaces the time from a later fraction of a day.
-                sum.micros = 0;
-                sum.add_micros(sign * clock.hours, 0.0, MICROS_PER_HOUR)?;
-                sum.add_micros(sign * (clock.minutes * MICROS_PER_MINUTE + clock.micros), 0.0, 1)?;
-                next_unit = Some(Unit::Day);
-                CLOCK_UNITS
-            }
-            _ => {
-                let (whole, rest) = integer::<i128>(unsigned)?;
-                let mut whole = whole * i128::from(sign);
-                let mut part = 0.0;
-                if let Some(months) = rest.strip_prefix('-') {
-                    whole = whole.saturating_mul(12).saturating_add(months_part(months, sign)?);
-                    next_unit = Some(Unit::Month);
-                } else {
-                    part = fraction(rest)? * sign as f64;
-                }
-                let whole = i64::try_from(whole).map_err(|_| Invalid::Field)?;
-                let unit = next_unit.ok_or(Invalid::Format)?;
-                sum.add(whole, part, unit)?;
-                if unit == Unit::Hour {
-                    next_unit = Some(Unit::Day);
-                }
-                if unit == Unit::Second && part != 0.0 { SECOND_UNITS } else { bit(unit) }
-            }
-        };
-        if seen & units != 0 {
-            return Err(Invalid::Format);
-        }
-        seen |= units;
+    };
+    let mut terms = Terms { sum: Sum::default(), unit: Some(unit), used_units: 0, is_ago: false };
+    for token in tokenize(text, MAX_BYTES)?.iter().rev() {
+        terms.prepend(Term::parse(token, prefers_seconds)?)?;
     }
-    if seen == 0 {
-        return Err(Invalid::Format);
-    }
-    if is_ago { sum.negated().ok_or(Invalid::Field) } else { Ok(sum) }
+    terms.finish()
 }
 
 /// Parses the months of `years-months`.
