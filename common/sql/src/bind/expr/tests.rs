@@ -193,6 +193,11 @@ fn computes_cube_roots_as_postgresql() {
 }
 
 #[test]
+fn inverse_hyperbolic_functions_keep_the_sign_of_zero() {
+    check(&[("asinh('-0')", "double precision -0"), ("atanh('-0')", "double precision -0")]);
+}
+
+#[test]
 fn rounds_at_boundaries_as_postgresql() {
     check(&[
         ("0.999999999999999999999 ^ 2.5", "numeric 0.999999999999999999997"),

@@ -214,7 +214,9 @@ fn call(name: &str, args: &[String]) -> String {
     let is_operator = !name.starts_with(|first: char| first.is_ascii_alphabetic());
     match (name, args) {
         // PostgreSQL's last digit depends on its C library. The cast to `numeric` keeps 15 digits.
-        ("cbrt", [value]) => format!("cbrt({value})::numeric::double precision"),
+        ("cbrt" | "asinh" | "acosh" | "atanh", [value]) => {
+            format!("{name}({value})::numeric::double precision")
+        }
         ("||/", [value]) => format!("(||/ {value})::numeric::double precision"),
         (_, [operand]) if is_operator => format!("{name} {operand}"),
         (_, [left, right]) if is_operator => format!("{left} {name} {right}"),
