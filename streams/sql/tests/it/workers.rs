@@ -10,7 +10,7 @@ use client::{
     ProducerConfig, ProducerRecord, TopicPartition,
 };
 use serde_json::{Value, json};
-use streams::{Worker, WorkerConfig, WorkerHandle};
+use streams::{Worker, WorkerConfig, WorkerHandle, WorkerState};
 use tempfile::TempDir;
 
 use crate::{ORDERS, TOTALS, compile, spec};
@@ -63,8 +63,15 @@ impl Cluster {
     /// Returns the error with which a worker stops.
     async fn error(&self, statements: &[&str]) -> String {
         let running = self.run(statements).await;
-        let outcome = tokio::time::timeout(TIMEOUT, running.worker.caught_up()).await.unwrap();
-        format!("{:?}", outcome.unwrap_err())
+        let stopped = async {
+            while running.worker.status().state != WorkerState::Error {
+                tokio::time::sleep(POLL).await;
+            }
+        };
+        let outcome = tokio::time::timeout(TIMEOUT, stopped).await;
+        let status = running.worker.status();
+        assert!(outcome.is_ok(), "{status:?}");
+        status.message.unwrap()
     }
 
     async fn produce(&self, topic: &str, records: impl IntoIterator<Item = (i32, Value)>) {
