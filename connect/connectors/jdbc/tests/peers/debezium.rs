@@ -158,7 +158,9 @@ async fn creates_the_types_that_a_view_declares(db: Database) {
     );
     assert_eq!(Sink::start(&db.config("auto.create=true")).await.put([row]).await, []);
     let (instant, zeros) = db.either(("b AT TIME ZONE 'UTC'", ""), ("b", "000"));
-    let expected = format!("1970-01-01 00:00:00.000001|1970-01-01 00:00:00.001{zeros}|[1, 2]|1");
+    // `jsonb` normalises the text, and MariaDB's `JSON` keeps it.
+    let json = db.either("[1, 2]", "[1,2]");
+    let expected = format!("1970-01-01 00:00:00.000001|1970-01-01 00:00:00.001{zeros}|{json}|1");
     assert_eq!(db.run(&format!("SELECT a, {instant}, c, d FROM items")).await, [&*expected]);
 }
 
