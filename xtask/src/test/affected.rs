@@ -53,7 +53,7 @@ const SUBJECT_WEIGHT: usize = 10;
 fn subjects(stage: Stage) -> &'static [&'static str] {
     match stage {
         Stage::Features => &["cli/src/plugins.rs", "crds/"],
-        Stage::Faults => &["broker/", "streams/src/runtime/"],
+        Stage::Faults | Stage::Mutations => &["broker/", "streams/src/runtime/"],
         Stage::Clients => &[
             "broker/src/api/",
             "broker/groups/",

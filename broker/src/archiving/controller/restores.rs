@@ -101,7 +101,8 @@ enum StartError {
     Rejected(RestoreError),
     #[error(
         "the topic {0} already exists; restore it under a new name with --topic NAME=NEW_NAME \
-         (newName), or first remove any Topic resource for it and delete the topic"
+         (newName), or first remove any Topic resource for it and delete the topic, which \
+         discards its records since the last restore point"
     )]
     Exists(String),
     #[error(

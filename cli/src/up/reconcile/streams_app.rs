@@ -262,7 +262,9 @@ fn start(app: &DesiredApp, actual: &Actual, notes: &mut Vec<String>) -> Step {
         return Step::idle(Status::stalled(rejection));
     }
     notes.extend(changes.iter().map(|change| format!("StreamsApp/{name}: {change}")));
-    notes.extend(compaction_notes(app, actual));
+    if app.spec.sql.is_some() {
+        notes.extend(compaction_notes(app, actual));
+    }
     Step::with_action(Action::StartApp { app: Box::new(app.clone()) })
 }
 

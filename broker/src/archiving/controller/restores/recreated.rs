@@ -53,7 +53,7 @@ async fn find(
         }
         match bucket.point(deleted.point.sequence).await {
             Ok(last) if !has_records(&last, name) => {}
-            Err(error) if error.is_transient() => return Err(error),
+            Err(error) if error.is_transient() && !error.is_damage() => return Err(error),
             // An unreadable point may have records, and must not block a restore of the new topic.
             _ => return Ok(Some(Predecessor { name: name.to_owned(), last_point: deleted.point })),
         }
