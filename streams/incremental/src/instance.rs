@@ -10,7 +10,7 @@ use sql_types::{Error, Result, Timestamp};
 use crate::exchange::{Receiver, Sender};
 use crate::operator::{Context, Failures, Input, Operator};
 use crate::plan::NodeKind;
-use crate::state::{SplitStorage, SplitStores, Usage};
+use crate::state::{SplitStorage, SplitStores, State, Usage};
 use crate::{Batch, Dataflow, ExchangeId, Failure, FragmentId, NodeId, Progress, SinkId, Storage};
 
 /// The number of calls after which [`Instance::run`] returns.
@@ -279,8 +279,15 @@ impl Instance {
         }
     }
 
+    /// Sets [`Limits::memory_bytes`]. If more is in use, the next flush frees it.
     pub fn set_memory_limit(&mut self, bytes: usize) {
+        self.has_input |= bytes < self.limits.memory_bytes && bytes < self.memory_bytes();
         self.limits.memory_bytes = bytes;
+    }
+
+    /// Returns the approximate memory of the cached and changed state.
+    pub fn memory_bytes(&self) -> usize {
+        self.nodes.iter().map(|node| node.usage.bytes).sum()
     }
 
     /// Returns whether [`Self::run`] has work left.
@@ -365,21 +372,26 @@ impl Instance {
         Ok(())
     }
 
-    /// Shrinks all caches in proportion if they exceed the limit. Changes can be evicted only after
-    /// a flush, which is scheduled when they take half of the limit.
+    /// Shrinks the largest caches if all exceed the limit. Changes can be evicted only after a
+    /// flush, which is scheduled when they take half of the limit.
     fn limit_memory(&mut self, storage: &mut dyn Storage) -> Result<()> {
         let limit = self.limits.memory_bytes;
-        let bytes: usize = self.nodes.iter().map(|node| node.usage.bytes).sum();
+        let bytes = self.memory_bytes();
         if bytes > limit {
-            let share = (limit - limit / EVICTED_FRACTION) as f64 / bytes as f64;
-            for node in &mut self.nodes {
-                let Runner::Operator(operator) = &mut node.runner else { continue };
-                for state in operator.states() {
-                    let max_bytes = state.usage().bytes as f64 * share;
-                    state.evict(max_bytes as usize, storage)?;
+            let mut states: Vec<_> = self.nodes.iter_mut().flat_map(RunningNode::states).collect();
+            states.sort_by_key(|state| state.usage().bytes);
+            let state_bytes: usize = states.iter().map(|state| state.usage().bytes).sum();
+            let target = limit - limit / EVICTED_FRACTION;
+            let mut available = target.saturating_sub(bytes.saturating_sub(state_bytes));
+            while !states.is_empty() {
+                let share = available / states.len();
+                let smallest = states.remove(0);
+                if smallest.usage().bytes > share {
+                    smallest.evict(share, storage)?;
                 }
-                node.measure();
+                available -= smallest.usage().bytes.min(share);
             }
+            self.nodes.iter_mut().for_each(RunningNode::measure);
         }
         let dirty_bytes: usize = self.nodes.iter().map(|node| node.usage.dirty_bytes).sum();
         if dirty_bytes > limit / 2 && self.has_input && !self.is_busy() {
@@ -440,10 +452,14 @@ impl RunningNode {
     fn measure(&mut self) {
         let Runner::Operator(operator) = &mut self.runner else { return };
         let buffered = operator.buffered_bytes();
-        self.usage = Usage { bytes: buffered, dirty_bytes: buffered };
-        for state in operator.states() {
-            self.usage.bytes += state.usage().bytes;
-            self.usage.dirty_bytes += state.usage().dirty_bytes;
+        let buffers = Usage { bytes: buffered, dirty_bytes: buffered };
+        self.usage = operator.states().iter().fold(buffers, |sum, state| sum + state.usage());
+    }
+
+    fn states(&mut self) -> Vec<&mut dyn State> {
+        match &mut self.runner {
+            Runner::Operator(operator) => operator.states(),
+            _ => Vec::new(),
         }
     }
 }

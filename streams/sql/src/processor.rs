@@ -180,6 +180,10 @@ impl BatchProcessor for Processor {
         has_watermark
     }
 
+    fn cached_bytes(&self) -> usize {
+        self.fragments.iter().map(|fragment| fragment.instance.memory_bytes()).sum()
+    }
+
     fn set_cache_bytes(&mut self, bytes: usize) {
         let share = bytes / self.fragments.len().max(1);
         self.fragments.iter_mut().for_each(|fragment| fragment.instance.set_memory_limit(share));

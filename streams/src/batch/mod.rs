@@ -70,6 +70,9 @@ pub trait BatchProcessor: Debug + Send {
     /// time. Returns whether the task's state can then accept no more input.
     fn end_input(&mut self) -> bool;
 
+    /// Returns the memory that cached state uses.
+    fn cached_bytes(&self) -> usize;
+
     /// Sets the memory for cached state.
     fn set_cache_bytes(&mut self, bytes: usize);
 }

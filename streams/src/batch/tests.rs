@@ -68,6 +68,10 @@ impl BatchProcessor for Counter {
         true
     }
 
+    fn cached_bytes(&self) -> usize {
+        0
+    }
+
     fn set_cache_bytes(&mut self, _: usize) {}
 }
 

@@ -131,11 +131,17 @@ impl Tasks {
         }
     }
 
-    /// Divides `bytes` evenly among the batch processors that have state.
+    /// Divides `bytes` among the batch processors. Each one with state may use an even share, and
+    /// more while others leave theirs unused.
     pub(super) fn share_batch_caches(&mut self, bytes: usize) {
-        let stateful_tasks = self.tasks.values().filter(|task| task.has_state()).count();
-        let share = bytes / stateful_tasks.max(1);
-        self.tasks.values_mut().for_each(|task| task.set_batch_cache_bytes(share));
+        let stateful_tasks = self.tasks.values().filter(|task| task.has_state()).count().max(1);
+        let used_bytes: usize = self.tasks.values().map(Task::batch_cached_bytes).sum();
+        let growth = bytes.saturating_sub(used_bytes) / stateful_tasks;
+        let excess = used_bytes.saturating_sub(bytes);
+        for task in self.tasks.values_mut() {
+            let limit = (task.batch_cached_bytes() + growth).saturating_sub(excess);
+            task.set_batch_cache_bytes(limit.max(bytes / stateful_tasks));
+        }
     }
 
     /// Returns the bytes enqueued since the last [`Tasks::share_caches`].

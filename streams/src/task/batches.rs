@@ -251,6 +251,10 @@ impl Task {
         }
     }
 
+    pub(crate) fn batch_cached_bytes(&self) -> usize {
+        self.batches.as_ref().map_or(0, |batches| batches.processor.cached_bytes())
+    }
+
     pub(crate) fn set_batch_cache_bytes(&mut self, bytes: usize) {
         if let Some(batches) = &mut self.batches {
             batches.processor.set_cache_bytes(bytes);

@@ -159,13 +159,20 @@ impl<T: Default> Cache<T> {
         }
         self.free.push(slot);
         self.usage.bytes -= cached.bytes;
+        if cached.is_stored {
+            self.add_uncached(&cached.key);
+        }
+    }
+
+    /// Records that storage has a key that the cache lacks.
+    pub(super) fn add_uncached(&mut self, key: &[u8]) {
         let is_covered = match &self.uncached {
             Uncached::Unknown => true,
             Uncached::None => false,
-            Uncached::UpTo(last) => cached.key <= *last,
+            Uncached::UpTo(last) => *key <= **last,
         };
-        if cached.is_stored && !is_covered {
-            self.uncached = Uncached::UpTo(cached.key);
+        if !is_covered {
+            self.uncached = Uncached::UpTo(key.into());
         }
     }
 

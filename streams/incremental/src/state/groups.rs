@@ -145,6 +145,21 @@ impl<V: Value> Groups<V> {
         Ok(result)
     }
 
+    /// Sets the value of a key, without loading its group.
+    pub(crate) fn insert(
+        &mut self,
+        group: &[u8],
+        key: &[u8],
+        value: V,
+        storage: &mut dyn Storage,
+    ) -> Result<()> {
+        if let Some(slot) = self.cache.find(group) {
+            return self.update(slot, key, storage, |stored| *stored = value);
+        }
+        self.cache.add_uncached(group);
+        self.keyspace.write(group, key, &value, storage)
+    }
+
     /// Visits a group's entries within `bounds`, and returns `Break` if `visit` did.
     ///
     /// To continue a scan in a later call, exclude the last visited key from `bounds`.

@@ -59,6 +59,17 @@ impl Keyspace {
         storage.put(self.store, &self.key, &self.value)
     }
 
+    pub(super) fn write_bytes(
+        &mut self,
+        group: &[u8],
+        key: &[u8],
+        value: &[u8],
+        storage: &mut dyn Storage,
+    ) -> Result<()> {
+        self.set_key(group, key);
+        storage.put(self.store, &self.key, value)
+    }
+
     pub(super) fn delete(
         &mut self,
         group: &[u8],

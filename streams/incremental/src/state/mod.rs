@@ -5,6 +5,7 @@
 //! | [`Table`] | A value per key | Accumulators, the rows of a table |
 //! | [`Groups`] | An ordered map per key, of any size | The rows of a join or a top-N |
 //! | [`Timers`] | A set of keys, ordered by time | Expiry |
+//! | [`log::Log`] | Recent entries by key and time | The append-only rows of a join |
 //!
 //! Values are updated in place, and encoded only when they are written back. An operator's states
 //! share one store, in which the first byte of a key is the state's *tag*.
@@ -13,12 +14,14 @@ mod cache;
 mod groups;
 mod key;
 mod keyspace;
+pub(crate) mod log;
 mod split;
 mod storage;
 mod table;
 mod timers;
 
 use std::fmt::Debug;
+use std::ops::Add;
 
 use sql_types::{Datum, Result};
 
@@ -48,6 +51,14 @@ pub(crate) struct Usage {
     pub bytes: usize,
     /// The part that storage lacks.
     pub dirty_bytes: usize,
+}
+
+impl Add for Usage {
+    type Output = Self;
+
+    fn add(self, other: Self) -> Self {
+        Self { bytes: self.bytes + other.bytes, dirty_bytes: self.dirty_bytes + other.dirty_bytes }
+    }
 }
 
 /// A stored value. An absent key has the default value, and an empty value is deleted.

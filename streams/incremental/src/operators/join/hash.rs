@@ -1,16 +1,17 @@
 //! The symmetric hash join: a row is added to the index of its side, and probes the other one.
 
+use std::mem;
 use std::ops::ControlFlow;
 
 use sql_types::{Result, Timestamp};
 
 use super::band::Band;
-use super::index::{Change, Index, Layout, StoredRow, Visited};
+use super::index::{Change, Index, Layout, Visited};
 use super::matcher::Matcher;
 use super::{Budget, Side};
 use crate::encoding::set_key;
 use crate::operator::{Context, Input, Operator};
-use crate::state::{Key, State};
+use crate::state::State;
 use crate::{Batch, Progress, Row, StoreId};
 
 /// The parts of a [`HashJoin`] that the plan decides.
@@ -42,8 +43,8 @@ pub(super) struct HashJoin {
 struct Probe {
     /// The matches of a new row are added to it as they are found.
     change: Change,
-    /// The key of the row at which the scan of the other side was suspended.
-    suspended_at: Option<Key>,
+    /// Whether the scan of the other side has rows left.
+    is_suspended: bool,
 }
 
 impl HashJoin {
@@ -78,10 +79,10 @@ impl HashJoin {
             return Ok(None);
         }
         let change = own.add(&self.key, row, cx)?;
-        Ok((change.weight != 0).then_some(Probe { change, suspended_at: None }))
+        Ok((change.weight != 0).then_some(Probe { change, is_suspended: false }))
     }
 
-    /// Joins a row with the other side's rows. It sets `probe.suspended_at` if some remain.
+    /// Joins a row with the other side's rows. It sets `probe.is_suspended` if some remain.
     fn scan(
         &mut self,
         side: Side,
@@ -107,11 +108,10 @@ impl HashJoin {
         let defers_unmatched = self.defers_unmatched;
 
         let times = own.matching_times(row.values)?;
-        let after = probe.suspended_at.take();
-        other.scan(&self.key, times, after.as_deref(), cx.storage, |key, stored| {
-            let copies = &stored.copies;
-            let pair = side.swap(row.values, &copies.row[..]);
-            let pair_weight = weight.saturating_mul(copies.count);
+        let resumes = mem::take(&mut probe.is_suspended);
+        other.rows.scan(&self.key, times, resumes, cx.storage, &mut |stored| {
+            let pair = side.swap(row.values, stored.values);
+            let pair_weight = weight.saturating_mul(stored.count);
             let is_match = matcher.pair(pair, pair_weight, out, cx.eval, cx.failures);
             let mut matches = stored.matches;
             if is_match && counts_own {
@@ -122,15 +122,15 @@ impl HashJoin {
             }
             let has_match = matches > 0;
             if has_match != (stored.matches > 0) && !defers_unmatched {
-                matcher.single(side.other(), &copies.row, !has_match, -copies.count, out);
-                matcher.single(side.other(), &copies.row, has_match, copies.count, out);
+                matcher.single(side.other(), stored.values, !has_match, -stored.count, out);
+                matcher.single(side.other(), stored.values, has_match, stored.count, out);
             }
             let flow = if is_match && needs_one_match {
                 ControlFlow::Break(())
             } else if budget.spend() && !out.is_full() {
                 ControlFlow::Continue(())
             } else {
-                probe.suspended_at = Some(Key::from(key));
+                probe.is_suspended = true;
                 ControlFlow::Break(())
             };
             Visited { matches, flow }
@@ -149,7 +149,7 @@ impl HashJoin {
         let has_match = change.matches > 0;
         if change.is_stored && change.presence > 0 && has_match {
             let (own, _) = side.swap(&mut self.left, &mut self.right);
-            own.set_matches(&self.key, change.matches, cx.storage)?;
+            own.rows.set_matches(&self.key, change.matches, cx.storage)?;
         }
         if !(self.defers_unmatched && change.is_stored) {
             self.matcher.single(side, row.values, has_match, change.weight, out);
@@ -169,7 +169,7 @@ impl Operator for HashJoin {
             };
             if let Some(mut probe) = probe {
                 self.scan(side, row, &mut probe, &mut budget, out, cx)?;
-                if probe.suspended_at.is_some() {
+                if probe.is_suspended {
                     self.probe = Some(probe);
                     break;
                 }
@@ -184,13 +184,15 @@ impl Operator for HashJoin {
         let mut budget = Budget::default();
         for index in [&mut self.left, &mut self.right] {
             let side = index.layout.side;
-            let progress =
-                index.expire(&mut budget, cx, &mut |StoredRow { copies, matches }| {
-                    if self.defers_unmatched {
-                        self.matcher.single(side, &copies.row, matches > 0, copies.count, out);
-                    }
-                    if out.is_full() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
-                })?;
+            let Some(horizon) = index.layout.band.and_then(|band| band.horizon(cx)) else {
+                continue;
+            };
+            let progress = index.rows.expire(horizon, &mut budget, cx.storage, &mut |row| {
+                if self.defers_unmatched {
+                    self.matcher.single(side, row.values, row.matches > 0, row.count, out);
+                }
+                if out.is_full() { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+            })?;
             if progress == Progress::More {
                 return Ok(progress);
             }
@@ -204,6 +206,6 @@ impl Operator for HashJoin {
     }
 
     fn states(&mut self) -> Vec<&mut dyn State> {
-        self.left.states().into_iter().chain(self.right.states()).collect()
+        self.left.rows.states().into_iter().chain(self.right.rows.states()).collect()
     }
 }

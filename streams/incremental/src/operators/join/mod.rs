@@ -20,19 +20,23 @@
 //! they can match other rows. The condition is evaluated again when either row is retracted. It
 //! fails again, so no result is retracted that was not emitted.
 
+mod appended;
 mod band;
+mod counted;
 mod hash;
 mod index;
 mod matcher;
 mod temporal;
+mod timed;
 
 use sql::Plan;
 use sql::plan::{Join, JoinKey, JoinKind, JoinMode};
 use sql_types::{Error, Result};
 
 use self::band::Band;
+use self::counted::RowId;
 use self::hash::{Config, HashJoin};
-use self::index::{Layout, RowId};
+use self::index::{Format, Layout};
 use self::matcher::Matcher;
 use crate::Retention;
 use crate::plan::{Distribution, Planner, Properties, Step, Stream};
@@ -161,9 +165,14 @@ fn stored_layout(side: Side, input: &Stream, keys: &[JoinKey], matcher: &Matcher
     let has_only_keys = (0..input.columns.len()).all(|column| keys.contains(&column));
     let is_only_tested = side == Side::Right && !matcher.emits_pairs();
     let is_append_only = input.is_append_only;
-    let needs_identity = !is_append_only || has_only_keys || is_only_tested;
-    let row_id = if needs_identity { RowId::Identity } else { RowId::Sequence };
-    Layout { side, keys, strict_keys, is_append_only, row_id, band: None }
+    let format = if !is_append_only || has_only_keys || is_only_tested {
+        Format::Counted(RowId::Identity)
+    } else if matcher.tracks(side) {
+        Format::Counted(RowId::Sequence)
+    } else {
+        Format::Appended
+    };
+    Layout { side, keys, strict_keys, is_append_only, format, band: None }
 }
 
 /// Returns whether the result can have nulls in place of a row of `side`.

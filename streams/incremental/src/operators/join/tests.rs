@@ -212,6 +212,24 @@ fn group_that_exceeds_the_cache_is_padded_and_unpadded_completely() {
     assert_eq!(harness.delete("u", "2").rows("v"), with("NULL"));
 }
 
+/// With little memory, the rows of one key are in several runs and in the log.
+#[test]
+fn scan_of_appended_rows_resumes_without_losing_or_repeating_one() {
+    const ROWS: usize = 1500;
+    for seed in 0..3 {
+        let query = "SELECT s.k, u.k AS uk FROM s JOIN u ON s.a = u.a";
+        let mut harness = Harness::new(&over_tables(query), seed);
+        for key in 0..ROWS {
+            harness.insert("s", &format!("{key}, 0, 0"));
+        }
+        assert!(harness.rows("v").is_empty());
+        assert!(stored_keys(&harness) < ROWS / 2, "seed {seed}");
+        let expected: Vec<_> = (0..ROWS).map(|key| format!("{key}, 1")).collect();
+        assert_eq!(harness.insert("u", "1, 0, 0").rows("v"), expected, "seed {seed}");
+        assert!(harness.delete("u", "1").rows("v").is_empty(), "seed {seed}");
+    }
+}
+
 /// Checks that watermarks do not change the result of `query`. With `EMIT ON WINDOW CLOSE` as the
 /// `suffix`, that holds only at the end, and nothing may be retracted.
 fn check_expiry(query: &str, suffix: &str) {
@@ -238,7 +256,7 @@ fn check_expiry(query: &str, suffix: &str) {
         let dataflow = expiring.driver.dataflow();
         assert!(suffix.is_empty() || dataflow.sinks[0].is_append_only, "{dataflow}");
         if retention(dataflow) == Retention::Watermark {
-            // Each of at most three tasks keeps a sequence number for each side.
+            // Each of at most three tasks keeps one counter for each side.
             assert!(stored_keys(&expiring) <= 6, "seed {seed}: {query}");
         }
     }

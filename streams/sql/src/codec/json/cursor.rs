@@ -82,6 +82,14 @@ impl<'a> Cursor<'a> {
         Ok(name)
     }
 
+    /// Consumes `text` if it is next. It must be a sequence of whole tokens.
+    #[inline]
+    pub(super) fn eat(&mut self, text: &str) -> bool {
+        let rest = self.tokens.rest.strip_prefix(text.as_bytes());
+        self.tokens.rest = rest.unwrap_or(self.tokens.rest);
+        rest.is_some()
+    }
+
     #[inline]
     fn colon(&mut self) -> Result<()> {
         self.tokens.peek_token();

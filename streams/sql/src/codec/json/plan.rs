@@ -3,6 +3,7 @@
 use connect_api::Schema;
 use sql_types::{Field, Type};
 
+use super::write::write_label;
 use crate::codec::logical::Logical;
 
 /// Enough that most names are alone in their bucket.
@@ -37,6 +38,8 @@ pub(super) struct Member {
     pub(super) slot: Option<usize>,
     /// Whether the name of another column differs only in case.
     pub(super) has_twin: bool,
+    /// The quoted name and its colon, as compact JSON has them.
+    pub(super) label: String,
 }
 
 impl ValuePlan {
@@ -72,7 +75,10 @@ impl ObjectPlan {
             let name = column.name.as_str();
             let similar = columns.iter().filter(|other| other.name.eq_ignore_ascii_case(name));
             let value = ValuePlan::new(column, schema.and_then(|it| member_schema(it, name)));
-            plan.members.push(Member { value, slot: *slot, has_twin: similar.count() > 1 });
+            let has_twin = similar.count() > 1;
+            let mut label = String::new();
+            write_label(name, &mut label);
+            plan.members.push(Member { value, slot: *slot, has_twin, label });
             plan.buckets[bucket(name)].push(index);
         }
         plan

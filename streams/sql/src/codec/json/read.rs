@@ -81,29 +81,47 @@ impl<'a> Reader<'a> {
         let first_inexact = self.scratch.inexact.len();
         self.cursor.open()?;
         let mut is_first = true;
+        // Members usually have the order of the columns.
+        let mut expected = 0;
         while self.cursor.has_item(b'}', is_first)? {
             is_first = false;
-            let name = self.cursor.name(&mut self.scratch.unescaped)?;
-            let exact = plan.candidates(name).find(|(_, member)| member.value.field.name == name);
-            if let Some((_, member)) = exact {
-                match member.slot {
-                    Some(slot) => row[slot] = Some(self.member(&member.value, locate)?),
-                    None => self.cursor.skip()?,
-                }
+            let index = match plan.members.get(expected) {
+                Some(member) if self.cursor.eat(&member.label) => Some(expected),
+                _ => self.find_member(plan)?,
+            };
+            let Some(index) = index else {
+                self.cursor.skip()?;
                 continue;
+            };
+            expected = index + 1;
+            let member = &plan.members[index];
+            match member.slot {
+                Some(slot) => row[slot] = Some(self.member(&member.value, locate)?),
+                None => self.cursor.skip()?,
             }
-            let offset = self.cursor.offset();
-            for (index, member) in plan.candidates(name) {
-                if member.slot.is_some() && member.value.field.name.eq_ignore_ascii_case(name) {
-                    self.scratch.inexact.push(InexactMatch { member: index, offset });
-                }
-            }
-            self.cursor.skip()?;
         }
         if self.scratch.inexact.len() > first_inexact {
             self.read_inexact(plan, first_inexact, row, locate)?;
         }
         Ok(())
+    }
+
+    /// Consumes a name, and returns the index of the column that has exactly that name. If there is
+    /// none, it notes the inexact matches.
+    #[inline]
+    fn find_member(&mut self, plan: &ObjectPlan) -> Result<Option<usize>> {
+        let name = self.cursor.name(&mut self.scratch.unescaped)?;
+        let exact = plan.candidates(name).find(|(_, member)| member.value.field.name == name);
+        if let Some((index, _)) = exact {
+            return Ok(Some(index));
+        }
+        let offset = self.cursor.offset();
+        for (index, member) in plan.candidates(name) {
+            if member.slot.is_some() && member.value.field.name.eq_ignore_ascii_case(name) {
+                self.scratch.inexact.push(InexactMatch { member: index, offset });
+            }
+        }
+        Ok(None)
     }
 
     /// Returns to the inexact matches of the columns that the object has no exact name for.
@@ -136,7 +154,8 @@ impl<'a> Reader<'a> {
         self.value(plan).map_err(|error| locate(&plan.field.name, error))
     }
 
-    #[inline]
+    /// It is always inlined, because returning a value costs as much as reading a short one.
+    #[inline(always)]
     fn value(&mut self, plan: &ValuePlan) -> Result<Datum> {
         let scalar = Scalar { ty: &plan.field.ty, logical: plan.logical, settings: self.settings };
         let first = self.cursor.peek()?;
@@ -156,6 +175,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads the values that have no fast path. `first` is the first byte.
+    #[inline(never)]
     fn other_value(&mut self, first: u8, plan: &ValuePlan, scalar: Scalar<'_>) -> Result<Datum> {
         let has_json_in_string = plan.logical == Logical::Json || self.settings.has_json_in_strings;
         match (first, &plan.parts) {

@@ -41,6 +41,11 @@ fn write_name(index: usize, name: &str, out: &mut String) {
     if index > 0 {
         out.push(',');
     }
+    write_label(name, out);
+}
+
+/// Writes the name of a member and its colon.
+pub(super) fn write_label(name: &str, out: &mut String) {
     write_string(name, out);
     out.push(':');
 }
