@@ -48,5 +48,8 @@ pub(crate) fn run_bench(Args { arguments }: &Args) -> Result<()> {
         bench.env("BENCH_CONNECT_LIB", peers::kafka::install_connect()?.jars());
         bench.env("BENCH_CONNECTORS_LIB", peers::connectors::install()?);
     }
+    if selected.lines().any(|line| line.starts_with("streams")) {
+        bench.env("BENCH_FLINK_LIB", peers::flink_sql::install()?);
+    }
     run(&mut bench)
 }

@@ -4,6 +4,7 @@
 pub(crate) mod apicurio;
 pub(crate) mod connectors;
 pub(crate) mod flink;
+pub(crate) mod flink_sql;
 pub(crate) mod go;
 pub(crate) mod kafka;
 pub(crate) mod node;

@@ -54,6 +54,16 @@ impl Environment {
         Ok(Command::new(path))
     }
 
+    /// Returns an environment in which Java has Flink's jars instead of Kafka's, because Flink
+    /// needs its own version of Kafka's client.
+    pub(crate) fn for_flink(&self) -> Result<Self> {
+        let directory = self.options.flink_lib.clone().filter(|path| path.is_dir());
+        let directory = directory.context("set --flink-lib to the directory with Flink's jars")?;
+        let mut environment = self.clone();
+        environment.options.kafka_lib = Some(directory);
+        Ok(environment)
+    }
+
     /// Returns `java` with the flags of Kafka's scripts, and with Kafka's jars and `class_path`. The
     /// caller adds the heap size and the main class.
     pub(crate) fn java(&self, class_path: &[&Path]) -> Result<Command> {

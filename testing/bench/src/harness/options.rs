@@ -65,6 +65,9 @@ pub(crate) struct Options {
     /// Directory with the jars of the peer connectors
     #[arg(long, env = "BENCH_CONNECTORS_LIB")]
     pub(crate) connectors_lib: Option<PathBuf>,
+    /// Directory with the jars of Flink and its Kafka connector
+    #[arg(long, value_name = "DIRECTORY", env = "BENCH_FLINK_LIB")]
+    pub(super) flink_lib: Option<PathBuf>,
 }
 
 impl Options {

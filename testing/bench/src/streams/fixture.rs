@@ -1,4 +1,4 @@
-//! The broker, the input topics and the warm JVM that all Streams workloads share.
+//! The broker, the input topics and the warm JVMs that all Streams workloads share.
 
 use std::cell::{Cell, OnceCell};
 use std::time::{Duration, SystemTime, UNIX_EPOCH};
@@ -6,6 +6,7 @@ use std::time::{Duration, SystemTime, UNIX_EPOCH};
 use anyhow::Result;
 use client::{Compression, ProducerRecord};
 
+use super::flink;
 use super::input::Input;
 use super::job::{Guarantee, Job};
 use super::worker::{System, Worker};
@@ -25,7 +26,8 @@ pub(super) struct Fixture {
     pub(super) topics: Topics,
     /// Timestamp of the first input record, at the start of a window.
     pub(super) first_ms: i64,
-    jvm: OnceCell<Worker>,
+    kafka: OnceCell<Worker>,
+    flink: OnceCell<Worker>,
     jobs: Cell<u32>,
 }
 
@@ -37,7 +39,8 @@ impl Fixture {
             environment: environment.clone(),
             topics: Topics::start(environment, PARTITIONS)?,
             first_ms: first_minute as i64 * 60_000,
-            jvm: OnceCell::new(),
+            kafka: OnceCell::new(),
+            flink: OnceCell::new(),
             jobs: Cell::new(0),
         })
     }
@@ -78,10 +81,15 @@ impl Fixture {
         })
     }
 
-    fn jvm(&self) -> Result<&Worker> {
-        match self.jvm.get() {
+    /// Returns the JVM in `cell`, and starts it on first use.
+    fn jvm<'a>(
+        &self,
+        cell: &'a OnceCell<Worker>,
+        start: fn(&Environment) -> Result<Worker>,
+    ) -> Result<&'a Worker> {
+        match cell.get() {
             Some(jvm) => Ok(jvm),
-            None => Worker::jvm(&self.environment).map(|jvm| self.jvm.get_or_init(|| jvm)),
+            None => start(&self.environment).map(|jvm| cell.get_or_init(|| jvm)),
         }
     }
 
@@ -92,14 +100,20 @@ impl Fixture {
         job: &Job,
         measure: impl FnOnce(&Worker) -> Result<Round>,
     ) -> Result<Round> {
-        let round = if system == System::Kafka {
-            let jvm = self.jvm()?;
-            jvm.send("POST", "/start", &job.properties())?;
-            let round = measure(jvm)?;
-            jvm.send("POST", "/stop", "")?;
-            round
-        } else {
-            measure(&Worker::vltava(&self.environment, system, job)?)?
+        let round = match system {
+            System::Kafka => {
+                let jvm = self.jvm(&self.kafka, Worker::kafka)?;
+                jvm.send("POST", "/start", &job.properties())?;
+                let round = measure(jvm)?;
+                jvm.send("POST", "/stop", "")?;
+                round
+            }
+            System::Flink => {
+                let jvm = self.jvm(&self.flink, Worker::flink)?;
+                jvm.send("POST", "/start", &flink::prepare(job)?)?;
+                measure(jvm)?
+            }
+            _ => measure(&Worker::vltava(&self.environment, system, job)?)?,
         };
         std::fs::remove_dir_all(&job.directory)?;
         Ok(round)

@@ -1,9 +1,10 @@
-//! Compares a Streams worker with Kafka Streams on the same apps, topics and broker.
+//! Compares a Streams worker with Kafka Streams and Flink SQL on the same apps, topics and broker.
 //!
 //! The apps are in `bin/streams-worker` and `drivers/streams`. Each round runs an app with empty
-//! state. Kafka Streams reuses one JVM, and Vltava starts a new process.
+//! state. Each peer reuses one JVM, and Vltava starts a new process.
 
 mod fixture;
+mod flink;
 mod input;
 mod job;
 mod latency;

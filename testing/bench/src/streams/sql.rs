@@ -1,7 +1,7 @@
 //! The apps in SQL, and the conversion of their records to the formats of the other systems.
 //!
-//! A view writes a JSON key and a JSON row that repeats the key's columns. The other systems use
-//! Kafka's serdes for keys and single numbers, and JSON for all other values.
+//! Vltava's views and Flink write a JSON key and a JSON row that repeats the key's columns. The other
+//! systems use Kafka's serdes for keys and single numbers, and JSON for all other values.
 
 use anyhow::{Context, Result, bail, ensure};
 use serde_json::{Map, Value};
@@ -18,6 +18,7 @@ type Columns = Map<String, Value>;
 #[derive(Debug, Clone, Copy)]
 pub(super) struct View {
     pub(super) statements: &'static str,
+    pub(super) flink_statements: &'static str,
     /// The columns that the other systems concatenate as the key.
     key: &'static [&'static str],
     /// The columns of their value, which is an object if there are several.
@@ -30,6 +31,11 @@ impl View {
             ($name:literal, $key:expr, $value:expr) => {
                 Self {
                     statements: include_str!(concat!("../../drivers/streams/sql/", $name, ".sql")),
+                    flink_statements: include_str!(concat!(
+                        "../../drivers/streams/flink/",
+                        $name,
+                        ".sql"
+                    )),
                     key: $key,
                     value: $value,
                 }

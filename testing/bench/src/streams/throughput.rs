@@ -36,11 +36,12 @@ pub(super) fn contenders<'a>(
         System::Summarized,
         System::Sql,
         System::Kafka,
+        System::Flink,
     ];
     systems.retain(|system| match system {
         System::Cached => row.shape == Shape::Aggregate,
         System::Declared | System::Summarized => job::template(row.app, *system).is_some(),
-        System::Sql => guarantee == row.default_guarantee(),
+        System::Sql | System::Flink => guarantee == row.default_guarantee(),
         System::Rust | System::Kafka => true,
     });
     let run = move |system, input: &str| {
@@ -78,11 +79,14 @@ pub(super) fn measure(
     let records = topics.count(&inputs)?;
     let round = fixture.run(system, job, |worker| {
         let meter = worker.meter_after_startup()?;
-        worker.wait_for_commit(topics, job, &inputs)?;
+        match system {
+            System::Flink => worker.wait_until_finished(job)?,
+            _ => worker.wait_for_commit(topics, job, &inputs)?,
+        }
         meter.finish(records)
     })?;
     let output = match system {
-        System::Sql => View::of(job.app)?.digest(topics, &job.output, compare)?,
+        System::Sql | System::Flink => View::of(job.app)?.digest(topics, &job.output, compare)?,
         _ => topics.digest(&job.output, compare)?,
     };
     topics.delete(&job.id)?;

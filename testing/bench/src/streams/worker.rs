@@ -1,4 +1,4 @@
-//! The process of a worker, Vltava's or Kafka's. Both serve `GET /status`.
+//! The process of a worker: Vltava's, Kafka's or Flink's. All serve `GET /status`.
 
 use std::time::{Duration, Instant};
 
@@ -15,6 +15,8 @@ const JAVA_SOURCES: [(&str, &str); 4] = [
     ("Nexmark.java", include_str!("../../drivers/streams/Nexmark.java")),
     ("Worker.java", include_str!("../../drivers/streams/Worker.java")),
 ];
+const FLINK_SOURCES: [(&str, &str); 1] =
+    [("FlinkWorker.java", include_str!("../../drivers/streams/flink/FlinkWorker.java"))];
 /// Infrequent, because status requests cost the worker CPU time.
 const STATUS_INTERVAL: Duration = Duration::from_secs(1);
 
@@ -31,6 +33,7 @@ pub(super) enum System {
     /// Vltava, with the app in SQL.
     Sql,
     Kafka,
+    Flink,
 }
 
 impl System {
@@ -49,6 +52,7 @@ impl System {
                 Self::Summarized => Contender::subject("Vltava, summarize", round).cold(),
                 Self::Sql => Contender::subject("Vltava, SQL", round).cold().averaged(),
                 Self::Kafka => Contender::peer("Kafka Streams", round),
+                Self::Flink => Contender::peer("Flink SQL", round),
             }
         };
         systems.iter().map(contender).collect()
@@ -78,13 +82,28 @@ pub(super) struct Worker {
 
 impl Worker {
     /// Starts `drivers/streams/Worker.java` without an app.
-    pub(super) fn jvm(environment: &Environment) -> Result<Self> {
-        let classes = environment.compile_java(&JAVA_SOURCES, &[])?;
+    pub(super) fn kafka(environment: &Environment) -> Result<Self> {
+        Self::jvm(environment, &JAVA_SOURCES, &["-Xms1G", "-Xmx1G", "Worker"])
+    }
+
+    /// Starts `drivers/streams/flink/FlinkWorker.java` without a job. Its state is on the heap.
+    pub(super) fn flink(environment: &Environment) -> Result<Self> {
+        let log_level = "-Dorg.slf4j.simpleLogger.defaultLogLevel=warn";
+        let arguments = ["-Xms4G", "-Xmx4G", log_level, "FlinkWorker"];
+        Self::jvm(&environment.for_flink()?, &FLINK_SOURCES, &arguments)
+    }
+
+    fn jvm(
+        environment: &Environment,
+        sources: &[(&str, &str)],
+        arguments: &[&str],
+    ) -> Result<Self> {
+        let classes = environment.compile_java(sources, &[])?;
         let port = free_port()?;
         let mut command = environment.java(&[&classes])?;
         // A killed JVM does not delete the native libraries that it has unpacked.
         command.arg(format!("-Djava.io.tmpdir={}", classes.display()));
-        command.args(["-Xms1G", "-Xmx1G", "Worker", &port.to_string()]);
+        command.args(arguments).arg(port.to_string());
         let process = Process::spawn(&mut command, &classes.join("output"))?;
         let worker = Self { process, address: format!("127.0.0.1:{port}") };
         worker.process.until("the JVM to start", || worker.status())?;
@@ -142,6 +161,18 @@ impl Worker {
             bail!("the worker is {}", status.state)
         })?;
         Ok(meter)
+    }
+
+    /// Waits until Flink has finished the job, which includes the commit of its output.
+    pub(super) fn wait_until_finished(&self, job: &Job) -> Result<()> {
+        let started = Instant::now();
+        loop {
+            let status: Status = serde_json::from_str(&self.send("GET", "/wait", "")?)?;
+            if status.state == "FINISHED" {
+                return Ok(());
+            }
+            ensure!(started.elapsed() < job.timeout, "timed out\n{}", self.process.log_tail());
+        }
     }
 
     /// Waits until the job has committed all records of `inputs` and of its repartition topics.
