@@ -81,11 +81,12 @@ fn line(rng: &mut Rng, _: u64) -> Simple {
     ("lines", None, (0..WORDS_PER_LINE).map(word).collect::<Vec<_>>().join(" "))
 }
 
-/// One record in ten is a new user until all exist. Clicks refer to users from an earlier
-/// millisecond.
+/// The first millisecond has only users, and each later one adds a user until all exist. Users
+/// never change. Clicks refer to users from an earlier millisecond.
 fn user_or_click(rng: &mut Rng, number: u64) -> Simple {
-    let earlier = (number / PER_MS).min(USERS);
-    if earlier == 0 || (number.is_multiple_of(PER_MS) && earlier < USERS) {
+    let ms = number / PER_MS;
+    let earlier = if ms == 0 { number } else { (PER_MS + ms - 1).min(USERS) };
+    if ms == 0 || (number.is_multiple_of(PER_MS) && earlier < USERS) {
         let name = letters(rng, 12);
         let region = rng.u32(..50);
         let plan = one_of(rng, &["free", "team", "company"]);
@@ -120,7 +121,22 @@ fn order_or_payment(rng: &mut Rng, number: u64) -> Simple {
 
 #[cfg(test)]
 mod tests {
+    use std::collections::BTreeMap;
+
+    use super::*;
     use crate::streams::rows;
+
+    #[test]
+    fn each_user_is_written_once_and_before_its_clicks() {
+        let mut users = BTreeMap::new();
+        for event in Input::Clicks.events(0).take(110_000) {
+            match event.topic {
+                "users" => assert_eq!(users.insert(event.key, event.timestamp_ms), None),
+                _ => assert!(users[&event.key] < event.timestamp_ms),
+            }
+        }
+        assert_eq!(users.len() as u64, USERS);
+    }
 
     #[test]
     fn input_is_deterministic_and_ordered() {
