@@ -11,7 +11,7 @@ from datetime import datetime, timedelta
 # The bursts cross the hours that q14 distinguishes, and midnight.
 BURSTS = [datetime(2024, 2, 28, hour, 59, 30) for hour in (18, 19, 23)]
 EVENTS_PER_BURST = 1_500
-# Divides a second, so that some events are on the edge of a window or of a session's gap.
+# Divides a second, so that some events are on the edge of a window.
 STEP = timedelta(milliseconds=40)
 # Less than the suite's watermark delay of four seconds, so that no event is late.
 MAX_DISORDER = timedelta(seconds=3)
@@ -21,6 +21,9 @@ FIRST_ID = 1_000
 # Persons and auctions are chosen from the latest ones, or from those that are about to arrive.
 RECENT = 30
 UPCOMING = 2
+# This bidder's bids are exactly one gap of q11 apart.
+PUNCTUAL_BIDDER = 1
+SESSION_GAP = timedelta(seconds=10)
 
 
 def lines(seed: int) -> list[str]:
@@ -46,7 +49,8 @@ def events(rng: random.Random) -> Iterator[tuple[datetime, dict[str, object]]]:
         else:
             # The remainder makes the price unique.
             price = int(10 ** rng.uniform(-0.5, 4.3)) * len(times) + number
-            fields = new_bid(rng, near(rng, auction), near(rng, person), price)
+            bidder = PUNCTUAL_BIDDER if number % (SESSION_GAP // STEP) == 4 else near(rng, person)
+            fields = new_bid(rng, near(rng, auction), bidder, price)
             yield time, {"event_type": BID, "bid": fields | common}
 
 
