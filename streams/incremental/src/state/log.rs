@@ -141,10 +141,11 @@ impl Group {
             removed.push(self.first);
         }
         let Some(rest) = &mut self.rest else { return !removes_first };
-        let (before, kept): (Vec<_>, Vec<_>) = rest.iter().partition(|it| it.address < end);
-        if !before.is_empty() {
-            removed.extend(before);
-            **rest = kept.into_iter().collect();
+        let is_removed = |position: &Position| position.address < end;
+        if rest.iter().all(is_removed) {
+            removed.extend(mem::take(&mut **rest));
+        } else {
+            removed.extend(rest.extract_if(.., is_removed));
         }
         if removes_first {
             let Some(first) = rest.pop_first() else { return false };

@@ -149,7 +149,7 @@ impl<'a> Reader<'a> {
         Ok(())
     }
 
-    #[inline]
+    #[inline(always)]
     fn member(&mut self, plan: &ValuePlan, locate: Locate) -> Result<Datum> {
         self.value(plan).map_err(|error| locate(&plan.field.name, error))
     }
