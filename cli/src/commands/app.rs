@@ -5,10 +5,11 @@ use std::path::PathBuf;
 use std::process::ExitCode;
 
 use ::streams::Reset;
+use ::streams::program::CommandConfig;
 use anyhow::Context;
 use clap::{Args, Subcommand};
 
-use super::cluster::ClusterArgs;
+use super::cluster::{BrokersArgs, ClusterArgs, use_certificate};
 use crate::escape;
 use crate::output;
 use crate::terminal::Terminal;
@@ -32,6 +33,8 @@ pub(crate) struct AppArgs {
     /// Schema registry for SQL that declares no columns [default: the app's schemaRegistry]
     #[arg(long, global = true, value_name = "URL")]
     registry: Option<String>,
+    #[command(flatten)]
+    config: CommandConfig,
 }
 
 #[derive(Debug, Subcommand)]
@@ -73,11 +76,12 @@ enum AppCommand {
         #[arg(long)]
         dry_run: bool,
         #[command(flatten)]
-        cluster: ClusterArgs,
+        brokers: BrokersArgs,
     },
 }
 
 pub(crate) async fn run(args: AppArgs, terminal: &Terminal) -> anyhow::Result<ExitCode> {
+    use_certificate(&args.config)?;
     let lookup = SchemaLookup::Once { url: args.registry.as_deref() };
     let (files, with_tests) = match args.command {
         AppCommand::Test { files } => (files, true),
@@ -86,7 +90,8 @@ pub(crate) async fn run(args: AppArgs, terminal: &Terminal) -> anyhow::Result<Ex
         #[cfg(feature = "sql")]
         AppCommand::SqlFunctions => return sql_functions(),
         AppCommand::Graph { file } => return graph(&apps::read_one(&file, lookup).await?),
-        AppCommand::Reset { file, dry_run, cluster } => {
+        AppCommand::Reset { file, dry_run, brokers } => {
+            let cluster = ClusterArgs { brokers, config: args.config };
             return reset(&apps::read_one(&file, lookup).await?, dry_run, &cluster).await;
         }
     };

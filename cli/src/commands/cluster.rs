@@ -86,6 +86,13 @@ impl ClusterArgs {
     }
 }
 
+/// Installs the client certificate of `--command-config` for requests to a schema registry.
+///
+/// SQL that takes its columns from a secured registry needs it before the app is compiled.
+pub(crate) fn use_certificate(config: &CommandConfig) -> anyhow::Result<()> {
+    transport::upgrade::use_certificate_of(&config.properties()?).context("--command-config")
+}
+
 /// Logs a warning if the first connection fails, since `client` retries silently.
 pub(crate) fn warn_if_unreachable(client: &Client) {
     let config = ClientConfig { retry_timeout_ms: PROBE_TIMEOUT_MS, ..client.config().clone() };

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use ::streams::program::WorkerFlags;
 use clap::Args;
 
-use super::cluster::BrokersArgs;
+use super::cluster::{BrokersArgs, use_certificate};
 use crate::shutdown;
 use crate::up::apps::{self, SchemaLookup};
 
@@ -34,6 +34,7 @@ pub(crate) struct StreamsArgs {
 
 pub(crate) async fn run(args: StreamsArgs) -> anyhow::Result<ExitCode> {
     let stop = shutdown::on_signal()?;
+    use_certificate(args.worker.command_config())?;
     let app = tokio::select! {
         app = args.worker.with_probes(apps::read_one(&args.app, SchemaLookup::Wait)) => app??,
         () = stop.cancelled() => return Ok(ExitCode::SUCCESS),
