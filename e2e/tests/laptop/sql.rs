@@ -1,10 +1,12 @@
-//! The SQL example equals its query, also after a restart, an edit and SIGKILL.
+//! The SQL example equals its query, also after a restart, an edit, SIGKILL and a recovery.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 use std::time::Duration;
 use std::{fs, thread};
 
 use anyhow::{Context, Result, ensure};
+use e2e::kubectl::repository;
 use e2e::wait;
 use serde_json::{Value, json};
 
@@ -35,6 +37,13 @@ spec:
     file: written.jsonl
     key.converter: org.apache.kafka.connect.storage.StringConverter
     value.converter: org.apache.kafka.connect.storage.StringConverter
+";
+
+const BACKUP: &str = "
+apiVersion: vltava.dev/v1alpha1
+kind: Backup
+metadata: {name: early}
+spec: {clusterRef: {name: demo}}
 ";
 
 fn records(project: &Project, file: &str) -> Result<Vec<Value>> {
@@ -146,4 +155,39 @@ fn revenue_is_correct_after_repeated_kills() -> Result<()> {
         ensure!(written.contains_key(order), "lost: {order}");
     }
     Ok(())
+}
+
+/// Adds `fields` to the spec of the example's Cluster.
+fn set_cluster(project: &Project, fields: &[&str]) -> Result<()> {
+    let original = fs::read_to_string(repository("examples/sql/cluster.yaml"))?;
+    let spec = format!("spec:\n  {}\n", fields.join("\n  "));
+    Ok(fs::write(project.path("cluster.yaml"), original.replacen("spec:\n", &spec, 1))?)
+}
+
+#[test]
+fn revenue_is_correct_after_recovery_from_a_backup() -> Result<()> {
+    let project = Project::copy_of("sql")?;
+    let run_parts = |mut parts: Range<u64>| {
+        parts.try_for_each(|part| append_part(&project, part))?;
+        run_and_check(&project, 0)
+    };
+    set_cluster(&project, &["archive: {url: first, interval: 1s}"])?;
+    fs::write(project.path("customers.jsonl"), "")?;
+    // These parts add all customers, so every later one retracts orders that are in the backup.
+    let backed_up = CUSTOMERS / MOVES_PER_PART;
+    run_parts(0..backed_up)?;
+    fs::write(project.path("backup.yaml"), BACKUP)?;
+    project.run_once()?;
+    run_parts(backed_up..backed_up + 2)?;
+
+    fs::remove_dir_all(project.path("data"))?;
+    // Earlier lines must not stand in for missing results.
+    fs::remove_file(project.path("revenue.csv"))?;
+    let recovery = "bootstrap: {recovery: {source: {url: first}, recoveryTarget: {backup: early}}}";
+    set_cluster(&project, &["archive: {url: second, interval: 1s}", recovery])?;
+    let output = project.run_once()?;
+    ensure!(output.contains("recovery: restored to"), "{output}");
+    // The sources have read the lines after the backup again.
+    run_and_check(&project, 0)?;
+    run_parts(backed_up + 2..backed_up + 4)
 }
