@@ -28,6 +28,7 @@ mod scenarios;
 #[cfg(feature = "kubernetes-long")]
 mod schema_registry;
 mod security;
+mod sql;
 #[cfg(feature = "kubernetes-long")]
 mod streams;
 mod tenants;
