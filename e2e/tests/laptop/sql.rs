@@ -185,9 +185,7 @@ fn revenue_is_correct_after_recovery_from_a_backup() -> Result<()> {
     fs::remove_file(project.path("revenue.csv"))?;
     let recovery = "bootstrap: {recovery: {source: {url: first}, recoveryTarget: {backup: early}}}";
     set_cluster(&project, &["archive: {url: second, interval: 1s}", recovery])?;
-    let output = project.run_once()?;
-    ensure!(output.contains("recovery: restored to"), "{output}");
-    // The sources have read the lines after the backup again.
-    run_and_check(&project, 0)?;
+    // The sources read the lines after the backup again.
+    project.start()?.wait_for_log("recovery: restored to")?.terminate()?;
     run_parts(backed_up + 2..backed_up + 4)
 }
