@@ -15,6 +15,7 @@ const CHECKED_ELSEWHERE: &[&str] = &[
     "e2e/tests/laptop/",
     "testing/bench/",
     "testing/fuzz/",
+    "testing/sql-suites/",
     "xtask/rustdoc-json.sh",
     "xtask/src/dist/",
     "xtask/src/test/api/",

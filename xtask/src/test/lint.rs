@@ -26,6 +26,11 @@ pub(super) fn run() -> Result<()> {
     }
     let scripts = output(command("git").args(["ls-files", "*.sh", "*/DEBIAN/p*", ".ci/run"]))?;
     process::run(command("shellcheck").arg("--severity=warning").args(scripts.lines()))?;
+    process::run(command(conda("mypy", "2.3.0")?.join("mypy")).args([
+        "--strict",
+        "--config-file=testing/sql-suites/mypy.ini",
+        "testing/sql-suites",
+    ]))?;
     // The licence check reads the packages of every platform. Advisories need the internet, so the
     // hosted workflow checks them.
     process::run(cargo().args(["fetch", "--locked"]))?;
