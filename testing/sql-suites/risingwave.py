@@ -9,14 +9,12 @@ deletes. The query passes if each of them has exactly PostgreSQL's rows. A query
 PostgreSQL returns other rows than the file expects is also compared, and is counted separately.
 
 Some results depend on the order of the input, such as that of a `LIMIT` with ties. After a
-mismatch, PostgreSQL therefore evaluates the query again with the rows of its tables shuffled.
+mismatch, PostgreSQL therefore evaluates the query again with the rows of its tables reordered.
 """
 
 import argparse
-import functools
 import re
 import sys
-import tempfile
 from collections import Counter
 from collections.abc import Iterator
 from contextlib import closing
@@ -27,6 +25,7 @@ from pathlib import Path
 
 import risingwave_app as app
 import risingwave_postgres as postgres
+import risingwave_runner as runner
 import risingwave_slt as slt
 from risingwave_postgres import Case, Contents, Row
 
@@ -64,14 +63,6 @@ def is_expected(query: slt.Query, rows: Counter[Row]) -> bool:
     return sorted(map(normalize, lines)) == sorted(map(normalize, query.expected))
 
 
-@functools.cache
-def run_app(vltava: Path, manifest: str) -> Contents:
-    with tempfile.TemporaryDirectory() as directory:
-        path = Path(directory, "app.yaml")
-        path.write_text(manifest)
-        return app.run(vltava, path)
-
-
 def difference(expected: Contents, actual: Contents) -> str | None:
     for view, rows in expected.items():
         found = actual.get(view, Counter())
@@ -84,10 +75,10 @@ def difference(expected: Contents, actual: Contents) -> str | None:
 
 def check(vltava: Path, case: Case, alternatives: Iterator[Contents]) -> tuple[Status, str]:
     try:
-        actual = run_app(vltava, app.manifest(case))
-    except app.Rejected as error:
+        actual = runner.run(vltava, app.translate(case))
+    except runner.Rejected as error:
         return Status.REJECTED, str(error)
-    except app.Failed as error:
+    except runner.Failed as error:
         return Status.FAILED, str(error)
     message = difference(case.contents, actual)
     if message is None:

@@ -1,68 +1,50 @@
-"""Maintains the views of a case with `vltava app test`.
+"""Translates a case into a StreamsApp and its input, and the app's output into rows.
 
-Records are CSV, because it has PostgreSQL's text for every type. The test expects no output, so
-the command prints every record that the app writes.
+Records are CSV, because it has PostgreSQL's text for every type.
 """
 
-import json
 import re
-import subprocess
 from collections import Counter, defaultdict
-from collections.abc import Iterator
-from pathlib import Path
+from collections.abc import Iterable, Iterator
+from dataclasses import dataclass
 
 from risingwave_postgres import Case, Change, Contents, Row, Table, quote
 
 CSV = "WITH (format = 'csv')"
 CELL = re.compile(r',(?:"((?:[^"]|"")*)"|([^,]*))')
-LITERAL = r'null|"(?:[^"\\]|\\.)*"'
-RECORD = re.compile(rf" +(\S+), record \d+: got ({LITERAL}) = ({LITERAL}), which was not expected")
-SUMMARY = re.compile(r"  [01] passed, [01] failed")
-LOCATION = re.compile(r"^error: \S+app\.yaml[:\d]* ", re.MULTILINE)
-TIMEOUT_SECONDS = 600
 
 
-class Rejected(Exception):
-    """The planner rejected the SQL."""
+@dataclass(frozen=True)
+class Record:
+    topic: str
+    key: str | None
+    value: str | None
 
 
-class Failed(Exception):
-    """A row failed, or the app did not finish."""
+@dataclass(frozen=True)
+class App:
+    sql: str
+    input_topics: tuple[str, ...]
+    output_topics: tuple[str, ...]
+    records: tuple[Record, ...]
 
 
-def manifest(case: Case) -> str:
-    """Returns a StreamsApp whose test has the changes of the case as its input."""
+def translate(case: Case) -> App:
     statements = [f"SET TIME ZONE '{case.time_zone}'", *map(_declare, case.tables)]
     for view in case.views:
         options = f" {CSV}" if view.is_materialized else ""
         statements.append(f"{view.head}{options}{view.body}")
-    test = {"name": "replay", "input": list(_inputs(case.changes))}
-    spec = {"clusterRef": {"name": "suite"}, "sql": "\n;\n".join(statements), "tests": [test]}
-    app = {"apiVersion": "vltava.dev/v1alpha1", "kind": "StreamsApp", "metadata": {"name": "suite"}}
-    return json.dumps({**app, "spec": spec}, ensure_ascii=False)
+    # A statement can end with a comment.
+    sql = "\n;\n".join(statements)
+    inputs = tuple(map(_source, case.tables))
+    return App(sql, inputs, tuple(case.contents), tuple(_records(case.changes)))
 
 
-def run(vltava: Path, app: Path) -> Contents:
-    """Returns the final rows of each output topic. Raises `Rejected` or `Failed`."""
-    command = [str(vltava), "app", "test", str(app)]
-    try:
-        process = subprocess.run(command, capture_output=True, text=True, timeout=TIMEOUT_SECONDS)
-    except subprocess.TimeoutExpired as error:
-        raise Failed("timeout") from error
-    lines = process.stdout.splitlines()
-    if process.returncode == 1 and not lines:
-        raise Rejected(LOCATION.sub("", process.stderr.strip()))
-    if not lines or not SUMMARY.fullmatch(lines[-1]):
-        raise Failed(f"exit code {process.returncode}: {process.stderr.strip()}")
-
-    # A record without a key is appended, so its position identifies it.
+def materialize(output: Iterable[Record]) -> Contents:
+    """Returns the rows that remain in each topic. A record without a key is appended."""
     topics: dict[str, dict[str | int, str | None]] = defaultdict(dict)
-    for position, line in enumerate(lines[2:-1]):
-        record = RECORD.fullmatch(line)
-        if record is None:
-            raise Failed(line.strip())
-        topic, key, value = record.groups()
-        topics[topic][position if key == "null" else key] = json.loads(value)
+    for position, record in enumerate(output):
+        topics[record.topic][position if record.key is None else record.key] = record.value
     return {
         topic: Counter(_parse_csv(value) for value in values.values() if value is not None)
         for topic, values in topics.items()
@@ -93,16 +75,16 @@ def _source(table: Table) -> str:
     return table.name if _has_key(table) else f"{table.name}_with_id"
 
 
-def _inputs(changes: list[Change]) -> Iterator[dict[str, str | None]]:
+def _records(changes: list[Change]) -> Iterator[Record]:
     """Yields upserts and tombstones, as change data capture would."""
     for change in _with_ids(changes):
         source = _source(change.table)
         old_key = _key(change.table, change.old)
         new_key = _key(change.table, change.new)
         if old_key is not None and old_key != new_key:
-            yield {"from": source, "key": old_key, "value": None}
+            yield Record(source, old_key, None)
         if change.new is not None:
-            yield {"from": source, "key": new_key, "value": _format_csv(change.new)}
+            yield Record(source, new_key, _format_csv(change.new))
 
 
 def _with_ids(changes: list[Change]) -> Iterator[Change]:

@@ -52,9 +52,9 @@ WITH RECURSIVE used (oid) AS (
   JOIN pg_depend ON objid = pg_rewrite.oid AND refclassid = 'pg_class'::regclass)
 SELECT oid FROM used ORDER BY oid
 """
-SHUFFLE = """
+REORDER = """
 WITH deleted AS (DELETE FROM {table} RETURNING *)
-INSERT INTO {table} SELECT * FROM deleted ORDER BY random()
+INSERT INTO {table} SELECT * FROM deleted ORDER BY {order}
 """
 SHUFFLES = 100
 
@@ -183,12 +183,14 @@ class Replay:
             return None
 
     def reordered(self, sql: str, case: Case) -> Iterator[Contents]:
-        """Yields the contents of the views for other physical orders of the tables' rows."""
+        """Yields the contents of the views with the tables sorted by each column, then shuffled."""
         self._run("SELECT setseed(0)")
-        for _ in range(SHUFFLES):
+        width = max((len(table.columns) for table in case.tables), default=0)
+        for attempt in range(width + SHUFFLES):
             with self.connection.transaction(force_rollback=True):
                 for table in case.tables:
-                    self._run(SHUFFLE.format(table=quote(table.name)))
+                    order = attempt + 1 if attempt < len(table.columns) else "random()"
+                    self._run(REORDER.format(table=quote(table.name), order=order))
                 contents = self._evaluate(sql).contents
             yield contents
 
