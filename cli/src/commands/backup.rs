@@ -11,6 +11,7 @@ mod location;
 mod progress;
 mod report;
 mod restore;
+mod restored_topics;
 mod resume;
 mod resume_retention;
 mod session;

@@ -198,6 +198,28 @@ fn a_named_restore_is_kept_until_it_is_deleted() {
 }
 
 #[test]
+fn repeated_named_restore_fails_if_its_topic_was_deleted_or_recreated() {
+    let cluster = Cluster::start();
+    cluster.run("backup create first");
+    cluster.run("topic delete orders");
+    let restore = "backup restore --name fix --topic orders --backup first";
+    cluster.run(restore);
+
+    cluster.run("topic delete orders");
+    let error = cluster.run_err(restore, "topic 'orders' has been deleted");
+    assert!(error.contains("`vltava backup delete --restore fix`"), "{error}");
+    cluster.run("topic create orders -p 1");
+    cluster.run_err(restore, "been recreated");
+    cluster.produce("c\n");
+    cluster.run_err(restore, "topic 'orders' has been recreated");
+
+    cluster.run("topic delete orders");
+    cluster.run("backup delete --restore fix");
+    cluster.run(restore);
+    assert_eq!(cluster.records("orders"), "a\nb\n");
+}
+
+#[test]
 fn waits_through_a_store_outage_and_a_broker_restart() {
     let mut cluster = Cluster::start();
     cluster.run("backup create first");

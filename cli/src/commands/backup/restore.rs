@@ -8,6 +8,7 @@ use clap::Args;
 use serde::Serialize;
 
 use super::report::{Format, PointView, Report};
+use super::restored_topics;
 use super::session::{Observed, Session, SessionArgs};
 use super::target::TargetArgs;
 use crate::terminal::Terminal;
@@ -83,7 +84,10 @@ pub(super) async fn run(
              for it with `vltava backup restore --name {name}`."
         ),
         Some(Phase::Pending | Phase::Running) => format!("Restore {name} is in progress."),
-        Some(Phase::Completed | Phase::Failed) => format!("Restore {name} has already ended."),
+        Some(Phase::Completed | Phase::Failed) => format!(
+            "Restore {name} has already ended, so this command restores nothing and reports the \
+             earlier result."
+        ),
     });
 
     let restore = session.watch(|status| observe(status, &name)).await;
@@ -98,6 +102,18 @@ pub(super) async fn run(
     if restore.phase == Phase::Failed {
         let reason = restore.message.as_deref().unwrap_or("see the controller's log");
         bail!("restore '{name}' has failed: {reason}");
+    }
+    // The status omits the topics, so they are known only if the command repeats the request.
+    if previous_phase == Some(Phase::Completed) && !is_name_only {
+        let loss =
+            restored_topics::find_loss(session.admin(), &request, restore.copied_bytes).await;
+        let loss = loss.with_context(|| format!("cannot check the topics of restore '{name}'"))?;
+        if let Some(loss) = loss {
+            bail!(
+                "restore '{name}' completed earlier, and {loss} since; to restore again, use \
+                 another --name, or first run `vltava backup delete --restore {name}`"
+            );
+        }
     }
     if let Some(caveat) = &restore.message {
         terminal.line(&format!("warning: {}", escape::line(caveat)));
