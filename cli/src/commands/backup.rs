@@ -31,7 +31,7 @@ Examples:
   vltava backup list --url s3://backups/prod
   vltava backup verify --url s3://backups/prod --backup before-upgrade
   vltava backup create before-upgrade
-  vltava backup restore --topic orders      a deleted topic, as it was before its deletion
+  vltava backup restore --topic orders      a deleted topic, as of its last restore point
   vltava backup restore --topic orders=orders-old --time 2026-01-31T14:30:00Z
 
 The brokers need archive.url. To restore a whole cluster, start an empty one with

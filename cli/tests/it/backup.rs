@@ -151,7 +151,8 @@ fn restores_a_topic_to_a_time_and_after_its_deletion() {
     cluster.run("backup create without");
     named(&cluster.json("backup list")["deleted_topics"], "orders");
     cluster.run("backup verify --topic orders");
-    cluster.run("backup restore --topic orders");
+    let text = cluster.run("backup restore --topic orders");
+    assert!(text.contains("written after that point are not included"), "{text}");
     assert_eq!(cluster.records("orders"), "a\nb\nc\n");
 
     let generated = restored["name"].as_str().unwrap();

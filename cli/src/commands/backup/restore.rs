@@ -154,6 +154,7 @@ impl Report for Restored {
         let source = self.point.as_ref().map(|point| format!(" from {point}")).unwrap_or_default();
         let name = escape::line(&self.name);
         let size = output::bytes(self.copied_bytes);
-        writeln!(out, "Restore {name} has completed{source}, and copied {size}.")
+        writeln!(out, "Restore {name} has completed{source}, and copied {size}.")?;
+        writeln!(out, "Records that were written after that point are not included.")
     }
 }
