@@ -178,7 +178,7 @@ pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result
              edit, or accept it with one run without --once",
             path.display(),
         );
-        if reset::can_reread_input(&desired) {
+        if reset::is_advisable(&desired, &inventory.settings) {
             error.push_str(&format!(", or start afresh: {}", command_line(Some(RESET_FLAG))));
         }
         anyhow::bail!("{error}");
@@ -299,7 +299,7 @@ fn quote(word: &str) -> String {
 }
 
 fn report_exit(engine: &mut Engine, end: Option<&ExitReason>, is_ephemeral: bool) -> ExitCode {
-    let Engine { desired, display, platform, .. } = engine;
+    let Engine { desired, inventory, display, platform, .. } = engine;
     match end {
         Some(ExitReason::Stopped) if is_ephemeral => {
             display.finish("stopped; the temporary data is deleted");
@@ -312,7 +312,7 @@ fn report_exit(engine: &mut Engine, end: Option<&ExitReason>, is_ephemeral: bool
         Some(ExitReason::Drained { stalled: 0 }) => {
             let rerun = if is_ephemeral {
                 format!("run: {}", command_line(None))
-            } else if reset::can_reread_input(desired) {
+            } else if reset::is_advisable(desired, &inventory.settings) {
                 format!("run: {}", command_line(Some(RESET_FLAG)))
             } else {
                 "raise the app's processing.stateVersion".to_owned()

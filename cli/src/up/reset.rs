@@ -87,9 +87,14 @@ pub(super) fn record_outputs(data_dir: &Path, desired: &Desired) -> Result<(), S
     state_file::write_json(data_dir, FILE, &created)
 }
 
+/// Returns whether `--reset` can be suggested: it is allowed, and the input can be read again.
+pub(super) fn is_advisable(desired: &Desired, last: &LastSettings) -> bool {
+    !has_archive(desired, last) && can_reread_input(desired)
+}
+
 /// Returns whether file sources write all input of the apps, directly or through other apps.
 /// Otherwise a reset may delete the only copy of that input.
-pub(super) fn can_reread_input(desired: &Desired) -> bool {
+fn can_reread_input(desired: &Desired) -> bool {
     let from_files: BTreeSet<String> = desired
         .connectors
         .values()
@@ -115,7 +120,7 @@ pub(super) fn can_reread_input(desired: &Desired) -> bool {
 /// If a path is not `up`'s own, is an input, is in use or cannot be deleted.
 pub(super) fn reset(data_dir: &Path, desired: &Desired) -> Result<Vec<PathBuf>, ResetError> {
     let data_dir = data_dir.canonicalize().map_err(|error| io_error("read", data_dir, &error))?;
-    if bootstrap::has_data(&data_dir) && has_archive(&data_dir, desired)? {
+    if bootstrap::has_data(&data_dir) && has_archive(desired, &LastSettings::load(&data_dir)?) {
         return Err(ResetError::Archive);
     }
     let sinks = file::paths(desired, FileRole::Sink);
@@ -141,10 +146,9 @@ pub(super) fn reset(data_dir: &Path, desired: &Desired) -> Result<Vec<PathBuf>, 
 }
 
 /// Returns whether the files or the last run configure an archive.
-fn has_archive(data_dir: &Path, desired: &Desired) -> Result<bool, StateFileError> {
-    let last = LastSettings::load(data_dir)?;
-    Ok(last.get(Component::Broker).is_some_and(|last| last.config.contains_key(URL))
-        || desired.config(Component::Broker).is_some_and(|(_, config)| config.contains_key(URL)))
+fn has_archive(desired: &Desired, last: &LastSettings) -> bool {
+    last.get(Component::Broker).is_some_and(|last| last.config.contains_key(URL))
+        || desired.config(Component::Broker).is_some_and(|(_, config)| config.contains_key(URL))
 }
 
 /// Lists the entries to delete in `data_dir`. The voters file shows that `up` has used the

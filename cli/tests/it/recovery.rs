@@ -121,3 +121,12 @@ fn same_files_lead_to_the_newest_data_after_each_disaster() {
     assert_eq!(consume(&up, "lines"), example.read("lines.txt"));
     up.wait_for("not taken again");
 }
+
+#[test]
+fn reset_is_not_suggested_with_an_archive() {
+    let example = Example::copy("wordcount");
+    set_cluster(&example, ARCHIVE);
+    run_once(&example);
+    let output = run_once(&example);
+    assert!(output.contains("no new input") && !output.contains("--reset"), "{output}");
+}
