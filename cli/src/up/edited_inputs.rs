@@ -1,13 +1,15 @@
-//! Detects input files that were edited between two runs with `--once`.
+//! Detects input files that were edited before a run with `--once`.
 //!
 //! A file source would miss the edit, or read the whole file again and count its lines twice. A
-//! file that was appended to, or replaced with mostly new lines, is ordinary input.
+//! file that was appended to, or replaced with mostly new lines, is ordinary input. An edit of a very
+//! short file looks the same, so the run ends with a warning if a source has read its file again.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 
+use connect::connectors::file::READ_AGAIN;
 use serde::{Deserialize, Serialize};
 
 use super::desired::Desired;
@@ -38,7 +40,8 @@ impl Summary {
             let checksum = crc_fast::crc32_iscsi(&line);
             summary.length += line.len() as u64;
             summary.checksum = summary.checksum.wrapping_mul(31).wrapping_add(u64::from(checksum));
-            summary.sample.insert(checksum);
+            // An editor may change the line endings.
+            summary.sample.insert(crc_fast::crc32_iscsi(line.trim_ascii_end()));
             if summary.sample.len() > SAMPLE_LINES {
                 summary.sample.pop_last();
             }
@@ -63,7 +66,7 @@ fn open(path: &Path) -> io::Result<File> {
     File::open(path)
 }
 
-/// Records the files that the running sources have read to their ends.
+/// Records the files of the running sources at the end of a run.
 ///
 /// # Errors
 /// If the record cannot be read or written.
@@ -85,7 +88,7 @@ pub(super) fn record(
     state_file::write_json(data_dir, FILE, &summaries)
 }
 
-/// Deletes the record, because a run without `--once` reads the files without updating it.
+/// Deletes the record, because a run without `--once` accepts edits, and may end abruptly.
 ///
 /// # Errors
 /// If the directory is not writable.
@@ -104,6 +107,15 @@ pub(super) fn find(data_dir: &Path, desired: &Desired) -> Result<Option<PathBuf>
             open(path).and_then(|file| summary.is_edited_in(file)).unwrap_or(false)
         })
     }))
+}
+
+/// Returns the files that their sources have read again from the start in this run.
+pub(super) fn reread(desired: &Desired, statuses: &BTreeMap<ObjectKey, Status>) -> Vec<PathBuf> {
+    let sources = desired.connectors.values().filter(|connector| {
+        let status = statuses.get(&ObjectKey::new(Kind::Connector, &connector.name));
+        status.and_then(|it| it.note.as_deref()).is_some_and(|note| note.contains(READ_AGAIN))
+    });
+    sources.filter_map(file::running_source_path).collect()
 }
 
 #[cfg(test)]
@@ -126,6 +138,8 @@ mod tests {
             (original.replace("1,0,9.90", "1,0,9.50"), true),
             (original.replace("1,499,9.90", "1,499,19.90"), true),
             (original.replace("1,7,9.90\n", ""), true),
+            (original.replace('\n', "\r\n"), true),
+            (rows(2).replace('\n', "\r\n"), false),
         ] {
             assert_eq!(summary.is_edited_in(content.as_bytes()).unwrap(), is_edit, "{content}");
         }

@@ -104,9 +104,22 @@ impl Engine {
     ) -> Result<ExitReason, EngineError> {
         // The connectors of an earlier run start without an action.
         reset::record_outputs(&self.data_dir, &self.desired)?;
-        if !once {
-            edited_inputs::forget(&self.data_dir)?;
+        if once {
+            return self.run_passes(once, stop).await;
         }
+        edited_inputs::forget(&self.data_dir)?;
+        let reason = self.run_passes(once, stop).await?;
+        if self.records_inputs {
+            edited_inputs::record(&self.data_dir, &self.desired, self.display.statuses())?;
+        }
+        Ok(reason)
+    }
+
+    async fn run_passes(
+        &mut self,
+        once: bool,
+        stop: &CancellationToken,
+    ) -> Result<ExitReason, EngineError> {
         let mut ticker = tokio::time::interval(TICK);
         ticker.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {

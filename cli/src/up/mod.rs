@@ -298,7 +298,27 @@ fn quote(word: &str) -> String {
     format!("'{}'", word.replace('\'', r"'\''"))
 }
 
+/// Returns the reasons that the results of a run with `--once` may be wrong.
+fn warnings(engine: &Engine, is_ephemeral: bool) -> Vec<String> {
+    let Engine { desired, inventory, display, .. } = engine;
+    let mut warnings = Vec::new();
+    for path in edited_inputs::reread(desired, display.statuses()) {
+        let mut warning = format!(
+            "warning: {} was replaced or edited, and was read again from its start, so the results \
+             include both versions",
+            path.display(),
+        );
+        if !is_ephemeral && reset::is_advisable(desired, &inventory.settings) {
+            warning
+                .push_str(&format!("; to start afresh, run: {}", command_line(Some(RESET_FLAG))));
+        }
+        warnings.push(warning);
+    }
+    warnings
+}
+
 fn report_exit(engine: &mut Engine, end: Option<&ExitReason>, is_ephemeral: bool) -> ExitCode {
+    let warnings = warnings(engine, is_ephemeral);
     let Engine { desired, inventory, display, platform, .. } = engine;
     match end {
         Some(ExitReason::Stopped) if is_ephemeral => {
@@ -321,7 +341,7 @@ fn report_exit(engine: &mut Engine, end: Option<&ExitReason>, is_ephemeral: bool
             if !errors.is_empty() {
                 errors
                     .push(format!("correct the cause; then, to process all input again, {rerun}"));
-                display.finish(&errors.join("\n"));
+                display.finish(&[warnings, errors].concat().join("\n"));
                 return ExitCode::FAILURE;
             }
             let totals = platform.as_ref().and_then(once::totals).unwrap_or_default();
@@ -336,12 +356,14 @@ fn report_exit(engine: &mut Engine, end: Option<&ExitReason>, is_ephemeral: bool
             if !problems.is_empty() {
                 lines.extend(data_problems::describe(&problems, &totals, is_ephemeral));
             }
+            lines.extend(warnings);
             display.finish(&lines.join("\n"));
             ExitCode::SUCCESS
         }
         Some(ExitReason::Drained { stalled }) => {
             let objects = status::count(*stalled as u64, "object");
-            let mut lines = vec![format!("error: {objects} cannot run:")];
+            let mut lines = warnings;
+            lines.push(format!("error: {objects} cannot run:"));
             let statuses = display.statuses().values();
             let stalled = statuses.filter(|status| matches!(status.state, State::Stalled(_)));
             lines.extend(stalled.map(|status| format!("  {}", status.detail)));

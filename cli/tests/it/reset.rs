@@ -142,3 +142,28 @@ fn edited_input_is_accepted_while_stopped_or_after_a_run_without_once() {
     assert!(status.success(), "{stderr}");
     assert_runs(&example, &[]);
 }
+
+#[test]
+fn input_edited_after_a_run_without_once_is_rejected() {
+    let example = Example::copy("wordcount");
+    example.write("lines.txt", "one\ntow\nthree\nfour\n");
+    let up = Process::up(["-f", example.dir(), "--data-dir", &example.data_dir()]);
+    up.wait_for("all 7 objects ready");
+    up.signal(rustix::process::Signal::INT);
+    assert!(up.wait().0.success());
+    example.write("lines.txt", "one\ntwo\nthree\nfour\n");
+    let (code, stderr) = run(&example, &[]);
+    assert!(code == Some(1) && stderr.contains("lines.txt was edited"), "{stderr}");
+}
+
+#[test]
+fn once_ends_with_a_warning_if_input_was_read_again() {
+    let example = Example::copy("wordcount");
+    example.write("lines.txt", "one tow\n");
+    assert_runs(&example, &[]);
+    example.write("lines.txt", "one two\n");
+    let (code, stderr) = run(&example, &[]);
+    assert_eq!(code, Some(0), "{stderr}");
+    let (_, ending) = stderr.split_once("done: ").expect(&stderr);
+    assert!(ending.contains("read again from its start") && ending.contains("--reset"), "{stderr}");
+}

@@ -31,6 +31,10 @@ pub use compat::reader;
 pub use sink::FileStreamSinkConnector;
 pub use source::{FileStreamSourceConnector, FinishedFileSourceConnector};
 
+/// Part of the note of a source task whose file was truncated, replaced or edited.
+#[doc(hidden)]
+pub const READ_AGAIN: &str = "it was read from its start";
+
 use crate::api::config::Config;
 
 /// The key for the file path, relative to the worker's file directory.

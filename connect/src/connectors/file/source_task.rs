@@ -10,12 +10,12 @@ use futures_util::future::BoxFuture;
 use protocol::Str;
 use serde_json::json;
 
-use super::FILE;
 use super::changes::{SHORTEST_WAIT, Stamp, Unchanged};
 use super::offset::{FileOffset, Origin};
 use super::source::{BATCH_SIZE, ENCODING, FILENAME, FileStreamSourceConnector, TOPIC};
 use super::text;
 use super::text_reader::{Line, Seen, Skipped, TextReader};
+use super::{FILE, READ_AGAIN};
 use crate::api::config::Config;
 use crate::api::{
     ConnectError, ConnectRecord, Connector, OffsetMap, Schema, SchemaAndValue, SourceBatch,
@@ -298,7 +298,7 @@ impl SourceTask for FileStreamSourceTask {
         let reader = self.reader.as_ref();
         if let Some(position) = reader.and_then(TextReader::replaced_at) {
             notes.push(format!(
-                "{file} was truncated, replaced or changed before byte {position}, so it was read from its start"
+                "{file} was truncated, replaced or changed before byte {position}, so {READ_AGAIN}"
             ));
         }
         (!notes.is_empty()).then(|| notes.join("; "))
