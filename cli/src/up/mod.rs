@@ -300,8 +300,13 @@ fn quote(word: &str) -> String {
 
 /// Returns the reasons that the results of a run with `--once` may be wrong.
 fn warnings(engine: &Engine, is_ephemeral: bool) -> Vec<String> {
-    let Engine { desired, inventory, display, .. } = engine;
+    let Engine { desired, inventory, display, platform, .. } = engine;
     let mut warnings = Vec::new();
+    // Kafka's worker has other plugins.
+    if platform.as_ref().is_some_and(|platform| platform.connect.native().is_some()) {
+        let suggestions = desired.connectors.values().flat_map(reconcile::connector::suggestions);
+        warnings.extend(suggestions.map(|suggestion| format!("warning: {suggestion}")));
+    }
     for path in edited_inputs::reread(desired, display.statuses()) {
         let mut warning = format!(
             "warning: {} was replaced or edited, and was read again from its start, so the results \

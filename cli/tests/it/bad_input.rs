@@ -51,6 +51,17 @@ fn once_ends_with_the_cause_if_the_broker_rejects_a_topic() {
 }
 
 #[test]
+fn once_ends_with_suggestions_for_misspelt_connector_keys() {
+    let example = Example::copy("wordcount");
+    example.write("sink.yaml", &example.read("sink.yaml").replace("line.format", "line.fromat"));
+    let (status, stderr) = Process::up(["-f", example.dir(), "--ephemeral", "--once"]).wait();
+    assert!(status.success(), "{stderr}");
+    let (_, ending) = stderr.split_once("done: ").expect(&stderr);
+    let expected = r#"sink.yaml:13: unknown key "line.fromat"; did you mean "line.format"?"#;
+    assert!(ending.contains(expected), "{stderr}");
+}
+
+#[test]
 fn partitions_cannot_be_reduced() {
     let example = Example::copy("wordcount");
     let topics = example.read("topics.yaml");

@@ -96,6 +96,12 @@ pub(crate) fn config_problems(connector: &Declared<ConnectorSpec>) -> Vec<Config
     problems
 }
 
+/// Returns a suggestion for each key that the built-in worker ignores, and that looks misspelt.
+pub(crate) fn suggestions(connector: &Declared<ConnectorSpec>) -> Vec<ValidationError> {
+    let problems = misspelt_keys(&PLUGINS, &effective_config(connector)).into_iter();
+    problems.map(|problem| connector.reject(&["config", &problem.key], problem.message)).collect()
+}
+
 /// Returns the config for the worker, including class and task count. The file path is made
 /// absolute because the worker does not know the manifest's location.
 pub(crate) fn effective_config(connector: &Declared<ConnectorSpec>) -> BTreeMap<String, String> {
