@@ -1,21 +1,34 @@
 //! Finds the errors in the files that need no running broker or worker.
 
-use broker::config::check_topic_configs;
+use broker::config::{PropertiesError, check_broker_configs, check_topic_configs};
 
 use super::desired::{Desired, kafka_name_of};
 use super::inventory::Inventory;
 use super::object::{Kind, ObjectKey, ValidationError};
 use super::reconcile::connector;
 use super::reconcile::file::{self, FileRole};
+use super::start::mentioned_key;
 
 /// Returns the errors in the order of the files.
 pub(super) fn errors(desired: &Desired, inventory: &Inventory) -> Vec<ValidationError> {
     let mut errors = desired.unidentified.clone();
     errors.extend(desired.rejected.values().cloned());
+    errors.extend(cluster_errors(desired));
     errors.extend(topic_errors(desired, inventory));
     errors.extend(connector_errors(desired));
     errors.sort_by_key(|error| (error.location.file.to_path_buf(), error.location.at.line));
     errors
+}
+
+fn cluster_errors(desired: &Desired) -> Vec<ValidationError> {
+    let Some(cluster) = &desired.cluster else { return Vec::new() };
+    let config = &cluster.spec.config;
+    let Err(PropertiesError(messages)) = check_broker_configs(config) else { return Vec::new() };
+    let locate = |message: String| {
+        let key = mentioned_key(&message, config).unwrap_or_default();
+        cluster.reject(&["config", key], message)
+    };
+    messages.into_iter().map(locate).collect()
 }
 
 fn topic_errors(desired: &Desired, inventory: &Inventory) -> Vec<ValidationError> {

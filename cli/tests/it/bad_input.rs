@@ -80,7 +80,7 @@ fn partitions_cannot_be_reduced() {
 }
 
 #[test]
-fn platform_runs_without_invalid_broker_settings() {
+fn once_starts_nothing_with_invalid_broker_settings() {
     let example = Example::copy("wordcount");
     let cluster = example.read("cluster.yaml");
     example.write(
@@ -90,7 +90,8 @@ fn platform_runs_without_invalid_broker_settings() {
     let (status, stderr) = Process::up(["-f", example.dir(), "--ephemeral", "--once"]).wait();
     assert_eq!(status.code(), Some(1), "{stderr}");
     assert!(stderr.contains("cluster.yaml:9: ") && stderr.contains("num.partitions"), "{stderr}");
-    assert_eq!(last_counts(&example.read("counts.txt")), count_words(&example.read("lines.txt")));
+    assert!(stderr.contains("nothing was started"), "{stderr}");
+    assert!(!example.path("counts.txt").exists(), "{stderr}");
 }
 
 #[test]
