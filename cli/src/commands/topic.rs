@@ -7,6 +7,7 @@ use std::process::ExitCode;
 use anyhow::{Context, bail};
 use clap::{Args, Subcommand};
 use client::{Admin, ApiError, ConfigOp, NewTopic, OffsetSpec, TopicPartition};
+use protocol::suggest::nearest_key;
 
 use super::cluster::ClusterArgs;
 use crate::output::{self, Table};
@@ -133,6 +134,10 @@ async fn alter(admin: &Admin, args: AlterArgs) -> anyhow::Result<()> {
     if args.partitions.is_none() && args.configs.is_empty() && args.resets.is_empty() {
         bail!("nothing to change; give --partitions, --config or --reset");
     }
+    if !args.resets.is_empty() {
+        let checked = check_resets(admin, &args.topic, &args.resets).await;
+        checked.with_context(|| format!("cannot change topic '{}'", args.topic))?;
+    }
     if let Some(total) = args.partitions {
         report(admin.create_partitions(&[(args.topic.clone(), total)]).await?, "grow")?;
     }
@@ -142,6 +147,19 @@ async fn alter(admin: &Admin, args: AlterArgs) -> anyhow::Result<()> {
     if !ops.is_empty() {
         let context = || format!("cannot change topic '{}'", args.topic);
         admin.alter_topic_configs(&args.topic, ops).await.with_context(context)?;
+    }
+    Ok(())
+}
+
+/// Rejects a key that the topic does not have, because brokers accept the deletion of any key.
+async fn check_resets(admin: &Admin, topic: &str, keys: &[String]) -> anyhow::Result<()> {
+    for (_, configs) in admin.describe_topic_configs(&[topic.to_owned()]).await? {
+        let known: Vec<String> = configs?.into_iter().map(|entry| entry.name).collect();
+        if let Some(key) = keys.iter().find(|key| !known.contains(key)) {
+            let suggestion = nearest_key(key, known.iter().map(String::as_str));
+            let hint = suggestion.map(|it| format!("; did you mean '{it}'?")).unwrap_or_default();
+            bail!("it has no setting '{key}'{hint}");
+        }
     }
     Ok(())
 }

@@ -169,3 +169,17 @@ fn bootstrap_address_defaults_to_that_of_command_config() {
     let topics = run_ok(&["topic", "list", config, "-b", &kafka], "bootstrap.servers=");
     assert!(topics.contains("visits"), "{topics}");
 }
+
+#[test]
+fn alter_rejects_reset_of_unknown_setting() {
+    let up = Process::up(["--ephemeral"]);
+    let kafka = up.bootstrap();
+    run_ok(&["topic", "create", "visits", "-b", &kafka], "");
+    run_ok(&["topic", "alter", "visits", "--reset", "retention.ms", "-b", &kafka], "");
+    let output = vltava(&["topic", "alter", "visits", "--reset", "retenton.ms", "-b", &kafka]);
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(
+        !output.status.success() && stderr.contains("did you mean 'retention.ms'?"),
+        "{stderr}"
+    );
+}
