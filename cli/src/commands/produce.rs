@@ -13,6 +13,7 @@ use crate::input::{Lines, split_once};
 
 /// Maximum number of unacknowledged records.
 const MAX_IN_FLIGHT: usize = 10_000;
+const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
 
 const EXAMPLES: &str = "Examples:
   vltava produce lines < book.txt                       one record per line
@@ -72,8 +73,12 @@ pub(crate) async fn run(args: ProduceArgs) -> anyhow::Result<ExitCode> {
     let producer = Producer::new(&client, config);
     let mut input = Lines::stdin();
     let mut in_flight = std::collections::VecDeque::new();
-    while let Some((number, line)) = input.read().await? {
-        if matches!(args.value_format, Format::Json) && line.trim_ascii().is_empty() {
+    while let Some((number, mut line)) = input.read().await? {
+        let is_json = matches!(args.value_format, Format::Json);
+        if is_json && number == 1 {
+            line = line.strip_prefix(BYTE_ORDER_MARK).unwrap_or(line);
+        }
+        if is_json && line.trim_ascii().is_empty() {
             continue;
         }
         let record = record(&args, line).with_context(|| format!("line {number}"))?;

@@ -183,3 +183,13 @@ fn alter_rejects_reset_of_unknown_setting() {
         "{stderr}"
     );
 }
+
+#[test]
+fn produce_skips_byte_order_mark_of_json_input() {
+    let up = Process::up(["--ephemeral"]);
+    let kafka = up.bootstrap();
+    run_ok(&["topic", "create", "visits", "-b", &kafka], "");
+    run_ok(&["produce", "visits", "--value-format", "json", "-b", &kafka], "\u{feff}[1]\n");
+    let records = run_ok(&["consume", "visits", "--from-beginning", "--exit", "-b", &kafka], "");
+    assert_eq!(records, "[1]\n");
+}
