@@ -29,8 +29,8 @@ pub enum SelectError {
     #[error("the archive has no backup named {name:?} in its readable points; {damage}")]
     UnknownBackupWithDamage { name: String, damage: String },
     #[error(
-        "the backup {name:?} was taken before a recovery, and is in {url}: restore it with the source \
-         `recovery`, if this cluster was recovered from that archive"
+        "the backup {name:?} was taken before a recovery, and is in {url}: restore it with \
+         --from-recovery (source: recovery), if this cluster was recovered from that archive"
     )]
     FormerBackup { name: String, url: String },
     #[error("select either a backup or a time")]

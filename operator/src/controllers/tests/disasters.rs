@@ -185,6 +185,10 @@ async fn backup_keeps_its_restore_point_after_each_recovery() {
         );
         let restore = site.until::<Restore>("undo", is_stalled).await;
         assert!(ready_message(&restore).contains("was taken before a recovery"), "{restore}");
+        assert!(
+            ready_message(&restore).contains("--from-recovery (source: recovery)"),
+            "{restore}"
+        );
         site.back_up_and_fail(name).await;
     }
 }
