@@ -178,7 +178,7 @@ pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result
              edit, or accept it with one run without --once",
             path.display(),
         );
-        if reset::can_reread_input(&desired) {
+        if reset::is_advisable(&desired, &inventory.settings) {
             error.push_str(&format!(", or start afresh: {}", command_line(Some(RESET_FLAG))));
         }
         anyhow::bail!("{error}");
@@ -298,8 +298,33 @@ fn quote(word: &str) -> String {
     format!("'{}'", word.replace('\'', r"'\''"))
 }
 
+/// Returns the reasons that the results of a run with `--once` may be wrong.
+fn warnings(engine: &Engine, is_ephemeral: bool) -> Vec<String> {
+    let Engine { desired, inventory, display, platform, .. } = engine;
+    let mut warnings = Vec::new();
+    // Kafka's worker has other plugins.
+    if platform.as_ref().is_some_and(|platform| platform.connect.native().is_some()) {
+        let suggestions = desired.connectors.values().flat_map(reconcile::connector::suggestions);
+        warnings.extend(suggestions.map(|suggestion| format!("warning: {suggestion}")));
+    }
+    for path in edited_inputs::reread(desired, display.statuses()) {
+        let mut warning = format!(
+            "warning: {} was replaced or edited, and was read again from its start, so the results \
+             include both versions",
+            path.display(),
+        );
+        if !is_ephemeral && reset::is_advisable(desired, &inventory.settings) {
+            warning
+                .push_str(&format!("; to start afresh, run: {}", command_line(Some(RESET_FLAG))));
+        }
+        warnings.push(warning);
+    }
+    warnings
+}
+
 fn report_exit(engine: &mut Engine, end: Option<&ExitReason>, is_ephemeral: bool) -> ExitCode {
-    let Engine { desired, display, platform, .. } = engine;
+    let warnings = warnings(engine, is_ephemeral);
+    let Engine { desired, inventory, display, platform, .. } = engine;
     match end {
         Some(ExitReason::Stopped) if is_ephemeral => {
             display.finish("stopped; the temporary data is deleted");
@@ -312,7 +337,7 @@ fn report_exit(engine: &mut Engine, end: Option<&ExitReason>, is_ephemeral: bool
         Some(ExitReason::Drained { stalled: 0 }) => {
             let rerun = if is_ephemeral {
                 format!("run: {}", command_line(None))
-            } else if reset::can_reread_input(desired) {
+            } else if reset::is_advisable(desired, &inventory.settings) {
                 format!("run: {}", command_line(Some(RESET_FLAG)))
             } else {
                 "raise the app's processing.stateVersion".to_owned()
@@ -321,7 +346,7 @@ fn report_exit(engine: &mut Engine, end: Option<&ExitReason>, is_ephemeral: bool
             if !errors.is_empty() {
                 errors
                     .push(format!("correct the cause; then, to process all input again, {rerun}"));
-                display.finish(&errors.join("\n"));
+                display.finish(&[warnings, errors].concat().join("\n"));
                 return ExitCode::FAILURE;
             }
             let totals = platform.as_ref().and_then(once::totals).unwrap_or_default();
@@ -336,12 +361,14 @@ fn report_exit(engine: &mut Engine, end: Option<&ExitReason>, is_ephemeral: bool
             if !problems.is_empty() {
                 lines.extend(data_problems::describe(&problems, &totals, is_ephemeral));
             }
+            lines.extend(warnings);
             display.finish(&lines.join("\n"));
             ExitCode::SUCCESS
         }
         Some(ExitReason::Drained { stalled }) => {
             let objects = status::count(*stalled as u64, "object");
-            let mut lines = vec![format!("error: {objects} cannot run:")];
+            let mut lines = warnings;
+            lines.push(format!("error: {objects} cannot run:"));
             let statuses = display.statuses().values();
             let stalled = statuses.filter(|status| matches!(status.state, State::Stalled(_)));
             lines.extend(stalled.map(|status| format!("  {}", status.detail)));

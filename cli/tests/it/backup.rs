@@ -151,7 +151,8 @@ fn restores_a_topic_to_a_time_and_after_its_deletion() {
     cluster.run("backup create without");
     named(&cluster.json("backup list")["deleted_topics"], "orders");
     cluster.run("backup verify --topic orders");
-    cluster.run("backup restore --topic orders");
+    let text = cluster.run("backup restore --topic orders");
+    assert!(text.contains("written after that point are not included"), "{text}");
     assert_eq!(cluster.records("orders"), "a\nb\nc\n");
 
     let generated = restored["name"].as_str().unwrap();
@@ -195,6 +196,28 @@ fn a_named_restore_is_kept_until_it_is_deleted() {
     cluster.run("backup delete --restore drill");
     assert_eq!(cluster.records("copy"), "a\nb\n");
     cluster.run_err("backup restore --name drill --topic ordres", "restore 'drill' has failed");
+}
+
+#[test]
+fn repeated_named_restore_fails_if_its_topic_was_deleted_or_recreated() {
+    let cluster = Cluster::start();
+    cluster.run("backup create first");
+    cluster.run("topic delete orders");
+    let restore = "backup restore --name fix --topic orders --backup first";
+    cluster.run(restore);
+
+    cluster.run("topic delete orders");
+    let error = cluster.run_err(restore, "topic 'orders' has been deleted");
+    assert!(error.contains("`vltava backup delete --restore fix`"), "{error}");
+    cluster.run("topic create orders -p 1");
+    cluster.run_err(restore, "been recreated");
+    cluster.produce("c\n");
+    cluster.run_err(restore, "topic 'orders' has been recreated");
+
+    cluster.run("topic delete orders");
+    cluster.run("backup delete --restore fix");
+    cluster.run(restore);
+    assert_eq!(cluster.records("orders"), "a\nb\n");
 }
 
 #[test]

@@ -169,3 +169,27 @@ fn bootstrap_address_defaults_to_that_of_command_config() {
     let topics = run_ok(&["topic", "list", config, "-b", &kafka], "bootstrap.servers=");
     assert!(topics.contains("visits"), "{topics}");
 }
+
+#[test]
+fn alter_rejects_reset_of_unknown_setting() {
+    let up = Process::up(["--ephemeral"]);
+    let kafka = up.bootstrap();
+    run_ok(&["topic", "create", "visits", "-b", &kafka], "");
+    run_ok(&["topic", "alter", "visits", "--reset", "retention.ms", "-b", &kafka], "");
+    let output = vltava(&["topic", "alter", "visits", "--reset", "retenton.ms", "-b", &kafka]);
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(
+        !output.status.success() && stderr.contains("did you mean 'retention.ms'?"),
+        "{stderr}"
+    );
+}
+
+#[test]
+fn produce_skips_byte_order_mark_of_json_input() {
+    let up = Process::up(["--ephemeral"]);
+    let kafka = up.bootstrap();
+    run_ok(&["topic", "create", "visits", "-b", &kafka], "");
+    run_ok(&["produce", "visits", "--value-format", "json", "-b", &kafka], "\u{feff}[1]\n");
+    let records = run_ok(&["consume", "visits", "--from-beginning", "--exit", "-b", &kafka], "");
+    assert_eq!(records, "[1]\n");
+}
