@@ -66,7 +66,7 @@ fn open(path: &Path) -> io::Result<File> {
     File::open(path)
 }
 
-/// Records the files of the running sources at the end of a run.
+/// Records the files of the running sources at the end of a run, except those above `max_bytes`.
 ///
 /// # Errors
 /// If the record cannot be read or written.
@@ -74,12 +74,14 @@ pub(super) fn record(
     data_dir: &Path,
     desired: &Desired,
     statuses: &BTreeMap<ObjectKey, Status>,
+    max_bytes: u64,
 ) -> Result<(), StateFileError> {
     let mut summaries: BTreeMap<String, Summary> = state_file::read_json(data_dir, FILE)?;
     for connector in desired.connectors.values() {
         let status = statuses.get(&ObjectKey::new(Kind::Connector, &connector.name));
         if status.is_some_and(Status::is_ready)
             && let Some(path) = file::running_source_path(connector)
+            && path.metadata().is_ok_and(|metadata| metadata.len() <= max_bytes)
             && let Ok(summary) = open(&path).and_then(Summary::of)
         {
             summaries.insert(path.display().to_string(), summary);

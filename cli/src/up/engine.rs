@@ -27,6 +27,8 @@ use super::{edited_inputs, observe, once, reset};
 
 /// Poll interval for the files, and for the actual state while reconciling.
 const TICK: Duration = Duration::from_millis(300);
+/// Larger input files are not recorded after a signal, because reading them would delay the shutdown.
+const MAX_BYTES_AT_STOP: u64 = 16 << 20;
 /// Ticks between observations in steady state. Files are still polled on every tick.
 const IDLE_TICKS: u32 = 2;
 
@@ -109,8 +111,12 @@ impl Engine {
         }
         edited_inputs::forget(&self.data_dir)?;
         let reason = self.run_passes(once, stop).await?;
-        if self.records_inputs {
-            edited_inputs::record(&self.data_dir, &self.desired, self.display.statuses())?;
+        let statuses = self.display.statuses();
+        if self.records_inputs
+            && let Err(error) =
+                edited_inputs::record(&self.data_dir, &self.desired, statuses, MAX_BYTES_AT_STOP)
+        {
+            tracing::warn!(%error, "the next run cannot detect edits of the input files");
         }
         Ok(reason)
     }
@@ -148,7 +154,7 @@ impl Engine {
                         // Run another pass so that the display shows the final state.
                         self.reconcile().await?;
                         if self.records_inputs {
-                            edited_inputs::record(&self.data_dir, &self.desired, &statuses)?;
+                            edited_inputs::record(&self.data_dir, &self.desired, &statuses, u64::MAX)?;
                         }
                         return Ok(ExitReason::Drained { stalled });
                     }
