@@ -121,7 +121,15 @@ fn run(
     // The driver reports only dead letters, so `skip` would hide failures.
     let mut driver = TestDriver::new(app.topology.with_error_handlers(ErrorHandlers::default()))?;
     driver.declare_responses(&super::lookups::responses(driver.topology(), &test.lookups));
+    let mut clock_ms = 0;
     for (i, input) in test.input.iter().enumerate() {
+        // Views can read the clock with `now()`.
+        if driver.topology().has_views()
+            && let Some(time_ms) = input.timestamp.filter(|time_ms| *time_ms > clock_ms)
+        {
+            driver.advance_wall_clock(time_ms - clock_ms)?;
+            clock_ms = time_ms;
+        }
         let Some((topic, (key, value))) = app.topics.read.get(&input.from) else { continue };
         let key = key.write(&literal(&input.key, key)).map_err(ProcessError::from)?;
         let value = value.write(&literal(&input.value, value)).map_err(ProcessError::from)?;
@@ -156,8 +164,11 @@ fn run(
 }
 
 fn describe(Failure { step, message, input }: &Failure) -> String {
-    let number = input.offset + 1;
     let value = display_invalid(input.value.as_ref());
+    if input.topic.is_empty() {
+        return format!("row {value}, step {step}: {message}");
+    }
+    let number = input.offset + 1;
     format!("{}, record {number} ({value}), step {step}: {message}", input.topic)
 }
 

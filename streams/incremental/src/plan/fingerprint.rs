@@ -16,7 +16,7 @@ use xxhash_rust::xxh3::xxh3_128;
 use super::{Options, list};
 
 /// Changes with the format of state, or with a fix that changes the results of an operator.
-const VERSION: u32 = 2;
+const VERSION: u32 = 3;
 
 #[derive(Debug)]
 pub(super) struct Fingerprints {

@@ -44,6 +44,20 @@ fn failing_record_does_not_affect_others() {
 }
 
 #[test]
+fn timestamps_of_the_inputs_set_the_clock() {
+    let statements = [
+        "CREATE SOURCE visits (page text) INCLUDE timestamp AS at;",
+        "CREATE MATERIALIZED VIEW recent WITH (primary_key = 'page') AS
+         SELECT DISTINCT page FROM visits WHERE at > now() - INTERVAL '1 second';",
+    ];
+    let visit = |page, ms| json!({"from": "visits", "value": {"page": page}, "timestamp": ms});
+    let row = |page| json!({"to": "recent", "key": {"page": page}, "value": {"page": page}});
+    let expired = json!({"to": "recent", "key": {"page": "a"}});
+    let input = json!([visit("a", 10_000), visit("b", 10_500), visit("b", 11_200)]);
+    assert_passes(&statements, input, json!([row("a"), row("b"), expired]));
+}
+
+#[test]
 fn two_sources_can_read_one_topic() {
     let statements = [
         ORDERS,
