@@ -49,6 +49,11 @@ pub(crate) enum Rejection {
          set the view's option `primary_key`, or the topic's `cleanup.policy` to `delete`"
     )]
     MissingKey(String),
+    #[error(
+        "the topic `{0}` was recreated or restored, so the views no longer match their input: \
+         {FORCE}"
+    )]
+    TopicReplaced(String),
 }
 
 /// The cluster's view of the app.
@@ -234,6 +239,15 @@ impl<'a> Edit<'a> {
             return Ok(None);
         }
         let is_forced = self.stored.raises_state_version(&self.edited);
+        if !is_forced && let Some(topic) = self.replaced_view_topic() {
+            if !self.stored.is_reset {
+                return Err(Rejection::TopicReplaced(topic));
+            }
+            self.warnings.push(format!(
+                "the topic `{topic}` was recreated or restored, and a reset deletes no outdated \
+                 rows in the views: {FORCE}"
+            ));
+        }
         let mut scope = Scope::default();
         let mut outdated = self.rescue(unread, &mut scope);
         if !self.topology.provenance.backfills && !is_forced {
@@ -296,6 +310,33 @@ impl<'a> Edit<'a> {
             scope.former = self.former_inputs(&scope);
         }
         Ok(Some(scope))
+    }
+
+    /// Returns the current ids of the topics whose earlier records a SQL app depends on.
+    fn view_topic_ids(&self) -> BTreeMap<String, String> {
+        if !self.topology.has_views() {
+            return BTreeMap::new();
+        }
+        let provenance = &self.topology.provenance;
+        let mut topics: BTreeSet<&String> = BTreeSet::new();
+        for store in provenance.stores.values() {
+            topics.extend(&store.inputs);
+        }
+        for (topic, output) in provenance.outputs.iter().filter(|(_, output)| output.is_table) {
+            topics.insert(topic);
+            topics.extend(&output.inputs);
+        }
+        let with_id = |topic: &String| Some((topic.clone(), self.observed.ids.get(topic)?.clone()));
+        topics.into_iter().filter_map(with_id).collect()
+    }
+
+    /// Returns a topic of [`Edit::view_topic_ids`] that had another id when the app last started.
+    fn replaced_view_topic(&self) -> Option<String> {
+        let stored = &self.stored.view_topic_ids;
+        let mut current = self.view_topic_ids().into_iter();
+        let (topic, _) =
+            current.find(|(topic, id)| stored.get(topic).is_some_and(|old| old != id))?;
+        Some(topic)
     }
 
     /// Returns [`Scope::former`].
@@ -398,6 +439,7 @@ impl<'a> Edit<'a> {
         }));
         self.warnings.extend(warnings);
         next.table_ids = self.check_table_ids(scope);
+        next.view_topic_ids = self.view_topic_ids();
         next
     }
 

@@ -124,6 +124,9 @@ pub(crate) struct Manifest {
     /// The outputs that had rows before the app wrote them. Only a forced rebuild retracts in them.
     #[serde(default)]
     shared_outputs: BTreeSet<String>,
+    /// The topic ids of a SQL app's updating views, and of the inputs of those and of its stores.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    view_topic_ids: BTreeMap<String, String>,
     /// The topic ids of the current version's outputs that hold rows.
     #[serde(default)]
     table_ids: BTreeMap<String, String>,

@@ -116,8 +116,13 @@ impl StreamThread {
         // Transactional offset commits identify topics only by name. Check afterwards that the
         // names still refer to the planned topics. The same request shows whether another worker has
         // found a misplaced record, which the results may have missed.
-        let topics = offsets.into_iter().map(|(id, _)| id.topic);
-        let missing = self.context.check_topic_ids(&session.plan, topics, &session.keys.routes)?;
+        let mut topics: Vec<_> = offsets.into_iter().map(|(id, _)| id.topic).collect();
+        if self.context.topology.has_views() {
+            // The changes of a view are valid only after its earlier rows.
+            topics.extend(self.context.topology.table_topics());
+        }
+        let routes = &session.keys.routes;
+        let missing = self.context.check_topic_ids(&session.plan, topics.into_iter(), routes)?;
         missing.map_or(Ok(()), |error| Err(ClientError::Api(error).into()))
     }
 

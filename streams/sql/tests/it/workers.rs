@@ -47,13 +47,27 @@ impl Cluster {
         Self { client, broker }
     }
 
+    /// Replaces a topic with an empty one, which has another id.
+    async fn recreate(&self, topic: &str) {
+        let admin = self.client.admin();
+        admin.delete_topics(&[topic.to_owned()]).await.unwrap().remove(0).1.unwrap();
+        let new = NewTopic::new(topic).with_partitions(PARTITIONS);
+        admin.create_topics(vec![new]).await.unwrap().remove(0).1.unwrap();
+        self.client.refresh_topics(&[topic.to_owned().into()]).await;
+    }
+
     async fn run(&self, statements: &[&str]) -> Running {
+        self.run_with(statements, json!({})).await
+    }
+
+    /// Starts a worker whose spec also has `fields`.
+    async fn run_with(&self, statements: &[&str], fields: Value) -> Running {
         let state = TempDir::new().unwrap();
         let config = WorkerConfig {
             bootstrap: self.broker.bootstrap(),
             application_id: "app".to_owned(),
             state_dir: state.path().to_owned(),
-            topology: Arc::new(compile(&spec(statements, json!({})))),
+            topology: Arc::new(compile(&spec(statements, fields))),
             commit_interval_ms: 50,
             admin_listen: None,
         };
@@ -114,6 +128,21 @@ impl Running {
     async fn catch_up(&self) {
         tokio::time::timeout(TIMEOUT, self.worker.caught_up()).await.unwrap().unwrap();
     }
+
+    /// Waits until the worker has stopped because `topic` was recreated, and shuts it down.
+    async fn expect_recreated(self, topic: &str) {
+        let stopped = async {
+            while self.worker.status().state != WorkerState::Error {
+                tokio::time::sleep(POLL).await;
+            }
+        };
+        let outcome = tokio::time::timeout(TIMEOUT, stopped).await;
+        assert!(outcome.is_ok(), "{:?}", self.worker.status());
+        let error = self.worker.status().message.unwrap();
+        assert!(error.contains(&format!("`{topic}` was recreated")), "{error}");
+        assert!(error.contains("`processing.stateVersion`"), "{error}");
+        self.worker.shutdown().await;
+    }
 }
 
 /// Returns an append-only view of the orders above an amount.
@@ -145,6 +174,56 @@ async fn restores_state_from_changelogs_and_rebuilds_it_after_an_edit() {
     let running = cluster.run(&[ORDERS, &TOTALS.replace("sum(amount)", "max(amount)")]).await;
     cluster.expect("totals", ("customer", "total"), json!({"a": 2, "b": 2})).await;
     running.worker.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn recreated_topic_stops_the_app_until_its_state_version_is_raised() {
+    let cluster = Cluster::start(&["orders", "totals"]).await;
+    let run = async |version: i32| {
+        let fields = json!({"processing": {"stateVersion": version}});
+        cluster.run_with(&[ORDERS, TOTALS], fields).await
+    };
+    let run_until = async |version: i32, total: i32| {
+        let running = run(version).await;
+        running.catch_up().await;
+        cluster.expect("totals", ("customer", "total"), json!({"a": total, "b": total})).await;
+        running
+    };
+    cluster.produce("orders", orders(12)).await;
+    run_until(1, 12).await.worker.shutdown().await;
+
+    cluster.recreate("orders").await;
+    cluster.produce("orders", orders(6)).await;
+    run(1).await.expect_recreated("orders").await;
+    let running = run_until(2, 6).await;
+
+    cluster.recreate("orders").await;
+    cluster.produce("orders", orders(8)).await;
+    running.expect_recreated("orders").await;
+    run_until(3, 8).await.worker.shutdown().await;
+
+    cluster.recreate("totals").await;
+    run(3).await.expect_recreated("totals").await;
+    let running = run_until(4, 8).await;
+
+    cluster.recreate("totals").await;
+    cluster.produce("orders", orders(2)).await;
+    running.expect_recreated("totals").await;
+    run_until(5, 10).await.worker.shutdown().await;
+    run_until(5, 10).await.worker.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn view_without_state_continues_after_its_input_is_recreated() {
+    let cluster = Cluster::start(&["orders", "large"]).await;
+    for customer in ["a", "b"] {
+        cluster.recreate("orders").await;
+        cluster.produce("orders", [(0, json!({"customer": customer, "amount": 2}))]).await;
+        let running = cluster.run(&[ORDERS, &filter("large", 1)]).await;
+        running.catch_up().await;
+        running.worker.shutdown().await;
+    }
+    cluster.expect("large", ("customer", "amount"), json!({"a": 2, "b": 2})).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
