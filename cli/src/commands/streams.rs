@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use ::streams::program::WorkerFlags;
 use clap::Args;
+use tokio::sync::watch;
 
 use super::cluster::{BrokersArgs, use_certificate};
 use crate::shutdown;
@@ -35,8 +36,10 @@ pub(crate) struct StreamsArgs {
 pub(crate) async fn run(args: StreamsArgs) -> anyhow::Result<ExitCode> {
     let stop = shutdown::on_signal()?;
     use_certificate(args.worker.command_config())?;
+    let (cause, registry_wait) = watch::channel(None);
+    let read = apps::read_one(&args.app, SchemaLookup::Wait { cause: &cause });
     let app = tokio::select! {
-        app = args.worker.with_probes(apps::read_one(&args.app, SchemaLookup::Wait)) => app??,
+        app = args.worker.with_probes(read, registry_wait) => app??,
         () = stop.cancelled() => return Ok(ExitCode::SUCCESS),
     };
     let properties = args.worker.command_config().properties()?;

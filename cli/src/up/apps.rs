@@ -3,6 +3,8 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use tokio::sync::watch;
+
 use super::desired::Desired;
 use super::files::Files;
 use super::load::load;
@@ -30,8 +32,8 @@ pub(crate) struct Apps {
 pub(crate) enum SchemaLookup<'a> {
     /// Makes one attempt, at `url` if it is given and otherwise at the app's registry.
     Once { url: Option<&'a str> },
-    /// Waits until the app's registry is available and has the schemas.
-    Wait,
+    /// Waits until the app's registry is available and has the schemas, and publishes the reason.
+    Wait { cause: &'a watch::Sender<Option<String>> },
 }
 
 /// Reads and compiles the only app of `file`.
@@ -88,8 +90,11 @@ async fn compile(
                 Err(CompileError::Load(
                     error @ (LoadError::Unavailable(_) | LoadError::Unregistered(_)),
                 )),
-                SchemaLookup::Wait,
-            ) => tracing::warn!("waiting for the app's schemas: {error}"),
+                SchemaLookup::Wait { cause },
+            ) => {
+                tracing::warn!("waiting for the app's schemas: {error}");
+                cause.send_replace(Some(error.to_string()));
+            }
             (
                 Err(error @ CompileError::Load(LoadError::Unavailable(_))),
                 SchemaLookup::Once { url: None },

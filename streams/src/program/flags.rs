@@ -8,6 +8,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
 use tokio::net::TcpListener;
+use tokio::sync::watch;
 use tracing::field::display;
 
 /// State directory and listener flags of a worker, for clap's `#[command(flatten)]`.
@@ -49,14 +50,19 @@ impl WorkerFlags {
 
     /// Awaits `prepare`, such as a topology that needs registered schemas. While it is pending, the
     /// admin port reports that the worker is live but not ready, so Kubernetes does not restart it.
+    /// `/status` shows `registry_wait`, the reason why the worker waits for its schema registry.
     ///
     /// # Errors
     /// If the admin port cannot be opened.
-    pub async fn with_probes<T>(&self, prepare: impl Future<Output = T>) -> Result<T, RunError> {
+    pub async fn with_probes<T>(
+        &self,
+        prepare: impl Future<Output = T>,
+        registry_wait: watch::Receiver<Option<String>>,
+    ) -> Result<T, RunError> {
         let probes = async {
             if let Some(addr) = self.admin_listen {
                 match TcpListener::bind(addr).await {
-                    Ok(listener) => admin_http::serve_starting(listener).await,
+                    Ok(listener) => admin_http::serve_starting(listener, registry_wait).await,
                     Err(source) => return StartError::AdminListen { addr, source },
                 }
             }
@@ -143,14 +149,18 @@ mod tests {
         let addr = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
         let listen = format!("--admin-listen={addr}");
         let flags = Arguments::parse_from(["worker", "--state-dir=state", &listen]).flags;
+        let (cause, registry_wait) = watch::channel(None);
         let prepare = async {
             // The port opens once the preparation is pending.
             tokio::task::yield_now().await;
-            [get(addr, "/livez").await, get(addr, "/readyz").await]
+            cause.send_replace(Some("no schema".to_owned()));
+            [get(addr, "/livez").await, get(addr, "/readyz").await, get(addr, "/status").await]
         };
-        let [live, ready] = flags.with_probes(prepare).await.unwrap();
+        let [live, ready, status] = flags.with_probes(prepare, registry_wait).await.unwrap();
         assert!(live.starts_with("HTTP/1.1 200"), "{live}");
         assert!(ready.starts_with("HTTP/1.1 503"), "{ready}");
+        assert!(status.starts_with("HTTP/1.1 200"), "{status}");
+        assert!(status.contains(r#""schemaRegistryWait":"no schema""#), "{status}");
         TcpListener::bind(addr).await.expect("the port is free for the worker");
     }
 }

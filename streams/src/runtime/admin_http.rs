@@ -19,6 +19,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 use tokio::net::TcpListener;
+use tokio::sync::watch;
 use tokio_util::sync::CancellationToken;
 
 /// Connection limits for probes, scrapers and administrators.
@@ -42,8 +43,17 @@ pub(super) async fn serve(
 
 /// Serves the probes of a worker that has no topology yet: it is live, but not ready. Dropping the
 /// future closes the listener and its connections.
-pub(crate) async fn serve_starting(listener: TcpListener) {
+pub(crate) async fn serve_starting(
+    listener: TcpListener,
+    registry_wait: watch::Receiver<Option<String>>,
+) {
+    let status = move || {
+        let cause = registry_wait.borrow().clone();
+        let body = serde_json::json!({"state": "CREATED", "schemaRegistryWait": cause});
+        std::future::ready(Json(body))
+    };
     let router = Router::new()
+        .route("/status", get(status))
         .route("/livez", get(async || "ok\n"))
         .fallback(async || (StatusCode::SERVICE_UNAVAILABLE, "starting\n"));
     http_server::serve(listener, router, LIMITS, CancellationToken::new()).await;
