@@ -41,6 +41,21 @@ mod with_engine {
     }
 
     #[test]
+    fn check_reports_the_line_of_a_quoted_string() {
+        const APP: &str = r#"apiVersion: vltava.dev/v1alpha1
+kind: StreamsApp
+metadata: {name: quoted}
+spec:
+  clusterRef: {name: demo}
+  sql: "CREATE SOURCE s (a int);\nCREATE MATERIALIZED VIEW v AS\nSELECT b FROM s;"
+"#;
+        let example = Example::copy("sql");
+        example.write("app.yaml", APP);
+        let errors = errors(&["app", "check", example.dir()]);
+        assert!(errors.contains("app.yaml:6: ") && errors.contains("(line 3, "), "{errors}");
+    }
+
+    #[test]
     fn explain_marks_unbounded_state() {
         let plan = run_ok(&["app", "explain", Example::copy("sql").dir()], "");
         assert!(plan.contains("UNBOUNDED"), "{plan}");

@@ -190,9 +190,14 @@ pub(crate) fn validation_error(
 /// Locates a diagnostic, down to the line within a multi-line expression.
 fn locate(app: &Declared<StreamsAppSpec>, diagnostic: &Diagnostic) -> ValidationError {
     let mut location = location(app, &diagnostic.path);
-    let line_offset = diagnostic.line.saturating_sub(1);
-    location.at.line = location.at.line.saturating_add(line_offset);
     let Diagnostic { path, message, line, column, .. } = diagnostic;
+    // A block starts below its key. The line breaks of a quoted string are not those of the file.
+    let sql = app.origin.root.get("spec").and_then(|spec| spec.entry(app_sql::PATH));
+    let is_inline_sql =
+        path == app_sql::PATH && sql.is_some_and(|sql| sql.node.at.line == sql.key_at.line);
+    if !is_inline_sql {
+        location.at.line = location.at.line.saturating_add(line.saturating_sub(1));
+    }
     if path == app_sql::PATH && *line > 0 {
         let message = format!("{message} (line {line}, column {column} of the SQL)");
         return ValidationError::new(location, message);
