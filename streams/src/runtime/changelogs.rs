@@ -15,9 +15,9 @@ use super::polled::Polled;
 use super::sender::Sender;
 use crate::platform::{Consumer, OffsetWithEpoch, now_ms, planted};
 use crate::raw_record::Output;
-use crate::store::CACHE_BYTES;
 use crate::store::changelog::COMMIT_HEADER;
 use crate::store::epochs::UNKNOWN;
+use crate::store::{CACHE_BYTES, buffer_bytes};
 use crate::task::{Restoring, Task, store_specs};
 use crate::topology::Guarantee;
 
@@ -271,7 +271,7 @@ impl WorkerContext {
             ..ConsumerConfig::default()
         };
         let consumer = Consumer::new(&self.client, config);
-        consumer.limit_buffer(FETCHED_BYTES);
+        consumer.limit_buffer(buffer_bytes(FETCHED_BYTES));
         consumer.assign(store_indexes.keys().cloned().collect());
         starts
             .into_iter()

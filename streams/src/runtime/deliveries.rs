@@ -3,6 +3,7 @@
 use super::results::{Causes, Results};
 use crate::Input;
 use crate::platform::Deliveries;
+use crate::store::buffer_bytes;
 use client::{ProduceError, ProducerRecord, RecordMetadata};
 use std::collections::VecDeque;
 
@@ -81,7 +82,7 @@ impl<T: Clone> Pending<T> {
     pub(super) async fn take_failed(&mut self, wait: Wait) -> Vec<Failed<T>> {
         let mut failed = Vec::new();
         while let Some(SentBatch { runs, kept, causes, bytes }) = self.parts.front() {
-            let is_full = self.records > MAX_RECORDS || self.bytes > MAX_BYTES;
+            let is_full = self.records > MAX_RECORDS || self.bytes > buffer_bytes(MAX_BYTES);
             if wait == Wait::ForCapacity && !is_full && !runs.iter().all(|(_, run)| run.is_done()) {
                 break;
             }

@@ -24,6 +24,7 @@ use super::sender::{Sender, Writer};
 use super::thread::{Session, StreamThread};
 use super::transactions::Transactions;
 use crate::platform::{Instant, Lease, Producer};
+use crate::store::buffer_bytes;
 use crate::topology::{Guarantee, TRANSACTIONAL_COMMIT_INTERVAL_MS};
 use crate::{Failure, Input, Output};
 
@@ -285,13 +286,16 @@ impl StreamThread {
 }
 
 fn producer_config(plan: &Plan) -> ProducerConfig {
+    let defaults = ProducerConfig::default();
     ProducerConfig {
         linger_ms: LINGER_MS,
         batch_size_bytes: BATCH_BYTES.min(plan.max_batch_bytes),
         compression: Compression::Lz4,
         delivery_timeout_ms: u32::MAX,
         max_request_bytes: MAX_RECORD_BYTES,
-        ..ProducerConfig::default()
+        // The producer rejects a record that exceeds its buffer.
+        buffer_bytes: buffer_bytes(defaults.buffer_bytes).max(MAX_RECORD_BYTES),
+        ..defaults
     }
 }
 

@@ -25,12 +25,15 @@ use super::shared_status::SharedStatus;
 use super::status::WorkerState;
 use super::thread::{Session, StreamThread};
 use crate::platform::{Consumer, Instant, now_ms};
+use crate::store::buffer_bytes;
 use crate::task::position::{is_reset, is_superseded};
 use crate::task::{FinishError, Restoring, TaskParts, store_specs};
 use crate::topology::{GroupProtocol, TaskId};
 
 /// Small enough for the records to stay in the CPU cache until they are processed.
 const MAX_POLL_RECORDS: usize = 500;
+/// Scaled to a small memory limit, this bounds the fetched records. Otherwise they have no bound.
+const FETCHED_BYTES: usize = 64 * 1024 * 1024;
 /// In a classic group, a static member keeps its partitions this long while it restarts.
 const SESSION_TIMEOUT_MS: u32 = 10_000;
 /// The loop does not poll while it writes a lost changelog again, or waits for a schema registry.
@@ -215,6 +218,15 @@ impl StreamThread {
 
     /// A consumer that has not joined yet.
     pub(super) fn new_consumer(&self) -> Consumer {
+        let consumer = self.group_consumer();
+        let max_bytes = buffer_bytes(FETCHED_BYTES);
+        if max_bytes < FETCHED_BYTES {
+            consumer.limit_buffer(max_bytes);
+        }
+        consumer
+    }
+
+    fn group_consumer(&self) -> Consumer {
         let mut config = ConsumerConfig {
             group_id: Some(self.context.application_id.to_string()),
             // See `deleted_input`.

@@ -4,7 +4,7 @@ use super::assignment::Inputs;
 use super::polled::Polled;
 use crate::platform::Consumer;
 use crate::raw_record::{Input, record_bytes};
-use crate::store::CACHE_BYTES;
+use crate::store::{CACHE_BYTES, buffer_bytes};
 use crate::task::{InputQueues, Task};
 use crate::topology::TaskId;
 use client::{ConsumerRecord, TopicPartition};
@@ -159,7 +159,8 @@ impl Tasks {
 
     pub(super) fn want_commit(&self) -> bool {
         self.tasks.values().any(Task::wants_commit)
-            || self.tasks.values().map(Task::dirty_bytes).sum::<usize>() > MAX_WORKER_DIRTY_BYTES
+            || self.tasks.values().map(Task::dirty_bytes).sum::<usize>()
+                > buffer_bytes(MAX_WORKER_DIRTY_BYTES)
     }
 
     pub(super) fn is_dirty(&self) -> bool {

@@ -7,6 +7,7 @@
 mod bulk;
 mod compaction;
 
+use super::budget::buffer_bytes;
 use super::database::SharedDatabase;
 use super::{
     KeyRange, MAX_KEY_BYTES, RestoredRows, StateEngine, StateStore, StoreError, StoreReader, Write,
@@ -20,8 +21,8 @@ use tokio_util::sync::CancellationToken;
 
 pub(super) const META: &[u8] = &[0];
 const ROW: u8 = 1;
-/// Memtable size per store.
-const MEMTABLE_BYTES: u64 = 8 * 1024 * 1024;
+/// Memtable size per store. A store keeps the size with which it was created.
+const MEMTABLE_BYTES: usize = 8 * 1024 * 1024;
 
 /// A worker's database.
 #[derive(Clone)]
@@ -76,7 +77,7 @@ impl FjallStores {
 }
 
 fn keyspace_options() -> KeyspaceCreateOptions {
-    KeyspaceCreateOptions::default().max_memtable_size(MEMTABLE_BYTES)
+    KeyspaceCreateOptions::default().max_memtable_size(buffer_bytes(MEMTABLE_BYTES) as u64)
 }
 
 impl StateEngine for FjallStores {

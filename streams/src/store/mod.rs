@@ -2,7 +2,7 @@
 //!
 //! * [`StateStore`]: the engine interface. One instance covers all of a task's stores, so that they
 //!   commit atomically.
-//! * [`MemoryStores`], [`FjallStores`]: the engines; `budget`: how much they cache.
+//! * [`MemoryStores`], [`FjallStores`]: the engines; `budget`: cache and buffer sizes.
 //! * [`changelog`]: how a commit is written to the changelog topics, and how state is rebuilt from
 //!   them.
 //! * [`RestoredRows`], [`checkpoint`]: intermediate writes during restoration.
@@ -31,7 +31,7 @@ mod snapshot;
 pub(crate) mod timestamped;
 
 pub use self::fjall::FjallStores;
-pub(crate) use budget::CACHE_BYTES;
+pub(crate) use budget::{CACHE_BYTES, buffer_bytes};
 pub use changelog::COMMIT_HEADER;
 pub use definition::{StoreDefinition, StoreKind, StoreSpec};
 pub(crate) use global::{GLOBAL_PARTITION, GlobalStores};

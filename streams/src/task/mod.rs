@@ -58,6 +58,7 @@ use crate::record::Origin;
 use crate::state::arena::Arena;
 use crate::state::{MAX_DIRTY_BYTES, TaskStores};
 use crate::state::{Row, Rows};
+use crate::store::buffer_bytes;
 use crate::store::changelog::CommitId;
 use crate::store::meta::Progress;
 use crate::store::{GlobalStores, KeyRange, StateStore, StoreSpec};
@@ -194,7 +195,7 @@ impl Task {
 
     /// Returns whether the task needs an early commit.
     pub fn wants_commit(&self) -> bool {
-        self.dirty_bytes() > MAX_DIRTY_BYTES
+        self.dirty_bytes() > buffer_bytes(MAX_DIRTY_BYTES)
     }
 
     /// Returns the size of the rows that changed since the last commit.

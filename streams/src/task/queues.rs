@@ -10,6 +10,7 @@ mod arrivals;
 
 use crate::lookup::Staged;
 use crate::raw_record::Input;
+use crate::store::buffer_bytes;
 use crate::watermark::{IdleWriter, Lanes};
 use arrivals::Arrivals;
 use protocol::{Str, TopicPartition};
@@ -310,8 +311,9 @@ impl InputQueues {
     /// The partitions that are to be paused (true) or resumed (false) now.
     pub(crate) fn take_pauses(&mut self) -> impl Iterator<Item = (&TopicPartition, bool)> {
         let has_one_input = !self.has_multiple_inputs();
+        let max_bytes = buffer_bytes(MAX_QUEUED_BYTES);
         self.queues.iter_mut().filter_map(move |queue| {
-            let limit = if queue.is_paused { MAX_QUEUED_BYTES / 2 } else { MAX_QUEUED_BYTES };
+            let limit = if queue.is_paused { max_bytes / 2 } else { max_bytes };
             // A single input is not measured. Only a lookup or a global table holds it back.
             let is_full = queue.bytes > limit || (has_one_input && !queue.records.is_empty());
             let is_full = queue.lanes.as_ref().map_or(is_full, Lanes::is_full);

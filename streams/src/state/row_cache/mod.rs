@@ -14,7 +14,7 @@ pub(super) use row::Text;
 use super::arena::Arena;
 use super::key::Key;
 use super::{IndexMap, MAX_DIRTY_BYTES};
-use crate::store::{KeyRange, RestoredRows, StoreDefinition};
+use crate::store::{KeyRange, RestoredRows, StoreDefinition, buffer_bytes};
 use crate::{Format, FormatError, Serde, Value};
 use bytes::Bytes;
 use footprint::Footprint;
@@ -358,7 +358,8 @@ impl RowCache {
                 // A row that was never committed needs no tombstone.
                 self.edit(index, |row| (row.text, row.is_dirty) = (Text::Absent, false));
                 has_garbage = true;
-            } else if !self.rows[index].is_dirty && self.dirty_bytes > MAX_DIRTY_BYTES {
+            } else if !self.rows[index].is_dirty && self.dirty_bytes > buffer_bytes(MAX_DIRTY_BYTES)
+            {
                 // The cache can hold far more rows than one commit should.
                 needs_sweep = true;
             } else if !self.rows[index].text.is_absent() {
