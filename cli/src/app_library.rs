@@ -12,7 +12,8 @@ use streams::{Reset, ResetError, Topology};
 use crate::app_sql;
 
 const RESET_NEEDS_SCHEMAS: &str = "the operator cannot find the state of SQL that takes its columns \
-    from the schema registry; set replicas to 0, remove the annotation, and run `vltava app reset`";
+    from the schema registry, because no worker has written the app's manifest; \
+    set replicas to 0, remove the annotation, and run `vltava app reset`";
 
 pub(crate) struct Library;
 
@@ -102,12 +103,15 @@ impl AppLibrary for Library {
         let topologies: Vec<_> =
             versions.iter().flat_map(compile).map(|(_, topology)| topology).collect();
         Box::pin(async move {
-            // Deleting the offsets but not the state would count the input twice.
-            if versions.iter().any(needs_schemas) {
-                return Err(ResetFailure::Refused(RESET_NEEDS_SCHEMAS.to_owned()));
-            }
-            let versions: Vec<_> = topologies.iter().collect();
-            let reset = Reset::plan(admin, application_id, &versions).await.map_err(failure)?;
+            let reset = if versions.iter().any(needs_schemas) {
+                let reset =
+                    Reset::plan_from_manifest(admin, application_id).await.map_err(failure)?;
+                // Deleting the offsets but not the state would count the input twice.
+                reset.ok_or_else(|| ResetFailure::Refused(RESET_NEEDS_SCHEMAS.to_owned()))?
+            } else {
+                let versions: Vec<_> = topologies.iter().collect();
+                Reset::plan(admin, application_id, &versions).await.map_err(failure)?
+            };
             reset.carry_out(admin).await.map_err(failure)
         })
     }

@@ -35,6 +35,8 @@ pub enum ResetError {
     Topic { topic: String, error: ApiError },
     #[error("the app's offsets cannot be deleted: {0}; reset the app again before it starts")]
     Offsets(ClientError),
+    #[error("the app's manifest cannot be read: {reason}")]
+    Manifest { reason: String, is_retriable: bool },
     #[error(transparent)]
     Client(#[from] ClientError),
 }
@@ -44,6 +46,7 @@ impl ResetError {
     pub fn is_retriable(&self) -> bool {
         match self {
             Self::HasMembers { .. } => true,
+            Self::Manifest { is_retriable, .. } => *is_retriable,
             Self::Topic { error, .. } => error.code.is_retriable(),
             Self::Offsets(error) | Self::Client(error) => error.is_retriable(),
         }
@@ -60,18 +63,44 @@ impl Reset {
         application_id: &str,
         versions: &[&Topology],
     ) -> Result<Reset, ResetError> {
-        let members = match admin.describe_group(application_id).await {
-            Err(error) if is_missing_group(&error) => 0,
-            group => group?.members.len(),
-        };
-        if members > 0 {
-            return Err(ResetError::HasMembers { group: application_id.to_owned(), members });
-        }
+        check_no_members(admin, application_id).await?;
         let internal = versions
             .iter()
             .flat_map(|version| version.with_all_rerouted().internal_topics(application_id));
         let internal_names: BTreeSet<String> =
             internal.map(|topic| topic.name.to_string()).collect();
+        let inputs = versions.iter().flat_map(|version| version.source_topics());
+        let inputs = inputs.map(|topic| topic.to_string()).collect();
+        Self::of_topics(admin, application_id, &internal_names, inputs).await
+    }
+
+    /// Like [`Reset::plan`], for a caller that cannot compile the app. Returns `None` if the app has
+    /// no manifest.
+    ///
+    /// # Errors
+    /// If the app's group has members or its manifest cannot be read.
+    #[doc(hidden)]
+    pub async fn plan_from_manifest(
+        admin: &Admin,
+        application_id: &str,
+    ) -> Result<Option<Reset>, ResetError> {
+        check_no_members(admin, application_id).await?;
+        let Some(stored) = runtime::read_manifest(admin.client(), application_id).await? else {
+            return Ok(None);
+        };
+        let used = stored.entries.iter().filter(|entry| !entry.is_unused);
+        let internal_names: BTreeSet<String> =
+            used.map(|entry| entry.topic(application_id)).collect();
+        let inputs = stored.inputs().cloned().collect();
+        Self::of_topics(admin, application_id, &internal_names, inputs).await.map(Some)
+    }
+
+    async fn of_topics(
+        admin: &Admin,
+        application_id: &str,
+        internal_names: &BTreeSet<String>,
+        inputs: BTreeSet<String>,
+    ) -> Result<Reset, ResetError> {
         let existing = admin.list_topics().await?.into_iter().map(|topic| topic.name);
         let (deleted, mut kept): (Vec<_>, Vec<_>) =
             existing.partition(|name| internal_names.contains(name));
@@ -79,8 +108,6 @@ impl Reset {
         let manifest = manifest::topic_name(application_id);
         let has_manifest = kept.contains(&manifest);
         kept.retain(|name| *name != manifest && looks_internal(name, application_id));
-        let inputs = versions.iter().flat_map(|version| version.source_topics());
-        let inputs = inputs.map(|topic| topic.to_string()).collect();
         Ok(Reset { application_id: application_id.to_owned(), deleted, kept, inputs, has_manifest })
     }
 
@@ -130,6 +157,17 @@ impl fmt::Display for Reset {
         }
         Ok(())
     }
+}
+
+async fn check_no_members(admin: &Admin, application_id: &str) -> Result<(), ResetError> {
+    let members = match admin.describe_group(application_id).await {
+        Err(error) if is_missing_group(&error) => 0,
+        group => group?.members.len(),
+    };
+    if members > 0 {
+        return Err(ResetError::HasMembers { group: application_id.to_owned(), members });
+    }
+    Ok(())
 }
 
 fn is_missing_group(error: &ClientError) -> bool {

@@ -79,7 +79,7 @@ pub(crate) struct Entry {
     task_inputs: BTreeSet<String>,
     /// Whether the current version lacks this state.
     #[serde(default)]
-    is_unused: bool,
+    pub is_unused: bool,
 }
 
 impl Entry {

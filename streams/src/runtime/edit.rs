@@ -13,7 +13,7 @@ use crate::manifest::{self, Contents, Edit, Manifest, Observed, Rebuild, Scope, 
 use crate::platform::{Admin, Client, RealClient, planted, runtime_client, timeout};
 use crate::task::Reason;
 use crate::watermark::Stamp;
-use crate::{Input, Topology};
+use crate::{Input, ResetError, Topology};
 use client::{ClientError, ConsumerRecord, OffsetSpec};
 use protocol::ErrorCode;
 use std::collections::{BTreeMap, BTreeSet};
@@ -59,6 +59,20 @@ impl Topology {
             _ => EditPreview::default(),
         }
     }
+}
+
+/// Returns the manifest of an app that is to be reset, if it has one.
+pub(crate) async fn read_manifest(
+    client: &RealClient,
+    application_id: &str,
+) -> Result<Option<Manifest>, ResetError> {
+    let Some(client) = runtime_client(client) else { return Ok(None) };
+    let mut topic = ManifestTopic::new(client, application_id);
+    let stored = Box::pin(topic.read()).await.map_err(|error| ResetError::Manifest {
+        reason: error.to_string(),
+        is_retriable: !error.is_final() && !error.is_forbidden(),
+    })?;
+    Ok((stored != Manifest::default()).then_some(stored))
 }
 
 /// Records a reset in the app's manifest, so that workers do not treat the offsets as expired. A

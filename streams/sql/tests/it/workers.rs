@@ -10,7 +10,7 @@ use client::{
     ProducerConfig, ProducerRecord, TopicPartition,
 };
 use serde_json::{Value, json};
-use streams::{Worker, WorkerConfig, WorkerHandle, WorkerState};
+use streams::{Reset, Worker, WorkerConfig, WorkerHandle, WorkerState};
 use tempfile::TempDir;
 
 use crate::{ORDERS, TOTALS, compile, spec};
@@ -224,6 +224,39 @@ async fn view_without_state_continues_after_its_input_is_recreated() {
         running.worker.shutdown().await;
     }
     cluster.expect("large", ("customer", "amount"), json!({"a": 2, "b": 2})).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn reset_from_the_manifest_lets_the_app_read_a_recreated_input() {
+    let cluster = Cluster::start(&["orders", "totals"]).await;
+    let admin = cluster.client.admin();
+    assert!(Reset::plan_from_manifest(&admin, "app").await.unwrap().is_none());
+    cluster.produce("orders", orders(12)).await;
+    let running = cluster.run(&[ORDERS, TOTALS]).await;
+    running.catch_up().await;
+    running.worker.shutdown().await;
+
+    // A stopped worker can be a member until its session times out.
+    let left = async {
+        while !admin.describe_group("app").await.unwrap().members.is_empty() {
+            tokio::time::sleep(POLL).await;
+        }
+    };
+    tokio::time::timeout(TIMEOUT, left).await.unwrap();
+    let topology = compile(&spec(&[ORDERS, TOTALS], json!({})));
+    let expected = Reset::plan(&admin, "app", &[&topology]).await.unwrap();
+    let reset = Reset::plan_from_manifest(&admin, "app").await.unwrap().unwrap();
+    assert_eq!(reset.to_string(), expected.to_string());
+    reset.carry_out(&admin).await.unwrap();
+
+    cluster.recreate("orders").await;
+    cluster.produce("orders", orders(6)).await;
+    for _ in 0..2 {
+        let running = cluster.run(&[ORDERS, TOTALS]).await;
+        running.catch_up().await;
+        cluster.expect("totals", ("customer", "total"), json!({"a": 6, "b": 6})).await;
+        running.worker.shutdown().await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
