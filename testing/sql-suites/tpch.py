@@ -43,7 +43,9 @@ Row = tuple[tuple[str, str], ...]
 
 
 def parse_row(text: str | bytes) -> Row:
-    return tuple((name, repr(value)) for name, value in json.loads(text, parse_float=Decimal).items())
+    return tuple(
+        (name, repr(value)) for name, value in json.loads(text, parse_float=Decimal).items()
+    )
 
 
 @dataclass
@@ -90,7 +92,12 @@ def manifest(queries: dict[str, str], database_port: int, apps: int) -> str:
         )
         metadata = {"name": name}
         return json.dumps(
-            {"apiVersion": "vltava.dev/v1alpha1", "kind": kind, "metadata": metadata, "spec": parent | spec}
+            {
+                "apiVersion": "vltava.dev/v1alpha1",
+                "kind": kind,
+                "metadata": metadata,
+                "spec": parent | spec,
+            }
         )
 
     registry = "http://tpch-registry:8081"
@@ -108,13 +115,18 @@ def manifest(queries: dict[str, str], database_port: int, apps: int) -> str:
     tables = [*PRIMARY_KEYS, "progress"]
     views = queries | {"applied": "SELECT id, transactions FROM progress"}
     inputs = [f"CREATE TABLE {table} WITH (topic = 'tpch.public.{table}');" for table in tables]
-    outputs = [f"CREATE MATERIALIZED VIEW {name} WITH (format = 'json') AS\n{text};" for name, text in views.items()]
+    outputs = [
+        f"CREATE MATERIALIZED VIEW {name} WITH (format = 'json') AS\n{text};"
+        for name, text in views.items()
+    ]
     topics = [*views, *(f"tpch.public.{table}" for table in tables)]
     topic: dict[str, object] = {"partitions": PARTITIONS, "config": {"cleanup.policy": "compact"}}
     connector = "io.debezium.connector.postgresql.PostgresConnector"
     app: dict[str, object] = {
         "schemaRegistry": {"url": registry},
-        "processing": {"errors": dict.fromkeys(["deserialization", "processing", "production"], "stop")},
+        "processing": {
+            "errors": dict.fromkeys(["deserialization", "processing", "production"], "stop")
+        },
     }
     resources = [
         resource("Cluster", "tpch", {"brokers": {"replicas": 1, "storage": {"size": "10Gi"}}}),
@@ -150,7 +162,11 @@ class Views:
             }
         )
         self.consumer.assign(
-            [TopicPartition(name, index, OFFSET_BEGINNING) for name in self.by_key for index in range(PARTITIONS)]
+            [
+                TopicPartition(name, index, OFFSET_BEGINNING)
+                for name in self.by_key
+                for index in range(PARTITIONS)
+            ]
         )
 
     def poll(self, seconds: float) -> None:
@@ -177,7 +193,9 @@ class Views:
         return time.monotonic() - max(self.changed_at.values())
 
 
-def modify_and_kill(workload: Workload, vltava: Vltava, views: Views, kills: int, seed: int) -> None:
+def modify_and_kill(
+    workload: Workload, vltava: Vltava, views: Views, kills: int, seed: int
+) -> None:
     """Modifies the database without a pause. Each process writes results before it is killed."""
     delays = random.Random(seed)
 
@@ -220,9 +238,14 @@ def compare(expected: dict[str, Expected], views: Views, transactions: int) -> b
     print("view   rows  records  result")
     for name, result in expected.items():
         rows = views.rows(name)
-        outcome = "DIFFERENT" if not result.accepts(rows) else "EMPTY" if result.is_empty() else "equal"
+        outcome = (
+            "DIFFERENT" if not result.accepts(rows) else "EMPTY" if result.is_empty() else "equal"
+        )
         print(f"{name:4} {rows.total():6} {views.records[name]:8}  {outcome}")
-        for label, difference in ("missing", result.required - rows), ("unexpected", rows - result.allowed):
+        for label, difference in (
+            ("missing", result.required - rows),
+            ("unexpected", rows - result.allowed),
+        ):
             for row in list(difference)[:3]:
                 print(f"  {label}: {dict(row)}")
         passed += outcome == "equal"
@@ -234,7 +257,9 @@ def compare(expected: dict[str, Expected], views: Views, transactions: int) -> b
 def run(options: argparse.Namespace, directory: Path) -> bool:
     with ExitStack() as stack:
         port = stack.enter_context(postgres(options.postgres, directory / "postgres"))
-        connection = stack.enter_context(psycopg.connect(host="127.0.0.1", port=port, user="postgres", autocommit=True))
+        connection = stack.enter_context(
+            psycopg.connect(host="127.0.0.1", port=port, user="postgres", autocommit=True)
+        )
         queries = load(connection, options.scale, directory)
         if options.view:
             queries = {name: queries[name] for name in options.view}
@@ -254,21 +279,42 @@ def run(options: argparse.Namespace, directory: Path) -> bool:
         passed = compare(expected, views, workload.transactions)
 
     caught_up = max(views.changed_at.values())
-    print(f"scale {options.scale}, seed {options.seed}, {workload.changed_rows} changed rows, {options.kills} kills")
-    print(f"{stopped - started:.0f} s of changes, and at most {caught_up - stopped:.0f} s to catch up")
-    print(f"vltava used {vltava.cpu_seconds:.0f} CPU seconds and at most {vltava.peak_kib // 1024} MiB")
+    print(
+        f"scale {options.scale}, seed {options.seed}, {workload.changed_rows} changed rows, {options.kills} kills"
+    )
+    print(
+        f"{stopped - started:.0f} s of changes, and at most {caught_up - stopped:.0f} s to catch up"
+    )
+    print(
+        f"vltava used {vltava.cpu_seconds:.0f} CPU seconds and at most {vltava.peak_kib // 1024} MiB"
+    )
     return passed
 
 
 def main() -> int:
-    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
-    parser.add_argument("--vltava", type=Path, required=True, help="binary with the features sql, cdc and registry")
-    parser.add_argument("--postgres", type=Path, default="/usr/lib/postgresql/15/bin", help="directory of initdb")
+    parser = argparse.ArgumentParser(
+        description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
+    )
+    parser.add_argument(
+        "--vltava", type=Path, required=True, help="binary with the features sql, cdc and registry"
+    )
+    parser.add_argument(
+        "--postgres", type=Path, default="/usr/lib/postgresql/15/bin", help="directory of initdb"
+    )
     parser.add_argument("--scale", type=float, default=0.01, help="TPC-H scale factor")
-    parser.add_argument("--seed", type=int, default=1, help="seed of the transactions and the delays before kills")
+    parser.add_argument(
+        "--seed", type=int, default=1, help="seed of the transactions and the delays before kills"
+    )
     parser.add_argument("--kills", type=int, default=3, help="number of SIGKILLs")
-    parser.add_argument("--apps", type=int, default=1, help="number of StreamsApps among which the views are divided")
-    parser.add_argument("--view", action="append", help="run only this view, such as q7; may be repeated")
+    parser.add_argument(
+        "--apps",
+        type=int,
+        default=1,
+        help="number of StreamsApps among which the views are divided",
+    )
+    parser.add_argument(
+        "--view", action="append", help="run only this view, such as q7; may be repeated"
+    )
     options = parser.parse_args()
 
     directory = Path(tempfile.mkdtemp(prefix="tpch-"))

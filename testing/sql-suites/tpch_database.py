@@ -87,14 +87,18 @@ def load(connection: Connection, scale: float, directory: Path) -> dict[str, str
     generator = duckdb.connect()
     generator.load_extension(str(files("duckdb_extension_tpch") / extension))
     generator.execute(f"CALL dbgen(sf = {scale})")
-    for table, definition in generator.execute("SELECT table_name, sql FROM duckdb_tables()").fetchall():
+    for table, definition in generator.execute(
+        "SELECT table_name, sql FROM duckdb_tables()"
+    ).fetchall():
         rows = directory / f"{table}.csv"
         generator.execute(f"COPY {table} TO '{rows}' (HEADER false)")
         connection.execute(definition)
         with connection.cursor().copy(f"COPY {table} FROM STDIN (FORMAT csv)") as copy:
             copy.write(rows.read_bytes())
         rows.unlink()
-        connection.execute(f"ALTER TABLE {table} ADD PRIMARY KEY ({', '.join(PRIMARY_KEYS[table])})")
+        connection.execute(
+            f"ALTER TABLE {table} ADD PRIMARY KEY ({', '.join(PRIMARY_KEYS[table])})"
+        )
     connection.execute("""
         CREATE INDEX ON lineitem (l_partkey);
         CREATE INDEX ON orders (o_custkey);
@@ -114,7 +118,12 @@ class Workload:
         self.transactions = 0
         self.changed_rows = 0
         self.keys = {
-            table: [key for (key,) in connection.execute(f"SELECT DISTINCT {columns[0]} FROM {table} ORDER BY 1")]
+            table: [
+                key
+                for (key,) in connection.execute(
+                    f"SELECT DISTINCT {columns[0]} FROM {table} ORDER BY 1"
+                )
+            ]
             for table, columns in PRIMARY_KEYS.items()
         }
 
