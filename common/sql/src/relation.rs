@@ -70,6 +70,8 @@ pub enum Origin {
 pub struct Watermark {
     pub column: usize,
     pub delay: Interval,
+    /// The option `idle.timeout`: the time without records after which the clock advances it.
+    pub idle_timeout: Option<Interval>,
 }
 
 #[derive(Clone, Debug, PartialEq)]

@@ -279,6 +279,17 @@ impl Instance {
         }
     }
 
+    /// Returns the latest wall-clock time that the instance has been given.
+    pub fn clock(&self) -> Timestamp {
+        self.now
+    }
+
+    /// Returns the highest watermark of a node's output, as of the last flush.
+    pub fn watermark(&self, node: NodeId) -> Option<Timestamp> {
+        let index = self.nodes.binary_search_by_key(&node, |node| node.id).ok()?;
+        self.nodes[index].watermarks.iter().copied().max()?
+    }
+
     pub fn set_memory_limit(&mut self, bytes: usize) {
         self.limits.memory_bytes = bytes;
     }

@@ -50,7 +50,7 @@ pub use instance::{Instance, Limits, Outputs, RowCounts, Task};
 pub use operator::{Cause, Failure, Progress};
 pub use plan::{
     Dataflow, Exchange, ExchangeId, Fragment, FragmentId, Node, NodeId, Options, Parallelism,
-    Retention, Role, Sink, SinkId, Source, SourceId, Store,
+    Retention, Role, Sink, SinkId, Source, SourceId, Store, Wait,
 };
 pub use state::{Direction, MemoryStorage, Storage, StoreId};
 

@@ -11,6 +11,7 @@
 //! * `graph`: describes the dataflow to the runtime.
 //! * `processor`: runs the fragments of one task; `storage`, `outputs`: their access to the
 //!   runtime.
+//! * `idle`: advances the watermark of an idle source; `stalls`: warns about one that stays behind.
 //! * [`codec`]: converts between records and rows.
 //!
 //! # Invariants
@@ -26,8 +27,10 @@ mod app;
 pub mod codec;
 mod compile;
 mod graph;
+mod idle;
 mod outputs;
 mod processor;
+mod stalls;
 mod storage;
 
 pub use compile::Sql;

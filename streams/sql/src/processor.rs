@@ -12,7 +12,9 @@ use streams::{DropReason, Input, ProcessError};
 
 use crate::app::{App, source_of};
 use crate::codec::{Decoded, SourceDecoder};
+use crate::idle::IdleTimeout;
 use crate::outputs::{Sinks, TaskOutputs, describe, fatal};
+use crate::stalls::Stalls;
 use crate::storage::TaskStorage;
 
 const MICROS_PER_MILLI: i64 = 1_000;
@@ -34,6 +36,7 @@ impl BatchSupplier for Supplier {
 #[derive(Debug)]
 struct Processor {
     app: Arc<App>,
+    partition: u32,
     fragments: Vec<RunningFragment>,
     sinks: Sinks,
     /// The index of the fragment that has the current batch or flush.
@@ -48,6 +51,7 @@ struct Processor {
 struct RunningFragment {
     instance: Instance,
     source: Option<SourceReader>,
+    stalls: Stalls,
 }
 
 #[derive(Debug)]
@@ -57,6 +61,7 @@ struct SourceReader {
     rows: Batch,
     /// Whether results can wait for the source's watermark.
     uses_watermark: bool,
+    idle_timeout: Option<IdleTimeout>,
 }
 
 impl Processor {
@@ -77,13 +82,19 @@ impl Processor {
             let id = Task { fragment: FragmentId(index), partition: task.partition };
             let instance = Instance::new(&app.dataflow, id, &task_counts, limits, now)?;
             let source = match fragment.parallelism {
-                Parallelism::Source(source) => Some(SourceReader::new(&app, source)?),
+                Parallelism::Source(source) => Some(SourceReader::new(&app, source, now)?),
                 Parallelism::Partitioned | Parallelism::Single => None,
             };
-            fragments.push(RunningFragment { instance, source });
+            // All tasks of a fragment receive the same watermarks, so only one warns.
+            let stalls = match task.partition {
+                0 => Stalls::new(&app.dataflow, id.fragment),
+                _ => Stalls::default(),
+            };
+            fragments.push(RunningFragment { instance, source, stalls });
         }
         let sinks = Sinks::new(&app);
-        Ok(Self { app, fragments, sinks, current: 0, taken: 0, has_input: true })
+        let partition = task.partition;
+        Ok(Self { app, partition, fragments, sinks, current: 0, taken: 0, has_input: true })
     }
 
     /// Does one part of the work on `inputs` records, or on a flush.
@@ -115,6 +126,22 @@ impl Processor {
         Ok(Progress::More)
     }
 
+    /// Takes a report that a partition of the topic that `source` reads is idle.
+    fn apply_idle_timeout(&mut self, source: StepId, partition: u32) {
+        for RunningFragment { instance, source: reader, .. } in &mut self.fragments {
+            if partition == self.partition
+                && let Some(reader) = reader.as_mut().filter(|reader| reader.step == source)
+                && let Some(timeout) = &mut reader.idle_timeout
+            {
+                // The flush updates the instance's clock for the next report.
+                self.has_input = true;
+                if let Some(watermark) = timeout.report(instance.clock()) {
+                    instance.advance_watermark(watermark);
+                }
+            }
+        }
+    }
+
     fn report_counts(&mut self, writer: &mut Writer<'_>) {
         let instances = self.fragments.iter_mut().map(|fragment| &mut fragment.instance);
         for (node, counts) in instances.flat_map(|instance| instance.take_counts()) {
@@ -137,6 +164,9 @@ impl BatchProcessor for Processor {
         self.has_input = true;
         self.advance(records.len(), context, |app, fragment, index, writer| {
             if let Some(reader) = &mut fragment.source {
+                if let Some(timeout) = &mut reader.idle_timeout {
+                    timeout.restart(fragment.instance.clock());
+                }
                 reader.decode(records, writer)?;
                 fragment.instance.push(&mut reader.rows)?;
                 return Ok(records.len());
@@ -149,7 +179,8 @@ impl BatchProcessor for Processor {
 
     fn needs_flush(&self, now_ms: i64) -> bool {
         let now = timestamp(now_ms);
-        self.has_input || self.fragments.iter().any(|fragment| fragment.instance.needs_flush(now))
+        let is_due = |it: &RunningFragment| it.instance.needs_flush(now) || it.stalls.is_due(now);
+        self.has_input || self.fragments.iter().any(is_due)
     }
 
     fn flush(&mut self, context: &mut BatchContext<'_>) -> Result<Progress, ProcessError> {
@@ -159,11 +190,19 @@ impl BatchProcessor for Processor {
         if progress == Progress::Done {
             self.has_input = false;
             self.report_counts(&mut context.writer);
+            for RunningFragment { instance, stalls, .. } in &mut self.fragments {
+                let warnings = stalls.check(&self.app.dataflow, |id| instance.watermark(id), now);
+                warnings.iter().for_each(|warning| tracing::warn!("{warning}"));
+            }
         }
         Ok(progress)
     }
 
     fn set_idle(&mut self, receiver: StepId, writer: u32) -> Result<(), ProcessError> {
+        if matches!(self.app.roles.get(receiver.0), Some(Role::Source(_))) {
+            self.apply_idle_timeout(receiver, writer);
+            return Ok(());
+        }
         let exchange = self.app.exchange(receiver).map_err(fatal)?;
         let mut fragments = self.fragments.iter_mut();
         fragments.try_for_each(|it| it.instance.set_idle(exchange, writer)).map_err(fatal)
@@ -205,7 +244,7 @@ impl RunningFragment {
 }
 
 impl SourceReader {
-    fn new(app: &App, id: SourceId) -> Result<Self> {
+    fn new(app: &App, id: SourceId, now: Timestamp) -> Result<Self> {
         let source = &app.dataflow.sources[id.0];
         Ok(Self {
             step: app.step(Role::Source(id))?,
@@ -213,6 +252,7 @@ impl SourceReader {
             rows: Batch::new(source.columns.len()),
             uses_watermark: source_of(&source.relation)?.watermark.is_some()
                 && app.dataflow.uses_watermark(id),
+            idle_timeout: IdleTimeout::new(&source.relation, &app.dataflow.zone, now)?,
         })
     }
 

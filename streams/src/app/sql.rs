@@ -59,8 +59,12 @@ fn check_unused_fields(compiler: &mut Compiler<'_>, settings: &Processing) {
             compiler.report(path, message);
         }
     }
+    if settings.idle_timeout_ms.is_some() {
+        let message = "it does not apply to an app with `sql`: set the option `idle.timeout` of a \
+                       source or a table instead";
+        compiler.report("processing.idleTimeoutMs", message);
+    }
     let unused = [
-        ("idleTimeoutMs", settings.idle_timeout_ms),
         ("initialLoadTimeoutMs", settings.initial_load_timeout_ms),
         ("maxResultBytes", settings.max_result_bytes),
     ];

@@ -91,8 +91,8 @@ impl Late {
             Late::History => "it predates the table's history: increase the table's `versioned`",
             Late::Sort => "later records were already emitted: increase the step's `grace`",
             Late::Watermark => {
-                "it is behind the watermark: increase the delay in the source's WATERMARK, or \
-                 processing.maxTaskIdleMs if its partition was idle"
+                "it is behind the watermark: increase the delay in the source's WATERMARK, its \
+                 `idle.timeout`, or processing.maxTaskIdleMs if its partition was idle"
             }
             Late::Deduplicate => "it and its duplicates are emitted: increase the step's `within`",
             Late::Timer => "a timer can miss its cancellation: increase the step's `grace`",

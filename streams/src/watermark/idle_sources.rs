@@ -4,16 +4,19 @@
 //! for. A partition is idle if it is committed to its end, and that end has not moved for some
 //! time. A task that is slow, restoring or offline has uncommitted input, so it is never treated as
 //! idle.
+//!
+//! While all partitions of a topic are idle, its own tasks are told too, so that they can apply an
+//! idle timeout.
 
 use super::Offsets;
 use super::monitor::MIN_IDLE_MS;
 use crate::batch::{StepId, StepKind};
 use crate::topology::{Topic, Topology};
 use protocol::{Str, TopicPartition};
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-/// A task that reads an idle partition, and an exchange that it writes.
+/// A task that reads an idle partition, and an exchange that it writes or its own topic.
 #[derive(Debug)]
 pub(crate) struct IdleSource {
     pub writer: u32,
@@ -25,7 +28,7 @@ pub(crate) struct IdleSource {
     pub since: Arc<Offsets>,
 }
 
-/// An exchange with watermarks, whose writers read `source`.
+/// An exchange with watermarks, whose writers read `source`, or else `source` itself.
 #[derive(Debug)]
 struct Link {
     source: Str,
@@ -62,6 +65,20 @@ impl IdleSources {
                 });
             }
         }
+        for (index, step) in graph.steps.iter().enumerate() {
+            if let StepKind::Source { topic, .. } = &step.kind
+                && links.iter().any(|link| link.source == *topic.name)
+            {
+                let source = Str::copy(&topic.name);
+                let exchange = source.clone();
+                links.push(Link {
+                    source,
+                    exchange,
+                    reader: step.subtopology,
+                    receiver: StepId(index),
+                });
+            }
+        }
         let idle_ms = topology.max_task_idle_ms().max(MIN_IDLE_MS);
         (!links.is_empty()).then(|| IdleSources { links, caught_up: BTreeMap::new(), idle_ms })
     }
@@ -77,6 +94,8 @@ impl IdleSources {
         self.caught_up.retain(|id, (since, _)| {
             since.end(id) == offsets.end(id) && offsets.has_reached(offsets, [id])
         });
+        let changed = offsets.ends.keys().filter(|id| !self.caught_up.contains_key(id));
+        let active_topics: BTreeSet<&Str> = changed.map(|id| &id.topic).collect();
         let mut idle = Vec::new();
         for id in offsets.ends.keys().filter(|id| offsets.has_reached(offsets, [*id])) {
             let first = || (offsets.clone(), requested_ms);
@@ -86,6 +105,9 @@ impl IdleSources {
             }
             *since_ms = now_ms;
             for link in self.links.iter().filter(|link| link.source == id.topic) {
+                if link.exchange == link.source && active_topics.contains(&link.source) {
+                    continue;
+                }
                 idle.push(IdleSource {
                     writer: id.partition.unsigned_abs(),
                     exchange: link.exchange.clone(),
@@ -124,6 +146,22 @@ mod tests {
             let offsets = Arc::new(Offsets { committed: at(committed), ends: at(end) });
             let idle = sources.update(&offsets, now_ms, now_ms);
             assert_eq!(!idle.is_empty(), is_idle, "at {now_ms}");
+        }
+    }
+
+    #[test]
+    fn source_task_is_told_only_while_its_whole_topic_is_idle() {
+        let link =
+            Link { source: "in".into(), exchange: "in".into(), reader: 0, receiver: StepId(0) };
+        let mut sources =
+            IdleSources { links: vec![link], caught_up: BTreeMap::new(), idle_ms: 200 };
+        for (end, now_ms, reports) in [(0, 0, 0), (0, 500, 2), (1, 1_000, 0), (1, 1_500, 2)] {
+            let ends = BTreeMap::from([
+                (TopicPartition::new("in", 0), 0),
+                (TopicPartition::new("in", 1), end),
+            ]);
+            let offsets = Arc::new(Offsets { committed: ends.clone(), ends });
+            assert_eq!(sources.update(&offsets, now_ms, now_ms).len(), reports, "at {now_ms}");
         }
     }
 }

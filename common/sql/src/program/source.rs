@@ -10,7 +10,7 @@ use super::{Compiler, column_index, duplicate_column, invalid_definition, key_in
 use crate::Relation;
 use crate::bind::expr::{self, Scope};
 use crate::bind::{Declared, check_columns};
-use crate::relation::{Definition, Envelope, Format, Origin, Source, Watermark};
+use crate::relation::{Definition, Envelope, Format, Origin, Source, TopicOption, Watermark};
 use crate::syntax::{self, ColumnDefinition, CreateSource, Include, Included, Name};
 use crate::syntax::{RowFormat, WatermarkDefinition};
 
@@ -33,7 +33,8 @@ impl Compiler<'_> {
             is_append_only,
             encoding,
         } = statement;
-        let settings = TopicSettings::new(name, &encoding.options, encoding.format)?;
+        let mut settings = TopicSettings::new(name, &encoding.options, encoding.format)?;
+        let idle_timeout = settings.take("idle.timeout");
         let registered = wildcard.map(|_| self.registered(&settings.name)).transpose()?;
         let topic = settings.into_topic(registered.as_ref().map(|topic| &topic.source.topic));
         let mut draft = Draft {
@@ -73,6 +74,9 @@ impl Compiler<'_> {
         }
         if let Some(watermark) = watermark {
             draft.source.watermark = Some(self.watermark(&draft.columns, watermark)?);
+        }
+        if let Some(option) = idle_timeout {
+            draft.set_idle_timeout(&option).map_err(|error| error.at(option.location))?;
         }
         let relation = draft.finish(name, is_upsert)?;
         self.binder.relations.declare(name, Declared::Relation(Arc::new(relation)))
@@ -141,7 +145,8 @@ impl Compiler<'_> {
             return Err(error.with_hint("declare a generated column with to_timestamp()"));
         }
         let Some(value) = delay else {
-            return Ok(Watermark { column, delay: Interval { months: 0, days: 0, micros: 0 } });
+            let delay = Interval { months: 0, days: 0, micros: 0 };
+            return Ok(Watermark { column, delay, idle_timeout: None });
         };
         let delay = self.binder.duration(value, "the delay of a watermark")?;
         if delay.span() < 0 {
@@ -149,7 +154,7 @@ impl Compiler<'_> {
             let error = Error::new(SqlState::InvalidParameterValue, message);
             return Err(error.at(syntax::location(value)));
         }
-        Ok(Watermark { column, delay })
+        Ok(Watermark { column, delay, idle_timeout: None })
     }
 }
 
@@ -193,6 +198,26 @@ impl Draft {
         self.source.watermark =
             watermark.map(|watermark| Watermark { column: shift(watermark.column), ..watermark });
         Ok(())
+    }
+
+    fn set_idle_timeout(&mut self, option: &TopicOption) -> Result<()> {
+        let Some(watermark) = &mut self.source.watermark else {
+            let error = invalid_definition("the option \"idle.timeout\" needs a watermark");
+            return Err(error.with_hint("declare WATERMARK FOR a column, or remove the option"));
+        };
+        // A number without a unit would be seconds, although most settings are in milliseconds.
+        let has_unit = option.value.trim().parse::<f64>().is_err();
+        match Interval::parse(&option.value) {
+            Ok(timeout) if has_unit && timeout.months == 0 && timeout.span() > 0 => {
+                watermark.idle_timeout = Some(timeout);
+                Ok(())
+            }
+            _ => {
+                let message = "invalid value for option \"idle.timeout\"";
+                Err(Error::new(SqlState::InvalidParameterValue, message)
+                    .with_hint("use a positive interval without months, such as '30 seconds'"))
+            }
+        }
     }
 
     /// Adds a part of the record as a column. A declared column with its name chooses its type.

@@ -206,6 +206,11 @@ fn rejects_invalid_declarations() {
         ("CREATE SOURCE s (a int, a int)", "42701"),
         ("CREATE SOURCE s (a int); CREATE SOURCE s (a int)", "42P07"),
         ("CREATE SOURCE s (a int, WATERMARK FOR a AS a)", "42804"),
+        ("CREATE SOURCE s (a int) WITH ('idle.timeout' = '1 s')", "42P16"),
+        (
+            "CREATE SOURCE s (a timestamp, WATERMARK FOR a AS a) WITH ('idle.timeout' = '5')",
+            "22023",
+        ),
         ("CREATE SOURCE s (a int, b AS now())", "42P17"),
         ("CREATE SOURCE s (a int) WITH (format = 'jsn')", "22023"),
         ("CREATE TABLE s (a int) FORMAT DEBEZIUM ENCODE JSON", "42P16"),

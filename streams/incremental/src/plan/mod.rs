@@ -5,6 +5,7 @@ mod fingerprint;
 mod planner;
 mod program;
 mod stream;
+mod waits;
 
 use std::fmt;
 use std::sync::Arc;
@@ -15,6 +16,7 @@ use sql_types::{Field, Result, Zone};
 pub(crate) use self::explain::{list, names};
 pub(crate) use self::planner::{Planner, Step};
 pub(crate) use self::stream::{Distribution, Properties, Stream};
+pub use self::waits::Wait;
 use crate::StoreId;
 use crate::exchange::Routing;
 use crate::operator::Operator;
@@ -91,6 +93,8 @@ pub struct Node {
     pub stores: Vec<StoreId>,
     /// The output columns that have a watermark.
     pub(crate) watermarks: Vec<usize>,
+    /// See [`Properties::has_versions`].
+    pub(crate) has_versions: bool,
     /// Whether the number of current rows is independent of the length of the input.
     pub(crate) is_bounded: bool,
     pub(crate) kind: NodeKind,

@@ -334,6 +334,7 @@ impl Planner {
             columns: properties.columns.clone(),
             stores: store.into_iter().collect(),
             watermarks: properties.watermarks.clone(),
+            has_versions: properties.has_versions,
             is_bounded,
             kind,
         });

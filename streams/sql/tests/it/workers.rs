@@ -63,15 +63,8 @@ impl Cluster {
     /// Returns the error with which a worker stops.
     async fn error(&self, statements: &[&str]) -> String {
         let running = self.run(statements).await;
-        let stopped = async {
-            while running.worker.status().state != WorkerState::Error {
-                tokio::time::sleep(POLL).await;
-            }
-        };
-        let outcome = tokio::time::timeout(TIMEOUT, stopped).await;
-        let status = running.worker.status();
-        assert!(outcome.is_ok(), "{status:?}");
-        status.message.unwrap()
+        running.wait_for(|worker| worker.status().state == WorkerState::Error).await;
+        running.worker.status().message.unwrap()
     }
 
     async fn produce(&self, topic: &str, records: impl IntoIterator<Item = (i32, Value)>) {
@@ -111,6 +104,16 @@ impl Cluster {
 }
 
 impl Running {
+    async fn wait_for(&self, condition: impl Fn(&WorkerHandle) -> bool) {
+        let wait = async {
+            while !condition(&self.worker) {
+                tokio::time::sleep(POLL).await;
+            }
+        };
+        let outcome = tokio::time::timeout(TIMEOUT, wait).await;
+        assert!(outcome.is_ok(), "{:?}", self.worker.status());
+    }
+
     async fn catch_up(&self) {
         tokio::time::timeout(TIMEOUT, self.worker.caught_up()).await.unwrap().unwrap();
     }
@@ -237,4 +240,31 @@ async fn view_without_a_key_on_a_compacted_topic_stops_the_app() {
     cluster.produce("orders", orders(1)).await;
     let error = cluster.error(&[ORDERS, &filter("latest", 1)]).await;
     assert!(error.contains("`primary_key`"), "{error}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn idle_timeout_releases_the_rows_that_wait_for_an_idle_input() {
+    let statements = "
+        CREATE SOURCE clicks (page text, ts timestamptz, WATERMARK FOR ts AS ts);
+        CREATE SOURCE taps (page text, ts timestamptz, WATERMARK FOR ts AS ts)
+        WITH ('idle.timeout' = '1 second');
+        CREATE TABLE pages (page text PRIMARY KEY, ts timestamptz, WATERMARK FOR ts AS ts)
+        WITH ('idle.timeout' = '1 second');
+        CREATE VIEW events AS SELECT * FROM clicks UNION ALL SELECT * FROM taps;
+        CREATE MATERIALIZED VIEW visits AS
+        SELECT page, count(*) AS n FROM TUMBLE(events, ts, INTERVAL '1 minute')
+        GROUP BY page, window_start EMIT ON WINDOW CLOSE;
+        CREATE MATERIALIZED VIEW known AS SELECT c.page, 1 AS n
+        FROM clicks c JOIN pages FOR SYSTEM_TIME AS OF c.ts ON c.page = pages.page;";
+    let cluster = Cluster::start(&["clicks", "taps", "pages", "visits", "known"]).await;
+    cluster.produce("pages", [click(0, "b", "00:00:00")]).await;
+    cluster.produce("clicks", [click(0, "a", "00:00:01"), click(0, "b", "00:01:30")]).await;
+    let running = cluster.run(&[statements]).await;
+    cluster.expect("visits", ("page", "n"), json!({"a": 1})).await;
+    cluster.expect("known", ("page", "n"), json!({"b": 1})).await;
+
+    cluster.produce("taps", [click(0, "a", "00:00:02")]).await;
+    running.wait_for(|worker| worker.record_counts().late == 1).await;
+    assert_eq!(running.worker.data_problems().problems()[0].reason, "LateRecords");
+    running.worker.shutdown().await;
 }

@@ -37,7 +37,8 @@ pub(super) fn plan(
     let topic = &source.topic;
     let has_events = topic.envelope == Envelope::Debezium;
 
-    let mut options = Options::new(&topic.options, &["topic", "format", "key.format", "envelope"]);
+    let interpreted = ["topic", "format", "key.format", "envelope", "idle.timeout"];
+    let mut options = Options::new(&topic.options, &interpreted);
     let mut settings = Settings::new(zone, &mut options)?;
     settings.has_json_in_strings = has_events;
     if has_events {
