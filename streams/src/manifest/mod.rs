@@ -127,6 +127,9 @@ pub(crate) struct Manifest {
     /// The topic ids of the current version's outputs that hold rows.
     #[serde(default)]
     table_ids: BTreeMap<String, String>,
+    /// The partition counts of the topics of updating SQL views, by topic id.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub view_partitions: BTreeMap<String, i32>,
     /// The highest `processing.stateVersion` so far.
     #[serde(default)]
     state_version: i64,

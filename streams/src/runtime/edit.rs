@@ -164,6 +164,7 @@ impl StreamThread {
         for warning in warnings {
             context.report_described(Reason::IncompleteEdit, &warning);
         }
+        context.check_view_partitions(&mut next, plan);
         if next != stored {
             let written = context.wait(topic.replace(next))?;
             context.skip_if_forbidden(&topic, written)?;

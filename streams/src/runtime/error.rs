@@ -108,6 +108,9 @@ pub(super) enum SessionError {
     DeadLetters { topic: String, reason: String },
     #[error("the topic `{0}` was deleted and recreated: the new one is read from its beginning")]
     TopicReplaced(Str),
+    /// Not a failure: the next session plans with the new count.
+    #[error("partitions were added to the topic `{0}`: the worker restarts its tasks")]
+    PartitionsAdded(String),
     #[error(
         "the partitions that the group has assigned do not fit task {0}, which has state: a topic that it reads has got more partitions"
     )]

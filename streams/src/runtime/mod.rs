@@ -20,7 +20,7 @@
 //! * `rejections`, `dead_letters`, `dead_letter_record`, `limits`: rejected records and size limits.
 //! * `guarantee`, `producer_init`: choosing producers and switching to transactions.
 //! * `volume`: local storage; `simulation`: the entry point for `sim`.
-//! * `new_topics`: input topics that were recreated.
+//! * `new_topics`: input topics that were recreated; `added_partitions`: topics that have grown.
 //! * `watermarks`: idle writers and the end of input; `retention`: results that expire on arrival.
 //! * `status`, `shared_status`, `admin_http`: status reporting; `lag`: input lag.
 //! * `problems`, `ledger`: data problems; `broker_check`: brokers that do not suit the app.
@@ -30,6 +30,7 @@
 //! runtime that started it. Any failure ends the *session*: tasks are abandoned without a partial
 //! commit, the status reports the error, and a new session starts after a backoff.
 
+mod added_partitions;
 pub(crate) mod admin_http;
 mod assignment;
 mod background;

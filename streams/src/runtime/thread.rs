@@ -13,6 +13,7 @@ use client::TopicPartition;
 use parking_lot::Mutex;
 use protocol::Str;
 
+use super::added_partitions::PartitionWatch;
 use super::cache_limit::CacheLimit;
 use super::context::WorkerContext;
 use super::dead_letters::DeadLetters;
@@ -90,6 +91,7 @@ pub(super) struct Session {
     pub purge: Purge,
     pub keys: KeyChecks,
     pub watermarks: Watermarks,
+    pub partition_watch: PartitionWatch,
     pub replay: Option<Replay>,
     pub last_commit: Instant,
     pub guarantee_checked: Instant,
@@ -151,7 +153,7 @@ impl StreamThread {
         if let SessionError::Replaced(_) = error {
             self.use_fallback_instance_id();
         }
-        if let SessionError::TopicReplaced(_) = error {
+        if let SessionError::TopicReplaced(_) | SessionError::PartitionsAdded(_) = error {
             tracing::warn!(app = %self.context.application_id, message);
             shared_status.set_state(WorkerState::Created, Some(message));
             return;
@@ -203,6 +205,7 @@ impl StreamThread {
             consumer,
             sender,
             watermarks: Watermarks::new(&self.context, &plan),
+            partition_watch: PartitionWatch::new(),
             keys: KeyChecks::new(&self.context, &plan),
             plan,
             replay,
@@ -336,6 +339,7 @@ impl StreamThread {
         if is_eager || is_dismissed || self.is_commit_due(session) {
             self.commit(session)?;
         }
+        self.watch_partitions(session)?;
         self.check_guarantee(session)
     }
 

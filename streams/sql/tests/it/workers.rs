@@ -268,3 +268,46 @@ async fn idle_timeout_releases_the_rows_that_wait_for_an_idle_input() {
     assert_eq!(running.worker.data_problems().problems()[0].reason, "LateRecords");
     running.worker.shutdown().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn added_partition_of_an_input_with_a_watermark_is_an_error() {
+    let cluster = Cluster::start(&["clicks", "visits"]).await;
+    let running = cluster.run(&[CLICKS]).await;
+    running.catch_up().await;
+    let counts = [("clicks".to_owned(), PARTITIONS + 1)];
+    cluster.client.admin().create_partitions(&counts).await.unwrap().remove(0).1.unwrap();
+    let has_remedy = |message: String| message.contains("raise `processing.stateVersion`");
+    running.wait_for(|worker| worker.status().message.is_some_and(has_remedy)).await;
+    running.worker.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn reads_added_input_partitions_and_reports_added_output_partitions() {
+    let cluster = Cluster::start(&[]).await;
+    let admin = cluster.client.admin();
+    let topics = ["orders", "totals"].map(|name| NewTopic::new(name).with_partitions(1));
+    for (_, created) in admin.create_topics(topics.into()).await.unwrap() {
+        created.unwrap();
+    }
+    let grow = async |topic: &str| {
+        let mut grown = admin.create_partitions(&[(topic.to_owned(), PARTITIONS)]).await.unwrap();
+        grown.remove(0).1.unwrap();
+    };
+    cluster.produce("orders", orders(1)).await;
+    let running = cluster.run(&[ORDERS, TOTALS]).await;
+    running.catch_up().await;
+    let tasks = running.worker.status().tasks.len();
+
+    grow("orders").await;
+    running.wait_for(|worker| worker.status().tasks.len() == tasks + 2).await;
+    assert!(running.worker.data_problems().is_empty());
+    grow("totals").await;
+    running.wait_for(|worker| !worker.data_problems().is_empty()).await;
+    assert_eq!(running.worker.data_problems().problems()[0].reason, "IncompleteEdit");
+
+    cluster.client.refresh_topics(&["orders".into(), "totals".into()]).await;
+    cluster.produce("orders", orders(6).filter(|(_, order)| order["customer"] == "b")).await;
+    cluster.expect("totals", ("customer", "total"), json!({"a": 2, "b": 6})).await;
+    assert_eq!(running.worker.status().restarts, 0);
+    running.worker.shutdown().await;
+}
