@@ -3,7 +3,8 @@
 //! The changes of one partition apply in their order. After partitions are added to a topic, a key
 //! has changes in several, which arrive in any order. The partition with the key's highest record
 //! timestamp then decides the row. A deleted key keeps that timestamp, so that an older row does
-//! not return.
+//! not return. It cannot expire: no watermark covers record timestamps, and the task that reads the
+//! other partition can be arbitrarily far behind.
 
 use sql::Plan;
 use sql_types::{Datum, Error, Result};

@@ -1,5 +1,7 @@
 //! Decides which reader fills each column of a source.
 
+use std::sync::Arc;
+
 use connect_api::Role;
 use sql::relation::{Definition, Envelope, Format, Origin, Source};
 use sql_types::{Error, Field, Result, SqlState, Zone};
@@ -84,7 +86,15 @@ pub(super) fn plan(
         applies_deleted_field: is_table && !layout.has_field(DELETED_FIELD),
     };
     let row = vec![None; input.columns.len()];
-    Ok(SourceDecoder { parser, has_events, rows, deleted: row.clone(), row })
+    Ok(SourceDecoder {
+        parser,
+        has_events,
+        rows,
+        deleted: row.clone(),
+        row,
+        relation: input.relation.name.clone(),
+        has_warned: Arc::default(),
+    })
 }
 
 impl Layout<'_> {

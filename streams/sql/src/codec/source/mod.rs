@@ -24,6 +24,9 @@ mod layout;
 mod metadata;
 mod payload;
 
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
 use sql_incremental::{Batch, Source};
 use sql_types::{Datum, Error, Result, Zone};
 use streams::Input;
@@ -59,6 +62,9 @@ pub struct SourceDecoder {
     /// The inserted row and the deleted row of the current record. `None` is a missing field.
     row: Vec<Option<Datum>>,
     deleted: Vec<Option<Datum>>,
+    relation: String,
+    /// Whether any task has logged a failed tombstone.
+    has_warned: Arc<AtomicBool>,
 }
 
 impl SourceDecoder {
@@ -88,11 +94,33 @@ impl SourceDecoder {
             self.row.fill(None);
             self.deleted.fill(None);
         }
+        if result.is_err()
+            && let Some(warning) = self.tombstone_warning(input)
+        {
+            tracing::warn!("{warning}");
+        }
         result.map_err(change::explain)
     }
 
+    /// Returns a warning for the first failed record that is a tombstone. The error handler does not
+    /// log the cause, nor that this failure leaves a row in the views instead of omitting one.
+    #[cold]
+    fn tombstone_warning(&self, input: &Input) -> Option<String> {
+        let is_tombstone = input.value.as_deref().is_none_or(|it| it.trim_ascii() == b"null");
+        if !self.rows.is_table || !is_tombstone || self.has_warned.swap(true, Ordering::Relaxed) {
+            return None;
+        }
+        let Input { topic, partition, offset, .. } = input;
+        Some(format!(
+            "the key of the tombstone at offset {offset} of partition {partition} of the topic \
+             `{topic}` is not a primary key of \"{}\", so the deleted row stays in the views; \
+             declare the record's key as the PRIMARY KEY, or send a tombstone with the row's key",
+            self.relation
+        ))
+    }
+
     fn read(&mut self, input: &Input, batch: &mut Batch) -> Result<Decoded> {
-        let Self { parser, has_events, rows, row, deleted } = self;
+        let Self { parser, has_events, rows, row, deleted, .. } = self;
         let payload = match &input.value {
             Some(bytes) => Some(parser.parse(bytes)?),
             None => None,
@@ -285,5 +313,33 @@ impl RowReader {
             row[*slot] = Some(metadata.read(input)?);
         }
         Ok(())
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use sql::Program;
+    use sql_incremental::{Dataflow, Options};
+
+    use super::*;
+    use crate::codec::RegistryCatalog;
+
+    #[test]
+    fn warns_once_about_tombstones_that_identify_no_row() {
+        let sql = "CREATE TABLE t (id int PRIMARY KEY); CREATE SINK copy FROM t";
+        let program = Program::compile(sql, &RegistryCatalog::default()).unwrap();
+        let source = &Dataflow::plan(&program, Options::default()).unwrap().sources[0];
+        let mut decoder = SourceDecoder::new(source, Zone::utc(), &Schemas::None).unwrap();
+        let other_task = decoder.clone();
+        let mut batch = Batch::new(source.columns.len());
+        for (key, value, fails, warns) in
+            [("1", None, false, false), ("1", Some("{"), true, false), ("a", None, true, true)]
+        {
+            let input =
+                Input { key: Some(key.into()), value: value.map(Into::into), ..Input::default() };
+            assert_eq!(decoder.decode(&input, &mut batch).is_err(), fails, "{input:?}");
+            assert_eq!(decoder.has_warned.load(Ordering::Relaxed), warns, "{input:?}");
+        }
+        assert_eq!(other_task.tombstone_warning(&Input::default()), None);
     }
 }
