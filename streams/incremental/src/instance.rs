@@ -338,6 +338,10 @@ impl Instance {
         let max_ahead_micros = self.limits.max_ahead_micros.unwrap_or(i64::MAX);
         let max_event_time = self.now.0.saturating_add(max_ahead_micros).min(i64::MAX - 1);
         let input_watermarks = mem::take(&mut node.input_watermarks);
+        self.failures.port = match call.method {
+            Method::Push { port, .. } => port,
+            Method::Forward | Method::Flush => 0,
+        };
         let mut cx = Context {
             storage,
             eval: &self.eval,

@@ -130,6 +130,8 @@ pub struct Failure {
     pub values: Vec<Datum>,
     /// See [`Row::origin`].
     pub origin: Option<u32>,
+    /// The input that the row came from, or `None` for a result.
+    pub(crate) port: Option<usize>,
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -141,7 +143,11 @@ pub enum Cause {
 
 /// Collects the failures of a call.
 #[derive(Debug, Default)]
-pub(crate) struct Failures(Vec<Failure>);
+pub(crate) struct Failures {
+    /// The input that the call reads. It is 0 in a flush.
+    pub port: usize,
+    list: Vec<Failure>,
+}
 
 impl Failures {
     /// Reports a row that the operator skips. A retraction is ignored, because the failure of its
@@ -153,18 +159,21 @@ impl Failures {
         }
     }
 
-    /// Reports a result that cannot be computed, such as that of the group with these keys.
+    /// Reports a result that cannot be computed. `values` are its first columns, such as the keys
+    /// of a group, or for a join the rows of both inputs.
     #[cold]
     pub(crate) fn result(&mut self, values: &[Datum], error: Error) {
-        self.add(Row { values, weight: 1, origin: None }, Cause::Error(error));
+        let cause = Cause::Error(error);
+        self.list.push(Failure { cause, values: values.to_vec(), origin: None, port: None });
     }
 
     #[cold]
     pub(crate) fn add(&mut self, row: Row<'_>, cause: Cause) {
-        self.0.push(Failure { cause, values: row.values.to_vec(), origin: row.origin });
+        let values = row.values.to_vec();
+        self.list.push(Failure { cause, values, origin: row.origin, port: Some(self.port) });
     }
 
     pub(crate) fn drain(&mut self) -> impl Iterator<Item = Failure> {
-        self.0.drain(..)
+        self.list.drain(..)
     }
 }

@@ -10,7 +10,7 @@
 //! * `compile`: plans the statements; `app`: the result, which all tasks share.
 //! * `graph`: describes the dataflow to the runtime.
 //! * `processor`: runs the fragments of one task; `storage`, `outputs`: their access to the
-//!   runtime.
+//!   runtime; `failed_row`: the value of a dead letter.
 //! * `idle`: advances the watermark of an idle source; `stalls`: warns about one that stays behind.
 //! * [`codec`]: converts between records and rows.
 //!
@@ -26,6 +26,7 @@
 mod app;
 pub mod codec;
 mod compile;
+mod failed_row;
 mod graph;
 mod idle;
 mod outputs;

@@ -1,12 +1,13 @@
 //! Turns the rows and failures that leave a task into records and dead letters.
 
 use sql_incremental::{Batch, Cause, ExchangeId, Failure, NodeId, Outputs, Role, Row, SinkId};
-use sql_types::{Datum, Error, Zone, text};
+use sql_types::Error;
 use streams::ProcessError;
 use streams::batch::{FailureKind, RawRecord, StepId, Subject, Writer};
 
 use crate::app::App;
 use crate::codec::{Encoded, SinkEncoder};
+use crate::failed_row;
 
 /// The number of copies that [`Sinks::write_copies`] writes in one call.
 const COPIES_PER_CALL: i64 = 16;
@@ -92,9 +93,11 @@ impl TaskOutputs<'_, '_> {
             Err(_) if weight < 0 => return Ok(()),
             Err(error) => error,
         };
-        let subject = subject(values, origin, &self.app.dataflow.zone);
+        let dataflow = &self.app.dataflow;
+        let columns = &dataflow.sinks[sink.0].columns;
+        let subject = subject(origin, || failed_row::to_json(columns, values, &dataflow.zone));
         self.writer.fail(step, FailureKind::Production, subject, describe(&error));
-        if self.app.dataflow.sinks[sink.0].is_append_only {
+        if dataflow.sinks[sink.0].is_append_only {
             return Ok(());
         }
         // The key's previous row is outdated, so it must not stay in the topic.
@@ -116,7 +119,11 @@ impl Outputs for TaskOutputs<'_, '_> {
     }
 
     fn fail(&mut self, node: NodeId, failure: Failure) {
-        let subject = subject(&failure.values, failure.origin, &self.app.dataflow.zone);
+        let dataflow = &self.app.dataflow;
+        let subject = subject(failure.origin, || {
+            let columns = dataflow.failed_columns(node, &failure);
+            failed_row::to_json(columns, &failure.values, &dataflow.zone)
+        });
         let (kind, message) = match &failure.cause {
             Cause::Error(error) => (FailureKind::Processing, describe(error)),
             Cause::Late => (FailureKind::Late, String::new()),
@@ -125,17 +132,9 @@ impl Outputs for TaskOutputs<'_, '_> {
     }
 }
 
-/// Returns the record that a row comes from, or else its values as a JSON array of their texts.
-fn subject(values: &[Datum], origin: Option<u32>, zone: &Zone) -> Subject {
-    if let Some(index) = origin {
-        return Subject::Record(index);
-    }
-    let text = |value: &Datum| match value.is_null() {
-        true => None,
-        false => Some(text::to_string(value, zone).unwrap_or_else(|error| error.to_string())),
-    };
-    let texts: serde_json::Value = values.iter().map(text).collect();
-    Subject::Value(texts.to_string().into())
+/// Returns the record that a row comes from, or else its description.
+fn subject(origin: Option<u32>, describe: impl FnOnce() -> String) -> Subject {
+    origin.map_or_else(|| Subject::Value(describe().into()), Subject::Record)
 }
 
 /// Returns the cause of a failed record. It quotes data, which the runtime keeps out of its log.

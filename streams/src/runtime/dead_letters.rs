@@ -56,8 +56,12 @@ impl DeadLetters {
     ) -> Result<(), SessionError> {
         failures.iter_mut().for_each(Failure::shorten);
         for failure in failures.iter().take(MAX_LOGGED.saturating_sub(self.logged)) {
-            tracing::warn!(step = %failure.step, topic = %failure.input.topic,
-                partition = failure.input.partition, offset = failure.input.offset,
+            // An intermediate result has no position.
+            let input = Some(&failure.input).filter(|input| input.offset >= 0);
+            tracing::warn!(step = %failure.step,
+                topic = input.map(|input| tracing::field::display(&input.topic)),
+                partition = input.map(|input| input.partition),
+                offset = input.map(|input| input.offset),
                 error = self.logs_causes.then_some(&*failure.message), dead_letters = %self.topic,
                 "a record cannot be processed; it goes to the dead-letter topic with the cause");
         }

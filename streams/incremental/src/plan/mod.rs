@@ -17,9 +17,9 @@ pub(crate) use self::explain::{list, names};
 pub(crate) use self::planner::{Planner, Step};
 pub(crate) use self::stream::{Distribution, Properties, Stream};
 pub use self::waits::Wait;
-use crate::StoreId;
 use crate::exchange::Routing;
 use crate::operator::Operator;
+use crate::{Failure, StoreId};
 
 /// The operators of a program, and where they run. Each id is an index into one of these lists.
 ///
@@ -225,6 +225,20 @@ impl Dataflow {
     /// Rejects a view that cannot be maintained incrementally, with its location and an alternative.
     pub fn plan(program: &Program, options: Options) -> Result<Self> {
         program::plan(program, options)
+    }
+
+    /// Returns the column of each of [`Failure::values`], for a failure that `node` has reported.
+    pub fn failed_columns(&self, node: NodeId, failure: &Failure) -> Vec<&Field> {
+        let node = &self.nodes[node.0];
+        let columns_of = |input: &NodeId| &self.nodes[input.0].columns;
+        let mut columns: Vec<_> = match (failure.port, &node.inputs[..]) {
+            _ if matches!(node.role(), Role::Receiver(_)) => node.columns.iter().collect(),
+            (Some(port), inputs) => inputs.get(port).into_iter().flat_map(columns_of).collect(),
+            (None, inputs @ [_, _]) => inputs.iter().flat_map(columns_of).collect(),
+            (None, _) => node.columns.iter().collect(),
+        };
+        columns.truncate(failure.values.len());
+        columns
     }
 
     /// Returns whether a stateful operator receives a watermark that derives from `source`.

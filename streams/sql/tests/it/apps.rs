@@ -150,3 +150,30 @@ fn state_row_can_exceed_the_record_limit() {
     let last = driver.written("longest").last().unwrap().value.clone().unwrap();
     assert_eq!(serde_json::from_slice::<Value>(&last).unwrap()["n"], 1400);
 }
+
+#[test]
+fn failed_row_without_a_record_has_the_names_of_its_columns() {
+    for (query, expected) in [
+        (
+            "SELECT customer, 1 / sum(amount) FROM orders GROUP BY customer",
+            r#"{"customer":"a","sum":"0"}"#,
+        ),
+        (
+            "SELECT customer, sum(DISTINCT amount * INTERVAL '1 s' + INTERVAL '170000000 years' + \
+             n * INTERVAL '1 s') FROM orders, generate_series(1, 2) n GROUP BY customer",
+            r#"{"customer":"a"}"#,
+        ),
+        (
+            "SELECT 1 AS n FROM orders a JOIN orders b \
+             ON a.customer = b.customer AND a.amount / b.amount > 0",
+            r#"{"customer":"a","amount":"0","customer_2":"a","amount_2":"0"}"#,
+        ),
+    ] {
+        let view = format!("CREATE MATERIALIZED VIEW v AS {query}");
+        let mut driver = TestDriver::new(compile(&spec(&[ORDERS, &view], json!({})))).unwrap();
+        let value = r#"{"customer": "a", "amount": 0}"#;
+        driver.pipe_bytes("orders", None, Some(value.into()), 0).unwrap();
+        let values = driver.take_failures().into_iter().filter_map(|failure| failure.input.value);
+        assert_eq!(values.collect::<Vec<_>>(), [expected], "{query}");
+    }
+}
