@@ -8,12 +8,16 @@
 //! One computation reads at most [`span::MAX_ROWS`] rows. If it exceeds that limit or fails, the
 //! failure is reported, and the rows that it would have updated are removed from the result until
 //! a later change recomputes them.
+//!
+//! If the rows are ordered by a column with a watermark, and read only a bounded number of earlier
+//! ones, `trim` deletes those that no later row can read.
 
 mod member;
 mod reach;
 mod span;
 #[cfg(test)]
 mod tests;
+mod trim;
 
 use std::collections::BTreeSet;
 
@@ -25,12 +29,13 @@ use sql_types::{Datum, Result, Timestamp};
 use self::member::Member;
 use self::reach::Reach;
 use self::span::Span;
+use self::trim::Trimmer;
 use super::expiry::{Expiry, clear};
 use super::partitions::Partitioning;
 use crate::operator::{Context, Input, Operator};
 use crate::plan::{Planner, Step, Stream};
 use crate::state::{Groups, Key, State};
-use crate::{Batch, Progress};
+use crate::{Batch, Progress, Retention};
 
 /// The approximate memory of a change, without the bytes of its keys.
 const CHANGE_BYTES: usize = 96;
@@ -52,7 +57,16 @@ pub(crate) fn plan(planner: &mut Planner, plan: &Plan, node: &Over) -> Result<St
     if !reach.is_bounded() {
         details.push(format!("recomputes partitions of up to {} rows", span::MAX_ROWS));
     }
-    let store = planner.store(plan, "over", partitioning.lifetime.retention());
+    let mut retention = partitioning.lifetime.retention();
+    let needs_trimming = reach.is_bounded() && retention == Retention::Unbounded;
+    let trimmed_by = if needs_trimming { order_watermark } else { None };
+    if trimmed_by.is_some() {
+        details.push("keeps the last frame of each partition".to_owned());
+        if node.partition.is_empty() {
+            retention = Retention::Watermark;
+        }
+    }
+    let store = planner.store(plan, "over", retention);
     let step = Step { title: "Over", details: details.join(", "), store: Some(store), properties };
 
     let retries_failures = !reach.is_bounded() && order_watermark.is_none();
@@ -63,6 +77,7 @@ pub(crate) fn plan(planner: &mut Planner, plan: &Plan, node: &Over) -> Result<St
             definition: definition.clone(),
             rows: Groups::new(store, 0),
             expiry: Expiry::new(definition.partitioning.lifetime, store, 1),
+            trimmer: Trimmer::new(trimmed_by, store, 2),
             changes: BTreeSet::new(),
             change_bytes: 0,
             paused: None,
@@ -110,6 +125,7 @@ struct WindowFunctions {
     definition: Definition,
     rows: Groups<Member>,
     expiry: Expiry,
+    trimmer: Trimmer,
     /// The partition and the key of each changed row.
     changes: BTreeSet<(Key, Key)>,
     change_bytes: usize,
@@ -157,6 +173,7 @@ impl Operator for WindowFunctions {
                 member.is_changed = true;
             })?;
             self.expiry.track(row.values, &self.partition)?;
+            self.trimmer.track(row.values, &self.partition)?;
             if self.changes.insert((self.partition[..].into(), self.key[..].into())) {
                 self.change_bytes += CHANGE_BYTES + self.partition.len() + self.key.len();
             }
@@ -171,6 +188,9 @@ impl Operator for WindowFunctions {
                 return Ok(Progress::More);
             }
         }
+        if self.trimmer.run(&self.definition, &mut self.rows, cx)? == Progress::More {
+            return Ok(Progress::More);
+        }
         self.expiry.run(cx, &mut |partition, storage| clear(&mut self.rows, partition, storage))
     }
 
@@ -179,7 +199,7 @@ impl Operator for WindowFunctions {
     }
 
     fn states(&mut self) -> Vec<&mut dyn State> {
-        vec![&mut self.rows, &mut self.expiry.timers]
+        vec![&mut self.rows, &mut self.expiry.timers, &mut self.trimmer.timers]
     }
 
     fn buffered_bytes(&self) -> usize {

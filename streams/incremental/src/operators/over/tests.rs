@@ -1,5 +1,6 @@
 use super::span::MAX_ROWS;
 use crate::tests::{Harness, check};
+use crate::{Retention, StoreId};
 
 fn view(query: &str, seed: u64) -> Harness {
     let sql = format!(
@@ -92,5 +93,47 @@ fn result_that_reads_only_earlier_rows_is_final_at_the_watermark() {
         assert!(app.changes("v").is_empty());
         app.insert("e", "1, 2020-01-01 00:00:01").advance("2020-01-01 00:00:07");
         assert_eq!(app.changes("v"), ["+1, 1, 2020-01-01 00:00:01", "+2, 2, 2020-01-01 00:00:06"]);
+    }
+}
+
+#[test]
+fn watermark_deletes_the_rows_that_no_frame_can_reach() {
+    let time = |seconds: u32| format!("2020-01-01 00:{:02}:{:02}", seconds / 60, seconds % 60);
+    for (call, retention) in [
+        ("lag(id, 2) OVER (ORDER BY ts, id)", Retention::Watermark),
+        ("sum(id) OVER (ORDER BY ts, id ROWS 3 PRECEDING)", Retention::Watermark),
+        (
+            "sum(id) OVER (ORDER BY ts GROUPS BETWEEN 2 PRECEDING AND 1 PRECEDING)",
+            Retention::Watermark,
+        ),
+        ("sum(id) OVER (ORDER BY ts RANGE interval '4 s' PRECEDING)", Retention::Watermark),
+        (
+            "sum(id) OVER (PARTITION BY id % 2 ORDER BY ts, id ROWS 1 PRECEDING)",
+            Retention::Unbounded,
+        ),
+    ] {
+        for seed in 0..4 {
+            let mut app = view(&format!("SELECT id, {call} FROM e"), seed);
+            // A cast removes the watermark, so this view keeps all rows.
+            let untrimmed = "(SELECT id, ts::text::timestamp AS ts FROM e) AS e";
+            let mut reference = view(&format!("SELECT id, {call} FROM {untrimmed}"), 0);
+            let mut random = fastrand::Rng::with_seed(seed);
+            for seconds in 0..150 {
+                let row = format!("{}, {}", random.u8(..4), time(seconds + random.u32(..4)));
+                reference.insert("e", &row);
+                app.insert("e", &row).advance(&time(seconds + 1));
+            }
+            assert_eq!(app.rows("v"), reference.rows("v"), "{call}, seed {seed}");
+
+            let over_state = |app: &Harness| {
+                let stores = &app.driver.dataflow().stores;
+                let index = stores.iter().position(|store| store.name == "v-over").unwrap();
+                (stores[index].retention, app.driver.stored_keys(StoreId(index)))
+            };
+            let (found, keys) = over_state(&app);
+            assert!(found == retention && keys < 20, "{call}: {found}, {keys} keys");
+            let (found, keys) = over_state(&reference);
+            assert!(found == Retention::Unbounded && keys > 100, "{call}: {found}, {keys} keys");
+        }
     }
 }
