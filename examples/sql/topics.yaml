@@ -20,13 +20,3 @@ spec:
   partitions: 1
   config:
     retention.ms: '-1'
----
-apiVersion: vltava.dev/v1alpha1
-kind: Topic
-metadata:
-  name: revenue
-spec:
-  clusterRef:
-    name: demo
-  config:
-    cleanup.policy: compact

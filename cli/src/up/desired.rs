@@ -103,6 +103,14 @@ impl Desired {
         self.topics.values().find(|topic| kafka_name_of(topic) == kafka_name)
     }
 
+    /// Returns the name of a SQL app that writes `topic`, and so creates it if it is missing.
+    pub(crate) fn app_with_view(&self, topic: &str) -> Option<&str> {
+        let mut compiled = self.apps.iter().filter(|(_, app)| app.spec.sql.is_some());
+        let compiled = compiled.find(|(_, app)| app.topology.sink_topics().contains(topic));
+        let pending = self.pending_apps.iter().find(|(_, app)| app.topics.outputs.contains(topic));
+        compiled.map(|(name, _)| name.as_str()).or(pending.map(|(name, _)| name.as_str()))
+    }
+
     pub(crate) fn resolve(loaded: Loaded) -> Self {
         let Loaded { unreadable, files, notes, .. } = loaded;
         let mut desired = Self { unreadable, files, notes, ..Self::default() };

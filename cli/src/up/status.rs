@@ -61,20 +61,21 @@ impl Status {
     }
 }
 
-/// Stalls the objects that wait for a stalled one. Keys sort in startup order, so one pass also
-/// reaches indirect dependents.
+/// Stalls the objects that wait for a stalled one, directly or not.
 pub(crate) fn stall_dependents(statuses: &mut BTreeMap<ObjectKey, Status>) {
-    let waiting: Vec<(ObjectKey, ObjectKey)> = statuses
-        .iter()
-        .filter_map(|(key, status)| Some((key.clone(), *status.waits_for.clone()?)))
-        .collect();
-    for (key, dependency) in waiting {
-        let state = statuses.get(&dependency).map(|status| &status.state);
-        let Some(State::Stalled(cause)) = state else { continue };
-        let message = format!("{key} cannot start without {dependency}; correct that first");
-        let error = ValidationError::new(cause.location.clone(), message);
+    // A stalled object waits for nothing, so each is found once.
+    while let Some((key, error)) = find_blocked(statuses) {
         statuses.insert(key, Status::stalled(error));
     }
+}
+
+fn find_blocked(statuses: &BTreeMap<ObjectKey, Status>) -> Option<(ObjectKey, ValidationError)> {
+    statuses.iter().find_map(|(key, status)| {
+        let dependency = status.waits_for.as_deref()?;
+        let State::Stalled(cause) = &statuses.get(dependency)?.state else { return None };
+        let message = format!("{key} cannot start without {dependency}; correct that first");
+        Some((key.clone(), ValidationError::new(cause.location.clone(), message)))
+    })
 }
 
 /// Formats a count: `1 partition`, `2 partitions`.

@@ -8,7 +8,7 @@ use super::object::{Kind, Location, ObjectKey, ValidationError};
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(crate) enum Availability {
     Exists,
-    /// Expected from this Topic object, possibly after a fix.
+    /// Expected from this Topic object or SQL app, possibly after a fix.
     Pending(ObjectKey),
     Missing(ValidationError),
 }
@@ -34,6 +34,9 @@ pub(crate) fn availability(
                 "topic '{topic}' is missing because Topic/{topic} was rejected; correct that first"
             ),
         ));
+    }
+    if let Some(app) = desired.app_with_view(topic) {
+        return Availability::Pending(ObjectKey::new(Kind::StreamsApp, app));
     }
     let candidates =
         desired.topics.values().map(kafka_name_of).chain(actual.topics.keys().map(String::as_str));

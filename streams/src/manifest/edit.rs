@@ -201,10 +201,11 @@ impl<'a> Edit<'a> {
         partitions.any(|(partition, start)| *start > first.get(partition).max(reset.get(partition)))
     }
 
-    /// Returns the outputs that hold rows, and that no version of the app has written.
+    /// Returns the existing outputs that hold rows, and that no version of the app has written.
     pub(crate) fn new_tables(&self) -> BTreeSet<String> {
         let outputs = self.edited.written().map(|(topic, _)| topic);
         outputs
+            .filter(|topic| self.observed.ids.contains_key(*topic))
             .filter(|topic| self.holds_rows(topic) && !self.was_written(topic))
             .cloned()
             .collect()

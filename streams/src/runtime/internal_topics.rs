@@ -215,7 +215,7 @@ pub(super) async fn create(admin: &Admin, topics: Vec<NewTopic>) -> Result<(), P
             // Another worker of the app was faster.
             Err(error) if error.code == ErrorCode::TOPIC_ALREADY_EXISTS => {}
             Err(error) => return Err(PlanError::Create { topic, error }),
-            Ok(()) => tracing::info!(topic, "created an internal topic"),
+            Ok(()) => tracing::info!(topic, "created a topic"),
         }
     }
     Ok(())

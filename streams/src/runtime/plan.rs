@@ -1,4 +1,5 @@
-//! Session setup: waits for user topics, creates internal topics and resolves topic ids.
+//! Session setup: waits for user topics, creates internal topics and those of SQL views, and resolves
+//! topic ids.
 
 use super::partitions::NotCopartitioned;
 use super::retention::OutputRetention;
@@ -9,7 +10,7 @@ use crate::manifest::Rebuild;
 use crate::platform::{Admin, sleep};
 use crate::topology::Topology;
 use backoff::Backoff;
-use client::{ClientError, TopicDescription};
+use client::{ClientError, NewTopic, TopicDescription};
 use protocol::{ErrorCode, Str, Uuid};
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -68,7 +69,7 @@ pub(super) enum PlanError {
     CleanupPolicy { topic: String, required: &'static str, error: Box<ClientError> },
     #[error(transparent)]
     Copartition(#[from] NotCopartitioned),
-    #[error("internal topic `{0}` was created but is not visible yet")]
+    #[error("topic `{0}` was created but is not visible yet")]
     NotYetCreated(String),
     #[error("the internal topic `{topic}` cannot be deleted for a rebuild: {error}")]
     Delete { topic: String, error: Box<ClientError> },
@@ -89,6 +90,14 @@ pub(super) async fn prepare(
     let written: Vec<String> = topology.sink_topics().iter().map(ToString::to_string).collect();
     let max_batch_bytes = limits::smallest_batch(admin, &written).await?;
     let retention = OutputRetention::describe(admin, &written).await?;
+    if topology.has_views() {
+        // A consumer can create the topic automatically before the app does.
+        for topic in topology.table_topics().iter().filter(|topic| retention.applies_to(topic)) {
+            tracing::warn!(app = application_id, %topic,
+                "retention deletes the unchanged rows of an updating view: set the topic's \
+                 cleanup.policy to compact");
+        }
+    }
     let with_count = |name: Str| known.get(&name).map(|(_, partitions)| (name, *partitions));
     let inputs = topology.input_topics(application_id).into_iter().filter_map(with_count).collect();
     let globals =
@@ -127,7 +136,10 @@ pub(super) async fn wait_for_topics(
     names.dedup();
     let mut backoff = Backoff::new(INITIAL_BACKOFF, MAX_BACKOFF);
     loop {
-        let described = admin.describe_topics(&names).await?;
+        let mut described = admin.describe_topics(&names).await?;
+        if create_view_topics(admin, topology, &described).await? {
+            described = admin.describe_topics(&names).await?;
+        }
         let missing: Vec<String> = described
             .iter()
             .filter(|topic| topic.error.is_some() || topic.partitions.is_empty())
@@ -151,4 +163,34 @@ pub(super) async fn wait_for_topics(
         shared_status.set_blocked(message);
         sleep(backoff.next_delay()).await;
     }
+}
+
+/// Creates the missing topics of SQL views, and returns whether there were any. Waits for the
+/// inputs, so that an app with a misspelt one leaves nothing behind.
+async fn create_view_topics(
+    admin: &Admin,
+    topology: &Topology,
+    described: &[TopicDescription],
+) -> Result<bool, PlanError> {
+    let sources = topology.source_topics();
+    let is_missing_input =
+        |topic: &TopicDescription| topic.error.is_some() && sources.contains(topic.name.as_str());
+    if !topology.has_views() || described.iter().any(is_missing_input) {
+        return Ok(false);
+    }
+    let tables = topology.table_topics();
+    let mut topics = Vec::new();
+    for TopicDescription { name, error, .. } in described {
+        if error.as_ref().is_some_and(|it| it.code == ErrorCode::UNKNOWN_TOPIC_OR_PARTITION) {
+            let policy = if tables.contains(name.as_str()) { "compact" } else { "delete" };
+            topics.push(NewTopic::new(name).with_config(limits::CLEANUP_POLICY, policy));
+        }
+    }
+    let names: Vec<String> = topics.iter().map(|topic| topic.name.clone()).collect();
+    if names.is_empty() {
+        return Ok(false);
+    }
+    internal_topics::create(admin, topics).await?;
+    internal_topics::describe_created(admin, &names, &mut KnownTopics::new()).await?;
+    Ok(true)
 }

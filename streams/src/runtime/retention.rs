@@ -29,6 +29,10 @@ impl OutputRetention {
         ))
     }
 
+    pub(super) fn applies_to(&self, topic: &Str) -> bool {
+        self.0.iter().any(|(name, _)| name == topic)
+    }
+
     /// Returns a warning for each topic that receives its first expired record.
     pub(super) fn check(&mut self, records: &[ProducerRecord], now_ms: i64) -> Vec<String> {
         let has_expired = |(topic, retention_ms): &mut (Str, i64)| {

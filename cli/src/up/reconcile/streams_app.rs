@@ -15,7 +15,7 @@ use crate::up::action::{Action, Step};
 use crate::up::actual::{Actual, ActualApp, AppState};
 use crate::up::desired::Desired;
 use crate::up::join_misses;
-use crate::up::object::{Declared, Location, ValidationError};
+use crate::up::object::{Declared, Kind, Location, ObjectKey, ValidationError};
 use crate::up::registry_credentials;
 use crate::up::status::{Status, count, group_digits};
 use crate::up::topics::{self, Availability};
@@ -208,10 +208,11 @@ pub(crate) fn plan(
     notes: &mut Vec<String>,
 ) -> Step {
     let current = app.running(actual);
+    let key = ObjectKey::new(Kind::StreamsApp, &app.declared.name);
     for (topic, location) in app.inputs().into_iter().chain(app.outputs()) {
         match topics::availability(&topic, location, desired, actual) {
             Availability::Exists => {}
-            Availability::Pending(dependency) if current.is_none() => {
+            Availability::Pending(dependency) if current.is_none() && dependency != key => {
                 return Step::idle(Status::waiting_for(dependency));
             }
             Availability::Pending(_) => {}

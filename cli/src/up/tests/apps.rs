@@ -50,3 +50,22 @@ fn app_waits_for_declared_topics() {
         ["create topic lines with 1 partition", "create topic out with 1 partition"]
     );
 }
+
+#[cfg(feature = "sql")]
+#[test]
+fn sql_app_starts_without_its_output_and_readers_wait_for_it() {
+    let sql = format!(
+        "{HEAD}kind: StreamsApp\nmetadata: {{name: views}}\nspec:\n  clusterRef: {{name: demo}}\n  sql: CREATE SOURCE lines (n int); CREATE SINK copies FROM lines\n---\n"
+    );
+    let actual = Actual {
+        topics: [("lines".into(), actual_topic(1)), ("out".into(), actual_topic(1))].into(),
+        ..Actual::default()
+    };
+    let plan = planned(&format!("{sql}{}", app("copies", "value != ''")), &actual);
+    assert_eq!(actions(&plan), ["start app views"]);
+    let reader = &plan.statuses[&ObjectKey::new(Kind::StreamsApp, "words")];
+    assert_eq!(reader.detail, "waiting for StreamsApp/views");
+
+    let declared = planned(&format!("{}{sql}", topic("copies", "")), &actual);
+    assert_eq!(actions(&declared), ["create topic copies with 1 partition"]);
+}

@@ -99,10 +99,16 @@ async fn topics(object: &StreamsApp, used: &AppTopics, ctx: &Context, address: &
         return Topics::Present;
     }
     match ctx.kafka.missing(address, &names).await {
-        Ok(missing) if missing.is_empty() => Topics::Present,
         Ok(missing) => {
-            let (declared, unknown) =
+            let (declared, mut unknown): (Vec<String>, Vec<String>) =
                 missing.into_iter().partition(|topic| is_declared(object, ctx, topic));
+            // Workers create the topic of a view, unless a Topic object declares it.
+            if object.spec.sql.is_some() {
+                unknown.retain(|topic| !used.outputs.contains(topic));
+            }
+            if declared.is_empty() && unknown.is_empty() {
+                return Topics::Present;
+            }
             Topics::Missing { declared, unknown }
         }
         Err(KafkaError::Rejected(text) | KafkaError::Retriable(text)) => Topics::Unknown(text),

@@ -37,6 +37,9 @@ pub(super) fn of(object: &StreamsApp, topics: &AppTopics) -> Permissions {
     // A rebuild reads the outputs to find the rows to retract.
     for topic in &topics.outputs {
         permissions.allow(Topic, topic, &[Read, Write, DescribeConfigs]);
+        if spec.sql.is_some() {
+            permissions.allow(Topic, topic, &[Create]);
+        }
     }
     for topic in spec.processing.iter().flat_map(|p| p.side_topics()) {
         permissions.allow(Topic, topic, &[Write, Create, DescribeConfigs]);
@@ -68,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sql_has_the_permissions_of_pipelines_with_the_same_topics() {
+    fn sql_has_the_permissions_of_pipelines_and_can_create_its_outputs() {
         let app = |spec| StreamsApp::new("revenue", serde_json::from_value(spec).unwrap());
         let sql = app(json!({"clusterRef": {"name": "demo"}, "image": "vltava:1", "sql": ".."}));
         let pipelines = app(json!({
@@ -78,6 +81,9 @@ mod tests {
         let topics = AppTopics::of(&pipelines.spec, None);
         assert_eq!(Vec::from_iter(&topics.inputs), ["orders"]);
         assert_eq!(Vec::from_iter(&topics.outputs), ["revenue"]);
-        assert_eq!(of(&sql, &topics), of(&pipelines, &topics));
+        let mut expected = of(&pipelines, &topics);
+        assert_ne!(of(&sql, &topics), expected);
+        expected.allow(Topic, "revenue", &[Create]);
+        assert_eq!(of(&sql, &topics), expected);
     }
 }

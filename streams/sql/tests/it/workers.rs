@@ -311,3 +311,19 @@ async fn reads_added_input_partitions_and_reports_added_output_partitions() {
     assert_eq!(running.worker.status().restarts, 0);
     running.worker.shutdown().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn creates_the_topics_of_views_and_compacts_the_updating_ones() {
+    let cluster = Cluster::start(&["orders"]).await;
+    cluster.produce("orders", orders(2)).await;
+    let running = cluster.run(&[ORDERS, TOTALS, &filter("large", 1)]).await;
+    running.catch_up().await;
+    assert_eq!(running.worker.record_counts().written, 4);
+    for (topic, expected) in [("totals", "compact"), ("large", "delete")] {
+        let described = cluster.client.admin().describe_topic_configs(&[topic.to_owned()]).await;
+        let configs = described.unwrap().remove(0).1.unwrap();
+        let policy = configs.iter().find(|config| config.name == "cleanup.policy").unwrap();
+        assert_eq!(policy.value.as_deref(), Some(expected), "{topic}");
+    }
+    running.worker.shutdown().await;
+}
