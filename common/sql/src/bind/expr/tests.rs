@@ -193,6 +193,22 @@ fn computes_cube_roots_as_postgresql() {
 }
 
 #[test]
+fn width_bucket_does_not_overflow_between_finite_bounds() {
+    check(&[
+        ("width_bucket(1e308::float8, 0, 1.7976931348623157e308, 10)", "integer 6"),
+        ("width_bucket(1::float8, 1.7976931348623157e308, 0, 10)", "integer 10"),
+        (
+            "width_bucket(1::float8, -1.7976931348623157e308, 1.7976931348623157e308, 10)",
+            "integer 6",
+        ),
+        (
+            "width_bucket(1e308::float8, -1.7976931348623157e308, 1.7976931348623157e308, 1)",
+            "integer 1",
+        ),
+    ]);
+}
+
+#[test]
 fn inverse_hyperbolic_functions_keep_the_sign_of_zero() {
     check(&[("asinh('-0')", "double precision -0"), ("atanh('-0')", "double precision -0")]);
 }

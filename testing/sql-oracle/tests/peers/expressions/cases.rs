@@ -107,7 +107,7 @@ impl Cases {
     }
 }
 
-fn evaluate(statements: &str) -> sql_types::Result<Column> {
+pub(super) fn evaluate(statements: &str) -> sql_types::Result<Column> {
     let Query { plan, zone, .. } = Query::compile(statements, &EmptyCatalog)?;
     let context = Context::new(zone);
     let limits = Limits { steps: MAX_ROWS.into(), ..Limits::default() };

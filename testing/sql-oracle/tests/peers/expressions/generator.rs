@@ -1,12 +1,13 @@
 //! Expands the productions of the grammar, guided by types.
 
 use sql_expr::Param;
-use sql_types::Type;
+use sql_types::{Type, float};
 
-use super::cases::{CaseId, Cases};
+use super::cases::{CaseId, Cases, evaluate};
 use super::grammar::{Grammar, Piece, Production};
 use super::values::{any_type, related_type, scalar_type, type_name};
 use crate::Random;
+use crate::server::VERSION;
 
 /// The levels of productions below the top one.
 const MAX_DEPTH: usize = 2;
@@ -47,6 +48,7 @@ impl<'a> Generator<'a> {
         let untyped_percent = if self.random.chance(UNTYPED_CALL_PERCENT) { 75 } else { 0 };
         let mut sql = String::new();
         let mut operands = Vec::new();
+        let mut texts = Vec::new();
         for piece in &production.pieces {
             match piece {
                 Piece::Text(text) => sql += text,
@@ -63,8 +65,12 @@ impl<'a> Generator<'a> {
                     };
                     sql += &text;
                     operands.extend(id);
+                    texts.push(text);
                 }
             }
+        }
+        if production.label == "width_bucket" && overflows_in_postgresql(&texts) {
+            return self.expand(production, ty, depth);
         }
         let id = self.cases.add(&sql, &production.label, operands, self.seed);
         (sql, id)
@@ -151,5 +157,30 @@ impl<'a> Generator<'a> {
             elements.push(literal.filter(|_| self.random.chance(85)).unwrap_or("NULL"));
         }
         format!("ARRAY[{}]::{name}", elements.join(", "))
+    }
+}
+
+/// Returns whether `width_bucket` with these arguments overflows `count * (value - start)`. Before
+/// version 16, PostgreSQL converts that infinity to the bucket -2147483648.
+fn overflows_in_postgresql(args: &[String]) -> bool {
+    let [value, start, end, count] = args else { return false };
+    let product = format!(
+        "SELECT CASE WHEN n > 0 AND v BETWEEN SYMMETRIC a AND b AND v <> b THEN n * (v - a) END
+         FROM (VALUES ({value}::float8, {start}::float8, {end}::float8, {count}::int4)) t (v, a, b, n)"
+    );
+    VERSION < "16"
+        && evaluate(&product).is_err_and(|error| error.message() == float::overflow().message())
+}
+
+#[test]
+fn avoids_only_the_buckets_that_overflow() {
+    for (args, overflows) in [
+        (["1e308", "0", "1.7e308", "10"], true),
+        (["1", "1.7e308", "0", "10"], true),
+        (["1", "0", "1.7e308", "10"], false),
+        (["1.7e308", "0", "1", "10"], false),
+        (["1e308", "0", "1.7e308", "1"], false),
+    ] {
+        assert_eq!(overflows_in_postgresql(&args.map(str::to_owned)), overflows, "{args:?}");
     }
 }

@@ -1,6 +1,6 @@
 //! `width_bucket`, which assigns a value to a bucket of a histogram.
 
-use sql_types::{Datum, Error, Result, SqlState, float};
+use sql_types::{Datum, Error, Result, SqlState};
 
 use crate::functions::{FLOAT8, INT4, NUMERIC};
 use crate::table::Category;
@@ -25,7 +25,12 @@ fn float_bucket(args: Args<'_>) -> Result<Datum> {
     let is_valid = !value.is_nan() && start.is_finite() && end.is_finite();
     equal_width_bucket(args, is_valid, &|count| {
         let bucket = f64::from(count) * (value - start) / (end - start) + 1.0;
-        if bucket.is_finite() { Ok(bucket as i64) } else { Err(float::overflow()) }
+        if bucket.is_finite() {
+            return Ok(bucket as i64);
+        }
+        // PostgreSQL 15 returns -2147483648 here. The differences of halves cannot overflow.
+        let fraction = (value / 2.0 - start / 2.0) / (end / 2.0 - start / 2.0);
+        Ok(((f64::from(count) * fraction) as i64 + 1).min(count.into()))
     })
 }
 
