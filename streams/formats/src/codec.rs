@@ -1,26 +1,18 @@
 //! The wire format, and the schemas that a codec has fetched.
 
 use std::sync::{Arc, OnceLock};
-use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use connect_api::Role;
-use connect_formats::cache::Cache;
 use connect_formats::format::{Decoder, Definition, FormatError as SchemaError};
 use connect_formats::registry::{RegistryClient, RegistryError};
 use connect_formats::wire::{self, SchemaId, WireError};
-use parking_lot::Mutex;
 use streams::{Codec, Fetch, Format, FormatError, Purpose, Serde, Type, Value};
 
-use crate::Language;
 use crate::from_connect::decode;
 use crate::logical::{Form, typed_json};
 use crate::writer::SchemaWriter;
-
-/// Negative cache lifetime. An unknown id may be assigned later.
-const REJECTION_TTL: Duration = Duration::from_secs(1);
-/// A codec is for one topic, so its cache has one group.
-const GROUP: &str = "";
+use crate::{Language, SchemaCache};
 
 /// Location of the writer schema.
 #[derive(Debug)]
@@ -32,7 +24,7 @@ pub(crate) struct Subject {
 
 /// The reason why a payload cannot be decoded.
 #[derive(Clone, Debug, thiserror::Error)]
-enum DecodeError {
+pub(crate) enum DecodeError {
     #[error("{NOT_FETCHED}")]
     NotFetched,
     #[error(transparent)]
@@ -41,19 +33,14 @@ enum DecodeError {
     Format(#[from] SchemaError),
 }
 
-/// Cached registry response for an id.
-#[derive(Clone, Debug)]
-struct CachedDecoder {
-    decoder: Result<Arc<dyn Decoder>, DecodeError>,
-    expires: Option<Instant>,
-}
+type Decoders = SchemaCache<Result<Arc<dyn Decoder>, DecodeError>>;
 
 #[derive(Debug)]
 pub(crate) struct RegistryCodec {
     language: Language,
     form: Form,
     client: RegistryClient,
-    decoders: Mutex<Cache<SchemaId, CachedDecoder>>,
+    decoders: Decoders,
     subject: Option<Subject>,
     /// The writer and its schema id.
     writer: OnceLock<(i32, SchemaWriter)>,
@@ -65,39 +52,15 @@ impl RegistryCodec {
         form: Form,
         client: RegistryClient,
         subject: Option<Subject>,
-        cache_size: usize,
+        decoders: Decoders,
     ) -> RegistryCodec {
-        let decoders = Mutex::new(Cache::new(cache_size));
         RegistryCodec { language, form, client, decoders, subject, writer: OnceLock::new() }
-    }
-
-    fn cached_decoder(&self, id: SchemaId) -> Option<CachedDecoder> {
-        self.decoders
-            .lock()
-            .get(GROUP, |cached_id| *cached_id == id)
-            .map(|(_, cached)| cached.clone())
     }
 
     fn with_json_types(&self, id: SchemaId, value: Value, form: Form) -> Value {
         // Logical types come from Connect, so a schema that it cannot represent has none.
-        let schema = self.cached_decoder(id).and_then(|cached| cached.decoder.ok()?.schema().ok());
+        let schema = self.decoders.get(id).and_then(|decoder| decoder.ok()?.schema().ok());
         schema.and_then(|schema| typed_json(&value, &schema, form)).unwrap_or(value)
-    }
-
-    async fn fetch_schema(&self, id: SchemaId) -> Result<(), String> {
-        let cached = match self.client.schema(id).await {
-            Ok(schema) => {
-                let decoder = self.language.format().lossless_decoder(&schema.definition);
-                CachedDecoder { decoder: decoder.map(Arc::from).map_err(Into::into), expires: None }
-            }
-            Err(error) if error.is_retriable() => return Err(error.to_string()),
-            Err(error) => CachedDecoder {
-                decoder: Err(error.into()),
-                expires: Some(Instant::now() + REJECTION_TTL),
-            },
-        };
-        self.decoders.lock().insert(GROUP, id, cached);
-        Ok(())
     }
 
     async fn fetch_subject(&self, Subject { name, schema }: &Subject) -> Result<(), String> {
@@ -155,12 +118,9 @@ impl Codec for RegistryCodec {
             }
             Purpose::Reading(bytes) => {
                 let (id, _) = split(bytes).ok()?;
-                let is_valid =
-                    |cached: CachedDecoder| cached.expires.is_none_or(|at| Instant::now() < at);
-                if self.cached_decoder(id).is_some_and(is_valid) {
-                    return None;
-                }
-                Some(Box::pin(self.fetch_schema(id)))
+                self.decoders.fetch(&self.client, id, |schema| {
+                    Ok(Arc::from(self.language.format().lossless_decoder(&schema?.definition)?))
+                })
             }
             Purpose::Writing => {
                 if self.writer.get().is_some() {
@@ -187,7 +147,7 @@ impl Codec for RegistryCodec {
             }
             return Ok(value);
         }
-        let decoder = self.cached_decoder(id).map_or(Err(DecodeError::NotFetched), |it| it.decoder);
+        let decoder = self.decoders.get(id).unwrap_or(Err(DecodeError::NotFetched));
         let value = decoder.and_then(|decoder| Ok(decode(&*decoder, &payload, self.form)?));
         value.map_err(|reason| FormatError::Codec(format!("schema {id}: {reason}")))
     }

@@ -6,10 +6,10 @@ use connect_formats::format::Definition;
 use connect_formats::registry::{Endpoint, Patience, RegistryClient, RegistryError, TrustStore};
 use streams::Format;
 
-use crate::Language;
 use crate::codec::{RegistryCodec, Subject};
 use crate::logical::Form;
 use crate::writer::SchemaWriter;
+use crate::{Language, SchemaCache};
 
 /// One attempt per instance. The worker reports the failure and retries.
 const TIMEOUT: Patience = Patience {
@@ -85,14 +85,24 @@ impl SchemaRegistry {
         self.format(language, Some(Subject { name: subject.to_owned(), schema }))
     }
 
+    /// Returns a client with the timeouts of a worker.
+    #[doc(hidden)]
+    pub fn client(&self, schema_type: &'static str) -> Result<RegistryClient, RegistryError> {
+        RegistryClient::new(self.endpoints.clone(), TrustStore::default(), TIMEOUT, schema_type)
+    }
+
+    /// Returns an empty cache.
+    #[doc(hidden)]
+    pub fn cache<T: Clone + Send>(&self) -> SchemaCache<T> {
+        SchemaCache::new(self.cache_size)
+    }
+
     fn format(
         &self,
         language: Language,
         subject: Option<Subject>,
     ) -> Result<Format, RegistryError> {
-        let endpoints = self.endpoints.clone();
-        let schema_type = language.format().schema_type();
-        let client = RegistryClient::new(endpoints, TrustStore::default(), TIMEOUT, schema_type)?;
-        Ok(Format::new(RegistryCodec::new(language, self.form, client, subject, self.cache_size)))
+        let client = self.client(language.format().schema_type())?;
+        Ok(Format::new(RegistryCodec::new(language, self.form, client, subject, self.cache())))
     }
 }

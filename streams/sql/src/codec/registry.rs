@@ -1,39 +1,21 @@
 //! Fetches and registers schemas. Only the futures of [`Codec::fetch`] wait for the registry.
 
 use std::sync::{Arc, OnceLock};
-use std::time::{Duration, Instant};
 
 use bytes::Bytes;
 use connect_api::{Role, Schema};
 use connect_formats::avro::Avro;
-use connect_formats::cache::Cache;
 use connect_formats::format::{Decoder, Format as Language, FormatError as SchemaError};
 use connect_formats::json::JsonSchema;
 use connect_formats::protobuf::Protobuf;
-use connect_formats::registry::{
-    ANY_TYPE, Endpoint, Patience, Registered, RegistryClient, RegistryError, TrustStore,
-};
+use connect_formats::registry::{ANY_TYPE, Registered, RegistryClient, RegistryError};
 use connect_formats::wire::{self, SchemaId};
-use parking_lot::Mutex;
 use sql::relation::Format;
 use sql_types::{Error, Result, SqlState};
 use streams::{Codec, Fetch, FormatError, Purpose, Serde, Value};
+use streams_formats::{SchemaCache, SchemaRegistry};
 
 use super::invalid_data;
-
-/// One attempt per instance. The worker reports the failure and retries.
-const TIMEOUTS: Patience = Patience {
-    connect_timeout: Duration::from_secs(5),
-    read_timeout: Duration::from_secs(25),
-    retries: 0,
-    wait: Duration::ZERO,
-    max_wait: Duration::ZERO,
-};
-/// An unknown id may be assigned later.
-const REJECTION_TTL: Duration = Duration::from_secs(1);
-const MAX_CACHED_SCHEMAS: usize = 1_000;
-/// Ids are unique in a registry, so the cache has one group.
-const GROUP: &str = "";
 
 /// Where an app's schemas are.
 #[derive(Clone, Debug, Default)]
@@ -112,21 +94,15 @@ impl WriterSchema {
     }
 }
 
-#[derive(Clone, Debug)]
-struct Cached {
-    schema: Result<Arc<WriterSchema>>,
-    expires: Option<Instant>,
-}
-
 /// A schema registry, and the schemas that have been fetched from it. Clones share them.
 #[derive(Clone, Debug)]
 pub struct Registry(Arc<Shared>);
 
 #[derive(Debug)]
 struct Shared {
-    endpoints: Vec<Endpoint>,
+    registry: SchemaRegistry,
     client: RegistryClient,
-    schemas: Mutex<Cache<SchemaId, Cached>>,
+    schemas: SchemaCache<Result<Arc<WriterSchema>>>,
 }
 
 impl Registry {
@@ -136,12 +112,10 @@ impl Registry {
     ///
     /// If a URL is invalid. The error never contains its credentials.
     pub fn new(urls: &str) -> Result<Self> {
-        let urls = urls.split(',').map(str::trim).filter(|url| !url.is_empty());
-        let endpoints: Result<Vec<_>, _> = urls.map(Endpoint::parse).collect();
-        let endpoints = endpoints.map_err(invalid_registry)?;
-        let client = client(&endpoints, ANY_TYPE)?;
-        let schemas = Mutex::new(Cache::new(MAX_CACHED_SCHEMAS));
-        Ok(Self(Arc::new(Shared { endpoints, client, schemas })))
+        let registry = SchemaRegistry::new(urls).map_err(invalid_registry)?;
+        let client = registry.client(ANY_TYPE).map_err(invalid_registry)?;
+        let schemas = registry.cache();
+        Ok(Self(Arc::new(Shared { registry, client, schemas })))
     }
 
     pub(super) fn client(&self) -> &RegistryClient {
@@ -150,34 +124,16 @@ impl Registry {
 
     /// Returns a schema that the worker has fetched.
     pub(super) fn schema(&self, id: SchemaId) -> Result<Arc<WriterSchema>> {
-        match self.cached(id) {
-            Some(cached) => cached.schema,
-            None => Err(Error::internal(format_args!("schema {id} has not been fetched"))),
-        }
+        let unfetched = || Error::internal(format_args!("schema {id} has not been fetched"));
+        self.0.schemas.get(id).ok_or_else(unfetched)?
     }
 
-    fn cached(&self, id: SchemaId) -> Option<Cached> {
-        self.0.schemas.lock().get(GROUP, |other| *other == id).map(|(_, cached)| cached.clone())
-    }
-
-    async fn fetch_schema(&self, id: SchemaId) -> Result<(), String> {
-        let unusable = |reason: String| invalid_data(format_args!("schema {id}: {reason}"));
-        let cached = match self.0.client.schema(id).await {
-            Ok(registered) => {
-                let schema = WriterSchema::new(&registered).map(Arc::new);
-                Cached {
-                    schema: schema.map_err(|error| unusable(error.to_string())),
-                    expires: None,
-                }
-            }
-            Err(error) if error.is_retriable() => return Err(error.to_string()),
-            Err(error) => Cached {
-                schema: Err(unusable(error.to_string())),
-                expires: Some(Instant::now() + REJECTION_TTL),
-            },
-        };
-        self.0.schemas.lock().insert(GROUP, id, cached);
-        Ok(())
+    fn fetch_schema(&self, id: SchemaId) -> Option<Fetch<'_>> {
+        self.0.schemas.fetch(&self.0.client, id, move |response| {
+            let unusable = |reason: String| invalid_data(format_args!("schema {id}: {reason}"));
+            let registered = response.map_err(|error| unusable(error.to_string()))?;
+            WriterSchema::new(&registered).map(Arc::new).map_err(|it| unusable(it.to_string()))
+        })
     }
 }
 
@@ -197,7 +153,8 @@ impl Subject {
         name: String,
         schema: String,
     ) -> Result<Self> {
-        let client = client(&registry.0.endpoints, language.schema_type())?;
+        let client =
+            registry.0.registry.client(language.schema_type()).map_err(invalid_registry)?;
         Ok(Self { client, name, schema, id: OnceLock::new() })
     }
 
@@ -254,11 +211,7 @@ impl Codec for Requests {
         match (self, purpose) {
             (Self::Reading(registry), Purpose::Reading(bytes)) => {
                 let (id, _) = wire::split(Role::Value, &[], bytes).ok()?;
-                let is_valid = |cached: Cached| cached.expires.is_none_or(|at| Instant::now() < at);
-                if registry.cached(id).is_some_and(is_valid) {
-                    return None;
-                }
-                Some(Box::pin(registry.fetch_schema(id)))
+                registry.fetch_schema(id)
             }
             (Self::Writing(subject), Purpose::Writing) if subject.id.get().is_none() => {
                 Some(Box::pin(subject.register()))
@@ -273,11 +226,6 @@ impl Codec for Requests {
             Self::Writing(subject) => Some((subject.name.as_str(), Some(subject.schema.as_str()))),
         }
     }
-}
-
-fn client(endpoints: &[Endpoint], schema_type: &'static str) -> Result<RegistryClient> {
-    RegistryClient::new(endpoints.to_vec(), TrustStore::default(), TIMEOUTS, schema_type)
-        .map_err(invalid_registry)
 }
 
 fn invalid_registry(error: RegistryError) -> Error {
