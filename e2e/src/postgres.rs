@@ -30,22 +30,26 @@ pub struct Postgres {
 impl Postgres {
     /// Starts the newest version that is installed, on a free port.
     pub fn start() -> Result<Self> {
-        Self::listening_on("127.0.0.1")
+        Self::launch(programs()?, "C", "127.0.0.1")
     }
 
     /// Like `start`, but also listens on `address`.
     pub fn start_also_on(address: IpAddr) -> Result<Self> {
-        Self::listening_on(&format!("127.0.0.1,{address}"))
+        Self::launch(programs()?, "C", &format!("127.0.0.1,{address}"))
     }
 
-    fn listening_on(hosts: &str) -> Result<Self> {
-        let programs = programs()?;
+    /// Like `start`, with the binaries in `programs` and another locale than `C`.
+    pub fn start_from(programs: PathBuf, locale: &str) -> Result<Self> {
+        Self::launch(programs, locale, "127.0.0.1")
+    }
+
+    fn launch(programs: PathBuf, locale: &str, hosts: &str) -> Result<Self> {
         let dir = TempDir::new()?;
         let user = (dir.path().metadata()?.uid() == 0).then_some(NOBODY);
         chown(dir.path(), user, user)?;
         let command = |name: &str| as_user(user, &programs.join(name), dir.path());
-        let options = "-D data -U admin -A trust -E UTF8 --locale=C --no-sync";
-        process::run(command("initdb").args(options.split(' ')), "")?;
+        let options = "-D data -U admin -A trust -E UTF8 --no-sync --locale";
+        process::run(command("initdb").args(options.split(' ')).arg(locale), "")?;
         std::fs::write(dir.path().join("data/pg_hba.conf"), ACCESS)?;
         let port = free_ports(1)?;
         let mut server = command("postgres");

@@ -18,7 +18,6 @@ mod expressions;
 mod outcome;
 mod postgres;
 mod report;
-mod server;
 mod views;
 
 use std::env;

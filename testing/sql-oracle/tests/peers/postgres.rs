@@ -1,13 +1,17 @@
 //! A blocking session with PostgreSQL. It creates only temporary objects.
 
 use std::env;
+use std::path::PathBuf;
 
 use anyhow::{Context, Result, ensure};
+use e2e::postgres::Postgres as Server;
 use tokio::runtime::{Builder, Runtime};
 use tokio_postgres::{Client, Config, NoTls, Row, SimpleQueryMessage};
 
 use crate::outcome::{Failure, MAX_VALUE_BYTES, Outcome, TextRow};
-use crate::server::{Server, VERSION};
+
+/// The major version that defines our results.
+pub(crate) const VERSION: &str = "15";
 
 const SETTINGS: &str = "SET statement_timeout = '10s'; SET jit = off; SET DateStyle = 'ISO, MDY';
     SET IntervalStyle = postgres; SET extra_float_digits = 1; SET client_min_messages = error";
@@ -37,8 +41,10 @@ impl Postgres {
         let (config, server) = match env::var("VLTAVA_SQL_POSTGRES") {
             Ok(text) => (text.parse::<Config>().context("invalid VLTAVA_SQL_POSTGRES")?, None),
             Err(_) => {
-                let server = Server::start()?;
-                (server.config(), Some(server))
+                let server = Server::start_from(programs()?, "C.UTF-8")?;
+                let mut config = Config::new();
+                config.host("127.0.0.1").port(server.port()).user("admin").dbname("postgres");
+                (config, Some(server))
             }
         };
         let runtime = Builder::new_current_thread().enable_all().build()?;
@@ -95,6 +101,15 @@ impl Postgres {
             }
         }
     }
+}
+
+/// Returns the directory of the server's binaries, and installs them if the system lacks them.
+fn programs() -> Result<PathBuf> {
+    let system = PathBuf::from(format!("/usr/lib/postgresql/{VERSION}/bin"));
+    if system.join("initdb").exists() {
+        return Ok(system);
+    }
+    test_install::conda("postgresql", VERSION)
 }
 
 fn outcome(row: &Row) -> Result<Outcome<Column>> {

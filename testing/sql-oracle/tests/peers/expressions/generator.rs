@@ -7,7 +7,7 @@ use super::cases::{CaseId, Cases, evaluate};
 use super::grammar::{Grammar, Piece, Production};
 use super::values::{any_type, related_type, scalar_type, type_name};
 use crate::Random;
-use crate::server::VERSION;
+use crate::postgres::VERSION;
 
 /// The levels of productions below the top one.
 const MAX_DEPTH: usize = 2;
