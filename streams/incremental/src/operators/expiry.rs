@@ -16,7 +16,7 @@ use crate::{Direction, Progress, Retention, Storage, StoreId};
 pub(crate) const MAX_EXPIRED_PER_CALL: usize = 1024;
 
 /// Whether the partitions of a stream become final.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Lifetime {
     /// A partition column with a watermark.
     column: Option<usize>,

@@ -76,3 +76,63 @@ impl Operator for FirstPerKey {
         vec![&mut self.rows, &mut self.expiry.timers]
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use sql_types::{Datum, Timestamp};
+
+    use super::*;
+    use crate::operator::Failures;
+    use crate::{MemoryStorage, StoreId};
+
+    /// Applies changes of a key and a value, and returns those of the output. The operator is new
+    /// for each call, as after a restart.
+    fn apply(storage: &mut MemoryStorage, changes: &[(i32, i32, i64)]) -> Vec<(i32, i32, i64)> {
+        let mut operator = FirstPerKey {
+            columns: vec![0],
+            rows: Groups::new(StoreId(0), 0),
+            expiry: Expiry::new(Lifetime::default(), StoreId(0), 1),
+            key: Vec::new(),
+        };
+        let mut rows = Batch::new(2);
+        for &(key, value, weight) in changes {
+            rows.push([Datum::Int4(key), Datum::Int4(value)], weight);
+        }
+        let mut cx = Context {
+            storage,
+            eval: &sql_expr::Context::default(),
+            failures: &mut Failures::default(),
+            now: Timestamp(0),
+            max_event_time: Timestamp(0),
+            source_watermark: None,
+            watermarks: &[],
+        };
+        let mut out = Batch::new(2);
+        operator.push(&mut Input::new(0, &rows, 0), &mut out, &mut cx).unwrap();
+        for state in operator.states() {
+            state.write_back(cx.storage).unwrap();
+        }
+        let number = |value: &Datum| value.as_int4().unwrap();
+        out.rows().map(|row| (number(&row.values[0]), number(&row.values[1]), row.weight)).collect()
+    }
+
+    #[test]
+    fn new_row_that_overtakes_the_retraction_of_the_old_one_stays() {
+        for (old, new) in [(10, 20), (20, 10)] {
+            let storage = &mut MemoryStorage::default();
+            assert_eq!(apply(storage, &[(1, old, 1)]), [(1, old, 1)]);
+            let mut changes = apply(storage, &[(1, new, 1)]);
+            changes.extend(apply(storage, &[(1, old, -1)]));
+            assert_eq!(changes, [(1, old, -1), (1, new, 1)]);
+        }
+    }
+
+    #[test]
+    fn key_is_deleted_with_its_last_copy_and_leaves_no_state() {
+        let storage = &mut MemoryStorage::default();
+        assert_eq!(apply(storage, &[(1, 10, 2), (2, 10, 1)]), [(1, 10, 1), (2, 10, 1)]);
+        assert_eq!(apply(storage, &[(1, 10, -1), (2, 10, -1)]), [(2, 10, -1)]);
+        assert_eq!(apply(storage, &[(1, 10, -1)]), [(1, 10, -1)]);
+        assert_eq!(storage.count(StoreId(0)), 0);
+    }
+}
