@@ -257,9 +257,10 @@ impl Driver {
         let changes = &self.sinks[sink.0].changes;
         let sink = &self.dataflow.sinks[sink.0];
         let mut rows = Vec::new();
+        let upsert_key = if sink.is_append_only { None } else { sink.key.as_ref() };
         let mut latest = indexmap::IndexMap::<Vec<&Datum>, &Vec<Datum>>::new();
         for (row, weight) in changes {
-            let Some(key) = sink.key.as_ref().filter(|_| !sink.is_append_only) else {
+            let Some(key) = upsert_key else {
                 rows.extend((0..*weight).map(|_| row));
                 continue;
             };

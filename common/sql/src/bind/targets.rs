@@ -222,8 +222,8 @@ impl Binder<'_> {
 
     /// Returns the modifier that all of `values` have.
     pub(super) fn common_modifier(&self, values: &[Expr]) -> Option<Modifier> {
-        let first = self.modifier(values.first()?);
-        first.filter(|_| values.iter().all(|value| self.modifier(value) == first))
+        let first = self.modifier(values.first()?)?;
+        values.iter().all(|value| self.modifier(value) == Some(first)).then_some(first)
     }
 }
 

@@ -83,7 +83,9 @@ fn extract_from(join: &mut Join) {
 /// to the left operand. For `varchar`, this also spares other joins a copy of the column.
 fn operands(equality: Equality<'_>, mode: JoinMode) -> Option<(Expr, Expr)> {
     let Equality { left, right, matches_null } = equality;
-    if let Some(right) = cast_from(right, &Type::Varchar).filter(|_| left.ty == Type::Text) {
+    if left.ty == Type::Text
+        && let Some(right) = cast_from(right, &Type::Varchar)
+    {
         let converted = || scalar::cast(left.clone(), Type::Varchar);
         let left = cast_from(left, &Type::Varchar).map_or_else(converted, Expr::clone);
         return Some((left, right.clone()));

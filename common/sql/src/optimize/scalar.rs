@@ -192,7 +192,10 @@ impl<'a> Equality<'a> {
             let columns = expr.columns();
             !columns.is_empty() && columns.into_iter().all(|column| is_left(column) == left)
         };
-        let equality = Self::of(expr).filter(|_| is_immutable(expr))?;
+        let equality = Self::of(expr)?;
+        if !is_immutable(expr) {
+            return None;
+        }
         equality.oriented(|left, right| reads_only(left, true) && reads_only(right, false))
     }
 

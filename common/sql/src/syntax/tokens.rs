@@ -217,7 +217,8 @@ fn operator_text(token: &Token) -> Option<String> {
 /// Names the clauses for which `sqlparser` would only report a syntax error.
 fn reject_unsupported_clauses(tokens: &[TokenWithSpan]) -> Result<()> {
     for [first, second] in tokens.array_windows() {
-        let (before, after) = (&first.token, &second.token);
+        let before = &first.token;
+        let after = &second.token;
         let error = if is_word(before, "match_recognize") && *after == Token::LParen {
             Error::unsupported("MATCH_RECOGNIZE", "use lag() or a join of the relation with itself")
         } else if is_any_word(before, &["preceding", "following", "row"])

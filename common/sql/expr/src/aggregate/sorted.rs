@@ -65,7 +65,7 @@ fn check_size(bytes: u64) -> Result<()> {
     Ok(())
 }
 
-/// Joins texts or byte strings. Each value but the first follows the delimiter of its own row.
+/// Joins texts or byte strings. Each value but the first follows the delimiter in its row.
 fn concatenate(entries: &[Entry<'_>], ty: &Type) -> Result<Datum> {
     let mut joined = Vec::new();
     for (index, &(values, count)) in entries.iter().enumerate() {

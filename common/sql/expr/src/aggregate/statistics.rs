@@ -99,7 +99,8 @@ pub(super) fn regression(sums: &[Tally; 5], statistic: Regression) -> Result<Opt
     let syy = comoment(ys, ys, yys)?;
     let sxy = comoment(xs, ys, xys)?;
     // Adding zero removes the sign of a zero, as PostgreSQL's initial state does.
-    let (sx, sy) = (float_total(xs)? + 0.0, float_total(ys)? + 0.0);
+    let sx = float_total(xs)? + 0.0;
+    let sy = float_total(ys)? + 0.0;
     let n = count as f64;
     Ok(match statistic {
         Regression::AvgX => Some(sx / n),

@@ -103,8 +103,11 @@ impl Numeric {
     }
 
     fn divide_small(&self, divisor: &Self) -> Option<Self> {
+        if divisor.is_zero() {
+            return None;
+        }
         let (left, left_scale) = self.to_scaled()?;
-        let (right, right_scale) = divisor.to_scaled().filter(|_| !divisor.is_zero())?;
+        let (right, right_scale) = divisor.to_scaled()?;
         let scale = LeadingGroup::of_small(left, left_scale).quotient_scale(
             LeadingGroup::of_small(right, right_scale),
             left_scale.max(right_scale).into(),

@@ -1,4 +1,4 @@
-//! The change events of Debezium and of our own change data capture.
+//! The change events of Debezium and of Vltava's change data capture.
 
 use std::borrow::Cow;
 

@@ -87,7 +87,7 @@ impl KeyReader {
         row: &mut [Option<Datum>],
     ) -> Result<()> {
         for whole in &mut self.wholes {
-            // A key can be any bytes, unless its format says that they have a schema.
+            // A key can be any bytes, unless its format requires a schema.
             let is_raw = whole.is_bytea() && !self.parser.is_framed();
             let payload = if is_raw { Payload::Raw } else { self.parser.parse(key)? };
             row[whole.slot] = Some(whole.read(&payload, key, settings)?);

@@ -131,7 +131,7 @@ impl Layout<'_> {
 
     /// Every reader knows all names, because an unread column can decide which field is another's.
     fn field_reader(&self, is_read: impl Fn(usize) -> bool) -> FieldReader {
-        let slot = |index| self.slot(index).filter(|_| is_read(index));
+        let slot = |index| if is_read(index) { self.slot(index) } else { None };
         FieldReader::new(self.with(&Origin::Field).map(|i| (self.columns[i].clone(), slot(i))))
     }
 

@@ -100,7 +100,7 @@ impl Parser {
             None => Encoding::Undeclared,
         };
         let may_be_framed = matches!(encoding, Encoding::Framed | Encoding::Undeclared);
-        let registry = schemas.registry().filter(|_| may_be_framed).cloned();
+        let registry = if may_be_framed { schemas.registry().cloned() } else { None };
         let envelopes = Some(Envelopes::default());
         Ok(Self { role, encoding, registry, schemas: Recent::default(), envelopes })
     }

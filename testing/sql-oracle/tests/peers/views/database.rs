@@ -99,7 +99,9 @@ impl Database {
             let value = random.pick(kind.values());
             (!random.chance(NULL_PERCENT)).then_some(value)
         });
-        if let Some(old) = rows.get(&key).filter(|_| random.chance(40)) {
+        if let Some(old) = rows.get(&key)
+            && random.chance(40)
+        {
             // Change at most one column. In a source, this produces duplicates.
             let column = random.below(COLUMNS.len());
             let value = row[column];

@@ -207,7 +207,9 @@ impl<'a> Generator<'a> {
     fn filtered_input(&mut self, level: Level<'_>) -> (String, Scope) {
         let (mut clauses, scope) = self.joined(level);
         let mut conditions = Vec::new();
-        if let Some(outer) = level.outer.filter(|_| self.random.chance(75)) {
+        if let Some(outer) = level.outer
+            && self.random.chance(75)
+        {
             let operator = if self.random.chance(75) { "=" } else { comparison(self.random) };
             conditions.push(scope.link(outer, operator, self.random));
         }

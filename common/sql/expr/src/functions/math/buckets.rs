@@ -21,7 +21,8 @@ pub(super) fn register(category: &mut Category) {
 
 fn float_bucket(args: Args<'_>) -> Result<Datum> {
     let value = args[0].as_float8()?;
-    let (start, end) = (args[1].as_float8()?, args[2].as_float8()?);
+    let start = args[1].as_float8()?;
+    let end = args[2].as_float8()?;
     let is_valid = !value.is_nan() && start.is_finite() && end.is_finite();
     equal_width_bucket(args, is_valid, &|count| {
         let bucket = f64::from(count) * (value - start) / (end - start) + 1.0;
@@ -36,7 +37,8 @@ fn float_bucket(args: Args<'_>) -> Result<Datum> {
 
 fn numeric_bucket(args: Args<'_>) -> Result<Datum> {
     let value = args[0].as_numeric()?;
-    let (start, end) = (args[1].as_numeric()?, args[2].as_numeric()?);
+    let start = args[1].as_numeric()?;
+    let end = args[2].as_numeric()?;
     let is_valid = !value.is_nan() && start.is_finite() && end.is_finite();
     equal_width_bucket(args, is_valid, &|count| {
         let position = value.checked_sub(start)?.checked_mul(&i64::from(count).into())?;
@@ -52,7 +54,9 @@ fn equal_width_bucket(
 ) -> Result<Datum> {
     let invalid =
         |message: &str| Err(Error::new(SqlState::InvalidArgumentForWidthBucketFunction, message));
-    let (value, start, end) = (args[0], args[1], args[2]);
+    let value = args[0];
+    let start = args[1];
+    let end = args[2];
     let count = args[3].as_int4()?;
     let direction = start.sql_cmp(end);
     if count <= 0 {
@@ -81,7 +85,8 @@ fn array_bucket(args: Args<'_>) -> Result<Datum> {
         return Err(Error::new(SqlState::NullValueNotAllowed, message));
     }
     // Unlike `partition_point`, this search has PostgreSQL's result for an unsorted array too.
-    let (mut low, mut high) = (0, bounds.len());
+    let mut low = 0;
+    let mut high = bounds.len();
     while low < high {
         let middle = low.midpoint(high);
         if args[0].sql_cmp(&bounds[middle]).is_lt() {

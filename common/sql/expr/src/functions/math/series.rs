@@ -25,7 +25,8 @@ pub(super) fn register(category: &mut Category) {
 }
 
 fn integers(args: Args<'_>) -> Result<Rows> {
-    let (start, end) = (args[0].as_integer()?, args[1].as_integer()?);
+    let start = args[0].as_integer()?;
+    let end = args[1].as_integer()?;
     let step = args.get(2).map_or(Ok(1), |step| step.as_integer())?;
     let past_end = direction(step.cmp(&0))?;
     let is_int4 = matches!(args[0], Datum::Int4(_));
