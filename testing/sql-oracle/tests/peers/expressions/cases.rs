@@ -20,6 +20,10 @@ const MAX_ROWS: u32 = 2000;
 const MAX_OPERAND_BYTES: usize = 500;
 /// The length of a result in the report.
 const MAX_SHOWN_CHARS: usize = 300;
+/// The functions for which PostgreSQL returns the inexact result of its C library, each with the
+/// largest difference from glibc in units in the last place.
+const INEXACT: [(&str, u64); 5] =
+    [("cbrt", 3), ("||/", 3), ("asinh", 1), ("acosh", 1), ("atanh", 1)];
 
 pub(super) type CaseId = usize;
 
@@ -39,6 +43,21 @@ struct Case {
     operands: Vec<CaseId>,
     seed: u64,
     actual: Outcome<Column>,
+}
+
+impl Case {
+    fn tolerance(&self) -> Option<u64> {
+        INEXACT.iter().find(|(label, _)| *label == self.label).map(|(_, ulps)| *ulps)
+    }
+
+    fn matches(&self, expected: &Outcome<Column>) -> bool {
+        let is_close = || {
+            let difference =
+                finite_float(&self.actual)?.to_bits().abs_diff(finite_float(expected)?.to_bits());
+            Some(difference <= self.tolerance()?)
+        };
+        self.actual == *expected || is_close() == Some(true)
+    }
 }
 
 impl Cases {
@@ -67,9 +86,11 @@ impl Cases {
     }
 
     pub(super) fn can_be_operand(&self, id: CaseId) -> bool {
-        self.cases[id].actual.as_ref().is_ok_and(|column| {
-            column.texts.iter().flatten().all(|text| text.len() <= MAX_OPERAND_BYTES)
-        })
+        let case = &self.cases[id];
+        case.tolerance().is_none()
+            && case.actual.as_ref().is_ok_and(|column| {
+                column.texts.iter().flatten().all(|text| text.len() <= MAX_OPERAND_BYTES)
+            })
     }
 
     pub(super) fn compare(&self, postgres: &Postgres, report: &mut Report) -> Result<()> {
@@ -89,7 +110,7 @@ impl Cases {
                 let Case { query, label, operands, seed, actual } = &self.cases[*id];
                 if operands.iter().any(|operand| contains_mismatch[*operand]) {
                     contains_mismatch[*id] = true;
-                } else if *actual == expected {
+                } else if self.cases[*id].matches(&expected) {
                     report.add_match();
                 } else {
                     contains_mismatch[*id] = true;
@@ -115,6 +136,13 @@ pub(super) fn evaluate(statements: &str) -> sql_types::Result<Column> {
     let texts = rows.iter().map(|row| to_text(&row[0], context.zone()));
     let texts = texts.collect::<sql_types::Result<_>>()?;
     Ok(Column { type_name: plan.columns[0].ty.to_string(), texts })
+}
+
+fn finite_float(outcome: &Outcome<Column>) -> Option<f64> {
+    let Column { type_name, texts } = outcome.as_ref().ok()?;
+    let [Some(text)] = &texts[..] else { return None };
+    let value: f64 = text.parse().ok()?;
+    (type_name == "double precision" && value.is_finite()).then_some(value)
 }
 
 fn describe(outcome: &Outcome<Column>) -> String {

@@ -213,13 +213,6 @@ fn pool(function: &Function, index: usize, ty: &Type) -> Option<&'static str> {
 fn call(name: &str, args: &[String]) -> String {
     let is_operator = !name.starts_with(|first: char| first.is_ascii_alphabetic());
     match (name, args) {
-        // PostgreSQL's last digit depends on its C library. The cast to `numeric` keeps 15 digits.
-        ("asinh" | "acosh" | "atanh", [value]) => {
-            format!("{name}({value})::numeric::double precision")
-        }
-        // The two cube roots of 0.30000000000000004 differ even when rounded to 15 digits.
-        ("cbrt", [value]) => format!("cbrt({value})::real::double precision"),
-        ("||/", [value]) => format!("(||/ {value})::real::double precision"),
         (_, [operand]) if is_operator => format!("{name} {operand}"),
         (_, [left, right]) if is_operator => format!("{left} {name} {right}"),
         ("extract", [unit, value]) => format!("extract({unit} FROM {value})"),
