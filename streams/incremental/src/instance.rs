@@ -279,6 +279,17 @@ impl Instance {
         }
     }
 
+    /// Returns the latest wall-clock time that the instance has been given.
+    pub fn clock(&self) -> Timestamp {
+        self.now
+    }
+
+    /// Returns the highest watermark of a node's output, as of the last flush.
+    pub fn watermark(&self, node: NodeId) -> Option<Timestamp> {
+        let index = self.nodes.binary_search_by_key(&node, |node| node.id).ok()?;
+        self.nodes[index].watermarks.iter().copied().max()?
+    }
+
     /// Sets [`Limits::memory_bytes`]. If more is in use, the next flush frees it.
     pub fn set_memory_limit(&mut self, bytes: usize) {
         self.has_input |= bytes < self.limits.memory_bytes && bytes < self.memory_bytes();
@@ -334,6 +345,10 @@ impl Instance {
         let max_ahead_micros = self.limits.max_ahead_micros.unwrap_or(i64::MAX);
         let max_event_time = self.now.0.saturating_add(max_ahead_micros).min(i64::MAX - 1);
         let input_watermarks = mem::take(&mut node.input_watermarks);
+        self.failures.port = match call.method {
+            Method::Push { port, .. } => port,
+            Method::Forward | Method::Flush => 0,
+        };
         let mut cx = Context {
             storage,
             eval: &self.eval,

@@ -64,6 +64,9 @@ pub trait BatchProcessor: Debug + Send {
     ///
     /// The input may have resumed since. A report therefore holds only for the records of other
     /// writers that `receiver` had before the previous report. Reports repeat during the idleness.
+    ///
+    /// `receiver` can also be a source step, while all partitions of its topic are idle. `writer` is
+    /// then one of them.
     fn set_idle(&mut self, receiver: StepId, writer: u32) -> Result<(), ProcessError>;
 
     /// Reports the end of a bounded input, so that the next flush emits the results that wait for

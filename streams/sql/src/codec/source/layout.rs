@@ -1,5 +1,7 @@
 //! Decides which reader fills each column of a source.
 
+use std::sync::Arc;
+
 use connect_api::Role;
 use sql::relation::{Definition, Envelope, Format, Origin, Source};
 use sql_types::{Error, Field, Result, SqlState, Zone};
@@ -37,7 +39,8 @@ pub(super) fn plan(
     let topic = &source.topic;
     let has_events = topic.envelope == Envelope::Debezium;
 
-    let mut options = Options::new(&topic.options, &["topic", "format", "key.format", "envelope"]);
+    let interpreted = ["topic", "format", "key.format", "envelope", "idle.timeout"];
+    let mut options = Options::new(&topic.options, &interpreted);
     let mut settings = Settings::new(zone, &mut options)?;
     settings.has_json_in_strings = has_events;
     if has_events {
@@ -83,7 +86,15 @@ pub(super) fn plan(
         applies_deleted_field: is_table && !layout.has_field(DELETED_FIELD),
     };
     let row = vec![None; input.columns.len()];
-    Ok(SourceDecoder { parser, has_events, rows, deleted: row.clone(), row })
+    Ok(SourceDecoder {
+        parser,
+        has_events,
+        rows,
+        deleted: row.clone(),
+        row,
+        relation: input.relation.name.clone(),
+        has_warned: Arc::default(),
+    })
 }
 
 impl Layout<'_> {
@@ -120,7 +131,7 @@ impl Layout<'_> {
 
     /// Every reader knows all names, because an unread column can decide which field is another's.
     fn field_reader(&self, is_read: impl Fn(usize) -> bool) -> FieldReader {
-        let slot = |index| self.slot(index).filter(|_| is_read(index));
+        let slot = |index| if is_read(index) { self.slot(index) } else { None };
         FieldReader::new(self.with(&Origin::Field).map(|i| (self.columns[i].clone(), slot(i))))
     }
 
