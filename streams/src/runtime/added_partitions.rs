@@ -33,6 +33,7 @@ impl PartitionWatch {
 
 impl StreamThread {
     /// Commits and ends the session if an input or an updating view has more partitions than planned.
+    /// Ends it without a commit if one was recreated.
     pub(super) fn watch_partitions(&self, session: &mut Session) -> Result<(), SessionError> {
         let WorkerContext { topology, admin, runtime, .. } = &self.context;
         if !topology.has_views() {
@@ -51,6 +52,14 @@ impl StreamThread {
         };
         // The next request repeats a failed one.
         let Ok(Ok(topics)) = self.context.wait(request)? else { return Ok(()) };
+        // An idle app makes no commit that would detect this.
+        let is_replaced = |topic: &&TopicDescription| {
+            let planned = session.plan.topic_ids.get(topic.name.as_str());
+            topic.error.is_none() && planned.is_some_and(|id| *id != topic.topic_id)
+        };
+        if let Some(topic) = topics.iter().find(is_replaced) {
+            return Err(SessionError::TopicReplaced(topic.name.clone().into()));
+        }
         let has_grown = |topic: &TopicDescription| {
             let planned = session.plan.partitions.get(topic.name.as_str());
             planned.is_some_and(|count| topic.partitions.len() > count.unsigned_abs() as usize)

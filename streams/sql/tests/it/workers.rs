@@ -213,7 +213,10 @@ async fn recreated_topic_stops_the_app_until_its_state_version_is_raised() {
     cluster.produce("orders", orders(2)).await;
     running.expect_recreated("totals").await;
     run_until(5, 10).await.worker.shutdown().await;
-    run_until(5, 10).await.worker.shutdown().await;
+    let idle = run_until(5, 10).await;
+
+    cluster.recreate("totals").await;
+    idle.expect_recreated("totals").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
