@@ -46,6 +46,17 @@ pub struct Source {
     /// With a key, a record replaces or deletes the row with that key. Without one, it adds a row.
     pub primary_key: Option<Vec<usize>>,
     pub watermark: Option<Watermark>,
+    /// The columns that come from the registered schema of the key, and are not declared.
+    pub inferred_key: Option<Inferred>,
+    /// The same for the schema of the value.
+    pub inferred_value: Option<Inferred>,
+}
+
+/// Columns with the types that a registered schema gives them.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Inferred {
+    pub schema_id: i32,
+    pub columns: Vec<Field>,
 }
 
 #[derive(Clone, Debug, PartialEq)]

@@ -31,6 +31,8 @@ pub(crate) fn scan(name: &str) -> Plan {
         not_null: primary_key.clone().unwrap_or_default(),
         primary_key,
         watermark: None,
+        inferred_key: None,
+        inferred_value: None,
     };
     Plan::scan(Arc::new(Relation {
         name: name.to_owned(),

@@ -35,7 +35,7 @@ impl Compiler<'_> {
         } = statement;
         let mut settings = TopicSettings::new(name, &encoding.options, encoding.format)?;
         let idle_timeout = settings.take("idle.timeout");
-        let registered = wildcard.map(|_| self.registered(&settings.name)).transpose()?;
+        let mut registered = wildcard.map(|_| self.registered(&settings.name)).transpose()?;
         let topic = settings.into_topic(registered.as_ref().map(|topic| &topic.source.topic));
         let mut draft = Draft {
             columns: Vec::new(),
@@ -45,15 +45,29 @@ impl Compiler<'_> {
                 not_null: Vec::new(),
                 primary_key: None,
                 watermark: None,
+                inferred_key: None,
+                inferred_value: None,
             },
         };
 
         let (before, after) = columns.split_at(wildcard.unwrap_or(0).min(columns.len()));
-        before.iter().try_for_each(|column| draft.add_declared(column))?;
+        for column in before {
+            let is_registered = match &mut registered {
+                Some(registered) => registered.redeclare(column)?,
+                None => false,
+            };
+            if !is_registered {
+                draft.add_declared(column)?;
+            }
+        }
         if let Some(registered) = registered {
             draft.add_registered(registered)?;
         }
-        after.iter().try_for_each(|column| draft.add_declared(column))?;
+        for column in after {
+            if !draft.redeclare(column)? {
+                draft.add_declared(column)?;
+            }
+        }
         includes.iter().try_for_each(|include| draft.include(include, columns))?;
         self.generate_columns(&mut draft, columns)?;
 
@@ -183,8 +197,43 @@ impl Draft {
         self.add(Field { name: name.text.clone(), ty, modifier }, Origin::Field).map_err(located)
     }
 
+    /// Gives an inferred column its declared type. Returns `false` if `column` is not inferred.
+    fn redeclare(&mut self, column: &ColumnDefinition) -> Result<bool> {
+        let ColumnDefinition { name, data_type: Some(data_type), generated: None, is_not_null } =
+            column
+        else {
+            return Ok(false);
+        };
+        let Source { inferred_key, inferred_value, not_null, .. } = &mut self.source;
+        let mut is_inferred = false;
+        for inferred in inferred_key.iter_mut().chain(inferred_value.iter_mut()) {
+            is_inferred |= inferred.columns.iter().any(|field| field.name == name.text);
+            inferred.columns.retain(|field| field.name != name.text);
+        }
+        if !is_inferred {
+            return Ok(false);
+        }
+        let index = column_index(&self.columns, name)?;
+        let (ty, modifier) = expr::data_type(data_type).map_err(|error| error.at(name.location))?;
+        self.columns[index] = Field { name: name.text.clone(), ty, modifier };
+        if *is_not_null {
+            not_null.push(index);
+        }
+        Ok(true)
+    }
+
     fn add_registered(&mut self, registered: Self) -> Result<()> {
-        let Source { topic: _, origins, not_null, primary_key, watermark } = registered.source;
+        let Source {
+            topic: _,
+            origins,
+            not_null,
+            primary_key,
+            watermark,
+            inferred_key,
+            inferred_value,
+        } = registered.source;
+        self.source.inferred_key = inferred_key;
+        self.source.inferred_value = inferred_value;
         let first = self.columns.len();
         let shift = |index: usize| first + index;
         for (field, mut origin) in registered.columns.into_iter().zip(origins) {

@@ -35,6 +35,8 @@ impl Catalog for Topics {
             not_null: primary_key.clone().unwrap_or_default(),
             primary_key,
             watermark: None,
+            inferred_key: None,
+            inferred_value: None,
         };
         let definition = Definition::Source(source);
         Ok(Some(Relation { name: name.to_owned(), columns, definition, location: None }))

@@ -11,7 +11,7 @@ use std::sync::Arc;
 use connect_api::Schema;
 use connect_formats::registry::RegistryError;
 use parking_lot::Mutex;
-use sql::relation::{Definition, Envelope, Format, Origin, Source, Topic};
+use sql::relation::{Definition, Envelope, Format, Inferred, Origin, Source, Topic};
 use sql::{Catalog, Relation};
 use sql_expr::user::UserFunction;
 use sql_types::{Error, Field, Result, SqlState, Type};
@@ -89,18 +89,23 @@ impl Catalog for RegistryCatalog {
 async fn fetch(registry: &Registry, topic: &str) -> Result<Option<Relation>, RegistryError> {
     let Some(value) = latest(registry, &format!("{topic}-value")).await? else { return Ok(None) };
     let key = latest(registry, &format!("{topic}-key")).await?;
-    Ok(Some(describe(topic, key, value)))
+    Ok(Some(describe(topic, key.as_ref(), &value)))
 }
 
-async fn latest(
-    registry: &Registry,
-    subject: &str,
-) -> Result<Option<(Format, Schema)>, RegistryError> {
-    let registered = match registry.client().latest(subject).await {
+/// The latest version of a subject.
+struct Latest {
+    id: i32,
+    format: Format,
+    schema: Schema,
+}
+
+async fn latest(registry: &Registry, subject: &str) -> Result<Option<Latest>, RegistryError> {
+    let (id, registered) = match registry.client().latest(subject).await {
         Err(RegistryError::Refused { status: NOT_FOUND, .. }) => return Ok(None),
-        response => response?.1,
+        response => response?,
     };
-    let described = WriterSchema::new(&registered).and_then(|it| Ok((it.format, it.schema?)));
+    let described = WriterSchema::new(&registered)
+        .and_then(|it| Ok(Latest { id, format: it.format, schema: it.schema? }));
     described.map(Some).map_err(|error| RegistryError::Unusable(error.to_string()))
 }
 
@@ -110,18 +115,21 @@ fn unusable(topic: &str, reason: &str) -> Error {
     error.with_hint("declare the columns with CREATE SOURCE or CREATE TABLE")
 }
 
-fn describe(name: &str, key: Option<(Format, Schema)>, value: (Format, Schema)) -> Relation {
-    let (key_format, key) = key.unzip();
-    let (value_format, value) = value;
-    let changed_row = changed_row(&value);
+fn describe(name: &str, key: Option<&Latest>, value: &Latest) -> Relation {
+    let changed_row = changed_row(&value.schema);
     let envelope = if changed_row.is_some() { Envelope::Debezium } else { Envelope::None };
-    let is_table = changed_row.is_some() || key.as_ref().is_some_and(|key| is_row(key, &value));
+    let is_table =
+        changed_row.is_some() || key.is_some_and(|key| is_row(&key.schema, &value.schema));
 
-    let mut columns = columns_of(changed_row.unwrap_or(&value), "value", Origin::Value);
+    let mut columns = columns_of(changed_row.unwrap_or(&value.schema), "value", Origin::Value);
+    let inferred_value = Some(inferred(value, &columns));
+    let mut inferred_key = None;
     let mut primary_key = None;
-    if let Some(key) = &key {
+    if let Some(key) = key {
+        let key_columns = columns_of(&key.schema, "_key", Origin::Key);
+        inferred_key = Some(inferred(key, &key_columns));
         let mut indexes = Vec::new();
-        for (field, origin) in columns_of(key, "_key", Origin::Key) {
+        for (field, origin) in key_columns {
             let index = columns.iter().position(|(column, _)| column.name == field.name);
             indexes.push(index.unwrap_or(columns.len()));
             if index.is_none() {
@@ -136,14 +144,27 @@ fn describe(name: &str, key: Option<(Format, Schema)>, value: (Format, Schema)) 
     not_null.sort_unstable();
     let topic = Topic {
         name: name.to_owned(),
-        key_format,
-        value_format: Some(value_format),
+        key_format: key.map(|key| key.format),
+        value_format: Some(value.format),
         envelope,
         options: Vec::new(),
     };
-    let source = Source { topic, origins, not_null, primary_key, watermark: None };
+    let source = Source {
+        topic,
+        origins,
+        not_null,
+        primary_key,
+        watermark: None,
+        inferred_key,
+        inferred_value,
+    };
     let definition = Definition::Source(source);
     Relation { name: name.to_owned(), columns, definition, location: None }
+}
+
+fn inferred(latest: &Latest, columns: &[(Field, Origin)]) -> Inferred {
+    let columns = columns.iter().map(|(column, _)| column.clone()).collect();
+    Inferred { schema_id: latest.id, columns }
 }
 
 /// Returns the fields of a record, or else one column with this name and origin.
@@ -156,7 +177,7 @@ fn columns_of(schema: &Schema, name: &str, origin: Origin) -> Vec<(Field, Origin
 }
 
 /// Returns the schema of the row, if `value` describes change events.
-fn changed_row(value: &Schema) -> Option<&Schema> {
+pub(super) fn changed_row(value: &Schema) -> Option<&Schema> {
     let (_, after) = value.field("after")?;
     let is_event = ["before", "op", "source"].into_iter().all(|name| value.field(name).is_some());
     (is_event && !after.fields().is_empty()).then_some(after)

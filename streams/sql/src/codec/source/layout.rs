@@ -3,12 +3,13 @@
 use std::sync::Arc;
 
 use connect_api::Role;
-use sql::relation::{Definition, Envelope, Format, Origin, Source};
+use sql::relation::{Definition, Envelope, Format, Inferred, Origin, Source};
 use sql_types::{Error, Field, Result, SqlState, Zone};
 
 use super::absent::AbsentColumns;
 use super::change::{DELETED_FIELD, EVENT_FIELDS};
 use super::columns::{FieldReader, WholeReader};
+use super::evolution::SchemaCheck;
 use super::key::KeyReader;
 use super::metadata::Metadata;
 use super::payload::Parser;
@@ -66,6 +67,8 @@ pub(super) fn plan(
         parser.keep_envelopes();
     }
 
+    let key_check = layout.schema_check(source.inferred_key.as_ref(), &key_parser);
+    let value_check = layout.schema_check(source.inferred_value.as_ref(), &parser);
     let identity = layout.identity();
     let fields = layout.field_reader(|_| true);
     let absent = AbsentColumns::new(&input.relation.name, fields.needed());
@@ -88,6 +91,8 @@ pub(super) fn plan(
     let row = vec![None; input.columns.len()];
     Ok(SourceDecoder {
         parser,
+        key_check,
+        value_check,
         has_events,
         rows,
         deleted: row.clone(),
@@ -133,6 +138,15 @@ impl Layout<'_> {
     fn field_reader(&self, is_read: impl Fn(usize) -> bool) -> FieldReader {
         let slot = |index| if is_read(index) { self.slot(index) } else { None };
         FieldReader::new(self.with(&Origin::Field).map(|i| (self.columns[i].clone(), slot(i))))
+    }
+
+    fn schema_check(&self, inferred: Option<&Inferred>, parser: &Parser) -> Option<SchemaCheck> {
+        let inferred = inferred?;
+        let is_read = |column: &Field| {
+            self.projection.iter().any(|&index| self.columns[index].name == column.name)
+        };
+        let has_fields = inferred.columns.iter().all(|column| self.has_field(&column.name));
+        SchemaCheck::new(inferred, is_read, has_fields, parser)
     }
 
     fn whole_reader(&self, index: usize) -> Option<WholeReader> {

@@ -19,6 +19,7 @@
 mod absent;
 mod change;
 mod columns;
+mod evolution;
 mod key;
 mod layout;
 mod metadata;
@@ -34,6 +35,7 @@ use streams::Input;
 use self::absent::AbsentColumns;
 use self::change::Change;
 use self::columns::{FieldReader, WholeReader};
+use self::evolution::SchemaCheck;
 use self::key::KeyReader;
 use self::metadata::Metadata;
 use self::payload::{Parser, Payload};
@@ -57,6 +59,8 @@ pub enum Decoded {
 #[derive(Clone, Debug)]
 pub struct SourceDecoder {
     parser: Parser,
+    key_check: Option<SchemaCheck>,
+    value_check: Option<SchemaCheck>,
     has_events: bool,
     rows: RowReader,
     /// The inserted row and the deleted row of the current record. `None` is a missing field.
@@ -119,7 +123,23 @@ impl SourceDecoder {
         ))
     }
 
+    /// Returns the reason to stop, if a new schema does not suit the inferred columns.
+    #[inline]
+    fn check_schemas(&mut self, input: &Input) -> Result<Option<Error>> {
+        for part in [(&mut self.value_check, &input.value), (&mut self.key_check, &input.key)] {
+            if let (Some(check), Some(bytes)) = part
+                && let Some(reason) = check.check(bytes, &self.rows.settings)?
+            {
+                return Ok(Some(reason));
+            }
+        }
+        Ok(None)
+    }
+
     fn read(&mut self, input: &Input, batch: &mut Batch) -> Result<Decoded> {
+        if let Some(reason) = self.check_schemas(input)? {
+            return Ok(Decoded::Stop(reason));
+        }
         let Self { parser, has_events, rows, row, deleted, .. } = self;
         let payload = match &input.value {
             Some(bytes) => Some(parser.parse(bytes)?),

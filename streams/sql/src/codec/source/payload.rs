@@ -109,6 +109,11 @@ impl Parser {
         self.envelopes = None;
     }
 
+    /// Returns the registry, if the payloads can have registered schemas.
+    pub(super) fn registry(&self) -> Option<&Registry> {
+        self.registry.as_ref()
+    }
+
     pub(super) fn is_csv(&self) -> bool {
         matches!(self.encoding, Encoding::Csv(_))
     }

@@ -1,3 +1,4 @@
+mod evolution;
 mod registry;
 mod sink;
 mod source;

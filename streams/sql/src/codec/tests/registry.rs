@@ -47,7 +47,7 @@ async fn by_id(State(versions): State<Versions>, Path(id): Path<usize>) -> Respo
 }
 
 /// Starts a registry that has these Avro schemas.
-async fn start(subjects: &[(&str, Value)]) -> Registry {
+pub(super) async fn start(subjects: &[(&str, Value)]) -> Registry {
     let versions = (subjects.iter())
         .map(|(subject, schema)| (String::from(*subject), json!({"schema": schema.to_string()})));
     let versions: Versions = Arc::new(Mutex::new(versions.collect()));
@@ -68,7 +68,7 @@ async fn relation(registry: &Registry, topic: &str) -> Arc<Relation> {
     Arc::new(catalog.await.unwrap().topic(topic).unwrap().unwrap())
 }
 
-async fn read(reader: &mut Reader, input: &Input) -> String {
+pub(super) async fn read(reader: &mut Reader, input: &Input) -> String {
     let Formats { key, value } = reader.decoder.formats();
     for (format, bytes) in [(&key, &input.key), (&value, &input.value)] {
         if let Some(fetch) = bytes.as_ref().and_then(|bytes| format.fetch(Purpose::Reading(bytes)))
