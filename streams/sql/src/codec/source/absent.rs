@@ -1,13 +1,17 @@
 //! Warns about columns that no record has a field for, which are probably misspelt.
 //!
 //! Such a row cannot fail, because a valid record can omit `address2` and have `address1`.
+//!
+//! Also warns about a column that the schema of the records no longer has.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use connect_api::Schema;
 use sql_types::{Datum, Field};
 
 use super::payload::Payload;
+use crate::codec::connect::fields;
 
 /// The number of rows after which a column is reported even if no field has a similar name.
 const MAX_ROWS: usize = 1024;
@@ -18,6 +22,10 @@ pub(super) struct AbsentColumns {
     relation: String,
     columns: Vec<AbsentColumn>,
     rows: usize,
+    /// The columns that are read. Each is settled by a warning that it has left the schema.
+    watched: Vec<AbsentColumn>,
+    /// The schema of the last record that had one.
+    schema: Option<Schema>,
 }
 
 #[derive(Clone, Debug)]
@@ -35,7 +43,11 @@ impl AbsentColumns {
             slot,
             is_settled: Arc::default(),
         });
-        Self { relation: relation.to_owned(), columns: columns.collect(), rows: 0 }
+        let columns: Vec<_> = columns.collect();
+        let watched = (columns.iter())
+            .map(|column| AbsentColumn { is_settled: Arc::default(), ..column.clone() })
+            .collect();
+        Self { relation: relation.to_owned(), columns, rows: 0, watched, schema: None }
     }
 
     /// Takes note of a row that was read from `payload`. `declared` has all columns with a field.
@@ -49,6 +61,32 @@ impl AbsentColumns {
         if !self.columns.is_empty() {
             log(self.update(payload, declared, row));
         }
+        if let Payload::Json(_, Some(schema)) | Payload::Connect(_, Some(schema)) = payload
+            && self.schema.as_ref() != Some(schema)
+        {
+            log(self.change_schema(schema, row));
+        }
+    }
+
+    /// Returns a warning for each column that only the previous schema has a field for.
+    #[cold]
+    fn change_schema(&mut self, schema: &Schema, row: &[Option<Datum>]) -> Vec<String> {
+        let Some(previous) = self.schema.replace(schema.clone()) else { return Vec::new() };
+        let mut warnings = Vec::new();
+        for AbsentColumn { name, slot, is_settled } in &self.watched {
+            let is_in = |schema: &Schema| {
+                fields(schema).any(|(_, field)| field.name.eq_ignore_ascii_case(name))
+            };
+            let is_removed = row[*slot].is_none() && is_in(&previous) && !is_in(schema);
+            if is_removed && !is_settled.swap(true, Ordering::Relaxed) {
+                warnings.push(format!(
+                    "column \"{name}\" of \"{}\" is null, because the schema of the records no \
+                     longer has such a field; if it was renamed or dropped, edit the SQL",
+                    self.relation
+                ));
+            }
+        }
+        warnings
     }
 
     /// Returns the warnings that are due after this row.
@@ -114,6 +152,7 @@ fn log(warnings: Vec<String>) {
 
 #[cfg(test)]
 mod tests {
+    use connect_api::{SchemaBuilder, Type as Physical};
     use sql_types::Type;
 
     use super::*;
@@ -136,5 +175,20 @@ mod tests {
         assert_eq!(warnings.len(), 1);
         assert!(warnings[0].starts_with("column \"line2\" of \"orders\""), "{warnings:?}");
         assert!(absent.columns.is_empty());
+    }
+
+    #[test]
+    fn warns_once_about_a_column_that_leaves_the_schema() {
+        let [old, new] = ["amount", "price"].map(|name| {
+            let field = SchemaBuilder::new(Physical::Int32).build();
+            SchemaBuilder::structure().field(name, field).build()
+        });
+        let declared = [Field::new("amount", Type::Int4)];
+        let mut absent = AbsentColumns::new("orders", declared.iter().zip(0..));
+        assert!(absent.change_schema(&new, &[None]).is_empty());
+        for expected in [1, 0] {
+            assert!(absent.change_schema(&old, &[Some(Datum::Null)]).is_empty());
+            assert_eq!(absent.change_schema(&new, &[None]).len(), expected);
+        }
     }
 }
