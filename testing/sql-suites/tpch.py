@@ -85,7 +85,7 @@ def evaluate(connection: Connection, query: str) -> Expected:
     return Expected(required, allowed, min(size, allowed.total()))
 
 
-def manifest(queries: dict[str, str], database_port: int, apps: int) -> str:
+def manifest(queries: dict[str, str], database_port: int) -> str:
     def resource(kind: str, name: str, spec: dict[str, object]) -> str:
         parent = {"Cluster": {}, "Connector": {"connectRef": {"name": "tpch"}}}.get(
             kind, {"clusterRef": {"name": "tpch"}}
@@ -134,10 +134,8 @@ def manifest(queries: dict[str, str], database_port: int, apps: int) -> str:
         resource("Connect", "tpch", {}),
         *(resource("Topic", name, topic) for name in topics),
         resource("Connector", "tpch", {"class": connector, "config": capture}),
+        resource("StreamsApp", "tpch", app | {"sql": "\n".join(inputs + outputs)}),
     ]
-    for index in range(apps):
-        sql = "\n".join(inputs + outputs[index::apps])
-        resources.append(resource("StreamsApp", f"tpch-{index}", app | {"sql": sql}))
     return "\n---\n".join(resources)
 
 
@@ -266,7 +264,7 @@ def run(options: argparse.Namespace, directory: Path) -> bool:
         workload = Workload(connection, options.seed)
 
         vltava = Vltava(options.vltava, directory)
-        vltava.manifest.write_text(manifest(queries, port, options.apps))
+        vltava.manifest.write_text(manifest(queries, port))
         started = time.monotonic()
         vltava.start()
         stack.callback(vltava.kill)
@@ -306,12 +304,6 @@ def main() -> int:
         "--seed", type=int, default=1, help="seed of the transactions and the delays before kills"
     )
     parser.add_argument("--kills", type=int, default=3, help="number of SIGKILLs")
-    parser.add_argument(
-        "--apps",
-        type=int,
-        default=1,
-        help="number of StreamsApps among which the views are divided",
-    )
     parser.add_argument(
         "--view", action="append", help="run only this view, such as q7; may be repeated"
     )

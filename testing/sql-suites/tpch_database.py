@@ -3,12 +3,12 @@
 import random
 from importlib.resources import files
 from pathlib import Path
-from typing import Any
+from typing import Any, TypeAlias
 
 import duckdb
 import psycopg
 
-Connection = psycopg.Connection[tuple[Any, ...]]
+Connection: TypeAlias = psycopg.Connection[tuple[Any, ...]]
 
 PRIMARY_KEYS = {
     "region": ["r_regionkey"],

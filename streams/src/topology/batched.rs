@@ -141,6 +141,7 @@ impl Topology {
     /// Builds the topology in which batch processors execute `graph`.
     pub(crate) fn of_batch_graph(graph: BatchGraph) -> Result<Topology, TopologyError> {
         let mut builder = GraphBuilder::new();
+        builder.is_batch_graph = true;
         for store in &graph.stores {
             builder.add_store(StoreDefinition::key_value(&store.name, Serde::Bytes, Serde::Bytes));
         }

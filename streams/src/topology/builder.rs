@@ -63,6 +63,9 @@ pub struct GraphBuilder {
     stores_by_name: BTreeMap<Str, usize>,
     pub(crate) globals: super::global::Globals,
     pub(crate) lookups: super::lookups::Lookups,
+    /// Whether [`MAX_NODES`] is lifted. Records do not traverse the nodes of a batch graph, and its
+    /// planner has a limit.
+    pub(super) is_batch_graph: bool,
     /// The first error, deferred to [`GraphBuilder::build`] so that DSL calls can be chained.
     error: Option<TopologyError>,
 }
@@ -89,7 +92,7 @@ impl GraphBuilder {
         if !self.names.insert(node.name.clone()) {
             self.fail(TopologyError::DuplicateName(node.name.clone()));
         }
-        if self.nodes.len() >= MAX_NODES {
+        if !self.is_batch_graph && self.nodes.len() >= MAX_NODES {
             self.fail(TopologyError::TooManyNodes);
             return NodeId(0);
         }

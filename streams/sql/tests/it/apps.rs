@@ -144,6 +144,20 @@ fn renamed_column_rewrites_an_updating_output() {
 }
 
 #[test]
+fn app_can_have_more_than_500_steps() {
+    let view = |n| {
+        format!("CREATE MATERIALIZED VIEW v{n} AS SELECT customer FROM orders WHERE amount = {n};")
+    };
+    let views: Vec<_> = (0..300).map(view).collect();
+    let statements = [ORDERS, &views.concat()];
+    let topology = compile(&spec(&statements, json!({})));
+    assert!(topology.nodes().len() > 500);
+    assert!(graph_svg(&topology, "app").contains("v299"));
+    let expect = json!([{"to": "v299", "value": {"customer": "a"}}]);
+    assert_passes(&statements, json!([order("a", 299)]), expect);
+}
+
+#[test]
 fn diagram_has_topics_and_operators() {
     let svg = graph_svg(&compile(&spec(&[ORDERS, TOTALS], json!({}))), "app");
     assert!(["orders", "totals", "Aggregate"].iter().all(|name| svg.contains(name)), "{svg}");
