@@ -21,6 +21,11 @@ pub(crate) use self::enabled::{Schemas, topics};
 /// The path of the statements in a spec.
 pub(crate) const PATH: &str = "sql";
 
+/// The usual reasons why a topic has no registered schema, as remedies.
+pub(crate) const UNREGISTERED_HINT: &str = "use the topic's full name, such as shop.public.orders, \
+    and a converter that registers schemas, such as AvroConverter, or declare the columns; an empty \
+    table or topic has no schema until its first record";
+
 /// The topics that SQL statements name.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Topics {
@@ -34,10 +39,7 @@ pub(crate) struct Topics {
 #[derive(Clone, Debug, thiserror::Error)]
 #[cfg_attr(not(feature = "sql"), expect(dead_code, reason = "only the SQL engine loads schemas"))]
 pub(crate) enum LoadError {
-    #[error(
-        "topic \"{0}\" has no registered schema; produce a record to it, correct the name, or \
-         declare its columns with CREATE SOURCE"
-    )]
+    #[error("topic \"{0}\" has no registered schema; {UNREGISTERED_HINT}")]
     Unregistered(String),
     #[error("the schema registry is unavailable: {0}")]
     Unavailable(String),
@@ -54,4 +56,17 @@ pub(crate) fn topics_if_schemas_needed(spec: &AppSpec) -> Option<Topics> {
 /// Returns the path of the field that defines an app's topology.
 pub(crate) fn topology_path(spec: &AppSpec) -> &'static str {
     if spec.sql.is_some() { PATH } else { "pipelines" }
+}
+
+#[cfg(all(test, feature = "sql"))]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn missing_schema_error_names_the_topic_and_the_usual_causes() {
+        let message = LoadError::Unregistered("customers".to_owned()).to_string();
+        for part in ["\"customers\"", "full name", "converter", "declare", "empty table"] {
+            assert!(message.contains(part), "{message}");
+        }
+    }
 }

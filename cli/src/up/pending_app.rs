@@ -81,7 +81,8 @@ impl PendingApp {
         }
         self.compile().await.map_err(|error| match error {
             CompileError::Load(LoadError::Unregistered(topic)) if !is_input_complete => {
-                Status::reconciling(format!("waiting for a schema of topic '{topic}'"))
+                let hint = app_sql::UNREGISTERED_HINT;
+                Status::reconciling(format!("waiting for a schema of topic '{topic}'; {hint}"))
             }
             CompileError::Load(error @ LoadError::Unavailable(_)) => {
                 Status::reconciling(error.to_string())
