@@ -444,14 +444,15 @@ impl<'a> Edit<'a> {
         next
     }
 
-    /// Returns the ids of the outputs that hold rows. Warns of recreated ones outside `scope`.
+    /// Returns the ids of the outputs that are views or hold rows. Warns of recreated ones outside
+    /// `scope`.
     fn check_table_ids(&mut self, scope: Option<&Scope>) -> BTreeMap<String, String> {
         let mut ids = BTreeMap::new();
         for (topic, output) in &self.topology.provenance.outputs {
             let Some(id) = self.observed.ids.get(topic) else {
                 continue;
             };
-            if !self.holds_rows(topic) {
+            if !self.holds_rows(topic) && !self.topology.has_views() {
                 continue;
             }
             let is_recreated = self.stored.table_ids.get(topic).is_some_and(|old| old != id);

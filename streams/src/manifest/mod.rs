@@ -127,7 +127,7 @@ pub(crate) struct Manifest {
     /// The topic ids of a SQL app's updating views, and of the inputs of those and of its stores.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     view_topic_ids: BTreeMap<String, String>,
-    /// The topic ids of the current version's outputs that hold rows.
+    /// The topic ids of the current version's outputs that are views or hold rows.
     #[serde(default)]
     table_ids: BTreeMap<String, String>,
     /// The partition counts of the topics of updating SQL views, by topic id.

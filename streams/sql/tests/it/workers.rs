@@ -233,6 +233,22 @@ async fn view_without_state_continues_after_its_input_is_recreated() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn reports_the_recreated_topic_of_an_append_only_view() {
+    let cluster = Cluster::start(&["orders", "large"]).await;
+    cluster.produce("orders", orders(6)).await;
+    let running = cluster.run(&[ORDERS, &filter("large", 1)]).await;
+    running.catch_up().await;
+    assert!(running.worker.data_problems().is_empty());
+    running.worker.shutdown().await;
+
+    cluster.recreate("large").await;
+    let running = cluster.run(&[ORDERS, &filter("large", 1)]).await;
+    running.catch_up().await;
+    assert_eq!(running.worker.data_problems().problems()[0].reason, "IncompleteEdit");
+    running.worker.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn reset_from_the_manifest_lets_the_app_read_a_recreated_input() {
     let cluster = Cluster::start(&["orders", "totals"]).await;
     let admin = cluster.client.admin();
