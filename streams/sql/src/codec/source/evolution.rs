@@ -5,8 +5,9 @@
 //! | Has a higher id | The task stops | The task stops |
 //! | Is any other | The column is null | The record fails if its value would change |
 //!
-//! A restart compiles the app with the latest schema, so the record that stopped it is then in the
-//! second row. Each schema is compared once. Only the last case adds work for each record.
+//! A restart compiles the app with the subject's latest schema. The record that stopped it is then
+//! in the second row, unless that schema has a lower id, as after a deleted version. A declared
+//! column is never checked. Each schema is compared once. Only the last case adds work per record.
 
 use bytes::Bytes;
 use connect_api::{Role, Schema};
@@ -247,8 +248,9 @@ fn is_unchanged(written: (&Datum, &Type), converted: (&Datum, &Type), zone: &Zon
 #[cold]
 fn changed_type(column: &Field) -> Error {
     let message = format!("a new schema has changed the type of column \"{}\"", column.name);
-    Error::new(SqlState::DatatypeMismatch, message)
-        .with_hint("restart the app, which compiles it with the latest schema")
+    Error::new(SqlState::DatatypeMismatch, message).with_hint(
+        "restart the app, which compiles it with the latest schema, or declare the column next to *",
+    )
 }
 
 #[cold]
@@ -256,6 +258,6 @@ fn removed(column: &Field) -> Error {
     let message = format!("a new schema has no column \"{}\"", column.name);
     Error::new(SqlState::UndefinedColumn, message).with_hint(
         "remove or rename the column in the SQL, and restart the app, which compiles it with the \
-         latest schema",
+         latest schema; or declare the column next to *",
     )
 }
