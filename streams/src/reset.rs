@@ -41,6 +41,12 @@ pub enum ResetError {
     Client(#[from] ClientError),
 }
 
+impl From<runtime::UnreadableManifest> for ResetError {
+    fn from(error: runtime::UnreadableManifest) -> Self {
+        Self::Manifest { reason: error.reason, is_retriable: error.is_retriable }
+    }
+}
+
 impl ResetError {
     /// Whether the same reset may succeed later.
     pub fn is_retriable(&self) -> bool {

@@ -13,7 +13,7 @@ use crate::manifest::{self, Contents, Edit, Manifest, Observed, Rebuild, Scope, 
 use crate::platform::{Admin, Client, RealClient, planted, runtime_client, timeout};
 use crate::task::Reason;
 use crate::watermark::Stamp;
-use crate::{Input, ResetError, Topology};
+use crate::{Input, Topology};
 use client::{ClientError, ConsumerRecord, OffsetSpec};
 use protocol::ErrorCode;
 use std::collections::{BTreeMap, BTreeSet};
@@ -61,14 +61,20 @@ impl Topology {
     }
 }
 
+/// The reason that [`read_manifest`] has failed.
+pub(crate) struct UnreadableManifest {
+    pub(crate) reason: String,
+    pub(crate) is_retriable: bool,
+}
+
 /// Returns the manifest of an app that is to be reset, if it has one.
 pub(crate) async fn read_manifest(
     client: &RealClient,
     application_id: &str,
-) -> Result<Option<Manifest>, ResetError> {
+) -> Result<Option<Manifest>, UnreadableManifest> {
     let Some(client) = runtime_client(client) else { return Ok(None) };
     let mut topic = ManifestTopic::new(client, application_id);
-    let stored = Box::pin(topic.read()).await.map_err(|error| ResetError::Manifest {
+    let stored = Box::pin(topic.read()).await.map_err(|error| UnreadableManifest {
         reason: error.to_string(),
         is_retriable: !error.is_final() && !error.is_forbidden(),
     })?;

@@ -93,7 +93,7 @@ mod worker;
 
 pub use config::{StartError, WorkerConfig};
 pub use edit::EditPreview;
-pub(crate) use edit::{read_manifest, record_reset};
+pub(crate) use edit::{UnreadableManifest, read_manifest, record_reset};
 pub use partition_check::PartitionsError;
 pub use status::{InputStatus, StandbyStatus, TaskStatus, WorkerState, WorkerStatus};
 pub use worker::{Stopped, Worker, WorkerHandle};
