@@ -1,5 +1,6 @@
 //! `vltava produce`: produces records from standard input.
 
+use std::collections::VecDeque;
 use std::process::ExitCode;
 
 use anyhow::{Context, bail};
@@ -72,33 +73,49 @@ pub(crate) async fn run(args: ProduceArgs) -> anyhow::Result<ExitCode> {
         ProducerConfig { compression: args.compression.into(), ..ProducerConfig::default() };
     let producer = Producer::new(&client, config);
     let mut input = Lines::stdin();
-    let mut in_flight = std::collections::VecDeque::new();
+    let mut in_flight = VecDeque::new();
     while let Some((number, mut line)) = input.read().await? {
         let is_json = matches!(args.value_format, Format::Json);
-        if is_json && number == 1 {
+        if number == 1 && !matches!(args.value_format, Format::String) {
             line = line.strip_prefix(BYTE_ORDER_MARK).unwrap_or(line);
         }
         if is_json && line.trim_ascii().is_empty() {
             continue;
         }
-        let record = record(&args, line).with_context(|| format!("line {number}"))?;
+        let record = match record(&args, line) {
+            Ok(record) => record,
+            Err(error) => {
+                finish(producer, in_flight, &args.topic).await?;
+                let written = if number > 1 { " (all earlier lines were written)" } else { "" };
+                return Err(error.context(format!("line {number}{written}")));
+            }
+        };
         in_flight.push_back(producer.send(record).await?);
-        if in_flight.len() > MAX_IN_FLIGHT {
-            await_delivery(in_flight.pop_front(), &args.topic).await?;
+        if in_flight.len() > MAX_IN_FLIGHT
+            && let Some(oldest) = in_flight.pop_front()
+        {
+            await_delivery(oldest, &args.topic).await?;
         }
     }
-    producer.flush().await?;
-    while let Some(delivery) = in_flight.pop_front() {
-        await_delivery(Some(delivery), &args.topic).await?;
-    }
-    producer.close().await?;
+    finish(producer, in_flight, &args.topic).await?;
     Ok(ExitCode::SUCCESS)
 }
 
-async fn await_delivery(delivery: Option<Delivery>, topic: &str) -> anyhow::Result<()> {
-    if let Some(delivery) = delivery {
-        delivery.await.with_context(|| format!("cannot write to topic '{topic}'"))?;
+/// Waits until every record is acknowledged, and closes the producer.
+async fn finish(
+    producer: Producer,
+    in_flight: VecDeque<Delivery>,
+    topic: &str,
+) -> anyhow::Result<()> {
+    producer.flush().await?;
+    for delivery in in_flight {
+        await_delivery(delivery, topic).await?;
     }
+    Ok(producer.close().await?)
+}
+
+async fn await_delivery(delivery: Delivery, topic: &str) -> anyhow::Result<()> {
+    delivery.await.with_context(|| format!("cannot write to topic '{topic}'"))?;
     Ok(())
 }
 

@@ -138,15 +138,16 @@ async fn alter(admin: &Admin, args: AlterArgs) -> anyhow::Result<()> {
         let checked = check_resets(admin, &args.topic, &args.resets).await;
         checked.with_context(|| format!("cannot change topic '{}'", args.topic))?;
     }
-    if let Some(total) = args.partitions {
-        report(admin.create_partitions(&[(args.topic.clone(), total)]).await?, "grow")?;
-    }
     let sets = args.configs.into_iter().map(|(key, value)| (key, ConfigOp::Set(value)));
     let ops: Vec<_> =
         sets.chain(args.resets.into_iter().map(|key| (key, ConfigOp::Delete))).collect();
     if !ops.is_empty() {
         let context = || format!("cannot change topic '{}'", args.topic);
         admin.alter_topic_configs(&args.topic, ops).await.with_context(context)?;
+    }
+    // Added partitions cannot be removed, so they come last.
+    if let Some(total) = args.partitions {
+        report(admin.create_partitions(&[(args.topic.clone(), total)]).await?, "grow")?;
     }
     Ok(())
 }

@@ -1,6 +1,6 @@
 //! The everyday tools against a running platform.
 
-use crate::process::{Process, run_ok, vltava};
+use crate::process::{Process, run_ok, vltava, vltava_with_stdin};
 
 #[test]
 fn topics_records_and_groups() {
@@ -182,6 +182,29 @@ fn alter_rejects_reset_of_unknown_setting() {
         !output.status.success() && stderr.contains("did you mean 'retention.ms'?"),
         "{stderr}"
     );
+}
+
+#[test]
+fn alter_adds_no_partitions_if_a_setting_is_invalid() {
+    let up = Process::up(["--ephemeral"]);
+    let kafka = up.bootstrap();
+    run_ok(&["topic", "create", "visits", "-p", "1", "-b", &kafka], "");
+    let alter = ["topic", "alter", "visits", "-p", "4", "-b", &kafka, "--config"];
+    assert!(!vltava(&[&alter[..], &["retention.ms=abc"]].concat()).status.success());
+    run_ok(&[&alter[..], &["retention.ms=60000"]].concat(), "");
+}
+
+#[test]
+fn produce_writes_the_lines_before_an_invalid_one() {
+    let up = Process::up(["--ephemeral"]);
+    let kafka = up.bootstrap();
+    run_ok(&["topic", "create", "numbers", "-p", "1", "-b", &kafka], "");
+    let produce = ["produce", "numbers", "--value-format", "json", "-b", &kafka];
+    let output = vltava_with_stdin(&produce, "1\n2\n{bad\n4\n");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(!output.status.success() && stderr.contains("line 3 (all earlier"), "{stderr}");
+    let records = run_ok(&["consume", "numbers", "--from-beginning", "--exit", "-b", &kafka], "");
+    assert_eq!(records, "1\n2\n");
 }
 
 #[test]
