@@ -144,6 +144,7 @@ impl Desired {
         desired.add_topics(loaded.topics, &mut references);
         desired.add_connectors(loaded.connectors, &mut references);
         desired.add_apps(loaded.apps, &mut references);
+        desired.reject_file_loops();
         desired.add_archive_objects(loaded.archive, &mut references);
         desired
     }

@@ -1,4 +1,4 @@
-//! Detects input files that were edited before a run with `--once`.
+//! Detects input files that were edited or renamed before a run with `--once`.
 //!
 //! A file source would miss the edit, or read the whole file again and count its lines twice. A
 //! file that was appended to, or replaced with mostly new lines, is ordinary input. An edit of a very
@@ -10,11 +10,15 @@ use std::io::{self, BufRead, BufReader, Read};
 use std::path::{Path, PathBuf};
 
 use connect::connectors::file::READ_AGAIN;
+use connect::connectors::file::identity::most;
+use crds::connector::resource::ConnectorSpec;
 use serde::{Deserialize, Serialize};
 
 use super::desired::Desired;
-use super::object::{Kind, ObjectKey};
-use super::reconcile::file;
+use super::object::{Declared, Kind, ObjectKey};
+use super::platform::Platform;
+use super::reconcile::{connector, file};
+use super::relocation;
 use super::state_file::{self, StateFileError};
 use super::status::Status;
 
@@ -22,11 +26,27 @@ pub(super) const FILE: &str = "inputs.json";
 /// Number of lines from which the similarity of two versions is estimated.
 const SAMPLE_LINES: usize = 64;
 
+/// The file that a source has last read. [`FILE`] has one for each connector name.
+#[derive(Debug, Serialize, Deserialize)]
+struct Input {
+    path: String,
+    topics: Vec<String>,
+    summary: Summary,
+}
+
+impl Input {
+    fn has_topic_of(&self, source: &Declared<ConnectorSpec>) -> bool {
+        connector::outputs(source).iter().any(|topic| self.topics.contains(topic))
+    }
+}
+
 /// A summary of the first `length` bytes of a file.
 #[derive(Debug, Default, Serialize, Deserialize)]
 struct Summary {
     length: u64,
     checksum: u64,
+    /// The checksum of the last bytes, which a source compares to recognize its file.
+    end_checksum: u32,
     /// The lowest checksums of single lines, so that similar files sample the same lines.
     sample: BTreeSet<u32>,
 }
@@ -36,6 +56,7 @@ impl Summary {
         let mut content = BufReader::new(content);
         let mut summary = Self::default();
         let mut line = Vec::new();
+        let mut end = Vec::new();
         while content.read_until(b'\n', &mut line)? > 0 {
             let checksum = crc_fast::crc32_iscsi(&line);
             summary.length += line.len() as u64;
@@ -45,16 +66,26 @@ impl Summary {
             if summary.sample.len() > SAMPLE_LINES {
                 summary.sample.pop_last();
             }
-            line.clear();
+            end.append(&mut line);
+            end.drain(..end.len() - most(summary.length));
         }
+        summary.end_checksum = crc_fast::crc32_iscsi(&end);
         Ok(summary)
     }
 
-    /// Returns whether `content` starts with other bytes than these, but with most of the lines.
+    /// Returns whether `content` starts with other bytes than these, but has most of the lines or
+    /// the same end.
     fn is_edited_in(&self, content: impl Read) -> io::Result<bool> {
         let current = Self::of(content.take(self.length))?;
         let common = self.sample.intersection(&current.sample).count();
-        Ok(current.checksum != self.checksum && 2 * common > self.sample.len())
+        let is_similar =
+            2 * common > self.sample.len() || current.end_checksum == self.end_checksum;
+        Ok(current.checksum != self.checksum && is_similar)
+    }
+
+    /// Returns whether `content` starts with these bytes, and there are any.
+    fn is_repeated_in(&self, content: impl Read) -> io::Result<bool> {
+        Ok(self.length > 0 && Self::of(content.take(self.length))?.checksum == self.checksum)
     }
 }
 
@@ -76,18 +107,20 @@ pub(super) fn record(
     statuses: &BTreeMap<ObjectKey, Status>,
     max_bytes: u64,
 ) -> Result<(), StateFileError> {
-    let mut summaries: BTreeMap<String, Summary> = state_file::read_json(data_dir, FILE)?;
-    for connector in desired.connectors.values() {
-        let status = statuses.get(&ObjectKey::new(Kind::Connector, &connector.name));
+    let mut inputs: BTreeMap<String, Input> = state_file::read_json(data_dir, FILE)?;
+    for source in desired.connectors.values() {
+        let status = statuses.get(&ObjectKey::new(Kind::Connector, &source.name));
         if status.is_some_and(Status::is_ready)
-            && let Some(path) = file::running_source_path(connector)
+            && let Some(path) = file::running_source_path(source)
             && path.metadata().is_ok_and(|metadata| metadata.len() <= max_bytes)
             && let Ok(summary) = open(&path).and_then(Summary::of)
         {
-            summaries.insert(path.display().to_string(), summary);
+            let path = path.display().to_string();
+            let topics = connector::outputs(source);
+            inputs.insert(source.name.clone(), Input { path, topics, summary });
         }
     }
-    state_file::write_json(data_dir, FILE, &summaries)
+    state_file::write_json(data_dir, FILE, &inputs)
 }
 
 /// Deletes the record, because a run without `--once` accepts edits, and may end abruptly.
@@ -98,17 +131,76 @@ pub(super) fn forget(data_dir: &Path) -> Result<(), StateFileError> {
     state_file::remove(data_dir, FILE)
 }
 
-/// Returns a running source's file that was edited since it was recorded.
+/// Returns the recorded input of `source`, or else those of removed connectors that wrote its topic.
+fn earlier_inputs<'a>(
+    inputs: &'a BTreeMap<String, Input>,
+    desired: &Desired,
+    source: &Declared<ConnectorSpec>,
+) -> Vec<&'a Input> {
+    if let Some(own) = inputs.get(&source.name) {
+        return vec![own];
+    }
+    let removed = inputs.iter().filter(|(name, _)| !desired.connectors.contains_key(*name));
+    removed.map(|(_, input)| input).filter(|input| input.has_topic_of(source)).collect()
+}
+
+/// Describes a running source's file that was edited since it was recorded, in any directory.
 ///
 /// # Errors
 /// If the record cannot be read.
-pub(super) fn find(data_dir: &Path, desired: &Desired) -> Result<Option<PathBuf>, StateFileError> {
-    let summaries: BTreeMap<String, Summary> = state_file::read_json(data_dir, FILE)?;
-    Ok(desired.connectors.values().filter_map(file::running_source_path).find(|path| {
-        summaries.get(&path.display().to_string()).is_some_and(|summary| {
-            open(path).and_then(|file| summary.is_edited_in(file)).unwrap_or(false)
-        })
-    }))
+pub(super) fn find_edited(
+    data_dir: &Path,
+    desired: &Desired,
+) -> Result<Option<String>, StateFileError> {
+    let inputs = state_file::read_json(data_dir, FILE)?;
+    for source in desired.connectors.values() {
+        let Some(path) = file::running_source_path(source) else { continue };
+        for input in earlier_inputs(&inputs, desired, source) {
+            if Path::new(&input.path).file_name() == path.file_name()
+                && open(&path).and_then(|file| input.summary.is_edited_in(file)).unwrap_or(false)
+            {
+                return Ok(Some(format!(
+                    "{} was edited after an earlier run read it",
+                    path.display()
+                )));
+            }
+        }
+    }
+    Ok(None)
+}
+
+/// Describes a file whose first lines are in its topic already, although its source has no offset.
+/// That happens after the file or the connector was renamed.
+///
+/// # Errors
+/// If the record cannot be read.
+pub(super) async fn find_repeated(
+    platform: &Platform,
+    desired: &Desired,
+) -> Result<Option<String>, StateFileError> {
+    let Some(worker) = platform.connect.native() else { return Ok(None) };
+    let inputs: BTreeMap<String, Input> = state_file::read_json(&platform.env.data_dir, FILE)?;
+    for source in desired.connectors.values() {
+        let Some(path) = file::running_source_path(source) else { continue };
+        if inputs.get(&source.name).is_some_and(|own| Path::new(&own.path) == path) {
+            continue;
+        }
+        for input in earlier_inputs(&inputs, desired, source) {
+            if input.has_topic_of(source)
+                && open(&path).and_then(|file| input.summary.is_repeated_in(file)).unwrap_or(false)
+                && !relocation::has_offset(&worker.herder(), &source.name, &path).await
+            {
+                return Ok(Some(format!(
+                    "Connector/{} would read {} from its start, although an earlier run read the \
+                     same lines from {}",
+                    source.name,
+                    path.display(),
+                    input.path,
+                )));
+            }
+        }
+    }
+    Ok(None)
 }
 
 /// Returns the files that their sources have read again from the start in this run.
@@ -141,6 +233,7 @@ mod tests {
             (original.replace("1,499,9.90", "1,499,19.90"), true),
             (original.replace("1,7,9.90\n", ""), true),
             (original.replace('\n', "\r\n"), true),
+            (original.replacen("9.90", "9.50", 400), true),
             (rows(2).replace('\n', "\r\n"), false),
         ] {
             assert_eq!(summary.is_edited_in(content.as_bytes()).unwrap(), is_edit, "{content}");

@@ -37,6 +37,7 @@ mod drops;
 mod edited_inputs;
 mod engine;
 mod failures;
+mod file_loops;
 pub(crate) mod files;
 mod inventory;
 #[cfg(feature = "java")]
@@ -169,19 +170,9 @@ pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result
     if config.once || config.reset {
         check_files(&desired, &inventory, terminal)?;
     }
-    if config.once
-        && !config.reset
-        && let Some(path) = edited_inputs::find(&data_dir, &desired)?
-    {
-        let mut error = format!(
-            "{} was edited after an earlier run read it, so the results would be wrong; undo the \
-             edit, or accept it with one run without --once",
-            path.display(),
-        );
-        if reset::is_advisable(&desired, &inventory.settings) {
-            error.push_str(&format!(", or start afresh: {}", command_line(Some(RESET_FLAG))));
-        }
-        anyhow::bail!("{error}");
+    let checks_inputs = config.once && !config.reset;
+    if checks_inputs && let Some(problem) = edited_inputs::find_edited(&data_dir, &desired)? {
+        return Err(input_error(&problem, &desired, &inventory));
     }
     last_registry.map_or(Ok(()), |last| last.check_address(&desired))?;
     let registry = registry::free_address(registry, desired.needs_registry_port(last_registry))?;
@@ -219,7 +210,13 @@ pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result
         }
         started => started?,
     };
+    relocation::copy_offsets(&platform, &desired, &inventory).await;
     let services = async {
+        if checks_inputs
+            && let Some(problem) = edited_inputs::find_repeated(&platform, &desired).await?
+        {
+            return Err(input_error(&problem, &desired, &inventory));
+        }
         let bootstrap = &platform.running.broker_address;
         let rest = proxy.start(&config, bootstrap).await?;
         let web = config.has_console.then(|| WebConsole::start(&config, bootstrap));
@@ -233,7 +230,6 @@ pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result
             return Err(error);
         }
     };
-    relocation::copy_offsets(&platform, &desired, &inventory).await;
     let mut display = Display::new(terminal.clone());
     display.platform(
         &platform.running.client_address,
@@ -276,6 +272,18 @@ fn check_files(
         command_line(None),
     );
     Ok(())
+}
+
+/// Returns the error for a `problem` with an input file, with the ways to continue.
+fn input_error(problem: &str, desired: &Desired, inventory: &Inventory) -> anyhow::Error {
+    let mut error = format!(
+        "{problem}, so the results would be wrong; undo the change, or accept it with one run \
+         without --once"
+    );
+    if reset::is_advisable(desired, &inventory.settings) {
+        error.push_str(&format!(", or start afresh: {}", command_line(Some(RESET_FLAG))));
+    }
+    anyhow::Error::msg(error)
 }
 
 /// Returns this process's command line for a shell, with `flag` unless it is already there.

@@ -80,6 +80,13 @@ pub(super) fn relocation(
     Some(if old.exists() { Relocation::MaybeCopied(to) } else { Relocation::Moved(to) })
 }
 
+/// Returns whether the source `name` has an offset for the file at `path`, under any spelling.
+pub(super) async fn has_offset(herder: &Herder, name: &str, path: &Path) -> bool {
+    let offsets = herder.offsets(name).await.unwrap_or_default();
+    let mut files = offsets.iter().filter_map(|offset| offset.partition.get(FILENAME)?.as_str());
+    files.any(|stored| file::is_same_file(Path::new(stored), path))
+}
+
 /// Returns whether `to` has no offset yet, and can take that of `from`.
 async fn is_new_copy(herder: &Herder, name: &str, from: &str, to: &Path) -> bool {
     let offsets = herder.offsets(name).await.unwrap_or_default();

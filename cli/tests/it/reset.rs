@@ -167,3 +167,33 @@ fn once_ends_with_a_warning_if_input_was_read_again() {
     let (_, ending) = stderr.split_once("done: ").expect(&stderr);
     assert!(ending.contains("read again from its start") && ending.contains("--reset"), "{stderr}");
 }
+
+#[test]
+fn renamed_input_or_connector_is_rejected() {
+    let example = Example::copy("wordcount");
+    assert_runs(&example, &[]);
+    let source = example.read("source.yaml");
+    let lines = example.read("lines.txt");
+    example.write("renamed.txt", &lines);
+    for (old, new) in [("lines.txt", "renamed.txt"), ("read-lines", "renamed")] {
+        example.write("source.yaml", &source.replace(old, new));
+        let (code, stderr) = run(&example, &[]);
+        assert!(code == Some(1) && stderr.contains("read the same lines from"), "{stderr}");
+    }
+
+    example.write("next.txt", "other lines\n");
+    example.write("source.yaml", &source.replace("lines.txt", "next.txt"));
+    assert_runs(&example, &[]);
+    let expected = count_words(&format!("{lines}other lines"));
+    assert_eq!(last_counts(&example.read("counts.txt")), expected);
+}
+
+#[test]
+fn sink_that_writes_its_own_input_is_rejected() {
+    let example = Example::copy("wordcount");
+    let lines = example.read("lines.txt");
+    example.write("sink.yaml", &example.read("sink.yaml").replace("counts.txt", "./lines.txt"));
+    let (code, stderr) = run(&example, &[]);
+    assert!(code == Some(1) && stderr.contains("read-lines reads this file"), "{stderr}");
+    assert_eq!(example.read("lines.txt"), lines);
+}

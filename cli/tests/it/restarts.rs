@@ -49,11 +49,12 @@ fn does_not_reread_a_moved_or_copied_project() {
         std::fs::rename(example.path(name), example.path("first").join(name))
             .expect("rename the path");
     }
-    let run = |dir: &str| {
+    let run_with = |dir: &str, flags: &[&str]| {
         let dir = example.path(dir).display().to_string();
         let data = format!("{dir}/data");
-        Process::up(["-f", &dir, "--data-dir", &data, "--once"]).wait()
+        Process::up(["-f", &dir, "--data-dir", &data, "--once"].iter().chain(flags)).wait()
     };
+    let run = |dir: &str| run_with(dir, &[]);
     assert!(run("first").0.success());
     std::fs::rename(example.path("first"), example.path("second")).expect("rename the path");
     let (status, stderr) = run("second");
@@ -78,8 +79,16 @@ fn does_not_reread_a_moved_or_copied_project() {
         "fourth/lines.txt",
         &format!("quicksilver {}", &example.read("third/lines.txt")[12..]),
     );
+    let (status, stderr) = run("fourth");
+    assert!(!status.success() && stderr.contains("lines.txt was edited"), "{stderr}");
+    std::fs::remove_file(example.path("fourth/data/inputs.json")).expect("accept the edit");
     assert!(run("fourth").0.success());
     assert_eq!(last_counts(&example.read("fourth/counts.txt"))["quicksilver"], 1);
+
+    let (status, stderr) = run_with("fourth", &["--reset"]);
+    assert!(status.success(), "{stderr}");
+    let expected = count_words(&example.read("fourth/lines.txt"));
+    assert_eq!(last_counts(&example.read("fourth/counts.txt")), expected);
 }
 
 #[test]

@@ -122,7 +122,7 @@ fn normalize(path: &Path) -> PathBuf {
 
 /// Returns whether two absolute paths have the same directory and name. A symlink counts as a
 /// different file because its target can change.
-fn is_same_file(one: &Path, other: &Path) -> bool {
+pub(crate) fn is_same_file(one: &Path, other: &Path) -> bool {
     let dir = |path: &Path| path.parent()?.canonicalize().ok();
     one.is_absolute()
         && other.is_absolute()

@@ -1,0 +1,55 @@
+//! Rejects a file sink that appends to the input of its own pipeline, which would grow indefinitely.
+
+use std::collections::BTreeSet;
+
+use crds::ConnectorState;
+
+use super::desired::Desired;
+use super::object::{Kind, ObjectKey};
+use super::reconcile::connector;
+use super::reconcile::file::{self, FileRole};
+
+impl Desired {
+    /// Rejects every running sink whose file is the source of its topics.
+    pub(super) fn reject_file_loops(&mut self) {
+        let mut errors = Vec::new();
+        for sink in self.connectors.values() {
+            let Some(path) = file::path_for(sink, FileRole::Sink) else { continue };
+            let inputs = connector::inputs(sink);
+            let source = self.connectors.values().find(|source| {
+                file::running_source_path(source).as_ref() == Some(&path)
+                    && self
+                        .downstream(connector::outputs(source))
+                        .iter()
+                        .any(|it| inputs.contains(it))
+            });
+            if let Some(source) = source
+                && sink.spec.state == ConnectorState::Running
+            {
+                let message = format!(
+                    "Connector/{} reads this file, so the results would become input again; write \
+                     another file",
+                    source.name
+                );
+                errors.push((sink.name.clone(), sink.reject(&["config", "file"], message)));
+            }
+        }
+        for (name, error) in errors {
+            self.connectors.remove(&name);
+            self.reject(ObjectKey::new(Kind::Connector, name), error);
+        }
+    }
+
+    /// Returns `topics`, and the topics that apps write after reading them.
+    fn downstream(&self, topics: Vec<String>) -> BTreeSet<String> {
+        let mut reached = BTreeSet::from_iter(topics);
+        for _ in 0..self.apps.len() {
+            for app in self.apps.values() {
+                if app.input_topics().iter().any(|topic| reached.contains(topic)) {
+                    reached.extend(app.output_topics());
+                }
+            }
+        }
+        reached
+    }
+}
