@@ -1,5 +1,6 @@
 //! The relations that statements read and write.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use sql_expr::Expr;
@@ -57,6 +58,8 @@ pub struct Source {
 pub struct Inferred {
     pub schema_id: i32,
     pub columns: Vec<Field>,
+    /// How the type of a column differs from that in the source database, by column name.
+    pub differences: BTreeMap<String, &'static str>,
 }
 
 #[derive(Clone, Debug, PartialEq)]

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use sql_incremental::{Batch, FragmentId, Instance, Limits, Parallelism, Role, SourceId, Task};
 use sql_types::{Error, Result, Timestamp};
 use streams::batch::{
-    BatchContext, BatchProcessor, BatchSupplier, FailureKind, Progress, StepId, Subject,
+    BatchContext, BatchProcessor, BatchSupplier, FailureKind, Problem, Progress, StepId, Subject,
     TaskSettings, Writer,
 };
 use streams::{DropReason, Input, ProcessError};
@@ -272,8 +272,14 @@ impl SourceReader {
                 Err(error) => {
                     let kind = FailureKind::Deserialization;
                     writer.fail(self.step, kind, Subject::Record(index), describe(&error));
+                    if let Some(table) = self.decoder.table_name() {
+                        writer.report(Problem::OutdatedRows, table.to_owned());
+                    }
                 }
             }
+        }
+        for column in self.decoder.take_removed_columns() {
+            writer.report(Problem::MissingColumn, column);
         }
         Ok(())
     }

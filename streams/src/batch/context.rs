@@ -120,6 +120,15 @@ pub(crate) struct BatchFailure {
     pub input: Input,
 }
 
+/// The kind of a data problem that a processor finds.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Problem {
+    /// A change of a table has failed, so the row's previous version may remain.
+    OutdatedRows,
+    /// The changes of a table no longer have a column that is read.
+    MissingColumn,
+}
+
 /// Everything that a processor has passed to a [`Writer`].
 #[derive(Debug, Default)]
 pub(crate) struct Effects {
@@ -133,6 +142,8 @@ pub(crate) struct Effects {
     pub failures: Vec<BatchFailure>,
     pub counts: Vec<(StepId, u64)>,
     pub drops: Vec<(StepId, DropReason)>,
+    /// Each with its subject.
+    pub problems: Vec<(Problem, String)>,
 }
 
 impl Effects {
@@ -211,6 +222,12 @@ impl Writer<'_> {
     /// Counts a record that a step has dropped without an error.
     pub fn count_drop(&mut self, step: StepId, reason: DropReason) {
         self.effects.drops.push((step, reason));
+    }
+
+    /// Reports a data problem. `subject` must not quote the data.
+    #[cold]
+    pub fn report(&mut self, problem: Problem, subject: String) {
+        self.effects.problems.push((problem, subject));
     }
 
     /// Adds to the number of records that have entered a step.

@@ -24,7 +24,7 @@ mod graph;
 mod tests;
 
 pub(crate) use causes::BatchCauses;
-pub use context::{BatchContext, FailureKind, RawRecord, Stores, Subject, Writer};
+pub use context::{BatchContext, FailureKind, Problem, RawRecord, Stores, Subject, Writer};
 pub(crate) use context::{Destination, Effects};
 pub use graph::{BatchGraph, Exchange, ExternalTopic, Step, StepId, StepKind, Store, StoreId};
 

@@ -51,7 +51,8 @@ pub(crate) enum Rejection {
     MissingKey(String),
     #[error(
         "the topic `{0}` was recreated or restored, so the views no longer match their input: \
-         {FORCE}"
+         {FORCE}. If it is a view's topic, first clear the copies that sinks have written, because \
+         the rebuild cannot delete their outdated rows"
     )]
     TopicReplaced(String),
 }

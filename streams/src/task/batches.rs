@@ -202,6 +202,9 @@ impl Task {
                 self.graph.count_drop(node_index, reason);
             }
         }
+        for problem in &effects.problems {
+            *self.findings.reported.entry(problem.clone()).or_default() += 1;
+        }
     }
 
     fn handle_batch_failures(&mut self, effects: &mut Effects, dead_letters: &mut Vec<Failure>) {

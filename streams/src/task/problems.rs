@@ -5,6 +5,7 @@ mod tests;
 
 use super::Task;
 use super::outliers::{Outlier, Outliers};
+use crate::batch::Problem;
 use crate::processor::{DropReason, Late};
 use crate::record::Origin;
 use health::data_problem::DataProblem;
@@ -30,6 +31,8 @@ pub(crate) enum Reason {
     IncompleteEdit,
     IncompleteRebuild,
     RepeatedResults,
+    OutdatedRows,
+    MissingColumn,
 }
 
 impl Reason {
@@ -51,6 +54,8 @@ impl Reason {
             Reason::IncompleteEdit => "IncompleteEdit",
             Reason::IncompleteRebuild => "IncompleteRebuild",
             Reason::RepeatedResults => "RepeatedResults",
+            Reason::OutdatedRows => "OutdatedRows",
+            Reason::MissingColumn => "MissingColumn",
         }
     }
 
@@ -97,6 +102,24 @@ fn problem_of_drops(
     Some(reason.problem(step, message, now_ms).with_count(count))
 }
 
+/// Returns the problem that a batch processor has reported.
+fn problem_of_report(problem: Problem, subject: &str, now_ms: i64) -> DataProblem {
+    let (reason, message) = match problem {
+        Problem::OutdatedRows => (
+            Reason::OutdatedRows,
+            "a change of this table has failed, so views may keep the previous row: correct the \
+             cause in the dead letter, such as a tombstone's key or a large value that PostgreSQL \
+             omits without REPLICA IDENTITY FULL, and send the row again",
+        ),
+        Problem::MissingColumn => (
+            Reason::MissingColumn,
+            "this column is null in new rows, because their schema no longer has it: if it was \
+             renamed or dropped, edit the SQL",
+        ),
+    };
+    reason.problem(subject, message, now_ms)
+}
+
 /// What a task has found since the last [`Task::take_problems`].
 #[derive(Debug, Default)]
 pub(super) struct Findings {
@@ -104,6 +127,8 @@ pub(super) struct Findings {
     late: BTreeMap<(Str, Late), (Origin, u64)>,
     /// The failed records of each step that have no dead letter.
     pub skipped: BTreeMap<Str, u64>,
+    /// The number of reports of each problem and subject.
+    pub reported: BTreeMap<(Problem, String), u64>,
     pub outliers: Outliers,
 }
 
@@ -139,6 +164,9 @@ impl Task {
         }
         for (step, count) in std::mem::take(&mut self.findings.skipped) {
             problems.push(problem_of_skips(&step, count, now_ms));
+        }
+        for ((problem, subject), count) in std::mem::take(&mut self.findings.reported) {
+            problems.push(problem_of_report(problem, &subject, now_ms).with_count(count));
         }
         for ((step, late), (origin, count)) in std::mem::take(&mut self.findings.late) {
             let Origin { topic, partition, offset } = origin;

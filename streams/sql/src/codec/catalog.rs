@@ -16,7 +16,7 @@ use sql::{Catalog, Relation};
 use sql_expr::user::UserFunction;
 use sql_types::{Error, Field, Result, SqlState, Type};
 
-use super::connect::column_of;
+use super::connect::{column_of, difference, fields};
 use super::registry::{Registry, WriterSchema};
 
 /// The number of topics that one text can look up.
@@ -164,7 +164,11 @@ fn describe(name: &str, key: Option<&Latest>, value: &Latest) -> Relation {
 
 fn inferred(latest: &Latest, columns: &[(Field, Origin)]) -> Inferred {
     let columns = columns.iter().map(|(column, _)| column.clone()).collect();
-    Inferred { schema_id: latest.id, columns }
+    let row = changed_row(&latest.schema).unwrap_or(&latest.schema);
+    let differences = fields(row)
+        .filter_map(|(_, field)| Some((field.name.to_string(), difference(&field.schema)?)))
+        .collect();
+    Inferred { schema_id: latest.id, columns, differences }
 }
 
 /// Returns the fields of a record, or else one column with this name and origin.

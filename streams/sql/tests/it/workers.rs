@@ -249,6 +249,24 @@ async fn reports_the_recreated_topic_of_an_append_only_view() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn failed_change_of_a_table_is_reported_also_after_a_restart() {
+    const SQL: &str = "
+        CREATE TABLE notes (id text PRIMARY KEY, note text);
+        CREATE MATERIALIZED VIEW copy AS SELECT * FROM notes;";
+    let cluster = Cluster::start(&["notes", "copy"]).await;
+    let notes = ["long", "__debezium_unavailable_value"];
+    cluster.produce("notes", notes.map(|note| (0, json!({"id": "a", "note": note})))).await;
+    for _ in 0..2 {
+        let running = cluster.run(&[SQL]).await;
+        running.catch_up().await;
+        running.wait_for(|worker| !worker.data_problems().is_empty()).await;
+        assert_eq!(running.worker.data_problems().problems()[0].reason, "OutdatedRows");
+        running.worker.shutdown().await;
+    }
+    cluster.expect("copy", ("id", "note"), json!({"a": "long"})).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn reset_from_the_manifest_lets_the_app_read_a_recreated_input() {
     let cluster = Cluster::start(&["orders", "totals"]).await;
     let admin = cluster.client.admin();

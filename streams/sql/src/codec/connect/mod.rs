@@ -9,7 +9,7 @@ use connect_formats::protobuf;
 use sql_types::{Error, Field, Result, SqlState};
 
 pub(super) use self::read::read_value;
-pub(super) use self::types::column_of;
+pub(super) use self::types::{column_of, difference};
 pub(super) use self::write::{Mapping, RecordWriter};
 
 /// The position of a field in a struct.

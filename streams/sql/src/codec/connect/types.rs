@@ -9,6 +9,8 @@ use crate::codec::logical::{Logical, PRECISION};
 
 /// The name of the struct that stands for a `oneOf` in a JSON Schema.
 const JSON_UNION: &str = "io.confluent.connect.json.OneOf";
+/// The parameter that `datatype.propagate.source.type` adds to the schema of a captured column.
+const SOURCE_TYPE: &str = "__debezium.source.column.type";
 /// PostgreSQL's limit for the precision and the scale of a `numeric`.
 const MAX_DECLARED_DIGITS: u16 = 1000;
 
@@ -23,6 +25,26 @@ pub(in crate::codec) fn column_of(name: &str, schema: &Schema) -> Field {
     Field { name: name.to_owned(), ty, modifier }
 }
 
+/// Describes how the column for `schema` differs from the captured column, if the schema shows it.
+pub(in crate::codec) fn difference(schema: &Schema) -> Option<&'static str> {
+    match (schema.name(), source_type(schema)) {
+        (Some("io.debezium.data.Enum"), _) => {
+            Some("is an enum, but a view would order its labels as text")
+        }
+        (Some("io.debezium.time.MicroDuration"), _) => Some(
+            "has intervals whose months and days were converted to microseconds, because the \
+             connector lacks interval.handling.mode=string",
+        ),
+        (_, Some("CITEXT")) => Some("ignores case in the database, but a view would not"),
+        _ if schema.type_() == Physical::Array => difference(schema.value_schema()?),
+        _ => None,
+    }
+}
+
+fn source_type(schema: &Schema) -> Option<&str> {
+    schema.parameters().get(SOURCE_TYPE).map(String::as_str)
+}
+
 fn physical_type(schema: &Schema) -> Type {
     match schema.type_() {
         Physical::Boolean => Type::Bool,
@@ -31,6 +53,7 @@ fn physical_type(schema: &Schema) -> Type {
         Physical::Int64 => Type::Int8,
         Physical::Float32 => Type::Float4,
         Physical::Float64 => Type::Float8,
+        Physical::String if source_type(schema) == Some("BPCHAR") => Type::Char,
         Physical::String => Type::Text,
         Physical::Bytes => Type::Bytea,
         Physical::Array => match schema.value_schema() {

@@ -2,7 +2,8 @@
 //!
 //! Such a row cannot fail, because a valid record can omit `address2` and have `address1`.
 //!
-//! Also warns about a column that the schema of the records no longer has.
+//! Also warns about a column that the schema of the records no longer has. In change events, that
+//! is a data problem. Other topics can have several producers with different schemas.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -26,6 +27,9 @@ pub(super) struct AbsentColumns {
     watched: Vec<AbsentColumn>,
     /// The schema of the last record that had one.
     schema: Option<Schema>,
+    has_events: bool,
+    /// The columns that have left the schema of change events, until they are reported.
+    removed: Vec<String>,
 }
 
 #[derive(Clone, Debug)]
@@ -37,7 +41,11 @@ struct AbsentColumn {
 }
 
 impl AbsentColumns {
-    pub(super) fn new<'a>(relation: &str, read: impl Iterator<Item = (&'a Field, usize)>) -> Self {
+    pub(super) fn new<'a>(
+        relation: &str,
+        read: impl Iterator<Item = (&'a Field, usize)>,
+        has_events: bool,
+    ) -> Self {
         let columns = read.map(|(column, slot)| AbsentColumn {
             name: column.name.clone(),
             slot,
@@ -47,7 +55,19 @@ impl AbsentColumns {
         let watched = (columns.iter())
             .map(|column| AbsentColumn { is_settled: Arc::default(), ..column.clone() })
             .collect();
-        Self { relation: relation.to_owned(), columns, rows: 0, watched, schema: None }
+        Self {
+            relation: relation.to_owned(),
+            columns,
+            rows: 0,
+            watched,
+            schema: None,
+            has_events,
+            removed: Vec::new(),
+        }
+    }
+
+    pub(super) fn take_removed(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.removed)
     }
 
     /// Takes note of a row that was read from `payload`. `declared` has all columns with a field.
@@ -78,7 +98,9 @@ impl AbsentColumns {
                 fields(schema).any(|(_, field)| field.name.eq_ignore_ascii_case(name))
             };
             let is_removed = row[*slot].is_none() && is_in(&previous) && !is_in(schema);
-            if is_removed && !is_settled.swap(true, Ordering::Relaxed) {
+            if is_removed && self.has_events {
+                self.removed.push(format!("{}.{name}", self.relation));
+            } else if is_removed && !is_settled.swap(true, Ordering::Relaxed) {
                 warnings.push(format!(
                     "column \"{name}\" of \"{}\" is null, because the schema of the records no \
                      longer has such a field; if it was renamed or dropped, edit the SQL",
@@ -160,7 +182,7 @@ mod tests {
     #[test]
     fn warns_once_about_each_column_without_a_field() {
         let declared = ["line1", "line2", "amont"].map(|name| Field::new(name, Type::Int4));
-        let mut absent = AbsentColumns::new("orders", declared.iter().zip(0..));
+        let mut absent = AbsentColumns::new("orders", declared.iter().zip(0..), false);
         let mut other_task = absent.clone();
         let payload = Payload::Json(r#"{"line1":null,"amount":1}"#, None);
         let row = [Some(Datum::Null), None, None];
@@ -178,17 +200,23 @@ mod tests {
     }
 
     #[test]
-    fn warns_once_about_a_column_that_leaves_the_schema() {
+    fn reports_a_column_that_leaves_the_schema() {
         let [old, new] = ["amount", "price"].map(|name| {
             let field = SchemaBuilder::new(Physical::Int32).build();
             SchemaBuilder::structure().field(name, field).build()
         });
         let declared = [Field::new("amount", Type::Int4)];
-        let mut absent = AbsentColumns::new("orders", declared.iter().zip(0..));
+        let mut absent = AbsentColumns::new("orders", declared.iter().zip(0..), false);
         assert!(absent.change_schema(&new, &[None]).is_empty());
         for expected in [1, 0] {
             assert!(absent.change_schema(&old, &[Some(Datum::Null)]).is_empty());
             assert_eq!(absent.change_schema(&new, &[None]).len(), expected);
         }
+        assert!(absent.take_removed().is_empty());
+
+        let mut absent = AbsentColumns::new("orders", declared.iter().zip(0..), true);
+        absent.change_schema(&old, &[Some(Datum::Null)]);
+        absent.change_schema(&new, &[None]);
+        assert_eq!(absent.take_removed(), ["orders.amount"]);
     }
 }

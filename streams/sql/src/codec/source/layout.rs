@@ -1,7 +1,5 @@
 //! Decides which reader fills each column of a source.
 
-use std::sync::Arc;
-
 use connect_api::Role;
 use sql::relation::{Definition, Envelope, Format, Inferred, Origin, Source};
 use sql_types::{Error, Field, Result, SqlState, Zone};
@@ -67,11 +65,14 @@ pub(super) fn plan(
         parser.keep_envelopes();
     }
 
+    for inferred in source.inferred_key.iter().chain(&source.inferred_value) {
+        layout.check_exact(&input.relation.name, inferred)?;
+    }
     let key_check = layout.schema_check(source.inferred_key.as_ref(), &key_parser);
     let value_check = layout.schema_check(source.inferred_value.as_ref(), &parser);
     let identity = layout.identity();
     let fields = layout.field_reader(|_| true);
-    let absent = AbsentColumns::new(&input.relation.name, fields.needed());
+    let absent = AbsentColumns::new(&input.relation.name, fields.needed(), has_events);
     let has_whole_value = source.origins.contains(&Origin::Value);
     let reads_events =
         has_events || has_whole_value || EVENT_FIELDS.iter().any(|name| layout.has_field(name));
@@ -98,7 +99,6 @@ pub(super) fn plan(
         deleted: row.clone(),
         row,
         relation: input.relation.name.clone(),
-        has_warned: Arc::default(),
     })
 }
 
@@ -140,13 +140,30 @@ impl Layout<'_> {
         FieldReader::new(self.with(&Origin::Field).map(|i| (self.columns[i].clone(), slot(i))))
     }
 
+    fn is_read(&self, column: &Field) -> bool {
+        self.projection.iter().any(|&index| self.columns[index].name == column.name)
+    }
+
+    /// Rejects a column that is read with an inferred type that differs from the database's.
+    fn check_exact(&self, relation: &str, inferred: &Inferred) -> Result<()> {
+        for column in inferred.columns.iter().filter(|column| self.is_read(column)) {
+            let Field { name, ty, .. } = column;
+            if let Some(difference) = inferred.differences.get(name) {
+                let message = format!("column \"{name}\" of \"{relation}\" {difference}");
+                let hint = format!(
+                    "to accept that, declare it: CREATE TABLE name (*, \"{name}\" {ty}) WITH (topic = '{}')",
+                    self.source.topic.name
+                );
+                return Err(Error::new(SqlState::FeatureNotSupported, message).with_hint(hint));
+            }
+        }
+        Ok(())
+    }
+
     fn schema_check(&self, inferred: Option<&Inferred>, parser: &Parser) -> Option<SchemaCheck> {
         let inferred = inferred?;
-        let is_read = |column: &Field| {
-            self.projection.iter().any(|&index| self.columns[index].name == column.name)
-        };
         let has_fields = inferred.columns.iter().all(|column| self.has_field(&column.name));
-        SchemaCheck::new(inferred, is_read, has_fields, parser)
+        SchemaCheck::new(inferred, |column| self.is_read(column), has_fields, parser)
     }
 
     fn whole_reader(&self, index: usize) -> Option<WholeReader> {

@@ -25,9 +25,6 @@ mod layout;
 mod metadata;
 mod payload;
 
-use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
-
 use sql_incremental::{Batch, Source};
 use sql_types::{Datum, Error, Result, Zone};
 use streams::Input;
@@ -67,8 +64,6 @@ pub struct SourceDecoder {
     row: Vec<Option<Datum>>,
     deleted: Vec<Option<Datum>>,
     relation: String,
-    /// Whether any task has logged a failed tombstone.
-    has_warned: Arc<AtomicBool>,
 }
 
 impl SourceDecoder {
@@ -98,29 +93,17 @@ impl SourceDecoder {
             self.row.fill(None);
             self.deleted.fill(None);
         }
-        if result.is_err()
-            && let Some(warning) = self.tombstone_warning(input)
-        {
-            tracing::warn!("{warning}");
-        }
         result.map_err(change::explain)
     }
 
-    /// Returns a warning for the first failed record that is a tombstone. The error handler does not
-    /// log the cause, nor that this failure leaves a row in the views instead of omitting one.
-    #[cold]
-    fn tombstone_warning(&self, input: &Input) -> Option<String> {
-        let is_tombstone = input.value.as_deref().is_none_or(|it| it.trim_ascii() == b"null");
-        if !self.rows.is_table || !is_tombstone || self.has_warned.swap(true, Ordering::Relaxed) {
-            return None;
-        }
-        let Input { topic, partition, offset, .. } = input;
-        Some(format!(
-            "the key of the tombstone at offset {offset} of partition {partition} of the topic \
-             `{topic}` is not a primary key of \"{}\", so the deleted row stays in the views; \
-             declare the record's key as the PRIMARY KEY, or send a tombstone with the row's key",
-            self.relation
-        ))
+    /// Returns the name of the relation if it is a table, whose rows outlive a failed change.
+    pub(crate) fn table_name(&self) -> Option<&str> {
+        self.rows.is_table.then_some(&self.relation)
+    }
+
+    /// Returns the qualified names of the columns that have left the schema since the last call.
+    pub(crate) fn take_removed_columns(&mut self) -> Vec<String> {
+        self.rows.absent.take_removed()
     }
 
     /// Returns the reason to stop, if a new schema does not suit the inferred columns.
@@ -333,33 +316,5 @@ impl RowReader {
             row[*slot] = Some(metadata.read(input)?);
         }
         Ok(())
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use sql::Program;
-    use sql_incremental::{Dataflow, Options};
-
-    use super::*;
-    use crate::codec::RegistryCatalog;
-
-    #[test]
-    fn warns_once_about_tombstones_that_identify_no_row() {
-        let sql = "CREATE TABLE t (id int PRIMARY KEY); CREATE SINK copy FROM t";
-        let program = Program::compile(sql, &RegistryCatalog::default()).unwrap();
-        let source = &Dataflow::plan(&program, Options::default()).unwrap().sources[0];
-        let mut decoder = SourceDecoder::new(source, Zone::utc(), &Schemas::None).unwrap();
-        let other_task = decoder.clone();
-        let mut batch = Batch::new(source.columns.len());
-        for (key, value, fails, warns) in
-            [("1", None, false, false), ("1", Some("{"), true, false), ("a", None, true, true)]
-        {
-            let input =
-                Input { key: Some(key.into()), value: value.map(Into::into), ..Input::default() };
-            assert_eq!(decoder.decode(&input, &mut batch).is_err(), fails, "{input:?}");
-            assert_eq!(decoder.has_warned.load(Ordering::Relaxed), warns, "{input:?}");
-        }
-        assert_eq!(other_task.tombstone_warning(&Input::default()), None);
     }
 }

@@ -107,3 +107,28 @@ async fn renamed_column_stops_the_app_and_is_null_in_older_records() {
     assert!(found.starts_with("stop: a new schema has no column \"amount\""), "{found}");
     assert_eq!(insert(INFERRED, &schemas, 1, &[2]).await, "+7|NULL");
 }
+
+#[tokio::test]
+async fn column_whose_type_differs_from_the_captured_one_must_be_declared() {
+    let named = |ty: &str, name: &str| json!({"type": ty, "connect.name": name});
+    let typed = |name: &str| json!({"type": "string", "connect.parameters": {"__debezium.source.column.type": name}});
+    for (field, ty, difference) in [
+        (named("string", "io.debezium.data.Enum"), "text", Some("is an enum")),
+        (named("long", "io.debezium.time.MicroDuration"), "interval", Some("has intervals")),
+        (typed("CITEXT"), "text", Some("ignores case")),
+        (typed("BPCHAR"), "character", None),
+    ] {
+        let registry = start(&[("orders-value", events("status", &field))]).await;
+        let catalog = RegistryCatalog::load(&registry, |it| _ = Program::compile(INFERRED, it));
+        let catalog = catalog.await.unwrap();
+        let table = |sql: &str| Arc::clone(&Program::compile(sql, &catalog).unwrap().relations[0]);
+        let schemas = Schemas::Registry(registry);
+        assert_eq!(table(INFERRED).columns[1].ty.to_string(), ty);
+        let error = Reader::of(table(INFERRED), &schemas).err().map(|error| error.to_string());
+        assert_eq!(error.is_some(), difference.is_some(), "{error:?}");
+        assert!(error.unwrap_or_default().contains(difference.unwrap_or_default()));
+
+        let declared = format!("CREATE TABLE orders (*, status {ty}, PRIMARY KEY (id))");
+        assert!(Reader::of(table(&declared), &schemas).is_ok());
+    }
+}
