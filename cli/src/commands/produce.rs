@@ -72,46 +72,56 @@ pub(crate) async fn run(args: ProduceArgs) -> anyhow::Result<ExitCode> {
     let config =
         ProducerConfig { compression: args.compression.into(), ..ProducerConfig::default() };
     let producer = Producer::new(&client, config);
-    let mut input = Lines::stdin();
     let mut in_flight = VecDeque::new();
-    while let Some((number, mut line)) = input.read().await? {
-        let is_json = matches!(args.value_format, Format::Json);
-        if number == 1 && !matches!(args.value_format, Format::String) {
+    // The lines before an invalid one are written, so that the user knows where to continue.
+    let invalid_line = send_lines(&args, &producer, &mut in_flight).await?;
+    producer.flush().await?;
+    for delivery in in_flight {
+        await_delivery(delivery, &args.topic).await?;
+    }
+    producer.close().await?;
+    match invalid_line {
+        Some(error) => Err(error.context("only the lines before this one were written")),
+        None => Ok(ExitCode::SUCCESS),
+    }
+}
+
+/// Sends standard input up to the first line that cannot be sent, and returns that line's error.
+///
+/// # Errors
+/// If the delivery of a record has failed.
+async fn send_lines(
+    args: &ProduceArgs,
+    producer: &Producer,
+    in_flight: &mut VecDeque<Delivery>,
+) -> anyhow::Result<Option<anyhow::Error>> {
+    let first_format =
+        if args.key_separator.is_some() { args.key_format } else { args.value_format };
+    let is_json = matches!(args.value_format, Format::Json);
+    let mut input = Lines::stdin();
+    loop {
+        let (number, mut line) = match input.read().await {
+            Ok(Some(line)) => line,
+            Ok(None) => return Ok(None),
+            Err(error) => return Ok(Some(error)),
+        };
+        if number == 1 && (is_json || !matches!(first_format, Format::String)) {
             line = line.strip_prefix(BYTE_ORDER_MARK).unwrap_or(line);
         }
         if is_json && line.trim_ascii().is_empty() {
             continue;
         }
-        let record = match record(&args, line) {
-            Ok(record) => record,
-            Err(error) => {
-                finish(producer, in_flight, &args.topic).await?;
-                let written = if number > 1 { " (all earlier lines were written)" } else { "" };
-                return Err(error.context(format!("line {number}{written}")));
-            }
-        };
-        in_flight.push_back(producer.send(record).await?);
+        let sent = async { anyhow::Ok(producer.send(record(args, line)?).await?) };
+        match sent.await {
+            Ok(delivery) => in_flight.push_back(delivery),
+            Err(error) => return Ok(Some(error.context(format!("line {number}")))),
+        }
         if in_flight.len() > MAX_IN_FLIGHT
             && let Some(oldest) = in_flight.pop_front()
         {
             await_delivery(oldest, &args.topic).await?;
         }
     }
-    finish(producer, in_flight, &args.topic).await?;
-    Ok(ExitCode::SUCCESS)
-}
-
-/// Waits until every record is acknowledged, and closes the producer.
-async fn finish(
-    producer: Producer,
-    in_flight: VecDeque<Delivery>,
-    topic: &str,
-) -> anyhow::Result<()> {
-    producer.flush().await?;
-    for delivery in in_flight {
-        await_delivery(delivery, topic).await?;
-    }
-    Ok(producer.close().await?)
 }
 
 async fn await_delivery(delivery: Delivery, topic: &str) -> anyhow::Result<()> {

@@ -6,7 +6,9 @@ use std::process::ExitCode;
 
 use anyhow::{Context, bail};
 use clap::{Args, Subcommand};
-use client::{Admin, ApiError, ConfigOp, NewTopic, OffsetSpec, TopicPartition};
+use client::{
+    Admin, AlterOptions, ApiError, ConfigOp, NewPartitions, NewTopic, OffsetSpec, TopicPartition,
+};
 use protocol::suggest::nearest_key;
 
 use super::cluster::ClusterArgs;
@@ -137,6 +139,11 @@ async fn alter(admin: &Admin, args: AlterArgs) -> anyhow::Result<()> {
     if !args.resets.is_empty() {
         let checked = check_resets(admin, &args.topic, &args.resets).await;
         checked.with_context(|| format!("cannot change topic '{}'", args.topic))?;
+    }
+    if let Some(total) = args.partitions {
+        let partitions = [NewPartitions::increase_to(&args.topic, total)];
+        let options = AlterOptions::default().validate_only(true);
+        report(admin.create_partitions_with(&partitions, options).await?, "grow")?;
     }
     let sets = args.configs.into_iter().map(|(key, value)| (key, ConfigOp::Set(value)));
     let ops: Vec<_> =

@@ -185,13 +185,16 @@ fn alter_rejects_reset_of_unknown_setting() {
 }
 
 #[test]
-fn alter_adds_no_partitions_if_a_setting_is_invalid() {
+fn alter_changes_nothing_if_a_setting_or_the_partition_count_is_invalid() {
     let up = Process::up(["--ephemeral"]);
     let kafka = up.bootstrap();
     run_ok(&["topic", "create", "visits", "-p", "1", "-b", &kafka], "");
     let alter = ["topic", "alter", "visits", "-p", "4", "-b", &kafka, "--config"];
     assert!(!vltava(&[&alter[..], &["retention.ms=abc"]].concat()).status.success());
     run_ok(&[&alter[..], &["retention.ms=60000"]].concat(), "");
+    assert!(!vltava(&[&alter[..], &["retention.ms=1000"]].concat()).status.success());
+    let description = run_ok(&["topic", "describe", "visits", "-b", &kafka], "");
+    assert!(description.contains("60000"), "{description}");
 }
 
 #[test]
@@ -202,7 +205,7 @@ fn produce_writes_the_lines_before_an_invalid_one() {
     let produce = ["produce", "numbers", "--value-format", "json", "-b", &kafka];
     let output = vltava_with_stdin(&produce, "1\n2\n{bad\n4\n");
     let stderr = String::from_utf8_lossy(&output.stderr);
-    assert!(!output.status.success() && stderr.contains("line 3 (all earlier"), "{stderr}");
+    assert!(!output.status.success() && stderr.contains("were written: line 3"), "{stderr}");
     let records = run_ok(&["consume", "numbers", "--from-beginning", "--exit", "-b", &kafka], "");
     assert_eq!(records, "1\n2\n");
 }
