@@ -48,6 +48,8 @@ pub(crate) struct Desired {
     pub(crate) archive: DesiredArchive,
     /// Invalid objects. Their previous versions keep running.
     pub(crate) rejected: BTreeMap<ObjectKey, ValidationError>,
+    /// Rejected sinks whose previous versions must stop, because they may write their own input.
+    pub(crate) looping_sinks: BTreeSet<String>,
     /// Errors in documents that do not identify an object.
     pub(crate) unidentified: Vec<ValidationError>,
     /// Files that were not fully readable. Their objects are not treated as removed.

@@ -25,11 +25,16 @@ use super::status::Status;
 pub(super) const FILE: &str = "inputs.json";
 /// Number of lines from which the similarity of two versions is estimated.
 const SAMPLE_LINES: usize = 64;
+/// Number of earlier inputs that a source's new file is compared with.
+const COMPARED_INPUTS: usize = 8;
 
-/// The file that a source has last read. [`FILE`] has one for each connector name.
+/// A file that a source has read. [`FILE`] lists them, the most recent last.
 #[derive(Debug, Serialize, Deserialize)]
 struct Input {
+    connector: String,
     path: String,
+    /// The path from the data directory, which is the same in a moved project.
+    relative_path: String,
     topics: Vec<String>,
     summary: Summary,
 }
@@ -37,6 +42,12 @@ struct Input {
 impl Input {
     fn has_topic_of(&self, source: &Declared<ConnectorSpec>) -> bool {
         connector::outputs(source).iter().any(|topic| self.topics.contains(topic))
+    }
+
+    /// Returns whether `source` has read this input, possibly under an earlier name.
+    fn belongs_to(&self, source: &Declared<ConnectorSpec>, desired: &Desired) -> bool {
+        self.connector == source.name
+            || (!desired.connectors.contains_key(&self.connector) && self.has_topic_of(source))
     }
 }
 
@@ -83,9 +94,9 @@ impl Summary {
         Ok(current.checksum != self.checksum && is_similar)
     }
 
-    /// Returns whether `content` starts with these bytes, and there are any.
+    /// Returns whether `content` starts with these bytes, and they are more than a header line.
     fn is_repeated_in(&self, content: impl Read) -> io::Result<bool> {
-        Ok(self.length > 0 && Self::of(content.take(self.length))?.checksum == self.checksum)
+        Ok(self.sample.len() > 1 && Self::of(content.take(self.length))?.checksum == self.checksum)
     }
 }
 
@@ -107,7 +118,7 @@ pub(super) fn record(
     statuses: &BTreeMap<ObjectKey, Status>,
     max_bytes: u64,
 ) -> Result<(), StateFileError> {
-    let mut inputs: BTreeMap<String, Input> = state_file::read_json(data_dir, FILE)?;
+    let mut inputs: Vec<Input> = state_file::read_json(data_dir, FILE)?;
     for source in desired.connectors.values() {
         let status = statuses.get(&ObjectKey::new(Kind::Connector, &source.name));
         if status.is_some_and(Status::is_ready)
@@ -115,9 +126,16 @@ pub(super) fn record(
             && path.metadata().is_ok_and(|metadata| metadata.len() <= max_bytes)
             && let Ok(summary) = open(&path).and_then(Summary::of)
         {
-            let path = path.display().to_string();
-            let topics = connector::outputs(source);
-            inputs.insert(source.name.clone(), Input { path, topics, summary });
+            let relative_path = state_file::relative_path(data_dir, &path);
+            inputs
+                .retain(|it| it.relative_path != relative_path || !it.belongs_to(source, desired));
+            inputs.push(Input {
+                connector: source.name.clone(),
+                path: path.display().to_string(),
+                relative_path,
+                topics: connector::outputs(source),
+                summary,
+            });
         }
     }
     state_file::write_json(data_dir, FILE, &inputs)
@@ -131,20 +149,7 @@ pub(super) fn forget(data_dir: &Path) -> Result<(), StateFileError> {
     state_file::remove(data_dir, FILE)
 }
 
-/// Returns the recorded input of `source`, or else those of removed connectors that wrote its topic.
-fn earlier_inputs<'a>(
-    inputs: &'a BTreeMap<String, Input>,
-    desired: &Desired,
-    source: &Declared<ConnectorSpec>,
-) -> Vec<&'a Input> {
-    if let Some(own) = inputs.get(&source.name) {
-        return vec![own];
-    }
-    let removed = inputs.iter().filter(|(name, _)| !desired.connectors.contains_key(*name));
-    removed.map(|(_, input)| input).filter(|input| input.has_topic_of(source)).collect()
-}
-
-/// Describes a running source's file that was edited since it was recorded, in any directory.
+/// Describes a running source's file that was edited since it was recorded.
 ///
 /// # Errors
 /// If the record cannot be read.
@@ -152,11 +157,12 @@ pub(super) fn find_edited(
     data_dir: &Path,
     desired: &Desired,
 ) -> Result<Option<String>, StateFileError> {
-    let inputs = state_file::read_json(data_dir, FILE)?;
+    let inputs: Vec<Input> = state_file::read_json(data_dir, FILE)?;
     for source in desired.connectors.values() {
         let Some(path) = file::running_source_path(source) else { continue };
-        for input in earlier_inputs(&inputs, desired, source) {
-            if Path::new(&input.path).file_name() == path.file_name()
+        let relative_path = state_file::relative_path(data_dir, &path);
+        for input in inputs.iter().filter(|input| input.belongs_to(source, desired)) {
+            if input.relative_path == relative_path
                 && open(&path).and_then(|file| input.summary.is_edited_in(file)).unwrap_or(false)
             {
                 return Ok(Some(format!(
@@ -179,13 +185,14 @@ pub(super) async fn find_repeated(
     desired: &Desired,
 ) -> Result<Option<String>, StateFileError> {
     let Some(worker) = platform.connect.native() else { return Ok(None) };
-    let inputs: BTreeMap<String, Input> = state_file::read_json(&platform.env.data_dir, FILE)?;
+    let inputs: Vec<Input> = state_file::read_json(&platform.env.data_dir, FILE)?;
     for source in desired.connectors.values() {
         let Some(path) = file::running_source_path(source) else { continue };
-        if inputs.get(&source.name).is_some_and(|own| Path::new(&own.path) == path) {
+        if inputs.iter().any(|it| it.connector == source.name && Path::new(&it.path) == path) {
             continue;
         }
-        for input in earlier_inputs(&inputs, desired, source) {
+        let earlier = inputs.iter().rev().filter(|input| input.belongs_to(source, desired));
+        for input in earlier.take(COMPARED_INPUTS) {
             if input.has_topic_of(source)
                 && open(&path).and_then(|file| input.summary.is_repeated_in(file)).unwrap_or(false)
                 && !relocation::has_offset(&worker.herder(), &source.name, &path).await

@@ -36,17 +36,22 @@ impl Desired {
         }
         for (name, error) in errors {
             self.connectors.remove(&name);
+            self.looping_sinks.insert(name.clone());
             self.reject(ObjectKey::new(Kind::Connector, name), error);
         }
     }
 
-    /// Returns `topics`, and the topics that apps write after reading them.
+    /// Returns `topics`, and the topics that apps certainly derive from them. An app with several
+    /// inputs and several outputs may have independent pipelines.
     fn downstream(&self, topics: Vec<String>) -> BTreeSet<String> {
         let mut reached = BTreeSet::from_iter(topics);
         for _ in 0..self.apps.len() {
             for app in self.apps.values() {
-                if app.input_topics().iter().any(|topic| reached.contains(topic)) {
-                    reached.extend(app.output_topics());
+                let inputs = app.input_topics();
+                let outputs = app.output_topics();
+                let is_one_pipeline = inputs.len() == 1 || outputs.len() == 1;
+                if is_one_pipeline && inputs.iter().any(|topic| reached.contains(topic)) {
+                    reached.extend(outputs);
                 }
             }
         }

@@ -2,6 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use ::connect::herder::TargetState;
+use crds::ConnectorState;
+
 use super::action::{Action, Step};
 use super::actual::Actual;
 use super::archive::plan::SkippedRestores;
@@ -65,6 +68,13 @@ pub(crate) fn plan(
         plan.statuses.insert(key.clone(), Status::stalled(error.clone()));
     }
     plan.platform(desired, actual, inventory, running);
+    for name in &desired.looping_sinks {
+        if actual.connectors.get(name).is_some_and(|sink| sink.target != TargetState::Stopped) {
+            let stop =
+                Action::SetConnectorState { name: name.clone(), state: ConnectorState::Stopped };
+            plan.actions.push((ObjectKey::new(Kind::Connector, name.clone()), stop));
+        }
+    }
     plan.removals(desired, actual, inventory, running);
     for name in &desired.users {
         let status = Status::ready(

@@ -76,26 +76,15 @@ pub(super) fn record_outputs(data_dir: &Path, desired: &Desired) -> Result<(), S
     let mut created = previous.clone();
     for path in file::paths(desired, FileRole::Sink) {
         if fs::symlink_metadata(&path).is_err_and(|error| error.kind() == ErrorKind::NotFound) {
-            created.insert(key(data_dir, &path));
+            created.insert(state_file::relative_path(data_dir, &path));
         } else if has_content(&path) && !matches_journal(&path) {
-            created.remove(&key(data_dir, &path));
+            created.remove(&state_file::relative_path(data_dir, &path));
         }
     }
     if created == previous {
         return Ok(());
     }
     state_file::write_json(data_dir, FILE, &created)
-}
-
-/// Returns `output` relative to `data_dir`, so that the record applies to a moved project.
-fn key(data_dir: &Path, output: &Path) -> String {
-    let data_dir = data_dir.canonicalize().unwrap_or_else(|_| data_dir.to_owned());
-    for (depth, ancestor) in data_dir.ancestors().enumerate() {
-        if let Ok(rest) = output.strip_prefix(ancestor) {
-            return format!("{}{}", "../".repeat(depth), rest.display());
-        }
-    }
-    output.display().to_string()
 }
 
 /// Returns whether `--reset` can be suggested: it is allowed, and the input can be read again.
@@ -199,7 +188,7 @@ fn own_outputs(data_dir: &Path, sinks: &BTreeSet<PathBuf>) -> Result<Vec<PathBuf
     let created: BTreeSet<String> = state_file::read_json(data_dir, FILE)?;
     let mut outputs = Vec::new();
     for path in sinks {
-        if created.contains(&key(data_dir, path)) && matches_journal(path) {
+        if created.contains(&state_file::relative_path(data_dir, path)) && matches_journal(path) {
             outputs.push(path.clone());
         } else if has_content(path) {
             return Err(ResetError::ForeignOutput(path.clone()));

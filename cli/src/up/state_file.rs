@@ -98,3 +98,14 @@ pub(crate) fn write_json(
     let write_error = |error| StateFileError::new("write", &dir.join(name), error);
     write(dir, name, &serde_json::to_vec_pretty(value).map_err(write_error)?)
 }
+
+/// Returns `path` relative to `data_dir`, so that a record of it applies to a moved project.
+pub(super) fn relative_path(data_dir: &Path, path: &Path) -> String {
+    let data_dir = data_dir.canonicalize().unwrap_or_else(|_| data_dir.to_owned());
+    for (depth, ancestor) in data_dir.ancestors().enumerate() {
+        if let Ok(rest) = path.strip_prefix(ancestor) {
+            return format!("{}{}", "../".repeat(depth), rest.display());
+        }
+    }
+    path.display().to_string()
+}

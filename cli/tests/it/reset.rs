@@ -5,7 +5,7 @@ use std::fs;
 use crds::cluster::archive::URL;
 
 use crate::examples::{count_words, last_counts};
-use crate::process::{Example, Process};
+use crate::process::{Example, Process, run_ok};
 
 /// Runs the example with `--once`, and returns its exit code and standard error.
 fn run(example: &Example, flags: &[&str]) -> (Option<i32>, String) {
@@ -196,4 +196,21 @@ fn sink_that_writes_its_own_input_is_rejected() {
     let (code, stderr) = run(&example, &[]);
     assert!(code == Some(1) && stderr.contains("read-lines reads this file"), "{stderr}");
     assert_eq!(example.read("lines.txt"), lines);
+}
+
+#[test]
+fn running_sink_stops_if_its_file_becomes_the_input() {
+    let example = Example::copy("wordcount");
+    assert_runs(&example, &[]);
+    let counts = example.read("counts.txt");
+    example.write("source.yaml", &example.read("source.yaml").replace("lines.txt", "counts.txt"));
+    let up = Process::up(["-f", example.dir(), "--data-dir", &example.data_dir()]);
+    up.wait_for("read-lines reads this file");
+    let kafka = up.bootstrap();
+    let results = counts.lines().count() + 1;
+    let max = format!("--max={results}");
+    run_ok(&["consume", "word-counts", "--from-beginning", &max, "-b", &kafka], "");
+    up.signal(rustix::process::Signal::TERM);
+    up.wait();
+    assert_eq!(example.read("counts.txt"), counts);
 }
