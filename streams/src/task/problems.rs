@@ -108,8 +108,8 @@ fn problem_of_report(problem: Problem, subject: &str, now_ms: i64) -> DataProble
         Problem::OutdatedRows => (
             Reason::OutdatedRows,
             "a change of this table has failed, so views may keep the previous row: correct the \
-             cause in the dead letter, such as a tombstone's key or a large value that PostgreSQL \
-             omits without REPLICA IDENTITY FULL, and send the row again",
+             cause, such as a tombstone's key or a large value that PostgreSQL omits without \
+             REPLICA IDENTITY FULL, and send the row again",
         ),
         Problem::MissingColumn => (
             Reason::MissingColumn,

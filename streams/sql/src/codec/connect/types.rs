@@ -33,9 +33,11 @@ pub(in crate::codec) fn difference(schema: &Schema) -> Option<&'static str> {
         }
         (Some("io.debezium.time.MicroDuration"), _) => Some(
             "has intervals whose months and days were converted to microseconds, because the \
-             connector lacks interval.handling.mode=string",
+             connector lacks interval.handling.mode=string (set it, and take a new snapshot)",
         ),
-        (_, Some("CITEXT")) => Some("ignores case in the database, but a view would not"),
+        (_, Some("CITEXT" | "_CITEXT")) => {
+            Some("ignores case in the database, but a view would not")
+        }
         _ if schema.type_() == Physical::Array => difference(schema.value_schema()?),
         _ => None,
     }
@@ -56,6 +58,7 @@ fn physical_type(schema: &Schema) -> Type {
         Physical::String if source_type(schema) == Some("BPCHAR") => Type::Char,
         Physical::String => Type::Text,
         Physical::Bytes => Type::Bytea,
+        Physical::Array if source_type(schema) == Some("_BPCHAR") => Type::Char.array(),
         Physical::Array => match schema.value_schema() {
             Some(item) if item.type_() != Physical::Array => column_of("", item).ty.array(),
             _ => Type::Jsonb,

@@ -5,6 +5,7 @@
 //! Also warns about a column that the schema of the records no longer has. In change events, that
 //! is a data problem. Other topics can have several producers with different schemas.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -25,8 +26,8 @@ pub(super) struct AbsentColumns {
     rows: usize,
     /// The columns that are read. Each is settled by a warning that it has left the schema.
     watched: Vec<AbsentColumn>,
-    /// The schema of the last record that had one.
-    schema: Option<Schema>,
+    /// The schema of the last record that had one, by partition.
+    schemas: BTreeMap<i32, Schema>,
     has_events: bool,
     /// The columns that have left the schema of change events, until they are reported.
     removed: Vec<String>,
@@ -60,7 +61,7 @@ impl AbsentColumns {
             columns,
             rows: 0,
             watched,
-            schema: None,
+            schemas: BTreeMap::new(),
             has_events,
             removed: Vec::new(),
         }
@@ -74,6 +75,7 @@ impl AbsentColumns {
     #[inline]
     pub(super) fn observe(
         &mut self,
+        partition: i32,
         payload: &Payload<'_>,
         declared: &[Field],
         row: &[Option<Datum>],
@@ -82,16 +84,23 @@ impl AbsentColumns {
             log(self.update(payload, declared, row));
         }
         if let Payload::Json(_, Some(schema)) | Payload::Connect(_, Some(schema)) = payload
-            && self.schema.as_ref() != Some(schema)
+            && self.schemas.get(&partition) != Some(schema)
         {
-            log(self.change_schema(schema, row));
+            log(self.change_schema(partition, schema, row));
         }
     }
 
     /// Returns a warning for each column that only the previous schema has a field for.
     #[cold]
-    fn change_schema(&mut self, schema: &Schema, row: &[Option<Datum>]) -> Vec<String> {
-        let Some(previous) = self.schema.replace(schema.clone()) else { return Vec::new() };
+    fn change_schema(
+        &mut self,
+        partition: i32,
+        schema: &Schema,
+        row: &[Option<Datum>],
+    ) -> Vec<String> {
+        let Some(previous) = self.schemas.insert(partition, schema.clone()) else {
+            return Vec::new();
+        };
         let mut warnings = Vec::new();
         for AbsentColumn { name, slot, is_settled } in &self.watched {
             let is_in = |schema: &Schema| {
@@ -207,16 +216,18 @@ mod tests {
         });
         let declared = [Field::new("amount", Type::Int4)];
         let mut absent = AbsentColumns::new("orders", declared.iter().zip(0..), false);
-        assert!(absent.change_schema(&new, &[None]).is_empty());
+        assert!(absent.change_schema(0, &new, &[None]).is_empty());
         for expected in [1, 0] {
-            assert!(absent.change_schema(&old, &[Some(Datum::Null)]).is_empty());
-            assert_eq!(absent.change_schema(&new, &[None]).len(), expected);
+            assert!(absent.change_schema(0, &old, &[Some(Datum::Null)]).is_empty());
+            assert_eq!(absent.change_schema(0, &new, &[None]).len(), expected);
         }
         assert!(absent.take_removed().is_empty());
 
         let mut absent = AbsentColumns::new("orders", declared.iter().zip(0..), true);
-        absent.change_schema(&old, &[Some(Datum::Null)]);
-        absent.change_schema(&new, &[None]);
+        absent.change_schema(0, &old, &[Some(Datum::Null)]);
+        absent.change_schema(1, &new, &[None]);
+        assert!(absent.take_removed().is_empty());
+        absent.change_schema(0, &new, &[None]);
         assert_eq!(absent.take_removed(), ["orders.amount"]);
     }
 }

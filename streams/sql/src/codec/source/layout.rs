@@ -150,9 +150,11 @@ impl Layout<'_> {
             let Field { name, ty, .. } = column;
             if let Some(difference) = inferred.differences.get(name) {
                 let message = format!("column \"{name}\" of \"{relation}\" {difference}");
+                let topic = &self.source.topic.name;
+                let kind = if self.source.primary_key.is_some() { "TABLE" } else { "SOURCE" };
                 let hint = format!(
-                    "to accept that, declare it: CREATE TABLE name (*, \"{name}\" {ty}) WITH (topic = '{}')",
-                    self.source.topic.name
+                    "to accept that, declare the column, as in CREATE {kind} captured \
+                     (*, \"{name}\" {ty}) WITH (topic = '{topic}'), and read that relation"
                 );
                 return Err(Error::new(SqlState::FeatureNotSupported, message).with_hint(hint));
             }

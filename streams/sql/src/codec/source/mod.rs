@@ -266,7 +266,7 @@ impl RowReader {
             }
         }
         self.complete(input, row)?;
-        self.absent.observe(fields, self.fields.columns(), row);
+        self.absent.observe(input.partition, fields, self.fields.columns(), row);
         Ok(())
     }
 
