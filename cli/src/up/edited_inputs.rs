@@ -175,39 +175,53 @@ pub(super) fn find_edited(
     Ok(None)
 }
 
-/// Describes a file whose first lines are in its topic already, although its source has no offset.
-/// That happens after the file or the connector was renamed.
+/// Descriptions of the files that sources will read from the start, although an earlier run has
+/// read their lines. That happens after a file or a connector was renamed.
+#[derive(Debug, Default)]
+pub(super) struct Repetitions {
+    /// The file starts with the whole earlier input.
+    pub(super) identical: Vec<String>,
+    /// The file is either an edited copy or a new export of the same table.
+    pub(super) similar: Vec<String>,
+}
+
+/// Compares the new files of sources with the recent inputs of their topics.
 ///
 /// # Errors
 /// If the record cannot be read.
-pub(super) async fn find_repeated(
+pub(super) async fn find_repetitions(
     platform: &Platform,
     desired: &Desired,
-) -> Result<Option<String>, StateFileError> {
-    let Some(worker) = platform.connect.native() else { return Ok(None) };
+) -> Result<Repetitions, StateFileError> {
+    let mut found = Repetitions::default();
+    let Some(worker) = platform.connect.native() else { return Ok(found) };
     let inputs: Vec<Input> = state_file::read_json(&platform.env.data_dir, FILE)?;
     for source in desired.connectors.values() {
         let Some(path) = file::running_source_path(source) else { continue };
-        if inputs.iter().any(|it| it.connector == source.name && Path::new(&it.path) == path) {
+        if inputs.iter().any(|it| it.connector == source.name && Path::new(&it.path) == path)
+            || relocation::has_offset(&worker.herder(), &source.name, &path).await
+        {
             continue;
         }
-        let earlier = inputs.iter().rev().filter(|input| input.belongs_to(source, desired));
-        for input in earlier.take(COMPARED_INPUTS) {
-            if input.has_topic_of(source)
-                && open(&path).and_then(|file| input.summary.is_repeated_in(file)).unwrap_or(false)
-                && !relocation::has_offset(&worker.herder(), &source.name, &path).await
-            {
-                return Ok(Some(format!(
-                    "Connector/{} would read {} from its start, although an earlier run read the \
-                     same lines from {}",
+        let is_earlier = |it: &&Input| it.belongs_to(source, desired) && it.has_topic_of(source);
+        for Input { summary, path: earlier, .. } in
+            inputs.iter().rev().filter(is_earlier).take(COMPARED_INPUTS)
+        {
+            let shown = path.display();
+            if open(&path).and_then(|file| summary.is_repeated_in(file)).unwrap_or(false) {
+                found.identical.push(format!(
+                    "Connector/{} would read {shown} from its start, although an earlier run read \
+                     the same lines from {earlier}",
                     source.name,
-                    path.display(),
-                    input.path,
-                )));
+                ));
+            } else if open(&path).and_then(|file| summary.is_edited_in(file)).unwrap_or(false) {
+                found
+                    .similar
+                    .push(format!("{shown} has most lines of the earlier input {earlier}"));
             }
         }
     }
-    Ok(None)
+    Ok(found)
 }
 
 /// Returns the files that their sources have read again from the start in this run.

@@ -1,11 +1,14 @@
 //! Rejects a file sink that appends to the input of its own pipeline, which would grow indefinitely.
 
 use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
 
+use connect_transforms::java::Regex;
 use crds::ConnectorState;
+use crds::connector::resource::ConnectorSpec;
 
 use super::desired::Desired;
-use super::object::{Kind, ObjectKey};
+use super::object::{Declared, Kind, ObjectKey};
 use super::reconcile::connector;
 use super::reconcile::file::{self, FileRole};
 
@@ -15,13 +18,9 @@ impl Desired {
         let mut errors = Vec::new();
         for sink in self.connectors.values() {
             let Some(path) = file::path_for(sink, FileRole::Sink) else { continue };
-            let inputs = connector::inputs(sink);
             let source = self.connectors.values().find(|source| {
-                file::running_source_path(source).as_ref() == Some(&path)
-                    && self
-                        .downstream(connector::outputs(source))
-                        .iter()
-                        .any(|it| inputs.contains(it))
+                file::running_source_path(source).is_some_and(|it| resolve(&it) == resolve(&path))
+                    && reads_any(sink, &self.downstream(connector::outputs(source)))
             });
             if let Some(source) = source
                 && sink.spec.state == ConnectorState::Running
@@ -57,4 +56,15 @@ impl Desired {
         }
         reached
     }
+}
+
+fn reads_any(sink: &Declared<ConnectorSpec>, topics: &BTreeSet<String>) -> bool {
+    let pattern = sink.spec.config.get("topics.regex").and_then(|text| Regex::new(text).ok());
+    let matches = |topic: &String| pattern.as_ref().is_some_and(|it| it.matches(topic) == Ok(true));
+    connector::inputs(sink).iter().any(|topic| topics.contains(topic)) || topics.iter().any(matches)
+}
+
+/// Follows symbolic links, if the file exists.
+fn resolve(path: &Path) -> PathBuf {
+    path.canonicalize().unwrap_or_else(|_| path.to_owned())
 }

@@ -92,6 +92,7 @@ use self::archive::wait::WaitError;
 pub(crate) use self::brokers::MAX_BROKERS;
 use self::desired::Desired;
 use self::display::Display;
+use self::edited_inputs::Repetitions;
 use self::engine::{Engine, ExitReason};
 use self::files::Files;
 use self::inventory::Inventory;
@@ -211,11 +212,13 @@ pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result
         started => started?,
     };
     relocation::copy_offsets(&platform, &desired, &inventory).await;
+    let mut repetitions = Repetitions::default();
     let services = async {
-        if checks_inputs
-            && let Some(problem) = edited_inputs::find_repeated(&platform, &desired).await?
-        {
-            return Err(input_error(&problem, &desired, &inventory));
+        if checks_inputs {
+            repetitions = edited_inputs::find_repetitions(&platform, &desired).await?;
+        }
+        if let Some(problem) = repetitions.identical.first() {
+            return Err(input_error(problem, &desired, &inventory));
         }
         let bootstrap = &platform.running.broker_address;
         let rest = proxy.start(&config, bootstrap).await?;
@@ -247,7 +250,8 @@ pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result
     engine.web_console = web_console;
     engine.records_inputs = temporary.is_none();
     let end = engine.run(config.once, &stop).await;
-    let code = report_exit(&mut engine, end.as_ref().ok(), temporary.is_some());
+    let warnings = warnings(&engine, repetitions.similar, temporary.is_some());
+    let code = report_exit(&mut engine, end.as_ref().ok(), warnings, temporary.is_some());
     proxy.stop().await;
     let archived = engine.stop(matches!(end, Ok(ExitReason::Drained { .. }))).await;
     end?;
@@ -307,7 +311,7 @@ fn quote(word: &str) -> String {
 }
 
 /// Returns the reasons that the results of a run with `--once` may be wrong.
-fn warnings(engine: &Engine, is_ephemeral: bool) -> Vec<String> {
+fn warnings(engine: &Engine, similar_inputs: Vec<String>, is_ephemeral: bool) -> Vec<String> {
     let Engine { desired, inventory, display, platform, .. } = engine;
     let mut warnings = Vec::new();
     // Kafka's worker has other plugins.
@@ -315,12 +319,11 @@ fn warnings(engine: &Engine, is_ephemeral: bool) -> Vec<String> {
         let suggestions = desired.connectors.values().flat_map(reconcile::connector::suggestions);
         warnings.extend(suggestions.map(|suggestion| format!("warning: {suggestion}")));
     }
-    for path in edited_inputs::reread(desired, display.statuses()) {
-        let mut warning = format!(
-            "warning: {} was replaced or edited, and was read again from its start, so the results \
-             include both versions",
-            path.display(),
-        );
+    let reread = edited_inputs::reread(desired, display.statuses()).into_iter().map(|path| {
+        format!("{} was replaced or edited, and was read again from its start", path.display())
+    });
+    for problem in reread.chain(similar_inputs) {
+        let mut warning = format!("warning: {problem}, so the results include both versions");
         if !is_ephemeral && reset::is_advisable(desired, &inventory.settings) {
             warning
                 .push_str(&format!("; to start afresh, run: {}", command_line(Some(RESET_FLAG))));
@@ -330,8 +333,12 @@ fn warnings(engine: &Engine, is_ephemeral: bool) -> Vec<String> {
     warnings
 }
 
-fn report_exit(engine: &mut Engine, end: Option<&ExitReason>, is_ephemeral: bool) -> ExitCode {
-    let warnings = warnings(engine, is_ephemeral);
+fn report_exit(
+    engine: &mut Engine,
+    end: Option<&ExitReason>,
+    warnings: Vec<String>,
+    is_ephemeral: bool,
+) -> ExitCode {
     let Engine { desired, inventory, display, platform, .. } = engine;
     match end {
         Some(ExitReason::Stopped) if is_ephemeral => {

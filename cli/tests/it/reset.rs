@@ -186,15 +186,26 @@ fn renamed_input_or_connector_is_rejected() {
     assert_runs(&example, &[]);
     let expected = count_words(&format!("{lines}other lines"));
     assert_eq!(last_counts(&example.read("counts.txt")), expected);
+
+    example.write("edited.txt", &format!("title\n{lines}"));
+    example.write("source.yaml", &source.replace("lines.txt", "edited.txt"));
+    let (code, stderr) = run(&example, &[]);
+    assert!(code == Some(0) && stderr.contains("edited.txt has most lines of"), "{stderr}");
 }
 
 #[test]
 fn sink_that_writes_its_own_input_is_rejected() {
     let example = Example::copy("wordcount");
     let lines = example.read("lines.txt");
-    example.write("sink.yaml", &example.read("sink.yaml").replace("counts.txt", "./lines.txt"));
-    let (code, stderr) = run(&example, &[]);
-    assert!(code == Some(1) && stderr.contains("read-lines reads this file"), "{stderr}");
+    std::os::unix::fs::symlink("lines.txt", example.path("link.txt")).unwrap();
+    let sink = example.read("sink.yaml");
+    let by_pattern = sink.replace("topics: word-counts", "topics.regex: word-.*");
+    assert_ne!(sink, by_pattern);
+    for (sink, file) in [(&sink, "./lines.txt"), (&sink, "link.txt"), (&by_pattern, "lines.txt")] {
+        example.write("sink.yaml", &sink.replace("counts.txt", file));
+        let (code, stderr) = run(&example, &[]);
+        assert!(code == Some(1) && stderr.contains("read-lines reads this file"), "{stderr}");
+    }
     assert_eq!(example.read("lines.txt"), lines);
 }
 
