@@ -11,6 +11,19 @@ use crate::codec::logical::{Logical, PRECISION};
 const JSON_UNION: &str = "io.confluent.connect.json.OneOf";
 /// The parameter that `datatype.propagate.source.type` adds to the schema of a captured column.
 const SOURCE_TYPE: &str = "__debezium.source.column.type";
+/// The character types of PostgreSQL and MySQL.
+const TEXT_TYPES: [&str; 10] = [
+    "BPCHAR",
+    "CHAR",
+    "LONGTEXT",
+    "MEDIUMTEXT",
+    "NAME",
+    "NCHAR",
+    "NVARCHAR",
+    "TEXT",
+    "TINYTEXT",
+    "VARCHAR",
+];
 /// PostgreSQL's limit for the precision and the scale of a `numeric`.
 const MAX_DECLARED_DIGITS: u16 = 1000;
 
@@ -35,12 +48,21 @@ pub(in crate::codec) fn difference(schema: &Schema) -> Option<&'static str> {
             "has intervals whose months and days were converted to microseconds, because the \
              connector lacks interval.handling.mode=string (set it, and take a new snapshot)",
         ),
-        (_, Some("CITEXT" | "_CITEXT")) => {
-            Some("ignores case in the database, but a view would not")
+        _ if schema.type_() == Physical::Array => {
+            let item = schema.value_schema()?;
+            let item_type = source_type(schema).map(|name| name.trim_start_matches('_'));
+            difference(item).or_else(|| text_difference(item, item_type?))
         }
-        _ if schema.type_() == Physical::Array => difference(schema.value_schema()?),
+        (_, Some(name)) => text_difference(schema, name),
         _ => None,
     }
+}
+
+/// A connector also writes `citext`, `inet`, ranges and domains as plain strings.
+fn text_difference(schema: &Schema, source_type: &str) -> Option<&'static str> {
+    let is_string = schema.type_() == Physical::String && schema.name().is_none();
+    (is_string && !TEXT_TYPES.contains(&source_type))
+        .then_some("has another type in the database, but a view would compare it as text")
 }
 
 fn source_type(schema: &Schema) -> Option<&str> {
@@ -56,6 +78,7 @@ fn physical_type(schema: &Schema) -> Type {
         Physical::Float32 => Type::Float4,
         Physical::Float64 => Type::Float8,
         Physical::String if source_type(schema) == Some("BPCHAR") => Type::Char,
+        Physical::String if source_type(schema) == Some("VARCHAR") => Type::Varchar,
         Physical::String => Type::Text,
         Physical::Bytes => Type::Bytea,
         Physical::Array if source_type(schema) == Some("_BPCHAR") => Type::Char.array(),

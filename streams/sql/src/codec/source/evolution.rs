@@ -182,7 +182,8 @@ fn type_holds(ty: &Type, written: &Type, needs_all_fields: bool) -> bool {
         (Type::Int4 | Type::Int8 | Type::Numeric, Type::Int2)
         | (Type::Int8 | Type::Numeric, Type::Int4)
         | (Type::Numeric, Type::Int8)
-        | (Type::Float8, Type::Float4) => true,
+        | (Type::Float8, Type::Float4)
+        | (Type::Text | Type::Varchar, Type::Text | Type::Varchar) => true,
         _ => ty == written,
     }
 }

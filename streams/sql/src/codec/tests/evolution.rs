@@ -115,7 +115,8 @@ async fn column_whose_type_differs_from_the_captured_one_must_be_declared() {
     for (field, ty, difference) in [
         (named("string", "io.debezium.data.Enum"), "text", Some("is an enum")),
         (named("long", "io.debezium.time.MicroDuration"), "interval", Some("has intervals")),
-        (typed("CITEXT"), "text", Some("ignores case")),
+        (typed("CITEXT"), "text", Some("has another type")),
+        (typed("VARCHAR"), "character varying", None),
         (typed("BPCHAR"), "character", None),
     ] {
         let registry = start(&[("orders-value", events("status", &field))]).await;
