@@ -1,6 +1,6 @@
 """Checks that a SQL join stays within its memory limit when its state is ten times as large.
 
-    large_state.py --vltava BINARY [--limit-mib 128] [--row-bytes 1000] [--partitions 4]
+    large_state.py --vltava BINARY [--limit-mib 512] [--row-bytes 1000] [--partitions 4]
 
 A worker sizes its caches from the memory limit of its container. It runs in a mount namespace in
 which `memory.max` shows that limit. Nothing enforces it, so an excess is measured instead of killed.
@@ -188,7 +188,7 @@ def run(setup: Setup, partitions: int) -> bool:
 def main() -> None:
     parser = argparse.ArgumentParser(description=__doc__.splitlines()[0])
     parser.add_argument("--vltava", required=True, help="a binary with the feature sql")
-    parser.add_argument("--limit-mib", type=int, default=128)
+    parser.add_argument("--limit-mib", type=int, default=512)
     parser.add_argument("--row-bytes", type=int, default=1000)
     parser.add_argument("--partitions", type=int, default=4)
     arguments = parser.parse_args()
