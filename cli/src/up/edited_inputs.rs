@@ -7,6 +7,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use connect::connectors::file::READ_AGAIN;
@@ -25,7 +26,7 @@ use super::status::Status;
 pub(super) const FILE: &str = "inputs.json";
 /// Number of lines from which the similarity of two versions is estimated.
 const SAMPLE_LINES: usize = 64;
-/// Number of earlier inputs that a source's new file is compared with.
+/// Number of recent inputs whose lines a source's new file is compared with.
 const COMPARED_INPUTS: usize = 8;
 
 /// A file that a source has read. [`FILE`] lists them, the most recent last.
@@ -94,9 +95,22 @@ impl Summary {
         Ok(current.checksum != self.checksum && is_similar)
     }
 
-    /// Returns whether `content` starts with these bytes, and they are more than a header line.
-    fn is_repeated_in(&self, content: impl Read) -> io::Result<bool> {
-        Ok(self.sample.len() > 1 && Self::of(content.take(self.length))?.checksum == self.checksum)
+    /// Returns whether `file` starts with these bytes. A single line must be the whole file, because
+    /// it may be a header.
+    fn is_repeated_in(&self, file: File) -> io::Result<bool> {
+        let length = file.metadata()?.len();
+        if self.length == 0 || length < self.length {
+            return Ok(false);
+        }
+        if self.sample.len() == 1 && length > self.length {
+            return Ok(false);
+        }
+        // Comparing the end first avoids reading the file for each earlier input.
+        let mut end = vec![0; most(self.length)];
+        let end_start = self.length - end.len() as u64;
+        file.read_exact_at(&mut end, end_start)?;
+        Ok(crc_fast::crc32_iscsi(&end) == self.end_checksum
+            && Self::of(file.take(self.length))?.checksum == self.checksum)
     }
 }
 
@@ -185,7 +199,7 @@ pub(super) struct Repetitions {
     pub(super) similar: Vec<String>,
 }
 
-/// Compares the new files of sources with the recent inputs of their topics.
+/// Compares the new files of sources with the earlier inputs of their topics.
 ///
 /// # Errors
 /// If the record cannot be read.
@@ -204,9 +218,8 @@ pub(super) async fn find_repetitions(
             continue;
         }
         let is_earlier = |it: &&Input| it.belongs_to(source, desired) && it.has_topic_of(source);
-        for Input { summary, path: earlier, .. } in
-            inputs.iter().rev().filter(is_earlier).take(COMPARED_INPUTS)
-        {
+        for (age, input) in inputs.iter().rev().filter(is_earlier).enumerate() {
+            let Input { summary, path: earlier, .. } = input;
             let shown = path.display();
             if open(&path).and_then(|file| summary.is_repeated_in(file)).unwrap_or(false) {
                 found.identical.push(format!(
@@ -214,7 +227,9 @@ pub(super) async fn find_repetitions(
                      the same lines from {earlier}",
                     source.name,
                 ));
-            } else if open(&path).and_then(|file| summary.is_edited_in(file)).unwrap_or(false) {
+            } else if age < COMPARED_INPUTS
+                && open(&path).and_then(|file| summary.is_edited_in(file)).unwrap_or(false)
+            {
                 found
                     .similar
                     .push(format!("{shown} has most lines of the earlier input {earlier}"));

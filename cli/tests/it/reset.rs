@@ -225,3 +225,16 @@ fn running_sink_stops_if_its_file_becomes_the_input() {
     up.wait();
     assert_eq!(example.read("counts.txt"), counts);
 }
+
+#[test]
+fn renamed_input_of_one_line_is_rejected_unless_lines_follow() {
+    let example = Example::copy("wordcount");
+    example.write("lines.txt", "header\n");
+    assert_runs(&example, &[]);
+    example.write("next.txt", "header\n");
+    example.write("source.yaml", &example.read("source.yaml").replace("lines.txt", "next.txt"));
+    let (code, stderr) = run(&example, &[]);
+    assert!(code == Some(1) && stderr.contains("read the same lines from"), "{stderr}");
+    example.append("next.txt", "row\n");
+    assert_runs(&example, &[]);
+}
