@@ -82,6 +82,7 @@ fn physical_type(schema: &Schema) -> Type {
         Physical::String => Type::Text,
         Physical::Bytes => Type::Bytea,
         Physical::Array if source_type(schema) == Some("_BPCHAR") => Type::Char.array(),
+        Physical::Array if source_type(schema) == Some("_VARCHAR") => Type::Varchar.array(),
         Physical::Array => match schema.value_schema() {
             Some(item) if item.type_() != Physical::Array => column_of("", item).ty.array(),
             _ => Type::Jsonb,
