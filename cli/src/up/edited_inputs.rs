@@ -95,14 +95,14 @@ impl Summary {
         Ok(current.checksum != self.checksum && is_similar)
     }
 
-    /// Returns whether `file` starts with these bytes. A single line must be the whole file, because
-    /// it may be a header.
-    fn is_repeated_in(&self, file: File) -> io::Result<bool> {
+    /// Returns whether `file` starts with these bytes. In another file, a single distinct line may
+    /// be a header, so it must be the whole content.
+    fn is_repeated_in(&self, file: File, is_other_file: bool) -> io::Result<bool> {
         let length = file.metadata()?.len();
         if self.length == 0 || length < self.length {
             return Ok(false);
         }
-        if self.sample.len() == 1 && length > self.length {
+        if is_other_file && self.sample.len() == 1 && length > self.length {
             return Ok(false);
         }
         // Comparing the end first avoids reading the file for each earlier input.
@@ -217,11 +217,14 @@ pub(super) async fn find_repetitions(
         {
             continue;
         }
+        let relative_path = state_file::relative_path(&platform.env.data_dir, &path);
         let is_earlier = |it: &&Input| it.belongs_to(source, desired) && it.has_topic_of(source);
         for (age, input) in inputs.iter().rev().filter(is_earlier).enumerate() {
             let Input { summary, path: earlier, .. } = input;
             let shown = path.display();
-            if open(&path).and_then(|file| summary.is_repeated_in(file)).unwrap_or(false) {
+            let is_other_file = input.relative_path != relative_path;
+            let is_repeated = |file| summary.is_repeated_in(file, is_other_file);
+            if open(&path).and_then(is_repeated).unwrap_or(false) {
                 found.identical.push(format!(
                     "Connector/{} would read {shown} from its start, although an earlier run read \
                      the same lines from {earlier}",

@@ -235,6 +235,14 @@ fn renamed_input_of_one_line_is_rejected_unless_lines_follow() {
     example.write("source.yaml", &example.read("source.yaml").replace("lines.txt", "next.txt"));
     let (code, stderr) = run(&example, &[]);
     assert!(code == Some(1) && stderr.contains("read the same lines from"), "{stderr}");
+
+    let source = example.read("source.yaml");
+    example.append("lines.txt", "row\n");
+    let renamed = source.replace("next.txt", "lines.txt").replace("read-lines", "renamed");
+    example.write("source.yaml", &renamed);
+    assert_eq!(run(&example, &[]).0, Some(1));
+
+    example.write("source.yaml", &source);
     example.append("next.txt", "row\n");
     assert_runs(&example, &[]);
 }
