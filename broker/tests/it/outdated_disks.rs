@@ -219,9 +219,11 @@ async fn damaged_journal_log_end_and_metadata_are_replaced_at_startup() {
 /// Returns a disk on which every read of these files fails, until they are replaced.
 fn disk_with_bad_sectors(files: &[PathBuf]) -> Arc<dyn Disk> {
     let inode = |path: &Path| fs::metadata(path).ok().map(|it| it.ino());
-    let bad: Vec<_> = files.iter().map(|file| inode(file).unwrap()).collect();
+    // The files stay open, so that a replacement cannot reuse one of their inodes.
+    let bad: Vec<_> = files.iter().map(|file| fs::File::open(file).unwrap()).collect();
     HookedDisk::new(move |call, path| {
-        if call == Call::Read && inode(path).is_some_and(|it| bad.contains(&it)) {
+        let is_bad = |number| bad.iter().any(|file| file.metadata().unwrap().ino() == number);
+        if call == Call::Read && inode(path).is_some_and(is_bad) {
             return Err(rustix::io::Errno::IO.into());
         }
         Ok(())
