@@ -78,7 +78,7 @@ fn archive_status(
     archiver: Option<&Archiver>,
 ) -> Result<Vec<DescribeConfigsResourceResult>, (ErrorCode, String)> {
     let no_archive = || (ErrorCode::INVALID_REQUEST, "this broker has no archive.url".to_owned());
-    let entries = archive_api::admin::status_entries(archiver.ok_or_else(no_archive)?.status());
+    let entries = archive_api::admin::status_entries(archiver.ok_or_else(no_archive)?.describe());
     let result = |(name, value): (String, String)| DescribeConfigsResourceResult {
         name: name.into(),
         value: Some(value.into()),

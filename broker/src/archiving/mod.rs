@@ -169,6 +169,20 @@ impl Archiver {
         self.status.lock().clone()
     }
 
+    /// Returns the status for a client. The restores' deleted topics come from the current
+    /// metadata, because the rest of the status can be older than the client's last request.
+    pub(crate) fn describe(&self) -> Status {
+        let mut status = self.status();
+        let image = self.cluster.image();
+        for (name, row) in rows::restores(&image) {
+            let Some(restore) = status.restores.get_mut(name) else { continue };
+            let topics = row.topics.into_iter();
+            let deleted = topics.filter(|(_, id)| image.topic_by_id(&id.0).is_none());
+            restore.deleted_topics = deleted.map(|(topic, _)| topic).collect();
+        }
+        status
+    }
+
     /// Runs `work` on a blocking thread. Returns `None` if it panics or the broker stops.
     async fn blocking<T: Send + 'static>(
         self: &Arc<Self>,

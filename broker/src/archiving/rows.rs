@@ -2,6 +2,8 @@
 //!
 //! They record what should happen, so that any later controller continues it.
 
+use std::collections::BTreeMap;
+
 use archive::{Lineage, TopicId};
 use archive_api::admin::{BACKUP_PREFIX, RESTORE_PREFIX};
 use archive_api::{RestoreRequest, RestoreStatus, Source, Status};
@@ -52,6 +54,9 @@ pub(super) struct RestoreRow {
     /// The Unix time at which it began to run.
     #[serde(default)]
     pub(super) started_ms: Option<i64>,
+    /// The topics that a completed restore has created, by name. A recovery has none.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) topics: BTreeMap<String, TopicId>,
 }
 
 /// Exists from the creation of a restored topic until its replicas have their records.

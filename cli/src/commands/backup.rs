@@ -11,7 +11,6 @@ mod location;
 mod progress;
 mod report;
 mod restore;
-mod restored_topics;
 mod resume;
 mod resume_retention;
 mod session;

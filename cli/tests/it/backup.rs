@@ -207,12 +207,18 @@ fn repeated_named_restore_fails_if_its_topic_was_deleted_or_recreated() {
     cluster.run(restore);
 
     cluster.run("topic delete orders");
-    let error = cluster.run_err(restore, "topic 'orders' has been deleted");
+    let cause = "topic 'orders' has since been deleted or recreated";
+    let error = cluster.run_err(restore, cause);
     assert!(error.contains("`vltava backup delete --restore fix`"), "{error}");
     cluster.run("topic create orders -p 1");
-    cluster.run_err(restore, "been recreated");
     cluster.produce("c\n");
-    cluster.run_err(restore, "topic 'orders' has been recreated");
+    cluster.run_err(restore, cause);
+    cluster.run_err("backup restore --name fix", cause);
+
+    // Another restore creates a topic with the same name, records and leader epoch.
+    cluster.run("topic delete orders");
+    cluster.run("backup restore --topic orders --backup first");
+    cluster.run_err(restore, cause);
 
     cluster.run("topic delete orders");
     cluster.run("backup delete --restore fix");

@@ -94,6 +94,9 @@ pub struct RestoreStatus {
     /// The bytes that all replicas have to copy.
     pub total_bytes: u64,
     pub copied_bytes: u64,
+    /// The restored topics that have since been deleted, including those that were recreated.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub deleted_topics: Vec<String>,
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]

@@ -133,10 +133,9 @@ mod tests {
         let mut reported = archive_api::RestoreStatus {
             phase: Phase::Running,
             point: Some(PointId { sequence: 1, time_ms: 1999 }),
-            message: None,
-            is_stalled: false,
             total_bytes: 3000,
             copied_bytes: 1000,
+            ..Default::default()
         };
         let running = progress(&reported, &RestoreProgress::default(), at(5));
         assert_eq!(describe(&running), "restoring to 1970-01-01T00:00:02Z, 33% copied");

@@ -365,6 +365,7 @@ impl Term<'_> {
             has_more_steps: true,
             source_url,
             started_ms: Some(now_ms),
+            topics: BTreeMap::new(),
         };
         self.submit(image, name, row, steps).await?;
         tracing::info!(
@@ -457,9 +458,13 @@ impl Term<'_> {
             row.status.phase = Phase::Completed;
             row.status.copied_bytes = row.status.total_bytes;
             row.status.message = caveats::join([skipped_ranges(image, name), row.status.message]);
-            if name != RECOVERY && topics.iter().any(|id| image.topic_by_id(&id.0).is_none()) {
-                row.status.phase = Phase::Failed;
-                row.status.message = Some("a topic was deleted during the restore".to_owned());
+            if name != RECOVERY {
+                let named = |id: &TopicId| Some((image.topic_by_id(&id.0)?.name.to_string(), *id));
+                row.topics = topics.iter().filter_map(named).collect();
+                if row.topics.len() < topics.len() {
+                    row.status.phase = Phase::Failed;
+                    row.status.message = Some("a topic was deleted during the restore".to_owned());
+                }
             }
             let mut edits = vec![rows::set(image, &rows::restore_key(name), &row)];
             edits.extend(topics.iter().map(|id| rows::remove(image, &rows::topic_key(*id))));

@@ -8,7 +8,6 @@ use clap::Args;
 use serde::Serialize;
 
 use super::report::{Format, PointView, Report};
-use super::restored_topics;
 use super::session::{Observed, Session, SessionArgs};
 use super::target::TargetArgs;
 use crate::terminal::Terminal;
@@ -103,17 +102,12 @@ pub(super) async fn run(
         let reason = restore.message.as_deref().unwrap_or("see the controller's log");
         bail!("restore '{name}' has failed: {reason}");
     }
-    // The status omits the topics, so they are known only if the command repeats the request.
-    if previous_phase == Some(Phase::Completed) && !is_name_only {
-        let loss =
-            restored_topics::find_loss(session.admin(), &request, restore.copied_bytes).await;
-        let loss = loss.with_context(|| format!("cannot check the topics of restore '{name}'"))?;
-        if let Some(loss) = loss {
-            bail!(
-                "restore '{name}' completed earlier, and {loss} since; to restore again, use \
-                 another --name, or first run `vltava backup delete --restore {name}`"
-            );
-        }
+    if let Some(topic) = restore.deleted_topics.first() {
+        bail!(
+            "restore '{name}' has completed, but its topic '{topic}' has since been deleted or \
+             recreated; to restore again, use another --name, or first run `vltava backup delete \
+             --restore {name}`"
+        );
     }
     if let Some(caveat) = &restore.message {
         terminal.line(&format!("warning: {}", escape::line(caveat)));

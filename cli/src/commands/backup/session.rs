@@ -89,10 +89,6 @@ impl<'a> Session<'a> {
         Ok((session, status))
     }
 
-    pub(super) fn admin(&self) -> &Admin {
-        &self.admin
-    }
-
     /// Returns a status that shows whether the backup `name` exists. A new controller omits the backups
     /// that were taken until it has read the archive.
     pub(super) async fn status_of_backup(&self, name: &str) -> anyhow::Result<Status> {
