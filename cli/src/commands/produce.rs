@@ -75,9 +75,8 @@ pub(crate) async fn run(args: ProduceArgs) -> anyhow::Result<ExitCode> {
     let mut in_flight = VecDeque::new();
     // The lines before an invalid one are written, so that the user knows where to continue.
     let invalid_line = send_lines(&args, &producer, &mut in_flight).await?;
-    producer.flush().await?;
-    for delivery in in_flight {
-        await_delivery(delivery, &args.topic).await?;
+    for line in in_flight {
+        line.await_delivery(&args.topic).await?;
     }
     producer.close().await?;
     match invalid_line {
@@ -93,7 +92,7 @@ pub(crate) async fn run(args: ProduceArgs) -> anyhow::Result<ExitCode> {
 async fn send_lines(
     args: &ProduceArgs,
     producer: &Producer,
-    in_flight: &mut VecDeque<Delivery>,
+    in_flight: &mut VecDeque<SentLine>,
 ) -> anyhow::Result<Option<anyhow::Error>> {
     let first_format =
         if args.key_separator.is_some() { args.key_format } else { args.value_format };
@@ -113,20 +112,34 @@ async fn send_lines(
         }
         let sent = async { anyhow::Ok(producer.send(record(args, line)?).await?) };
         match sent.await {
-            Ok(delivery) => in_flight.push_back(delivery),
+            Ok(delivery) => in_flight.push_back(SentLine { number, delivery }),
             Err(error) => return Ok(Some(error.context(format!("line {number}")))),
         }
         if in_flight.len() > MAX_IN_FLIGHT
             && let Some(oldest) = in_flight.pop_front()
         {
-            await_delivery(oldest, &args.topic).await?;
+            oldest.await_delivery(&args.topic).await?;
         }
     }
 }
 
-async fn await_delivery(delivery: Delivery, topic: &str) -> anyhow::Result<()> {
-    delivery.await.with_context(|| format!("cannot write to topic '{topic}'"))?;
-    Ok(())
+struct SentLine {
+    number: u64,
+    delivery: Delivery,
+}
+
+impl SentLine {
+    /// Lines are awaited in order, so the error names the first one that failed.
+    async fn await_delivery(self, topic: &str) -> anyhow::Result<()> {
+        let Self { number, delivery } = self;
+        delivery.await.with_context(|| {
+            format!(
+                "cannot write to topic '{topic}' from line {number} (the earlier lines were \
+                 written; this and later ones may have been)"
+            )
+        })?;
+        Ok(())
+    }
 }
 
 fn record(args: &ProduceArgs, line: &[u8]) -> anyhow::Result<ProducerRecord> {

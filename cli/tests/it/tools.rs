@@ -211,6 +211,17 @@ fn produce_writes_the_lines_before_an_invalid_one() {
 }
 
 #[test]
+fn produce_names_the_first_line_that_a_broker_rejects() {
+    let up = Process::up(["--ephemeral"]);
+    let kafka = up.bootstrap();
+    run_ok(&["topic", "create", "table", "--config", "cleanup.policy=compact", "-b", &kafka], "");
+    let produce = ["produce", "table", "--value-format", "json", "-b", &kafka];
+    let output = vltava_with_stdin(&produce, "\n\"no key\"\n");
+    let stderr = String::from_utf8_lossy(&output.stderr);
+    assert!(!output.status.success() && stderr.contains("'table' from line 2"), "{stderr}");
+}
+
+#[test]
 fn produce_skips_byte_order_mark_of_json_input() {
     let up = Process::up(["--ephemeral"]);
     let kafka = up.bootstrap();
