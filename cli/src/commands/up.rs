@@ -31,7 +31,7 @@ With --once, nothing starts if a file has an error. An app starts when its sourc
 
 Ctrl-C stops cleanly. Without --ephemeral, the next start resumes where this one stopped.
 
-Exit codes: 0 stopped by a signal, or finished (--once); 1 something failed, or with --once, an object was rejected or most of an app's records failed or were late; 2 usage error.";
+Exit codes: 0 finished (--once), or stopped by a signal (without --once); 1 something failed, or with --once, the run was interrupted, an object was rejected or most of an app's records failed or were late; 2 usage error.";
 
 /// Run a whole platform on this machine from YAML files
 #[derive(Debug, Args)]

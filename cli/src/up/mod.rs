@@ -206,6 +206,7 @@ pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result
             PlatformError::Archive(WaitError::Interrupted)
             | PlatformError::Recovery(WaitError::Interrupted),
         )) => {
+            anyhow::ensure!(!config.once, "stopped during the recovery");
             terminal.line("stopped during the recovery");
             return Ok(ExitCode::SUCCESS);
         }
@@ -251,7 +252,7 @@ pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result
     engine.records_inputs = temporary.is_none();
     let end = engine.run(config.once, &stop).await;
     let warnings = warnings(&engine, repetitions.similar, temporary.is_some());
-    let code = report_exit(&mut engine, end.as_ref().ok(), warnings, temporary.is_some());
+    let code = report_exit(&mut engine, end.as_ref().ok(), warnings, &config);
     proxy.stop().await;
     let archived = engine.stop(matches!(end, Ok(ExitReason::Drained { .. }))).await;
     end?;
@@ -337,16 +338,22 @@ fn report_exit(
     engine: &mut Engine,
     end: Option<&ExitReason>,
     warnings: Vec<String>,
-    is_ephemeral: bool,
+    config: &UpConfig,
 ) -> ExitCode {
+    let is_ephemeral = config.data_dir.is_none();
     let Engine { desired, inventory, display, platform, .. } = engine;
     match end {
-        Some(ExitReason::Stopped) if is_ephemeral => {
-            display.finish("stopped; the temporary data is deleted");
-            ExitCode::SUCCESS
-        }
         Some(ExitReason::Stopped) => {
-            display.finish("stopped; the next start resumes from here");
+            let next = if is_ephemeral {
+                "the temporary data is deleted"
+            } else {
+                "the next start resumes from here"
+            };
+            if config.once {
+                display.finish(&format!("error: stopped before all input was processed; {next}"));
+                return ExitCode::FAILURE;
+            }
+            display.finish(&format!("stopped; {next}"));
             ExitCode::SUCCESS
         }
         Some(ExitReason::Drained { stalled: 0 }) => {

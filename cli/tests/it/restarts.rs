@@ -27,6 +27,18 @@ fn signals_stop_cleanly_and_next_start_resumes() {
 }
 
 #[test]
+fn interrupted_run_with_once_fails() {
+    let example = Example::copy("wordcount");
+    example.append("lines.txt", &"a line that keeps the run busy\n".repeat(500_000));
+    let up = Process::up(["-f", example.dir(), "--data-dir", &example.data_dir(), "--once"]);
+    up.wait_for(&example.data_dir());
+    up.signal(Signal::INT);
+    let (status, stderr) = up.wait();
+    assert_eq!(status.code(), Some(1), "{stderr}");
+    assert!(stderr.contains("stopped before all input was processed"), "{stderr}");
+}
+
+#[test]
 fn does_not_reread_directory_passed_by_another_path() {
     let example = Example::copy("wordcount");
     let name = example.path("").file_name().expect("a name").to_owned();
