@@ -7,11 +7,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read};
-use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use connect::connectors::file::READ_AGAIN;
-use connect::connectors::file::identity::most;
+use connect::connectors::file::identity::{Identity, most};
+use connect::connectors::file::look::look;
 use crds::connector::resource::ConnectorSpec;
 use serde::{Deserialize, Serialize};
 
@@ -68,8 +68,9 @@ impl Summary {
         let mut content = BufReader::new(content);
         let mut summary = Self::default();
         let mut line = Vec::new();
-        let mut end = Vec::new();
+        let mut identity = Identity::default();
         while content.read_until(b'\n', &mut line)? > 0 {
+            identity.remember(summary.length, &line);
             let checksum = crc_fast::crc32_iscsi(&line);
             summary.length += line.len() as u64;
             summary.checksum = summary.checksum.wrapping_mul(31).wrapping_add(u64::from(checksum));
@@ -78,10 +79,9 @@ impl Summary {
             if summary.sample.len() > SAMPLE_LINES {
                 summary.sample.pop_last();
             }
-            end.append(&mut line);
-            end.drain(..end.len() - most(summary.length));
+            line.clear();
         }
-        summary.end_checksum = crc_fast::crc32_iscsi(&end);
+        summary.end_checksum = crc_fast::crc32_iscsi(identity.before());
         Ok(summary)
     }
 
@@ -106,9 +106,7 @@ impl Summary {
             return Ok(false);
         }
         // Comparing the end first avoids reading the file for each earlier input.
-        let mut end = vec![0; most(self.length)];
-        let end_start = self.length - end.len() as u64;
-        file.read_exact_at(&mut end, end_start)?;
+        let end = look(&file, self.length, most(self.length))?.before;
         Ok(crc_fast::crc32_iscsi(&end) == self.end_checksum
             && Self::of(file.take(self.length))?.checksum == self.checksum)
     }
@@ -202,18 +200,18 @@ pub(super) struct Repetitions {
 /// Compares the new files of sources with the earlier inputs of their topics.
 ///
 /// # Errors
-/// If the record cannot be read.
+/// If the record or a source's offsets cannot be read.
 pub(super) async fn find_repetitions(
     platform: &Platform,
     desired: &Desired,
-) -> Result<Repetitions, StateFileError> {
+) -> anyhow::Result<Repetitions> {
     let mut found = Repetitions::default();
     let Some(worker) = platform.connect.native() else { return Ok(found) };
     let inputs: Vec<Input> = state_file::read_json(&platform.env.data_dir, FILE)?;
     for source in desired.connectors.values() {
         let Some(path) = file::running_source_path(source) else { continue };
         if inputs.iter().any(|it| it.connector == source.name && Path::new(&it.path) == path)
-            || relocation::has_offset(&worker.herder(), &source.name, &path).await
+            || relocation::has_offset(&worker.herder(), &source.name, &path).await?
         {
             continue;
         }

@@ -1,4 +1,4 @@
-//! Rejects a file sink that appends to the input of its own pipeline, which would grow indefinitely.
+//! Rejects a file sink that appends to an input of the same pipeline, which would grow indefinitely.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};

@@ -8,6 +8,7 @@ use std::io::{self, BufReader, Read as _};
 use std::path::{Path, PathBuf};
 use std::time::Instant;
 
+use anyhow::Context;
 use connect::HerderError;
 use connect::connectors::file::identity::{Identity, Verdict, most};
 use connect::connectors::file::look::look;
@@ -81,10 +82,16 @@ pub(super) fn relocation(
 }
 
 /// Returns whether the source `name` has an offset for the file at `path`, under any spelling.
-pub(super) async fn has_offset(herder: &Herder, name: &str, path: &Path) -> bool {
-    let offsets = herder.offsets(name).await.unwrap_or_default();
+///
+/// # Errors
+/// If the source exists, but its offsets cannot be read.
+pub(super) async fn has_offset(herder: &Herder, name: &str, path: &Path) -> anyhow::Result<bool> {
+    let offsets = match herder.offsets(name).await {
+        Err(HerderError::NotFound(_)) => return Ok(false),
+        offsets => offsets.with_context(|| format!("cannot read the offsets of {name}"))?,
+    };
     let mut files = offsets.iter().filter_map(|offset| offset.partition.get(FILENAME)?.as_str());
-    files.any(|stored| file::is_same_file(Path::new(stored), path))
+    Ok(files.any(|stored| file::is_same_file(Path::new(stored), path)))
 }
 
 /// Returns whether `to` has no offset yet, and can take that of `from`.
