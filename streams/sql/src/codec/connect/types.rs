@@ -69,6 +69,15 @@ fn source_type(schema: &Schema) -> Option<&str> {
     schema.parameters().get(SOURCE_TYPE).map(String::as_str)
 }
 
+/// Returns the type of a captured `char(n)` or `varchar`, or of the items of such an array.
+fn character_type(schema: &Schema) -> Option<Type> {
+    match source_type(schema)?.trim_start_matches('_') {
+        "BPCHAR" => Some(Type::Char),
+        "VARCHAR" => Some(Type::Varchar),
+        _ => None,
+    }
+}
+
 fn physical_type(schema: &Schema) -> Type {
     match schema.type_() {
         Physical::Boolean => Type::Bool,
@@ -77,14 +86,12 @@ fn physical_type(schema: &Schema) -> Type {
         Physical::Int64 => Type::Int8,
         Physical::Float32 => Type::Float4,
         Physical::Float64 => Type::Float8,
-        Physical::String if source_type(schema) == Some("BPCHAR") => Type::Char,
-        Physical::String if source_type(schema) == Some("VARCHAR") => Type::Varchar,
-        Physical::String => Type::Text,
+        Physical::String => character_type(schema).unwrap_or(Type::Text),
         Physical::Bytes => Type::Bytea,
-        Physical::Array if source_type(schema) == Some("_BPCHAR") => Type::Char.array(),
-        Physical::Array if source_type(schema) == Some("_VARCHAR") => Type::Varchar.array(),
         Physical::Array => match schema.value_schema() {
-            Some(item) if item.type_() != Physical::Array => column_of("", item).ty.array(),
+            Some(item) if item.type_() != Physical::Array => {
+                character_type(schema).unwrap_or_else(|| column_of("", item).ty).array()
+            }
             _ => Type::Jsonb,
         },
         Physical::Map => Type::Jsonb,
