@@ -171,11 +171,15 @@ impl Table {
         self.is_included[column].then(|| &*self.row_schema.fields()[index].name)
     }
 
+    /// Returns the name of a column, qualified with that of the table.
+    pub(crate) fn column_name(&self, column: usize) -> String {
+        format!("{}.{}", self.name(), self.definition.columns[column].name)
+    }
+
     pub(crate) fn decode_error(&self, column: usize) -> CdcError {
-        let table = self.name();
-        let column = &self.definition.columns[column].name;
+        let column = self.column_name(column);
         CdcError::Fatal(format!(
-            "a value of {table}.{column} cannot be converted; leave the column out with column.exclude.list"
+            "a value of {column} cannot be converted; leave the column out with column.exclude.list"
         ))
     }
 

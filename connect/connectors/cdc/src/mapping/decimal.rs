@@ -60,6 +60,13 @@ impl DecimalMode {
 }
 
 impl Decimal {
+    /// Returns whether [`Self::value`] maps `text`, or an item of such an array, to null.
+    pub(crate) fn replaces_with_null(&self, text: &[u8]) -> bool {
+        let contains = |word: &[u8]| text.windows(word.len()).any(|part| part == word);
+        matches!(self, Decimal::Scaled(_) | Decimal::Variable(_))
+            && (contains(b"NaN") || contains(b"Infinity"))
+    }
+
     /// Parses text such as `-12.50`. Precise modes map `NaN` and infinities to null.
     pub(crate) fn value(&self, text: &str) -> Option<Value> {
         let special = match text {

@@ -41,6 +41,9 @@ pub(super) struct PassedChecks {
     time_zones: HashSet<(TableName, String)>,
 }
 
+/// The tables that a task has found or created.
+pub(super) type KnownTables = HashSet<TableName>;
+
 /// Ordered from least to most recently used.
 #[derive(Debug, Default)]
 pub(super) struct Catalog(Vec<CachedLayout>);
@@ -51,6 +54,7 @@ impl Catalog {
         settings: &Settings,
         session: &mut dyn Session,
         passed_checks: &mut PassedChecks,
+        known_tables: &mut KnownTables,
         record: &ConnectRecord,
         action: Action,
     ) -> Result<ResolvedLayout, DbError> {
@@ -70,7 +74,7 @@ impl Catalog {
                         // Boxed to keep the per-record future small.
                         Box::pin(with_timeout(
                             settings.timeout(),
-                            reconcile(settings, session, passed_checks, layout),
+                            reconcile(settings, session, passed_checks, known_tables, layout),
                         ))
                         .await?
                     }
@@ -116,6 +120,7 @@ async fn reconcile(
     settings: &Settings,
     session: &mut dyn Session,
     passed_checks: &mut PassedChecks,
+    known_tables: &mut KnownTables,
     mut layout: Layout,
 ) -> Result<ResolvedLayout, DbError> {
     if let Err(error) = layout.check_names() {
@@ -128,10 +133,19 @@ async fn reconcile(
             return Ok(Ok(None));
         }
         Err(DbError::NoTable(_)) if settings.auto_create => {
+            if known_tables.remove(table) {
+                data_problem::report(
+                    "TargetRecreated",
+                    &table.to_string(),
+                    "the table was dropped or renamed, so a new one lacks the earlier rows; to \
+                     write them again, empty it and reset the offsets of its topics",
+                );
+            }
             run_ddl(settings, session, table, create_table_sql(settings, &layout)).await?
         }
         columns => columns?,
     };
+    known_tables.insert(table.clone());
     let is_missing = |field: &&Field| find_column(&existing, &field.name).is_none();
     let missing: Vec<&Field> = layout.fields[layout.keys..].iter().filter(is_missing).collect();
     if settings.auto_evolve && !missing.is_empty() {

@@ -11,6 +11,7 @@ use connect_api::{
 use futures_util::future::BoxFuture;
 use tokio::time::Instant;
 
+use super::catalog::KnownTables;
 use super::keys::RETRIES;
 use super::settings::{KeyMode, Settings};
 use super::truncates::PartitionedTopics;
@@ -40,6 +41,7 @@ struct Running {
     /// Reset by each successful `put`.
     retry_state: RetryState,
     partitioned_topics: PartitionedTopics,
+    known_tables: KnownTables,
 }
 
 #[derive(Default)]
@@ -74,6 +76,7 @@ impl Running {
             settings: &self.settings,
             errant: &*self.errant,
             partitioned_topics: &self.partitioned_topics,
+            known_tables: &mut self.known_tables,
             completed_offsets: &mut self.retry_state.completed_offsets,
         };
         match writer.write(&mut job, records).await {
@@ -120,6 +123,7 @@ impl SinkTask for JdbcSinkTask {
                 writer: None,
                 retry_state: RetryState::default(),
                 partitioned_topics: PartitionedTopics::default(),
+                known_tables: KnownTables::new(),
             });
             Ok(())
         })

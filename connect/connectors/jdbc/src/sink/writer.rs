@@ -7,7 +7,7 @@ use connect_api::{
     ConnectError, DataError, ErrantRecordReporter, SinkOffsets, SinkRecord, data_problem,
 };
 
-use super::catalog::{Catalog, PassedChecks};
+use super::catalog::{Catalog, KnownTables, PassedChecks};
 use super::layout::Layout;
 use super::settings::{Action, Settings};
 use super::statements::{self, Change};
@@ -38,6 +38,7 @@ pub(super) struct Job<'a> {
     pub(super) settings: &'a Settings,
     pub(super) errant: &'a dyn ErrantRecordReporter,
     pub(super) partitioned_topics: &'a PartitionedTopics,
+    pub(super) known_tables: &'a mut KnownTables,
     /// The offset after the records that are committed or reported, so that another try does not
     /// write them again.
     pub(super) completed_offsets: &'a mut SinkOffsets,
@@ -98,7 +99,7 @@ impl Writer {
     /// Returns the change that a record makes, if any. The inner error is the record's fault.
     async fn change(
         &mut self,
-        job: &Job<'_>,
+        job: &mut Job<'_>,
         catalog: &mut Catalog,
         record: &SinkRecord,
     ) -> Result<Result<Option<Change>, DataError>, DbError> {
@@ -117,8 +118,9 @@ impl Writer {
         {
             return Ok(Err(error));
         }
+        let Self { session, passed_checks } = self;
         let resolved = catalog
-            .layout(settings, &mut *self.session, &mut self.passed_checks, &flat.record, action)
+            .layout(settings, &mut **session, passed_checks, job.known_tables, &flat.record, action)
             .await?;
         Ok(resolved.and_then(|layout| {
             let Some(layout) = layout else { return Ok(None) };

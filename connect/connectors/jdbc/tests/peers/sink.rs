@@ -24,6 +24,7 @@ on_both!(
     upsert_rejects_conflict_on_another_unique_key,
     reports_values_that_their_column_rounds,
     missing_table_fails_task_without_dead_letters,
+    reports_table_that_it_recreates,
 );
 
 const BY_KEY: &str =
@@ -49,6 +50,20 @@ async fn batch_equals_sequential_writes(db: Database) {
         db.run("SELECT * FROM items ORDER BY id").await,
         expected.into_values().collect::<Vec<_>>()
     );
+}
+
+async fn reports_table_that_it_recreates(db: Database) {
+    let problems = data_problem::Collector::default();
+    let mut sink = Sink::start(&db.config(BY_KEY)).await;
+    assert_eq!(problems.scope(sink.put([item(1, Some("a"))])).await, []);
+    assert_eq!(problems.take(), []);
+
+    db.run("DROP TABLE items").await;
+    assert_eq!(problems.scope(sink.put([item(1, None), item(2, Some("b"))])).await, []);
+    let reports = problems.take();
+    let [report] = &reports[..] else { panic!("{reports:?}") };
+    assert_eq!((report.reason, &*report.subject), ("TargetRecreated", "items"));
+    assert_eq!(db.run("SELECT * FROM items").await, ["2|b"]);
 }
 
 async fn supports_each_primary_key_mode(db: Database) {

@@ -53,6 +53,15 @@ impl Decoder {
         }
     }
 
+    /// Returns whether `text` has a number that the column's schema cannot hold.
+    pub(in crate::postgres) fn replaces_with_null(&self, text: &[u8]) -> bool {
+        match self {
+            Decoder::Decimal(decimal) => decimal.replaces_with_null(text),
+            Decoder::Array(item) => item.replaces_with_null(text),
+            _ => false,
+        }
+    }
+
     fn parse(&self, text: &str) -> Option<Value> {
         let string = |text: String| Value::String(text.into());
         Some(match (self, text) {

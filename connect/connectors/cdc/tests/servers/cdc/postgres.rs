@@ -19,6 +19,26 @@ fn unchanged_toast_value_uses_old_row_or_placeholder() {
 }
 
 #[test]
+fn reports_numbers_that_become_null() {
+    let (db, _turn) = shared(Engine::Postgres);
+    let special = "INSERT INTO t VALUES ('NaN', '-Infinity', '{1,NaN}', 'NaN', 'NaN')";
+    db.run("CREATE TABLE t (a numeric(5, 2), b numeric, c numeric[], d float8, excluded numeric)");
+    db.run(special);
+    let columns = ["public.t.a", "public.t.b", "public.t.c"];
+    let mut task = Task::start(&db, "column.exclude.list=.*excluded", None);
+    task.take(1);
+    assert_eq!(task.problem_subjects(), columns);
+
+    db.run("INSERT INTO t VALUES (NULL, 1.5, '{NULL}', 'NaN', 'NaN')");
+    task.take(1);
+    assert_eq!(task.problem_subjects(), [""; 0]);
+
+    db.run(special);
+    task.take(1);
+    assert_eq!(task.problem_subjects(), columns);
+}
+
+#[test]
 fn reads_changes_that_predate_schema_change() {
     let (db, _turn) = shared(Engine::Postgres);
     db.run(
