@@ -76,7 +76,7 @@ mod upload;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use archive_api::Status;
+use archive_api::{Phase, Status};
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -176,6 +176,10 @@ impl Archiver {
         let image = self.cluster.image();
         for (name, row) in rows::restores(&image) {
             let Some(restore) = status.restores.get_mut(name) else { continue };
+            // The report can be about an earlier restore with this name.
+            if restore.phase == Phase::Completed && row.status.phase != Phase::Completed {
+                *restore = row.status;
+            }
             let topics = row.topics.into_iter();
             let deleted = topics.filter(|(_, id)| image.topic_by_id(&id.0).is_none());
             restore.deleted_topics = deleted.map(|(topic, _)| topic).collect();

@@ -210,14 +210,16 @@ pub(super) async fn find_repetitions(
     let inputs: Vec<Input> = state_file::read_json(&platform.env.data_dir, FILE)?;
     for source in desired.connectors.values() {
         let Some(path) = file::running_source_path(source) else { continue };
-        if inputs.iter().any(|it| it.connector == source.name && Path::new(&it.path) == path)
+        let is_earlier = |it: &&Input| it.belongs_to(source, desired) && it.has_topic_of(source);
+        let earlier_inputs: Vec<&Input> = inputs.iter().rev().filter(is_earlier).collect();
+        if earlier_inputs.is_empty()
+            || inputs.iter().any(|it| it.connector == source.name && Path::new(&it.path) == path)
             || relocation::has_offset(&worker.herder(), &source.name, &path).await?
         {
             continue;
         }
         let relative_path = state_file::relative_path(&platform.env.data_dir, &path);
-        let is_earlier = |it: &&Input| it.belongs_to(source, desired) && it.has_topic_of(source);
-        for (age, input) in inputs.iter().rev().filter(is_earlier).enumerate() {
+        for (age, input) in earlier_inputs.into_iter().enumerate() {
             let Input { summary, path: earlier, .. } = input;
             let shown = path.display();
             let is_other_file = input.relative_path != relative_path;
