@@ -7,8 +7,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 
-/// Timeout after which a program is killed.
-const DEADLINE: Duration = Duration::from_secs(180);
+/// Timeout after which a program is killed. A run can take ten times as long as usual while other
+/// tests use the CPU.
+const DEADLINE: Duration = Duration::from_mins(10);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A program's exit status and output.

@@ -10,7 +10,7 @@ use crate::project::Project;
 
 const PART_BYTES: usize = 1 << 20;
 const ROUNDS: u64 = 3;
-const DEADLINE: Duration = Duration::from_secs(60);
+const DEADLINE: Duration = Duration::from_mins(3);
 
 /// Writes the topic `lines` to a file. It has duplicates, since a killed source rereads uncommitted
 /// lines.
