@@ -35,6 +35,13 @@ pub(crate) async fn handle(
     request: DescribeConfigsRequest,
     _version: i16,
 ) -> DescribeConfigsResponse {
+    let is_archive = |it: &DescribeConfigsResource| it.resource_type == resource::ARCHIVE;
+    let archive = match archiver {
+        Some(archiver) if request.resources.iter().any(is_archive) => {
+            Some(archiver.describe().await)
+        }
+        _ => None,
+    };
     let image = cluster.image();
     let synonyms = request.include_synonyms;
     let docs = request.include_documentation;
@@ -55,7 +62,7 @@ pub(crate) async fn handle(
                 health::report::RESOURCE_TYPE => {
                     health_report::describe(monitor, cluster.node_id, requested, may_describe)
                 }
-                _ => describe(cluster, archiver.as_deref(), &image, requested, synonyms, docs),
+                _ => describe(cluster, archive.as_ref(), &image, requested, synonyms, docs),
             };
             let (error, configs) = match described {
                 Ok(found) => (None, found),
@@ -75,10 +82,10 @@ pub(crate) async fn handle(
 }
 
 fn archive_status(
-    archiver: Option<&Archiver>,
+    archive: Option<&archive_api::Status>,
 ) -> Result<Vec<DescribeConfigsResourceResult>, (ErrorCode, String)> {
     let no_archive = || (ErrorCode::INVALID_REQUEST, "this broker has no archive.url".to_owned());
-    let entries = archive_api::admin::status_entries(archiver.ok_or_else(no_archive)?.describe());
+    let entries = archive_api::admin::status_entries(archive.ok_or_else(no_archive)?.clone());
     let result = |(name, value): (String, String)| DescribeConfigsResourceResult {
         name: name.into(),
         value: Some(value.into()),
@@ -100,7 +107,7 @@ struct Described {
 
 fn describe(
     cluster: &Cluster,
-    archiver: Option<&Archiver>,
+    archive: Option<&archive_api::Status>,
     image: &MetadataImage,
     requested: &DescribeConfigsResource,
     synonyms: bool,
@@ -120,7 +127,7 @@ fn describe(
             described
         }
         Resource::ClientMetrics(name) => subscription(image, &name),
-        Resource::Archive => return archive_status(archiver),
+        Resource::Archive => return archive_status(archive),
         Resource::Loggers => {
             return Ok(loggers::levels()
                 .into_iter()

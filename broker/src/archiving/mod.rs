@@ -21,7 +21,7 @@
 //! | [`reads`] | fetches and time searches below the local log start |
 //! | [`resume`], [`restorer`], [`catch_up`] | replicas that start or continue from an archive |
 //! | [`rows`], [`backups`], [`admin`] | backups and restores in the cluster's metadata; requests that change them |
-//! | [`report`], [`damage`] | findings and metrics |
+//! | [`report`], [`damage`], [`restore_status`] | findings and metrics; restores as clients see them |
 //! | [`first_topic`] | the creation of topics in a cluster that should be recovered |
 //!
 //! # Invariants
@@ -66,6 +66,7 @@ mod pacer;
 mod participant;
 mod reads;
 mod report;
+mod restore_status;
 mod restorer;
 mod resume;
 mod rows;
@@ -76,7 +77,7 @@ mod upload;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use archive_api::{Phase, Status};
+use archive_api::Status;
 use parking_lot::Mutex;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -167,24 +168,6 @@ impl Archiver {
     /// Returns the controller's last report.
     pub(crate) fn status(&self) -> Status {
         self.status.lock().clone()
-    }
-
-    /// Returns the status for a client. The restores' deleted topics come from the current
-    /// metadata, because the rest of the status can be older than the client's last request.
-    pub(crate) fn describe(&self) -> Status {
-        let mut status = self.status();
-        let image = self.cluster.image();
-        for (name, row) in rows::restores(&image) {
-            let Some(restore) = status.restores.get_mut(name) else { continue };
-            // The report can be about an earlier restore with this name.
-            if restore.phase == Phase::Completed && row.status.phase != Phase::Completed {
-                *restore = row.status;
-            }
-            let topics = row.topics.into_iter();
-            let deleted = topics.filter(|(_, id)| image.topic_by_id(&id.0).is_none());
-            restore.deleted_topics = deleted.map(|(topic, _)| topic).collect();
-        }
-        status
     }
 
     /// Runs `work` on a blocking thread. Returns `None` if it panics or the broker stops.

@@ -3,12 +3,9 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use protocol::messages::DescribeQuorumRequest;
-use protocol::messages::describe_quorum_request::{PartitionData, TopicData};
 use tokio::sync::Notify;
 
 use super::Authorization;
-use crate::cluster::metadata::METADATA_TOPIC;
 use crate::cluster::{Cluster, Lifecycle, to_controller};
 use crate::session::{CloseReason, Identity};
 
@@ -78,23 +75,8 @@ pub(crate) async fn catch_up(
     if !is_needed || !lifecycle.is_serving() {
         return;
     }
-    while !cluster.roles.broker && reach_active_controller(cluster).await.is_none() {
+    while !cluster.roles.broker && !to_controller::catch_up(cluster, ATTEMPT_TIMEOUT).await {
         tokio::time::sleep(BACKOFF).await;
     }
     authorization.caught_up.set();
-}
-
-/// Waits for the end of the active controller's log. Its high watermark would not do: a new
-/// leader's may be behind.
-async fn reach_active_controller(cluster: &Cluster) -> Option<()> {
-    let topic =
-        TopicData { topic_name: METADATA_TOPIC.into(), partitions: vec![PartitionData::default()] };
-    let request = DescribeQuorumRequest { topics: vec![topic] };
-    let response = to_controller::call(cluster, &request, ATTEMPT_TIMEOUT).await.ok()?;
-    let quorum = response.topics.first()?.partitions.first()?;
-    let leader = quorum.current_voters.iter().find(|voter| voter.replica_id == quorum.leader_id)?;
-    let end = u64::try_from(leader.log_end_offset).ok()?;
-    tokio::time::timeout(ATTEMPT_TIMEOUT, cluster.image.wait_for(|image| image.offset() >= end))
-        .await
-        .ok()
 }

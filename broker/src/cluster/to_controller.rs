@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use protocol::messages::describe_quorum_request::{PartitionData, TopicData};
 use protocol::messages::{
     AllocateProducerIdsRequest, AllocateProducerIdsResponse, AlterPartitionRequest,
     AlterPartitionResponse, BrokerHeartbeatRequest, BrokerHeartbeatResponse,
@@ -14,6 +15,7 @@ use thiserror::Error;
 use tokio::time::Instant;
 
 use super::Cluster;
+use super::metadata::METADATA_TOPIC;
 use crate::peers::{Channel, PeerError};
 use crate::replication::alter_partition;
 use crate::session::CloseReason;
@@ -72,7 +74,7 @@ controller_request!(BrokerHeartbeatRequest -> BrokerHeartbeatResponse, version 1
 controller_request!(AlterPartitionRequest -> AlterPartitionResponse, version alter_partition::VERSION, Control, |r| r.error_code);
 controller_request!(AllocateProducerIdsRequest -> AllocateProducerIdsResponse, version 0, Control, |r| r.error_code);
 controller_request!(QuorumMessageRequest -> QuorumMessageResponse, version 0, Elections, |r| r.error_code);
-controller_request!(DescribeQuorumRequest -> DescribeQuorumResponse, version 0, Forwarded, |r| r.error_code);
+controller_request!(DescribeQuorumRequest -> DescribeQuorumResponse, version 0, CatchUp, |r| r.error_code);
 controller_request!(UpdateFeaturesRequest -> UpdateFeaturesResponse, version 2, Forwarded, |r| r.error_code);
 controller_request!(CreateTopicsRequest -> CreateTopicsResponse, version 7, Forwarded, |r| {
     r.topics.first().map_or(0, |topic| topic.error_code)
@@ -101,6 +103,29 @@ pub(crate) async fn call<R: ControllerRequest>(
         }
         tokio::time::sleep(BACKOFF).await;
     }
+}
+
+/// Waits until this node's metadata reaches the end of the active controller's log. Returns `false`
+/// on timeout.
+///
+/// An isolated controller answers until it steps down, which can be a second after its successor's
+/// election.
+pub(crate) async fn catch_up(cluster: &Cluster, timeout: Duration) -> bool {
+    let deadline = Instant::now() + timeout;
+    let Some(end) = log_end_offset(cluster, timeout).await else { return false };
+    let reached = cluster.image.wait_for(|image| image.offset() >= end);
+    tokio::time::timeout_at(deadline, reached).await.is_ok()
+}
+
+/// Returns the end of the active controller's log. A new leader's high watermark may be behind.
+async fn log_end_offset(cluster: &Cluster, timeout: Duration) -> Option<u64> {
+    let topic =
+        TopicData { topic_name: METADATA_TOPIC.into(), partitions: vec![PartitionData::default()] };
+    let request = DescribeQuorumRequest { topics: vec![topic] };
+    let response = call(cluster, &request, timeout).await.ok()?;
+    let quorum = response.topics.first()?.partitions.first()?;
+    let leader = quorum.current_voters.iter().find(|voter| voter.replica_id == quorum.leader_id)?;
+    u64::try_from(leader.log_end_offset).ok()
 }
 
 async fn attempt<R: ControllerRequest>(

@@ -31,6 +31,8 @@ pub(crate) enum Channel {
     Repair,
     /// The state of logs without a leader, for the controller.
     Elections,
+    /// Requests for the end of the metadata log, whose short timeout closes the connection.
+    CatchUp,
     /// Metadata log fetches.
     Quorum,
     /// The fetches of one of this broker's fetchers, by its number.

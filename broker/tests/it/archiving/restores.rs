@@ -563,3 +563,24 @@ async fn recovery_without_settings_keeps_the_records_on_request() {
     assert_eq!(read(&restored, "t").await, numbered(chunks[0].end as usize..40));
     restored.end().await;
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn result_of_a_restore_is_unknown_without_a_controller() {
+    let store = TempDir::new().unwrap();
+    let mut cluster = start(3, store.path(), &[]).await;
+    let client = cluster.client();
+    create(&client, "t", &[]).await.unwrap();
+    backup(&client, "last").await;
+    start_restore(&client, ("t", "copy"), &[], false).await;
+    assert_eq!(finished(&client, "copy").await.phase, Phase::Completed);
+
+    cluster.kill(1).await;
+    cluster.kill(2).await;
+    let is_unknown = async || (!status(&client).await?.is_known).then_some(());
+    eventually("the status is unknown", is_unknown).await;
+
+    cluster.restart(1).await;
+    cluster.restart(2).await;
+    assert_eq!(finished(&client, "copy").await.phase, Phase::Completed);
+    cluster.end().await;
+}
