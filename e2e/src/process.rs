@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Context, Result, bail};
 
-/// Timeout after which a program is killed. A run can take ten times as long as usual while other
-/// tests use the CPU.
-const DEADLINE: Duration = Duration::from_mins(10);
+/// Time after which a program is killed. It is shorter than the five minutes of a rebalance
+/// timeout, so that a command that waits for one fails.
+const TIMEOUT: Duration = Duration::from_mins(3);
 const POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// A program's exit status and output.
@@ -22,7 +22,12 @@ pub struct Finished {
 
 /// Runs a program with `input` on stdin. Fails with its output on a nonzero exit.
 pub fn run(command: &mut Command, input: &str) -> Result<String> {
-    let finished = try_run(command, input)?;
+    run_within(command, input, TIMEOUT)
+}
+
+/// Like [`run`], for a program that needs another timeout.
+pub fn run_within(command: &mut Command, input: &str, timeout: Duration) -> Result<String> {
+    let finished = try_run_within(command, input, timeout)?;
     if !finished.status.success() {
         bail!(
             "{command:?} failed ({})\n{}\n{}",
@@ -36,6 +41,10 @@ pub fn run(command: &mut Command, input: &str) -> Result<String> {
 
 /// Runs a program with `input` on stdin, accepting any exit status. Fails on timeout.
 pub fn try_run(command: &mut Command, input: &str) -> Result<Finished> {
+    try_run_within(command, input, TIMEOUT)
+}
+
+fn try_run_within(command: &mut Command, input: &str, timeout: Duration) -> Result<Finished> {
     // Use files instead of pipes, so that output needs no concurrent reader.
     let mut stdin = tempfile::tempfile()?;
     let mut stdout = tempfile::tempfile()?;
@@ -48,7 +57,7 @@ pub fn try_run(command: &mut Command, input: &str) -> Result<Finished> {
         .stderr(Stdio::from(stderr.try_clone()?))
         .spawn()
         .with_context(|| format!("cannot start {command:?}"))?;
-    let deadline = Instant::now() + DEADLINE;
+    let deadline = Instant::now() + timeout;
     let status = loop {
         if let Some(status) = child.try_wait()? {
             break status;
@@ -58,7 +67,7 @@ pub fn try_run(command: &mut Command, input: &str) -> Result<Finished> {
             child.wait()?;
             bail!(
                 "{command:?} did not end within {} s\n{}\n{}",
-                DEADLINE.as_secs(),
+                timeout.as_secs(),
                 text(&mut stdout)?.trim(),
                 text(&mut stderr)?.trim()
             );

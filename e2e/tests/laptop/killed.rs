@@ -10,6 +10,7 @@ use crate::project::Project;
 
 const PART_BYTES: usize = 1 << 20;
 const ROUNDS: u64 = 3;
+/// A round can take ten times as long as usual while the unit tests use the CPU.
 const DEADLINE: Duration = Duration::from_mins(3);
 
 /// Writes the topic `lines` to a file. It has duplicates, since a killed source rereads uncommitted

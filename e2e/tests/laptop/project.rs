@@ -5,6 +5,7 @@ use std::fs;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
+use std::time::Duration;
 
 use anyhow::{Context, Result};
 use e2e::kubectl::repository;
@@ -14,6 +15,9 @@ use e2e::{process, wait};
 use tempfile::TempDir;
 
 use crate::inputs;
+
+/// A run can take ten times as long as usual while the unit tests use the CPU.
+const RUN_TIMEOUT: Duration = Duration::from_mins(10);
 
 #[derive(Debug)]
 pub(crate) struct Project {
@@ -48,7 +52,7 @@ impl Project {
 
     /// Runs the pipeline to the end of its input.
     pub(crate) fn run_once(&self) -> Result<String> {
-        process::run(self.up()?.arg("--once"), "")
+        process::run_within(self.up()?.arg("--once"), "", RUN_TIMEOUT)
     }
 
     pub(crate) fn start(&self) -> Result<Server> {
@@ -79,7 +83,7 @@ impl Project {
     }
 
     pub(crate) fn wait_for_counts(&self, file: &str, expected: &Counts) -> Result<()> {
-        wait::until("the counts", std::time::Duration::from_secs(120), || {
+        wait::until("the counts", Duration::from_secs(120), || {
             let difference = text::difference(expected, &self.counts(file)?);
             anyhow::ensure!(difference.is_none(), "{}", difference.unwrap_or_default());
             Ok(())
