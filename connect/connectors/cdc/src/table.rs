@@ -6,6 +6,7 @@ pub(crate) mod rules;
 
 use connect_api::{
     ConnectRecord, DataError, Schema, SchemaAndValue, SchemaBuilder, Struct, Type, Value,
+    data_problem,
 };
 use protocol::Str;
 
@@ -172,8 +173,26 @@ impl Table {
     }
 
     /// Returns the name of a column, qualified with that of the table.
-    pub(crate) fn column_name(&self, column: usize) -> String {
+    fn column_name(&self, column: usize) -> String {
         format!("{}.{}", self.name(), self.definition.columns[column].name)
+    }
+
+    /// Reports that records have another value than the column. `problem` ends with the remedy.
+    pub(crate) fn report_altered(&self, column: usize, problem: &str) {
+        if !self.is_captured {
+            return;
+        }
+        let repair = if self.key.contains(&column) {
+            "clear the table's copies and signal a snapshot"
+        } else {
+            "signal a snapshot"
+        };
+        let name = self.column_name(column);
+        data_problem::report(
+            "ValueAltered",
+            &name,
+            format_args!("{name}: {problem}, then {repair}"),
+        );
     }
 
     pub(crate) fn decode_error(&self, column: usize) -> CdcError {

@@ -4,7 +4,7 @@ mod values;
 
 use std::sync::Arc;
 
-use connect_api::{Schema, SchemaBuilder, Type, Value, data_problem, logical};
+use connect_api::{Schema, SchemaBuilder, Type, Value, logical};
 
 use super::Options;
 use super::charset::Charset;
@@ -140,19 +140,7 @@ impl CapturedTable {
             }
             _ => return,
         };
-        if self.table.is_captured() {
-            let column = format!("{}.{}", self.table.name(), field.name);
-            let repair = if self.table.key().contains(&index) {
-                "clear the table's copies and signal a snapshot"
-            } else {
-                "signal a snapshot"
-            };
-            data_problem::report(
-                "ValueAltered",
-                &column,
-                format_args!("{column}: {problem}, then {repair}"),
-            );
-        }
+        self.table.report_altered(index, problem);
     }
 }
 

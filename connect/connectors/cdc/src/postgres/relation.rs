@@ -105,13 +105,11 @@ impl CapturedTable {
 
     pub(super) fn value(&self, column: usize, text: Bytes) -> Result<Value, CdcError> {
         let Some(reader) = &self.readers[column] else { return Ok(Value::Null) };
-        if reader.decoder.replaces_with_null(&text) && self.table.is_captured() {
-            data_problem::report(
-                "ValueAltered",
-                &self.table.column_name(column),
+        if reader.decoder.replaces_with_null(&text) {
+            self.table.report_altered(
+                column,
                 "a numeric NaN or infinity is written as null; correct the values, or set \
-                 decimal.handling.mode to string or double and signal a snapshot; for a key \
-                 column, first clear the table's copies",
+                 decimal.handling.mode to string or double",
             );
         }
         reader.decoder.value(text).ok_or_else(|| self.table.decode_error(column))
