@@ -226,6 +226,16 @@ async fn upsert_rejects_conflict_on_another_unique_key(db: Database) {
 }
 
 #[tokio::test]
+async fn explains_postgres_upsert_into_table_with_another_key() {
+    let db = Database::postgres().await;
+    db.run("CREATE TABLE items (id int, name varchar(9), PRIMARY KEY (id, name))").await;
+    let mut sink = Sink::start(&db.config(BY_KEY)).await;
+    let records = sink.consume([item(1, Some("a"))]);
+    let error = sink.task.put(&records).await.unwrap_err().to_string();
+    assert!(error.contains("add a primary key or unique index on the key columns"), "{error}");
+}
+
+#[tokio::test]
 async fn reports_mysql_upsert_without_unique_key() {
     let db = Database::mysql().await;
     db.run("CREATE TABLE items (id int, name varchar(9), KEY (id), UNIQUE (id, name))").await;

@@ -163,6 +163,12 @@ fn to_db_error(error: tokio_postgres::Error) -> DbError {
     let message = server.message().to_owned();
     match (code, code.get(..2)) {
         ("42P01", _) => DbError::NoTable(message),
+        ("42P10", _) if server.routine() == Some("infer_arbiter_indexes") => {
+            DbError::Retriable(format!(
+                "{message}; add a primary key or unique index on the key columns of the records, \
+                 or if their key has changed, write them to a new topic and table"
+            ))
+        }
         // A sequence is used up.
         ("2200H", _) => DbError::Retriable(message),
         // A value is too large for its index. The server has the same code for taking no more
