@@ -132,6 +132,12 @@ pub(crate) fn plan(
             step = Step::idle(wait);
         }
         let key = ObjectKey::new(Kind::Connector, name.clone());
+        if let [Action::SetConnectorState { state: ConnectorState::Running, .. }] = step.actions[..]
+        {
+            plan.notes.push(format!(
+                "{key} resumes, as its file specifies; to stop or pause it, set spec.state"
+            ));
+        }
         if step.status.is_ready() {
             plan.applied.insert(key.clone());
         }

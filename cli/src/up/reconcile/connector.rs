@@ -33,10 +33,13 @@ pub(crate) fn plan(
         return Step::idle(Status::stalled(error));
     }
     let current = actual.connectors.get(&connector.name);
+    // A sink would create a missing topic with the brokers' defaults, such as no compaction.
+    let has_new_topics =
+        current.is_none_or(|it| it.config.get("topics") != connector.spec.config.get("topics"));
     for (topic, location) in read_topics(connector).into_iter().chain(written_topics(connector)) {
         match topics::availability(&topic, location, desired, actual) {
             Availability::Exists => {}
-            Availability::Pending(dependency) if current.is_none() => {
+            Availability::Pending(dependency) if has_new_topics => {
                 return Step::idle(Status::waiting_for(dependency));
             }
             Availability::Pending(_) => {}

@@ -316,3 +316,30 @@ fn connector_with_dedicated_workers_runs_on_shared_worker() {
         assert!(error.message.contains(message), "{location}: {error}");
     }
 }
+
+#[test]
+fn edited_sink_waits_for_an_added_topic() {
+    let files = Files::new();
+    let sink = |topics: &str| {
+        let config = format!("    file: out.txt\n    topics: {topics}\n");
+        let sink = connector("read", "FileStreamSink", "", &config);
+        files.desired(&format!("{}{}{sink}", topic("lines", ""), topic("added", "")))
+    };
+    let config = effective_config(&sink("lines").connectors["read"]);
+    let found = ActualConnector { config, ..Default::default() };
+    let plan = plan_with_existing(&sink("lines,added"), found);
+    assert_eq!(actions(&plan), ["create topic added with 1 partition"]);
+    let status = &plan.statuses[&ObjectKey::new(Kind::Connector, "read")];
+    assert_eq!(status.detail, "waiting for Topic/added");
+}
+
+#[test]
+fn explains_why_a_connector_that_was_stopped_through_rest_resumes() {
+    let files = Files::new();
+    let config = "    file: lines.txt\n    topic: lines\n";
+    let desired = files.desired(&connector("read", "FileStreamSource", "", config));
+    let config = effective_config(&desired.connectors["read"]);
+    let found = ActualConnector { config, target: TargetState::Stopped, ..Default::default() };
+    let notes = plan_with_existing(&desired, found).notes;
+    assert!(notes.iter().any(|note| note.contains("set spec.state")), "{notes:?}");
+}
