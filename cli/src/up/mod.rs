@@ -169,7 +169,7 @@ pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result
     let last_registry = inventory.settings.registry.as_ref();
     desired.reject_other_registry_topic(last_registry);
     if config.once || config.reset {
-        check_files(&desired, &inventory, terminal)?;
+        check_files(&desired, &inventory, config.once, terminal)?;
     }
     let checks_inputs = config.once && !config.reset;
     if checks_inputs && let Some(problem) = edited_inputs::find_edited(&data_dir, &desired)? {
@@ -264,9 +264,10 @@ pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result
 fn check_files(
     desired: &Desired,
     inventory: &Inventory,
+    is_once: bool,
     terminal: &Terminal,
 ) -> anyhow::Result<()> {
-    let errors = preflight::errors(desired, inventory);
+    let errors = preflight::errors(desired, inventory, is_once);
     for error in &errors {
         terminal.error(&error.to_string());
     }

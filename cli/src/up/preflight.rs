@@ -10,12 +10,21 @@ use super::reconcile::file::{self, FileRole};
 use super::start::mentioned_key;
 
 /// Returns the errors in the order of the files.
-pub(super) fn errors(desired: &Desired, inventory: &Inventory) -> Vec<ValidationError> {
+pub(super) fn errors(
+    desired: &Desired,
+    inventory: &Inventory,
+    is_once: bool,
+) -> Vec<ValidationError> {
     let mut errors = desired.unidentified.clone();
     errors.extend(desired.rejected.values().cloned());
     errors.extend(cluster_errors(desired));
     errors.extend(topic_errors(desired, inventory));
     errors.extend(connector_errors(desired));
+    if is_once {
+        errors.extend(
+            desired.connectors.values().filter_map(|it| connector::check_bounded(it).err()),
+        );
+    }
     errors.sort_by_key(|error| (error.location.file.to_path_buf(), error.location.at.line));
     errors
 }

@@ -30,6 +30,11 @@ pub trait Connector: Send + Sync {
         Uses::default()
     }
 
+    /// Returns whether this is a source whose tasks never reach the end of their input.
+    fn is_unbounded(&self, _config: &Config) -> bool {
+        false
+    }
+
     /// Returns the keys that hold local file paths. A worker may restrict them to its files
     /// directory.
     fn file_keys(&self) -> &'static [&'static str] {

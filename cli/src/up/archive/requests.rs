@@ -59,6 +59,9 @@ impl Change {
     }
 
     fn is_visible(&self, status: &Status) -> bool {
+        if !status.is_known {
+            return false;
+        }
         match self {
             Self::CreateBackup(name) => status.backups.contains_key(name),
             Self::DeleteBackup(name) => !status.backups.contains_key(name),

@@ -40,7 +40,8 @@ pub(crate) fn plan(
         match topics::availability(&topic, location, desired, actual) {
             Availability::Exists => {}
             Availability::Pending(dependency) if has_new_topics => {
-                return Step::idle(Status::waiting_for(dependency));
+                let actions = Vec::from_iter(stop_outdated(connector, current));
+                return Step { actions, status: Status::waiting_for(dependency) };
             }
             Availability::Pending(_) => {}
             Availability::Missing(_) if creates_topics(connector) => {}
@@ -63,6 +64,16 @@ pub(crate) fn plan(
         }
         Some(current) => Step::idle(with_data_problem(status(connector, current), current)),
     }
+}
+
+/// Stops a connector whose edit must wait. Its old config would write records to the old destination.
+fn stop_outdated(
+    connector: &Declared<ConnectorSpec>,
+    current: Option<&ActualConnector>,
+) -> Option<Action> {
+    let name = connector.name.clone();
+    let stop = Action::SetConnectorState { name, state: ConnectorState::Stopped };
+    (current?.target != TargetState::Stopped).then_some(stop)
 }
 
 /// Rejects a reference to a Secret or ConfigMap unless its directory exists locally.
@@ -97,6 +108,19 @@ pub(crate) fn config_problems(connector: &Declared<ConnectorSpec>) -> Vec<Config
         problems.extend(misspelt_keys(&PLUGINS, &config));
     }
     problems
+}
+
+/// Rejects a running source that would keep `--once` from finishing.
+pub(crate) fn check_bounded(connector: &Declared<ConnectorSpec>) -> Result<(), ValidationError> {
+    let Some((_, plugin)) = PLUGINS.connector(&connector.spec.class) else { return Ok(()) };
+    if connector.spec.state == ConnectorState::Running
+        && plugin.connector().is_unbounded(&effective_config(connector))
+    {
+        let message = "this source never reaches the end of its input, so --once cannot finish; \
+                       run without --once, or set spec.state to stopped";
+        return Err(connector.reject(&["class"], message));
+    }
+    Ok(())
 }
 
 /// Returns a suggestion for each key that the built-in worker ignores, and that looks misspelt.

@@ -318,7 +318,7 @@ fn connector_with_dedicated_workers_runs_on_shared_worker() {
 }
 
 #[test]
-fn edited_sink_waits_for_an_added_topic() {
+fn edited_sink_is_stopped_until_an_added_topic_exists() {
     let files = Files::new();
     let sink = |topics: &str| {
         let config = format!("    file: out.txt\n    topics: {topics}\n");
@@ -327,7 +327,14 @@ fn edited_sink_waits_for_an_added_topic() {
     };
     let config = effective_config(&sink("lines").connectors["read"]);
     let found = ActualConnector { config, ..Default::default() };
-    let plan = plan_with_existing(&sink("lines,added"), found);
+    let plan = plan_with_existing(&sink("lines,added"), found.clone());
+    assert_eq!(
+        actions(&plan),
+        ["create topic added with 1 partition", "make connector read STOPPED"]
+    );
+
+    let stopped = ActualConnector { target: TargetState::Stopped, ..found };
+    let plan = plan_with_existing(&sink("lines,added"), stopped);
     assert_eq!(actions(&plan), ["create topic added with 1 partition"]);
     let status = &plan.statuses[&ObjectKey::new(Kind::Connector, "read")];
     assert_eq!(status.detail, "waiting for Topic/added");
@@ -342,4 +349,23 @@ fn explains_why_a_connector_that_was_stopped_through_rest_resumes() {
     let found = ActualConnector { config, target: TargetState::Stopped, ..Default::default() };
     let notes = plan_with_existing(&desired, found).notes;
     assert!(notes.iter().any(|note| note.contains("set spec.state")), "{notes:?}");
+}
+
+#[cfg(feature = "cdc")]
+#[test]
+fn once_rejects_a_running_source_without_an_end() {
+    let errors = |state: &str, mode: &str, is_once| {
+        let config = format!(
+            "    database.hostname: db\n    database.dbname: shop\n    database.user: reader\n    topic.prefix: shop\n    snapshot.mode: {mode}\n"
+        );
+        let class = "io.debezium.connector.postgresql.PostgresConnector";
+        let desired = Files::new().desired(&connector("shop", class, state, &config));
+        crate::up::preflight::errors(&desired, &Inventory::default(), is_once)
+    };
+    let found = errors("", "initial", true);
+    let [error] = &found[..] else { panic!("{found:?}") };
+    assert!(error.to_string().contains("--once cannot finish"), "{error}");
+    assert_eq!(errors("", "initial", false), []);
+    assert_eq!(errors("", "initial_only", true), []);
+    assert_eq!(errors("  state: stopped\n", "initial", true), []);
 }

@@ -8,7 +8,7 @@ use connect_api::{
 use crate::error::{CdcError, RESPONSE_TIMEOUT, with_timeout};
 use crate::position::Position;
 use crate::postgres::certificate;
-use crate::settings::{Database, DatabaseKind, Settings, TABLE};
+use crate::settings::{Database, DatabaseKind, Settings, SnapshotMode, TABLE};
 use crate::task::CdcTask;
 use crate::{keys, mysql, postgres};
 
@@ -41,6 +41,10 @@ impl Connector for CdcConnector {
             DatabaseKind::Postgres => &[keys::AUTHORITY, certificate::CHAIN, certificate::KEY],
             _ => &[keys::AUTHORITY],
         }
+    }
+
+    fn is_unbounded(&self, config: &Config) -> bool {
+        Settings::new(self.0, config).is_ok_and(|it| it.snapshot != SnapshotMode::InitialOnly)
     }
 
     fn task_configs(&self, config: &Config, _max_tasks: u32) -> Result<Vec<Config>, ConnectError> {

@@ -29,6 +29,10 @@ impl Connector for Datagen {
         &[settings::SCHEMA_FILE]
     }
 
+    fn is_unbounded(&self, config: &Config) -> bool {
+        Settings::read(config).is_ok_and(|settings| settings.iterations.is_none())
+    }
+
     fn task_configs(&self, config: &Config, max_tasks: u32) -> Result<Vec<Config>, ConnectError> {
         Ok(vec![config.clone(); max_tasks as usize])
     }

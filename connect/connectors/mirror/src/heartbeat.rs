@@ -75,6 +75,10 @@ impl Connector for HeartbeatConnector {
         Ok(create_internal_blocking(&target.client(&context)?, HEARTBEATS, replication_factor)?)
     }
 
+    fn is_unbounded(&self, _config: &Config) -> bool {
+        true
+    }
+
     fn task_configs(&self, config: &Config, _: u32) -> Result<Vec<Config>, ConnectError> {
         Ok(Vec::from_iter(Settings::new(config)?.interval.map(|_| config.clone())))
     }

@@ -45,6 +45,10 @@ impl Connector for JmsSourceConnector {
         FILES
     }
 
+    fn is_unbounded(&self, _config: &Config) -> bool {
+        true
+    }
+
     fn task_configs(&self, config: &Config, max_tasks: u32) -> Result<Vec<Config>, ConnectError> {
         let tasks =
             if Settings::new(self.0, config)?.supports_multiple_tasks() { max_tasks } else { 1 };

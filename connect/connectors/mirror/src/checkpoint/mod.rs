@@ -107,6 +107,10 @@ impl Connector for CheckpointConnector {
         )?)
     }
 
+    fn is_unbounded(&self, _config: &Config) -> bool {
+        true
+    }
+
     fn task_configs(&self, config: &Config, _: u32) -> Result<Vec<Config>, ConnectError> {
         Ok(Vec::from_iter(Settings::new(config)?.interval.map(|_| config.clone())))
     }

@@ -88,6 +88,10 @@ impl Connector for ReplicationConnector {
         Ok(())
     }
 
+    fn is_unbounded(&self, _config: &Config) -> bool {
+        true
+    }
+
     fn task_configs(&self, config: &Config, max_tasks: u32) -> Result<Vec<Config>, ConnectError> {
         let plan = self.monitor.as_ref().map(Monitor::plan);
         Ok(plan.map(|plan| plan.task_configs(config, max_tasks)).unwrap_or_default())
