@@ -356,7 +356,7 @@ fn explains_why_a_connector_that_was_stopped_through_rest_resumes() {
 fn once_rejects_a_running_source_without_an_end() {
     let errors = |state: &str, mode: &str, is_once| {
         let config = format!(
-            "    database.hostname: db\n    database.dbname: shop\n    database.user: reader\n    topic.prefix: shop\n    snapshot.mode: {mode}\n"
+            "    database.hostname: db\n    database.port: '${{env:PORT}}'\n    database.dbname: shop\n    database.user: reader\n    topic.prefix: shop\n    snapshot.mode: {mode}\n"
         );
         let class = "io.debezium.connector.postgresql.PostgresConnector";
         let desired = Files::new().desired(&connector("shop", class, state, &config));

@@ -30,7 +30,9 @@ impl Connector for Datagen {
     }
 
     fn is_unbounded(&self, config: &Config) -> bool {
-        Settings::read(config).is_ok_and(|settings| settings.iterations.is_none())
+        // Other keys can hold references, which do not parse.
+        let iterations = config.get(settings::ITERATIONS);
+        iterations.is_none_or(|count| count.trim().parse().is_ok_and(|count: i64| count <= 0))
     }
 
     fn task_configs(&self, config: &Config, max_tasks: u32) -> Result<Vec<Config>, ConnectError> {

@@ -20,7 +20,7 @@ const SCHEMA_TEXT: &str = "schema.string";
 const KEY_FIELD: &str = "schema.keyfield";
 const QUICKSTART: &str = "quickstart";
 const MAX_INTERVAL: &str = "max.interval";
-const ITERATIONS: &str = "iterations";
+pub(crate) const ITERATIONS: &str = "iterations";
 const SEED: &str = "random.seed";
 
 const MAX_FILE_BYTES: u64 = 1 << 20;
