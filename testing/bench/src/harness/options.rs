@@ -73,7 +73,8 @@ pub(crate) struct Options {
 impl Options {
     pub(super) fn saves_results(&self) -> bool {
         let has_all_systems = !self.without_peers && self.only.is_empty();
-        !self.no_save && has_all_systems && self.shrink == 1 && self.rounds >= MIN_ROUNDS
+        let has_default_size = self.shrink == 1 && self.multiply == 1;
+        !self.no_save && has_all_systems && has_default_size && self.rounds >= MIN_ROUNDS
     }
 
     pub(super) fn includes(&self, contender: &Contender<'_>) -> bool {
@@ -93,6 +94,6 @@ mod tests {
         assert!(saves("--without-flush-off") && saves("--baseline=vltava"));
         assert!(!saves("--rounds=4") && !saves("--shrink=2") && !saves("--no-save"));
         assert!(!saves("--without-peers") && !saves("--only=Vltava"));
-        assert!(saves("--multiply=10"));
+        assert!(!saves("--multiply=10"));
     }
 }
