@@ -68,6 +68,11 @@ async fn run_heartbeat_query<B: Backend>(backend: &B, shared: &Shared) -> Infall
 async fn read(backend: &impl Backend, mut output: Output) -> Result<(), CdcError> {
     let shared = output.shared();
     let settings = &shared.settings;
+    if settings.snapshot == SnapshotMode::InitialOnly && !output.needs_snapshot() {
+        let warning = "the database was not read, because snapshot.mode is initial_only and an \
+                       earlier run took the snapshot; to take a new one, change topic.prefix";
+        shared.set_warning(WarningKind::OldSnapshot, Some(warning.to_owned()));
+    }
     let mut retries = 0_u32;
     while settings.snapshot != SnapshotMode::InitialOnly || output.needs_snapshot() {
         let started = Instant::now();

@@ -32,6 +32,7 @@ pub(crate) enum WarningKind {
     Signal,
     SignalTopic,
     Chunk,
+    OldSnapshot,
 }
 
 /// State shared by the task and its reader.

@@ -63,7 +63,9 @@ fn snapshot_mode_controls_snapshots(engine: Engine) {
     })
     .unwrap();
     let offset = Task::start(&db, "", None).take(1).remove(0).source_offset;
+    assert_eq!(only.task.note(), None);
     db.insert(1..2);
+    Task::start(&db, "snapshot.mode=initial_only", Some(&offset)).reports("was not read");
     assert_eq!(Task::start(&db, "", Some(&offset)).summaries(1), ["1 c 1,tea"]);
     assert_eq!(
         Task::start(&db, "snapshot.mode=always", Some(&offset)).summaries(3),
