@@ -158,12 +158,6 @@ pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result
         }
     }
     let mut desired = Desired::read(&files);
-    if config.once
-        && let Some(app) = desired.external_apps.values().next()
-    {
-        let reason = "vltava up cannot wait for an external app to finish; run without --once";
-        anyhow::bail!("{}", app.reject(&["runtime"], reason));
-    }
     desired.configure_archive();
     let registry = SocketAddr::new(config.bind, config.registry_port);
     let last_registry = inventory.settings.registry.as_ref();

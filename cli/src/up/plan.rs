@@ -2,7 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use ::connect::herder::TargetState;
 use crds::ConnectorState;
 
 use super::action::{Action, Step};
@@ -69,9 +68,7 @@ pub(crate) fn plan(
     }
     plan.platform(desired, actual, inventory, running);
     for name in &desired.looping_sinks {
-        if actual.connectors.get(name).is_some_and(|sink| sink.target != TargetState::Stopped) {
-            let stop =
-                Action::SetConnectorState { name: name.clone(), state: ConnectorState::Stopped };
+        if let Some(stop) = connector::stop(name, actual) {
             plan.actions.push((ObjectKey::new(Kind::Connector, name.clone()), stop));
         }
     }

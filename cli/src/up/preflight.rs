@@ -21,11 +21,23 @@ pub(super) fn errors(
     errors.extend(topic_errors(desired, inventory));
     errors.extend(connector_errors(desired));
     if is_once {
-        errors.extend(
-            desired.connectors.values().filter_map(|it| connector::check_bounded(it).err()),
-        );
+        errors.extend(once_errors(desired));
     }
     errors.sort_by_key(|error| (error.location.file.to_path_buf(), error.location.at.line));
+    errors
+}
+
+/// Rejects the objects that would keep `--once` from finishing.
+fn once_errors(desired: &Desired) -> Vec<ValidationError> {
+    let mut errors = Vec::new();
+    for app in desired.external_apps.values() {
+        let message = "vltava up cannot wait for an external app to finish; run without --once";
+        errors.push(app.reject(&["runtime"], message));
+    }
+    let properties = desired.connect.as_ref().map(|it| it.spec.config.clone()).unwrap_or_default();
+    for object in desired.connectors.values() {
+        errors.extend(connector::check_bounded(object, &properties).err());
+    }
     errors
 }
 

@@ -9,6 +9,7 @@ use crate::definitions::connector::{
 use crate::definitions::info::ConfigInfos;
 use crate::plugins::alternatives::alternative;
 use crate::plugins::{AnyConnector, PluginKind, Plugins};
+use crate::providers::Providers;
 use crate::settings::WorkerSettings;
 use crate::tasks::converters::Converters;
 pub use crate::tasks::keys::full_def;
@@ -20,6 +21,16 @@ use crate::transforms::{self, Chain, Scripts};
 pub fn def_of(plugins: &Plugins, config: &Config) -> Option<ConfigDef> {
     let (_, connector) = plugins.connector(config.get(CONNECTOR_CLASS)?.trim())?;
     Some(full_def(connector.kind(), connector.connector()).extend(transforms::def(plugins, config)))
+}
+
+/// Returns whether `config` describes a source that never reaches the end of its input, on a worker
+/// with these `properties`. Blocks while it resolves the references in `config`.
+#[doc(hidden)]
+pub fn is_unbounded(plugins: &Plugins, properties: &Config, config: &Config) -> bool {
+    let class = config.get(CONNECTOR_CLASS).map(|class| class.trim()).unwrap_or_default();
+    let Some((_, plugin)) = plugins.connector(class) else { return false };
+    let resolved = Providers::available(plugins, properties).resolve_available(config);
+    resolved.is_ok_and(|resolved| plugin.connector().is_unbounded(&resolved.config))
 }
 
 /// Validates a configuration. An unknown class is reported as the only error.

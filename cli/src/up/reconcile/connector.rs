@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 
 use connect::api::Uses;
 use connect::config::{Config, ConfigProblem, WorkerSettings};
-use connect::herder::validate::{full_def, misspelt_keys, validate};
+use connect::herder::validate::{full_def, is_unbounded, misspelt_keys, validate};
 use connect::herder::{TRYING_AGAIN, TargetState};
 use connect::plugins::Plugins;
 use crds::ConnectorState;
@@ -40,7 +40,8 @@ pub(crate) fn plan(
         match topics::availability(&topic, location, desired, actual) {
             Availability::Exists => {}
             Availability::Pending(dependency) if has_new_topics => {
-                let actions = Vec::from_iter(stop_outdated(connector, current));
+                // Until the edit applies, the old config would write to the old destination.
+                let actions = Vec::from_iter(stop(&connector.name, actual));
                 return Step { actions, status: Status::waiting_for(dependency) };
             }
             Availability::Pending(_) => {}
@@ -66,14 +67,12 @@ pub(crate) fn plan(
     }
 }
 
-/// Stops a connector whose edit must wait. Its old config would write records to the old destination.
-fn stop_outdated(
-    connector: &Declared<ConnectorSpec>,
-    current: Option<&ActualConnector>,
-) -> Option<Action> {
-    let name = connector.name.clone();
-    let stop = Action::SetConnectorState { name, state: ConnectorState::Stopped };
-    (current?.target != TargetState::Stopped).then_some(stop)
+/// Returns the action that stops a connector, unless it is stopped or does not exist.
+pub(crate) fn stop(name: &str, actual: &Actual) -> Option<Action> {
+    if actual.connectors.get(name)?.target == TargetState::Stopped {
+        return None;
+    }
+    Some(Action::SetConnectorState { name: name.to_owned(), state: ConnectorState::Stopped })
 }
 
 /// Rejects a reference to a Secret or ConfigMap unless its directory exists locally.
@@ -111,13 +110,16 @@ pub(crate) fn config_problems(connector: &Declared<ConnectorSpec>) -> Vec<Config
 }
 
 /// Rejects a running source that would keep `--once` from finishing.
-pub(crate) fn check_bounded(connector: &Declared<ConnectorSpec>) -> Result<(), ValidationError> {
-    let Some((_, plugin)) = PLUGINS.connector(&connector.spec.class) else { return Ok(()) };
+pub(crate) fn check_bounded(
+    connector: &Declared<ConnectorSpec>,
+    worker_properties: &Config,
+) -> Result<(), ValidationError> {
     if connector.spec.state == ConnectorState::Running
-        && plugin.connector().is_unbounded(&effective_config(connector))
+        && is_unbounded(&PLUGINS, worker_properties, &effective_config(connector))
     {
         let message = "this source never reaches the end of its input, so --once cannot finish; \
-                       run without --once, or set spec.state to stopped";
+                       run without --once, set spec.state to stopped, or limit the source \
+                       (datagen: iterations; change data capture: snapshot.mode=initial_only)";
         return Err(connector.reject(&["class"], message));
     }
     Ok(())

@@ -368,4 +368,30 @@ fn once_rejects_a_running_source_without_an_end() {
     assert_eq!(errors("", "initial", false), []);
     assert_eq!(errors("", "initial_only", true), []);
     assert_eq!(errors("  state: stopped\n", "initial", true), []);
+    // The worker reports a misspelt mode.
+    assert_eq!(errors("", "initial-only", true), []);
+}
+
+#[cfg(feature = "datagen")]
+#[test]
+fn once_resolves_the_reference_that_limits_a_source() {
+    let files = Files::new();
+    std::fs::write(files.path("limits"), "few=5\nunlimited=-1\n").expect("write the file");
+    let worker = format!(
+        "{HEAD}kind: Connect\nmetadata: {{name: main}}\nspec:\n  clusterRef: {{name: demo}}\n  config:\n    config.providers: file\n    config.providers.file.class: FileConfigProvider\n    config.providers.file.param.allowed.paths: {}\n---\n",
+        files.path("")
+    );
+    let errors = |limit: &str| {
+        let config = format!(
+            "    kafka.topic: users\n    quickstart: users\n    iterations: '${{file:{}:{limit}}}'\n",
+            files.path("limits")
+        );
+        let source = connector("users", "DatagenConnector", "", &config);
+        let desired = files.desired(&format!("{worker}{source}"));
+        crate::up::preflight::errors(&desired, &Inventory::default(), true)
+    };
+    assert_eq!(errors("few"), []);
+    let found = errors("unlimited");
+    let [error] = &found[..] else { panic!("{found:?}") };
+    assert!(error.to_string().contains("--once cannot finish"), "{error}");
 }

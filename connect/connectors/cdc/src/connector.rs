@@ -8,7 +8,7 @@ use connect_api::{
 use crate::error::{CdcError, RESPONSE_TIMEOUT, with_timeout};
 use crate::position::Position;
 use crate::postgres::certificate;
-use crate::settings::{Database, DatabaseKind, Settings, TABLE};
+use crate::settings::{Database, DatabaseKind, Settings, SnapshotMode, TABLE};
 use crate::task::CdcTask;
 use crate::{keys, mysql, postgres};
 
@@ -44,10 +44,9 @@ impl Connector for CdcConnector {
     }
 
     fn is_unbounded(&self, config: &Config) -> bool {
-        // Other keys can hold references, which do not parse.
-        config.get(keys::SNAPSHOT_MODE).is_none_or(|mode| {
-            !mode.trim().eq_ignore_ascii_case("initial_only") && !mode.contains("${")
-        })
+        let Some(name) = config.get(keys::SNAPSHOT_MODE) else { return true };
+        // Validation reports an unknown mode.
+        SnapshotMode::named(name.trim()).is_some_and(|mode| mode != SnapshotMode::InitialOnly)
     }
 
     fn task_configs(&self, config: &Config, _max_tasks: u32) -> Result<Vec<Config>, ConnectError> {

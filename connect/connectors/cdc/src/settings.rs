@@ -58,6 +58,10 @@ pub(crate) enum SnapshotMode {
 }
 
 impl SnapshotMode {
+    pub(crate) fn named(name: &str) -> Option<SnapshotMode> {
+        choose(keys::SNAPSHOT_MODE, name, &SNAPSHOT_MODES).ok()
+    }
+
     pub(crate) fn reads_rows(self) -> bool {
         !matches!(self, SnapshotMode::NoData | SnapshotMode::Never)
     }

@@ -30,7 +30,7 @@ impl Connector for Datagen {
     }
 
     fn is_unbounded(&self, config: &Config) -> bool {
-        // Other keys can hold references, which do not parse.
+        // Validation reports an invalid count.
         let iterations = config.get(settings::ITERATIONS);
         iterations.is_none_or(|count| count.trim().parse().is_ok_and(|count: i64| count <= 0))
     }
