@@ -20,6 +20,7 @@ use super::state_file::{self, StateFileError};
 pub(super) const FILE: &str = "applied.json";
 pub(super) const BACKUPS_FILE: &str = "scheduled-backups.json";
 pub(super) const RESTORES_FILE: &str = "skipped-restores.json";
+pub(super) const REQUESTED_RESTORES_FILE: &str = "requested-restores.json";
 
 /// The objects that were applied.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -29,6 +30,8 @@ pub(crate) struct Inventory {
     /// The backups that schedules have requested. They delete no others.
     pub(crate) scheduled_backups: BTreeSet<String>,
     pub(crate) skipped_restores: Option<SkippedRestores>,
+    /// The restores of the declared Restores. A Restore that is not listed is a new request.
+    pub(crate) requested_restores: BTreeSet<String>,
     missing: Missing,
 }
 
@@ -70,6 +73,7 @@ impl Inventory {
             settings,
             scheduled_backups,
             skipped_restores: state_file::read_json(dir, RESTORES_FILE)?,
+            requested_restores: state_file::read_json(dir, REQUESTED_RESTORES_FILE)?,
             missing: Missing::default(),
         })
     }
@@ -87,7 +91,7 @@ impl Inventory {
         state_file::write_json(dir, FILE, &self.objects.iter().map(to_entry).collect::<Vec<_>>())
     }
 
-    /// Saves the schedules' backups and the skipped Restores. Call it before the plan is executed.
+    /// Saves the schedules' backups and the state of Restores. Call it before the plan is executed.
     ///
     /// # Errors
     /// If the directory is not writable.
@@ -99,6 +103,10 @@ impl Inventory {
         if self.skipped_restores != plan.skipped_restores {
             state_file::write_json(dir, RESTORES_FILE, &plan.skipped_restores)?;
             self.skipped_restores.clone_from(&plan.skipped_restores);
+        }
+        if self.requested_restores != plan.requested_restores {
+            state_file::write_json(dir, REQUESTED_RESTORES_FILE, &plan.requested_restores)?;
+            self.requested_restores.clone_from(&plan.requested_restores);
         }
         Ok(())
     }

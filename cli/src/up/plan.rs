@@ -54,6 +54,8 @@ pub(crate) struct Plan {
     /// The backups of schedules, including those that this plan requests.
     pub(crate) scheduled_backups: BTreeSet<String>,
     pub(crate) skipped_restores: Option<SkippedRestores>,
+    /// The restores of the declared Restores, including those that this plan requests.
+    pub(crate) requested_restores: BTreeSet<String>,
 }
 
 pub(crate) fn plan(
@@ -79,8 +81,8 @@ pub(crate) fn plan(
         );
         plan.statuses.insert(ObjectKey::new(Kind::User, name.clone()), status);
     }
-    let skipped = inventory.skipped_restores.as_ref();
-    let archive = archive::plan::plan(desired, actual, &inventory.scheduled_backups, skipped);
+    let archive = archive::plan::plan(desired, actual, inventory);
+    plan.requested_restores = archive.requested_restores;
     plan.skipped_restores = archive.skipped_restores;
     plan.scheduled_backups = archive.scheduled_backups;
     for (key, step) in archive.steps {

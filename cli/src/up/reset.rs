@@ -22,13 +22,14 @@ use super::state_file::{self, StateFileError};
 use super::{MAX_BROKERS, edited_inputs, inventory, lock, settings};
 
 const FILE: &str = "outputs.json";
-const STATE_FILES: [&str; 7] = [
+const STATE_FILES: [&str; 8] = [
     FILE,
     VOTERS_FILE,
     edited_inputs::FILE,
     inventory::FILE,
     inventory::BACKUPS_FILE,
     inventory::RESTORES_FILE,
+    inventory::REQUESTED_RESTORES_FILE,
     settings::FILE,
 ];
 /// The directories of the apps and of Kafka's Connect worker.

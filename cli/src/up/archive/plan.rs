@@ -1,9 +1,10 @@
-//! Plans Backups, ScheduledBackups and Restores. Removing one of them changes nothing.
+//! Plans Backups, ScheduledBackups and Restores. Removing one of them changes nothing on the brokers.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use archive_api::{
-    FormerBackup, Phase, PointId, RECOVERY, RestoreRequest, Source, Target, TopicSelection,
+    FormerBackup, Phase, PointId, RECOVERY, RestoreRequest, RestoreStatus, Source, Target,
+    TopicSelection,
 };
 use crds::restore::{RestoreSource, RestoredTopic};
 use crds::scheduled_backup::{Schedule, ScheduleError};
@@ -15,6 +16,7 @@ use super::{progress, restored, time_of};
 use crate::up::action::{Action, Step};
 use crate::up::actual::{Actual, ActualArchive};
 use crate::up::desired::Desired;
+use crate::up::inventory::Inventory;
 use crate::up::object::{Declared, Kind, ObjectKey};
 use crate::up::status::Status;
 
@@ -26,6 +28,7 @@ pub(crate) struct ArchivePlan<'a> {
     pub(crate) reserved_topics: BTreeMap<&'a str, Status>,
     pub(crate) scheduled_backups: BTreeSet<String>,
     pub(crate) skipped_restores: Option<SkippedRestores>,
+    pub(crate) requested_restores: BTreeSet<String>,
 }
 
 /// The Restores that were declared at a recovery, and whose topics it has restored.
@@ -63,24 +66,33 @@ fn skipped_restores(
     Some(SkippedRestores { recovery: recovery.point, names: restored.map(restore_name).collect() })
 }
 
-/// `scheduled` has the backups that schedules have requested so far.
+/// Returns the `recorded` restores, without those whose Restore was removed or edited.
+fn requested_restores(desired: &Desired, recorded: &BTreeSet<String>) -> BTreeSet<String> {
+    if desired.may_be_rejected(Kind::Restore) || !desired.unreadable.is_empty() {
+        return recorded.clone();
+    }
+    let names = desired.archive.restores.values().map(restore_name);
+    names.filter(|name| recorded.contains(name)).collect()
+}
+
 pub(crate) fn plan<'a>(
     desired: &'a Desired,
     actual: &Actual,
-    scheduled: &BTreeSet<String>,
-    skipped: Option<&SkippedRestores>,
+    inventory: &Inventory,
 ) -> ArchivePlan<'a> {
-    let mut scheduled_backups = scheduled.clone();
+    let mut scheduled_backups = inventory.scheduled_backups.clone();
     // A declared Backup is not a schedule's, whatever its name.
     scheduled_backups.retain(|name| !desired.archive.backups.contains_key(name));
     let mut plan = ArchivePlan {
         steps: Vec::new(),
         reserved_topics: BTreeMap::new(),
         scheduled_backups,
-        skipped_restores: skipped_restores(desired, actual, skipped),
+        skipped_restores: skipped_restores(desired, actual, inventory.skipped_restores.as_ref()),
+        requested_restores: requested_restores(desired, &inventory.requested_restores),
     };
     for (name, object) in &desired.archive.restores {
-        let step = restore(object, desired, actual, plan.skipped_restores.as_ref())
+        let skipped = plan.skipped_restores.as_ref();
+        let step = restore(object, desired, actual, skipped, &mut plan.requested_restores)
             .unwrap_or_else(Step::idle);
         if !step.status.is_ready() {
             let status =
@@ -218,16 +230,29 @@ fn restore(
     desired: &Desired,
     actual: &Actual,
     skipped: Option<&SkippedRestores>,
+    requested: &mut BTreeSet<String>,
 ) -> Result<Step, Status> {
     let restores = &archive(object, object.spec.source, desired, actual)?.status.restores;
     let name = restore_name(object);
+    if !requested.contains(&name) && restores.get(&name).is_some_and(needs_repetition) {
+        // The result belongs to an earlier Restore with the same name and spec.
+        return Ok(Step::with_action(Action::Archive(Change::DeleteRestore(name))));
+    }
+    requested.insert(name.clone());
     if let Some(restore) = restores.get(&name) {
         return Ok(Step::idle(match restore.phase {
             _ if restore.is_stalled => {
                 Status::stalled(object.reject(&["topics"], progress(restore)))
             }
             Phase::Pending | Phase::Running => Status::reconciling(progress(restore)),
-            Phase::Completed => Status::ready(restored(restore)),
+            Phase::Completed => Status::ready(match restore.deleted_topics.first() {
+                None => restored(restore),
+                Some(topic) => format!(
+                    "{}, but its topic {topic} has since been deleted or recreated; to restore \
+                     again, rename this Restore",
+                    restored(restore)
+                ),
+            }),
             Phase::Failed => {
                 let cause = restore.message.as_deref().unwrap_or("no reason given");
                 // Kafka's error messages end with a period.
@@ -249,6 +274,15 @@ fn restore(
         Some((previous, _)) => Change::DeleteRestore(previous.clone()),
         None => Change::CreateRestore(name, request(&object.spec)),
     })))
+}
+
+/// Returns whether `restore` has ended, and does not satisfy a new request for the same topics.
+fn needs_repetition(restore: &RestoreStatus) -> bool {
+    match restore.phase {
+        Phase::Pending | Phase::Running => false,
+        Phase::Completed => !restore.deleted_topics.is_empty(),
+        Phase::Failed => true,
+    }
 }
 
 /// Returns the restore's name on the brokers. An edit starts another restore, which replaces the

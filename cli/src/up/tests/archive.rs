@@ -6,6 +6,7 @@ use super::*;
 use crate::up::actual::ActualArchive;
 use crate::up::settings::Component;
 use crate::up::start::{Candidates, choose};
+use crate::up::status::State;
 
 fn cluster(spec: &str) -> String {
     format!("{HEAD}kind: Cluster\nmetadata: {{name: demo}}\nspec:\n  {spec}\n---\n")
@@ -147,11 +148,50 @@ fn topic_waits_for_the_restore_that_creates_it() {
     let during =
         |phase| observed(|status| status.restores = [(name.into(), in_phase(phase))].into());
     assert_eq!(actions(&planned(&text, &during(Phase::Pending))), [""; 0]);
-    assert_eq!(errors(&text, &during(Phase::Failed)).len(), 2);
-    assert_eq!(actions(&planned(&text, &during(Phase::Failed))), [""; 0], "an edit can retry");
+    let mut inventory = Inventory::default();
+    inventory.requested_restores.insert(name.to_owned());
+    let failed = plan(&desired(&text), &during(Phase::Failed), &inventory, &Running::default());
+    let states = failed.statuses.values().map(|status| &status.state);
+    assert_eq!(states.filter(|state| matches!(state, State::Stalled(_))).count(), 2);
+    assert_eq!(actions(&failed), [""; 0], "an edit can retry");
     let edited = text.replace("{name: lines}]", "{name: lines, config: {retention.ms: -1}}]");
     let forget = format!("forget restore {name}");
     assert_eq!(actions(&planned(&edited, &during(Phase::Failed))), [forget]);
+}
+
+#[test]
+fn restore_that_is_removed_and_declared_again_is_a_new_request() {
+    let text = with_archive("Restore", "topics: [{name: lines}]");
+    let without = cluster("archive: {url: archive}");
+    let dir = tempfile::tempdir().unwrap();
+    let pass = |text: &str, actual: &Actual| {
+        let mut inventory = Inventory::load(dir.path()).unwrap();
+        let plan = plan(&desired(text), actual, &inventory, &Running::default());
+        inventory.save_archive(dir.path(), &plan).unwrap();
+        plan
+    };
+    let start = actions(&pass(&text, &observed(|_| {})));
+    let name = start[0].strip_prefix("start restore ").unwrap();
+    let with_result =
+        |restore| observed(|status| status.restores = [(name.into(), restore)].into());
+    let intact = with_result(in_phase(Phase::Completed));
+    let deleted_topics = vec!["lines".to_owned()];
+    let deleted = with_result(RestoreStatus { deleted_topics, ..in_phase(Phase::Completed) });
+
+    pass(&without, &intact);
+    assert_eq!(actions(&pass(&text, &intact)), [""; 0], "its topic still exists");
+    pass(&text.replace("topics:", "topcs:"), &deleted);
+    let kept = pass(&text, &deleted);
+    assert_eq!(actions(&kept), [""; 0], "an invalid Restore is not removed");
+    let detail = &kept.statuses[&ObjectKey::new(Kind::Restore, "a")].detail;
+    assert!(detail.contains("lines has since been deleted"), "{detail}");
+
+    for earlier in [deleted, with_result(in_phase(Phase::Failed))] {
+        pass(&without, &earlier);
+        assert_eq!(actions(&pass(&text, &earlier)), [format!("forget restore {name}")]);
+        assert_eq!(actions(&pass(&text, &observed(|_| {}))), start);
+        assert_eq!(actions(&pass(&text, &earlier)), [""; 0], "it is repeated only once");
+    }
 }
 
 #[test]
