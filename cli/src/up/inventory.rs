@@ -8,6 +8,7 @@ use std::time::Instant;
 use crds::TopicSpec;
 use serde::{Deserialize, Serialize};
 
+use super::archive::history::RestoreHistory;
 use super::archive::plan::SkippedRestores;
 use super::desired::{Desired, kafka_name_of};
 use super::load::absolute;
@@ -20,7 +21,7 @@ use super::state_file::{self, StateFileError};
 pub(super) const FILE: &str = "applied.json";
 pub(super) const BACKUPS_FILE: &str = "scheduled-backups.json";
 pub(super) const RESTORES_FILE: &str = "skipped-restores.json";
-pub(super) const REQUESTED_RESTORES_FILE: &str = "requested-restores.json";
+pub(super) const RESTORE_HISTORY_FILE: &str = "restore-history.json";
 
 /// The objects that were applied.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -30,8 +31,7 @@ pub(crate) struct Inventory {
     /// The backups that schedules have requested. They delete no others.
     pub(crate) scheduled_backups: BTreeSet<String>,
     pub(crate) skipped_restores: Option<SkippedRestores>,
-    /// The restores of the declared Restores. A Restore that is not listed is a new request.
-    pub(crate) requested_restores: BTreeSet<String>,
+    pub(crate) restore_history: RestoreHistory,
     missing: Missing,
 }
 
@@ -73,7 +73,7 @@ impl Inventory {
             settings,
             scheduled_backups,
             skipped_restores: state_file::read_json(dir, RESTORES_FILE)?,
-            requested_restores: state_file::read_json(dir, REQUESTED_RESTORES_FILE)?,
+            restore_history: state_file::read_json(dir, RESTORE_HISTORY_FILE)?,
             missing: Missing::default(),
         })
     }
@@ -104,9 +104,9 @@ impl Inventory {
             state_file::write_json(dir, RESTORES_FILE, &plan.skipped_restores)?;
             self.skipped_restores.clone_from(&plan.skipped_restores);
         }
-        if self.requested_restores != plan.requested_restores {
-            state_file::write_json(dir, REQUESTED_RESTORES_FILE, &plan.requested_restores)?;
-            self.requested_restores.clone_from(&plan.requested_restores);
+        if self.restore_history != plan.restore_history {
+            state_file::write_json(dir, RESTORE_HISTORY_FILE, &plan.restore_history)?;
+            self.restore_history.clone_from(&plan.restore_history);
         }
         Ok(())
     }

@@ -6,6 +6,7 @@ use crds::ConnectorState;
 
 use super::action::{Action, Step};
 use super::actual::Actual;
+use super::archive::history::RestoreHistory;
 use super::archive::plan::SkippedRestores;
 use super::desired::{Desired, kafka_name_of};
 use super::inventory::Inventory;
@@ -54,8 +55,7 @@ pub(crate) struct Plan {
     /// The backups of schedules, including those that this plan requests.
     pub(crate) scheduled_backups: BTreeSet<String>,
     pub(crate) skipped_restores: Option<SkippedRestores>,
-    /// The restores of the declared Restores, including those that this plan requests.
-    pub(crate) requested_restores: BTreeSet<String>,
+    pub(crate) restore_history: RestoreHistory,
 }
 
 pub(crate) fn plan(
@@ -82,7 +82,7 @@ pub(crate) fn plan(
         plan.statuses.insert(ObjectKey::new(Kind::User, name.clone()), status);
     }
     let archive = archive::plan::plan(desired, actual, inventory);
-    plan.requested_restores = archive.requested_restores;
+    plan.restore_history = archive.restore_history;
     plan.skipped_restores = archive.skipped_restores;
     plan.scheduled_backups = archive.scheduled_backups;
     for (key, step) in archive.steps {

@@ -29,7 +29,7 @@ const STATE_FILES: [&str; 8] = [
     inventory::FILE,
     inventory::BACKUPS_FILE,
     inventory::RESTORES_FILE,
-    inventory::REQUESTED_RESTORES_FILE,
+    inventory::RESTORE_HISTORY_FILE,
     settings::FILE,
 ];
 /// The directories of the apps and of Kafka's Connect worker.

@@ -2,9 +2,11 @@
 //!
 //! [`declared`] validates the objects and adds the archive to the brokers' settings. [`plan`]
 //! compares them with the brokers' status. [`requests`] reads and changes that status, and [`wait`]
-//! holds the start for a recovery and the exit for a restore point.
+//! holds the start for a recovery and the exit for a restore point. [`history`] records removed
+//! Restores.
 
 pub(super) mod declared;
+pub(super) mod history;
 pub(super) mod plan;
 pub(super) mod requests;
 pub(super) mod wait;

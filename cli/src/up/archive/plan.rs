@@ -11,6 +11,7 @@ use crds::scheduled_backup::{Schedule, ScheduleError};
 use crds::{BackupSpec, RestoreSpec, ScheduledBackupSpec};
 use serde::{Deserialize, Serialize};
 
+use super::history::RestoreHistory;
 use super::requests::Change;
 use super::{progress, restored, time_of};
 use crate::up::action::{Action, Step};
@@ -28,7 +29,7 @@ pub(crate) struct ArchivePlan<'a> {
     pub(crate) reserved_topics: BTreeMap<&'a str, Status>,
     pub(crate) scheduled_backups: BTreeSet<String>,
     pub(crate) skipped_restores: Option<SkippedRestores>,
-    pub(crate) requested_restores: BTreeSet<String>,
+    pub(crate) restore_history: RestoreHistory,
 }
 
 /// The Restores that were declared at a recovery, and whose topics it has restored.
@@ -66,15 +67,6 @@ fn skipped_restores(
     Some(SkippedRestores { recovery: recovery.point, names: restored.map(restore_name).collect() })
 }
 
-/// Returns the `recorded` restores, without those whose Restore was removed or edited.
-fn requested_restores(desired: &Desired, recorded: &BTreeSet<String>) -> BTreeSet<String> {
-    if desired.may_be_rejected(Kind::Restore) || !desired.unreadable.is_empty() {
-        return recorded.clone();
-    }
-    let names = desired.archive.restores.values().map(restore_name);
-    names.filter(|name| recorded.contains(name)).collect()
-}
-
 pub(crate) fn plan<'a>(
     desired: &'a Desired,
     actual: &Actual,
@@ -88,11 +80,16 @@ pub(crate) fn plan<'a>(
         reserved_topics: BTreeMap::new(),
         scheduled_backups,
         skipped_restores: skipped_restores(desired, actual, inventory.skipped_restores.as_ref()),
-        requested_restores: requested_restores(desired, &inventory.requested_restores),
+        restore_history: inventory.restore_history.clone(),
     };
+    let declared = desired.archive.restores.values().map(restore_name).collect();
+    plan.restore_history.mark_removed(&declared, desired);
+    if let Some(archive) = &actual.archive {
+        plan.restore_history.prune(&archive.status);
+    }
     for (name, object) in &desired.archive.restores {
         let skipped = plan.skipped_restores.as_ref();
-        let step = restore(object, desired, actual, skipped, &mut plan.requested_restores)
+        let step = restore(object, desired, actual, skipped, &mut plan.restore_history)
             .unwrap_or_else(Step::idle);
         if !step.status.is_ready() {
             let status =
@@ -230,15 +227,15 @@ fn restore(
     desired: &Desired,
     actual: &Actual,
     skipped: Option<&SkippedRestores>,
-    requested: &mut BTreeSet<String>,
+    history: &mut RestoreHistory,
 ) -> Result<Step, Status> {
     let restores = &archive(object, object.spec.source, desired, actual)?.status.restores;
     let name = restore_name(object);
-    if !requested.contains(&name) && restores.get(&name).is_some_and(needs_repetition) {
+    if history.was_removed(&name) && restores.get(&name).is_some_and(needs_repetition) {
         // The result belongs to an earlier Restore with the same name and spec.
         return Ok(Step::with_action(Action::Archive(Change::DeleteRestore(name))));
     }
-    requested.insert(name.clone());
+    history.record(&name, &object.origin.file);
     if let Some(restore) = restores.get(&name) {
         return Ok(Step::idle(match restore.phase {
             _ if restore.is_stalled => {
@@ -249,7 +246,7 @@ fn restore(
                 None => restored(restore),
                 Some(topic) => format!(
                     "{}, but its topic {topic} has since been deleted or recreated; to restore \
-                     again, rename this Restore",
+                     again, rename this Restore, and set newName for each topic that exists",
                     restored(restore)
                 ),
             }),

@@ -6,7 +6,6 @@ use super::*;
 use crate::up::actual::ActualArchive;
 use crate::up::settings::Component;
 use crate::up::start::{Candidates, choose};
-use crate::up::status::State;
 
 fn cluster(spec: &str) -> String {
     format!("{HEAD}kind: Cluster\nmetadata: {{name: demo}}\nspec:\n  {spec}\n---\n")
@@ -148,12 +147,8 @@ fn topic_waits_for_the_restore_that_creates_it() {
     let during =
         |phase| observed(|status| status.restores = [(name.into(), in_phase(phase))].into());
     assert_eq!(actions(&planned(&text, &during(Phase::Pending))), [""; 0]);
-    let mut inventory = Inventory::default();
-    inventory.requested_restores.insert(name.to_owned());
-    let failed = plan(&desired(&text), &during(Phase::Failed), &inventory, &Running::default());
-    let states = failed.statuses.values().map(|status| &status.state);
-    assert_eq!(states.filter(|state| matches!(state, State::Stalled(_))).count(), 2);
-    assert_eq!(actions(&failed), [""; 0], "an edit can retry");
+    assert_eq!(errors(&text, &during(Phase::Failed)).len(), 2);
+    assert_eq!(actions(&planned(&text, &during(Phase::Failed))), [""; 0], "an edit can retry");
     let edited = text.replace("{name: lines}]", "{name: lines, config: {retention.ms: -1}}]");
     let forget = format!("forget restore {name}");
     assert_eq!(actions(&planned(&edited, &during(Phase::Failed))), [forget]);
@@ -164,12 +159,16 @@ fn restore_that_is_removed_and_declared_again_is_a_new_request() {
     let text = with_archive("Restore", "topics: [{name: lines}]");
     let without = cluster("archive: {url: archive}");
     let dir = tempfile::tempdir().unwrap();
-    let pass = |text: &str, actual: &Actual| {
+    let pass_with_file = |file: &str, text: &str, actual: &Actual| {
+        let file = dir.path().join(file);
+        let mut desired = Desired::resolve(load(&[(file.clone(), Ok(Arc::from(text)))].into()));
+        desired.roots = vec![file];
         let mut inventory = Inventory::load(dir.path()).unwrap();
-        let plan = plan(&desired(text), actual, &inventory, &Running::default());
+        let plan = plan(&desired, actual, &inventory, &Running::default());
         inventory.save_archive(dir.path(), &plan).unwrap();
         plan
     };
+    let pass = |text: &str, actual: &Actual| pass_with_file("pipeline.yaml", text, actual);
     let start = actions(&pass(&text, &observed(|_| {})));
     let name = start[0].strip_prefix("start restore ").unwrap();
     let with_result =
@@ -181,8 +180,9 @@ fn restore_that_is_removed_and_declared_again_is_a_new_request() {
     pass(&without, &intact);
     assert_eq!(actions(&pass(&text, &intact)), [""; 0], "its topic still exists");
     pass(&text.replace("topics:", "topcs:"), &deleted);
+    pass_with_file("other.yaml", &without, &deleted);
     let kept = pass(&text, &deleted);
-    assert_eq!(actions(&kept), [""; 0], "an invalid Restore is not removed");
+    assert_eq!(actions(&kept), [""; 0], "it was only invalid, or its file was not passed");
     let detail = &kept.statuses[&ObjectKey::new(Kind::Restore, "a")].detail;
     assert!(detail.contains("lines has since been deleted"), "{detail}");
 
