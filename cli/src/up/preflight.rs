@@ -7,6 +7,7 @@ use super::inventory::Inventory;
 use super::object::{Kind, ObjectKey, ValidationError};
 use super::reconcile::connector;
 use super::reconcile::file::{self, FileRole};
+use super::settings::Component;
 use super::start::mentioned_key;
 
 /// Returns the errors in the order of the files.
@@ -21,20 +22,21 @@ pub(super) fn errors(
     errors.extend(topic_errors(desired, inventory));
     errors.extend(connector_errors(desired));
     if is_once {
-        errors.extend(once_errors(desired));
+        errors.extend(once_errors(desired, inventory));
     }
     errors.sort_by_key(|error| (error.location.file.to_path_buf(), error.location.at.line));
     errors
 }
 
 /// Rejects the objects that would keep `--once` from finishing.
-fn once_errors(desired: &Desired) -> Vec<ValidationError> {
+fn once_errors(desired: &Desired, inventory: &Inventory) -> Vec<ValidationError> {
     let mut errors = Vec::new();
     for app in desired.external_apps.values() {
         let message = "vltava up cannot wait for an external app to finish; run without --once";
         errors.push(app.reject(&["runtime"], message));
     }
-    let properties = desired.connect.as_ref().map(|it| it.spec.config.clone()).unwrap_or_default();
+    let last = inventory.settings.get(Component::Connect);
+    let properties = desired.settings(Component::Connect, last).unwrap_or_default();
     for object in desired.connectors.values() {
         errors.extend(connector::check_bounded(object, &properties).err());
     }

@@ -69,8 +69,8 @@ async fn read(backend: &impl Backend, mut output: Output) -> Result<(), CdcError
     let shared = output.shared();
     let settings = &shared.settings;
     if settings.snapshot == SnapshotMode::InitialOnly && !output.needs_snapshot() {
-        let warning = "the database was not read, because snapshot.mode is initial_only and an \
-                       earlier run took the snapshot; to take a new one, change topic.prefix";
+        let warning = "the database was not read, because snapshot.mode is initial_only and the \
+                       connector has a stored offset; for a new snapshot, reset its offsets";
         shared.set_warning(WarningKind::OldSnapshot, Some(warning.to_owned()));
     }
     let mut retries = 0_u32;
