@@ -70,7 +70,8 @@ async fn read(backend: &impl Backend, mut output: Output) -> Result<(), CdcError
     let settings = &shared.settings;
     if settings.snapshot == SnapshotMode::InitialOnly && !output.needs_snapshot() {
         let warning = "the database was not read, because snapshot.mode is initial_only and the \
-                       connector has a stored offset; for a new snapshot, reset its offsets";
+                       connector has a stored offset; a new snapshot does not remove deleted \
+                       rows, so it needs empty topics and sink tables";
         shared.set_warning(WarningKind::OldSnapshot, Some(warning.to_owned()));
     }
     let mut retries = 0_u32;
