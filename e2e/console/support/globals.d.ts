@@ -2,12 +2,17 @@
 
 import "uplot";
 
-type HtmxEvent = CustomEvent<{ elt: HTMLElement; xhr: XMLHttpRequest; headers: Record<string, unknown> }>;
-type HtmxEventName = "afterRequest" | "afterSwap" | "beforeOnLoad" | "configRequest" | "responseError" | "sendError";
+type HtmxEventName = "after:request" | "after:swap" | "config:request";
 
 declare global {
   const dagre: any;
-  const htmx: { process(element: Element): void; trigger(element: Element, event: string): void };
+  const htmx: { process(element: Element): void };
   const Idiomorph: { defaults: { callbacks: object }; morph(old: Element, fresh: Node[], options: object): void };
-  interface DocumentEventMap extends Record<`htmx:${HtmxEventName}`, HtmxEvent> {}
+  interface HtmxContext {
+    sourceElement: HTMLElement;
+    request: { headers: Record<string, unknown> };
+    response: { status: number; headers: Headers };
+    text: string;
+  }
+  interface DocumentEventMap extends Record<`htmx:${HtmxEventName}`, CustomEvent<{ ctx: HtmxContext }>> {}
 }

@@ -5,8 +5,11 @@ const TYPING_DELAY_MS = 300;
 const settings = document.getElementById("settings");
 let timer = 0;
 
-/** @param {string} name */
-const trigger = (name) => settings && htmx.trigger(settings, name);
+/**
+ * Sends an event that does not bubble, because `htmx:abort` would also abort the form's request.
+ * @param {string} name
+ */
+const trigger = (name) => settings?.dispatchEvent(new Event(name));
 
 /** @param {Event} event */
 function schedule({ type, target }) {
@@ -25,7 +28,7 @@ document.addEventListener("submit", () => {
   trigger("htmx:abort");
 });
 
-document.addEventListener("htmx:afterSwap", () => {
+document.addEventListener("htmx:after:swap", () => {
   const problems = [...document.querySelectorAll("[data-problem]")];
   for (const setting of document.querySelectorAll(".setting")) {
     const own = problems.filter((it) => it.getAttribute("data-problem") === setting.getAttribute("data-key"));

@@ -46,33 +46,41 @@ export async function fetchPage(url, signal) {
   return response;
 }
 
-document.addEventListener("htmx:configRequest", ({ detail }) => {
-  if (detail.elt.matches("[data-logout]")) isLeaving = true;
-  detail.headers["X-CSRF-Token"] = document.body.dataset.csrfToken;
+document.addEventListener("htmx:config:request", ({ detail: { ctx } }) => {
+  if (ctx.sourceElement.matches("[data-logout]")) isLeaving = true;
+  ctx.request.headers["X-CSRF-Token"] = document.body.dataset.csrfToken;
 });
 
-document.addEventListener("htmx:sendError", ({ detail }) => {
+document.addEventListener("htmx:error", ({ target }) => {
   isLeaving = false;
-  errorSlot(detail.elt).innerHTML = offlineNotice;
+  if (target instanceof Element) errorSlot(target).innerHTML = offlineNotice;
 });
 
-document.addEventListener("htmx:responseError", ({ detail: { elt, xhr } }) => {
+/** @param {HtmxContext} context A request that has failed with a status of 400 or more. */
+function showFailure({ sourceElement, response: { status, headers }, text }) {
   isLeaving = false;
-  const isFromProxy = !xhr.getResponseHeader(CONSOLE_HEADER);
-  if (isFromProxy && PROXY_LOGIN_STATUSES.includes(xhr.status)) return reload();
-  const slot = errorSlot(elt);
-  if (isFromProxy) slot.textContent = `The proxy in front of the console responded with status ${xhr.status}.`;
-  else if (xhr.getResponseHeader("Content-Type")?.startsWith("text/html")) slot.innerHTML = xhr.responseText;
-  else slot.textContent = xhr.responseText || xhr.statusText;
+  const isFromProxy = !headers.has(CONSOLE_HEADER);
+  const isProxyLogin = isFromProxy && PROXY_LOGIN_STATUSES.includes(status);
+  if (isProxyLogin || headers.has("HX-Refresh")) return reload();
+  const slot = errorSlot(sourceElement);
+  if (isFromProxy) slot.textContent = `The proxy in front of the console responded with status ${status}.`;
+  else if (headers.get("Content-Type")?.startsWith("text/html")) slot.innerHTML = text;
+  else slot.textContent = text || `The console responded with status ${status}.`;
   slot.scrollIntoView({ block: "nearest" });
-});
+}
 
-// A completed change loads another page, which shows the notice.
-document.addEventListener("htmx:beforeOnLoad", ({ detail }) => {
-  const notice = detail.xhr.getResponseHeader("Vltava-Notice");
+document.addEventListener("htmx:after:request", (event) => {
+  const { sourceElement, response } = event.detail.ctx;
+  if (response.status >= 400) {
+    // Otherwise htmx would insert the response, which can be a proxy's page.
+    event.preventDefault();
+    return showFailure(event.detail.ctx);
+  }
+  // A completed change loads another page, which shows the notice.
+  const notice = response.headers.get("Vltava-Notice");
   if (notice) sessionStorage.setItem("notice", decodeURIComponent(notice));
   // A second click while that page loads would repeat the change.
-  if (detail.xhr.getResponseHeader("HX-Redirect")) detail.elt.inert = true;
+  if (response.headers.has("HX-Redirect")) sourceElement.inert = true;
 });
 toast(sessionStorage.getItem("notice") ?? "");
 sessionStorage.removeItem("notice");

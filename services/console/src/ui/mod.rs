@@ -38,7 +38,7 @@ pub(crate) const SECTION: Section = Section {
         "ui/logo.svg",
         "../vendor/dagre/dagre.min.js",
         "../vendor/htmx/htmx.min.js",
-        "../vendor/idiomorph/idiomorph-ext.min.js",
+        "../vendor/idiomorph/idiomorph.min.js",
         "../vendor/lucide/icons.svg",
         "../vendor/uplot/uPlot.iife.min.js",
         "../vendor/uplot/uPlot.min.css",
