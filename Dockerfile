@@ -7,7 +7,7 @@
 #
 #   DIR/vltava links DIR/vltava-links --target /vltava
 #   docker build --build-arg BINARY=prebuilt --build-arg RUNTIME_IMAGE=my/base DIR -f Dockerfile
-ARG BUILD_IMAGE=rust:1.95-bookworm
+ARG BUILD_IMAGE=rust:1.100-bookworm
 ARG RUNTIME_IMAGE=gcr.io/distroless/cc-debian12:nonroot
 ARG BINARY=compiled
 

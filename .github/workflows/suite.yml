@@ -16,7 +16,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 360
     container:
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # The tests create network namespaces and start a Docker daemon for kind, whose data cannot
       # be on the container's overlay file system.
       options: --privileged --init --volume /mnt/vltava:/cache
@@ -31,11 +31,22 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v5
         with:
-          go-version: stable
+          go-version-file: e2e/tests/clients/go/go.mod
           cache: false
+      - uses: actions/setup-java@v4
+        with:
+          distribution: temurin
+          java-version: 25
+      - uses: stCarolas/setup-maven@v5
+        with:
+          maven-version: 3.10.3
       - uses: mamba-org/setup-micromamba@v2
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
+      - name: Install Python
+        run: |
+          micromamba create --yes --channel conda-forge --prefix /opt/python "python=$(cat .python-version)"
+          echo /opt/python/bin >>"$GITHUB_PATH"
       - run: git config --global --add safe.directory "$PWD"
       - run: ${{ inputs.command }}

@@ -30,7 +30,7 @@ pub fn register(loggers: &'static dyn Loggers) {
 
 /// Returns the known loggers and their parent modules, since tools alter only listed names.
 pub(crate) fn levels() -> BTreeMap<String, String> {
-    let current = LOGGERS.get().map(|loggers| loggers.levels()).unwrap_or_default();
+    let current = LOGGERS.get().map_or_default(|loggers| loggers.levels());
     let max_level = || LevelFilter::current().to_string().to_uppercase();
     let root = current.get(ROOT).cloned().unwrap_or_else(max_level);
     let mut levels = current.clone();

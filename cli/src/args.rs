@@ -151,7 +151,7 @@ pub(crate) fn parse(arguments: Vec<OsString>) -> Result<Cli, clap::Error> {
 
 /// Adds a tip to the error for a path without `-f`, as in `vltava up demo`.
 fn suggest_file_flag(mut error: clap::Error, arguments: &[OsString]) -> clap::Error {
-    let path = error.get(ContextKind::InvalidArg).map(ToString::to_string).unwrap_or_default();
+    let path = error.get(ContextKind::InvalidArg).map_or_default(ToString::to_string);
     if error.kind() != ErrorKind::UnknownArgument || path.starts_with('-') {
         return error;
     }

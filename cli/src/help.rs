@@ -41,7 +41,7 @@ pub(crate) fn with_groups(cli: Command) -> Command {
     for (heading, names) in GROUPS {
         template.push_str(&format!("\n{header}{heading}:{header:#}\n"));
         for command in names.iter().filter_map(|name| cli.find_subcommand(name)) {
-            let about = command.get_about().map(ToString::to_string).unwrap_or_default();
+            let about = command.get_about().map_or_default(ToString::to_string);
             template.push_str(&row(command.get_name(), &about));
         }
     }

@@ -63,7 +63,7 @@ download() {
 
 build() {
   local name=$1 module=$2 package=$3
-  command -v go >/dev/null || die "Go 1.24 or later is needed to build $name (https://go.dev/doc/install)"
+  command -v go >/dev/null || die "Go 1.27 or later is needed to build $name (https://go.dev/doc/install)"
   say "building $name"
   local start=$SECONDS compile_flags=("-gcflags=all=-dwarf=false")
   # Kubernetes' client libraries dominate the build of the add-ons, which rarely call them.

@@ -27,7 +27,7 @@ ldd "$java_home"/lib/{libzip.so,server/libjvm.so} | grep -oE '/\S*/lib(z|stdc\+\
 copy_programs / "$root" /usr/bin/{chmod,dash,ls,tar}
 ln -s dash "$root/usr/bin/sh"
 cp -r "$jars" "$root/opt/kafka/libs"
-javac -proc:none -cp "$jars/*" -d "$root/app" "$HERE"/../../examples/java-app/src/main/java/example/*.java
+javac --release 25 -proc:none -cp "$jars/*" -d "$root/app" "$HERE"/../../examples/java-app/src/main/java/example/*.java
 
 image_archive "$work/image.tar" "$image" "$root" '{
   "Env": ["PATH=/opt/java/bin:/usr/bin", "JAVA_TOOL_OPTIONS=-XX:TieredStopAtLevel=1 -XX:+UseSerialGC"],

@@ -28,7 +28,7 @@ impl Report {
         let line = line.with_context(|| format!("the checker gave no report: {text}"))?;
         let words: Vec<&str> = line.split_whitespace().collect();
         let mut numbers = BTreeMap::new();
-        for pair in words.chunks_exact(2) {
+        for pair in words.as_chunks::<2>().0 {
             let number = pair[1].parse().with_context(|| format!("no number in {pair:?}"))?;
             numbers.insert(pair[0].to_owned(), number);
         }

@@ -59,8 +59,8 @@ impl Product {
         let artifacts = [
             &format!("org.{name}:{name}:{version}"),
             &format!("org.{name}.plugin:transport-netty4-client:{version}"),
-            "org.apache.logging.log4j:log4j-api:2.25.4",
-            "org.apache.logging.log4j:log4j-core:2.25.4",
+            "org.apache.logging.log4j:log4j-api:2.26.1",
+            "org.apache.logging.log4j:log4j-core:2.26.1",
         ];
         let class = format!("{self:?}");
         let source = MAIN.replace("PRODUCT", name).replace("CLASS", &class);

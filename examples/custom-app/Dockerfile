@@ -1,7 +1,7 @@
 # From the root of the repository, since the app takes the crate `streams` from there:
 #
 #   docker build -f examples/custom-app/Dockerfile -t anagrams:1 .
-FROM rust:1.95-bookworm AS build
+FROM rust:1.100-bookworm AS build
 WORKDIR /src
 COPY . .
 RUN cargo build --release --manifest-path examples/custom-app/Cargo.toml --target-dir /target

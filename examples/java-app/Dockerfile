@@ -1,10 +1,10 @@
 #   docker build -t java-wordcount:1 examples/java-app
-FROM maven:3-eclipse-temurin-21 AS build
+FROM maven:3.10-eclipse-temurin-25 AS build
 WORKDIR /src
 COPY . .
 RUN mvn --batch-mode compile dependency:copy-dependencies
 
-FROM eclipse-temurin:21-jre
+FROM eclipse-temurin:25-jre
 COPY --from=build /src/target/dependency /app/lib
 COPY --from=build /src/target/classes /app/classes
 USER 65532:65532

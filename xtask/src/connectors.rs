@@ -12,8 +12,8 @@ pub(crate) const TOOLS: &[Tool] = &[
     Tool::debian("mariadb-install-db", "mariadb-server-core", "change data capture"),
     Tool::debian("mariadb", "mariadb-client-core", "change data capture"),
     Tool::debian("curl", "curl", "Connect's REST API"),
-    Tool::debian("javac", "default-jdk-headless", "servers that are written in Java"),
-    Tool::debian("mvn", "maven", "fetching those servers"),
+    packages::JDK,
+    packages::MAVEN,
     Tool::debian("python3", "python3", "Confluent's serializers"),
     packages::MICROMAMBA,
 ];

@@ -21,9 +21,8 @@ pub(crate) const TOOLS: &[Tool] = &[
     Tool::debian("nft", "nftables", "cutting connections"),
     Tool::debian("mkfs.ext4", "e2fsprogs", "disks that fail"),
     Tool::debian("faketime", "faketime", "clocks that jump"),
-    Tool::debian("java", "default-jre-headless", "the Java load"),
-    Tool::debian("javac", "default-jdk-headless", "compiling the Java load"),
-    Tool::debian("mvn", "maven", "fetching Kafka's own clients"),
+    packages::JDK,
+    packages::MAVEN,
     Tool::debian("python3", "python3", "the load by librdkafka"),
 ];
 

@@ -63,8 +63,8 @@ pub(crate) fn tools() -> Vec<Tool> {
     tools.push(Tool::debian("lua5.1", "lua5.1", "the health rules for Argo CD"));
     tools.push(Tool::debian("kcat", "kcat", "clients outside Kubernetes"));
     tools.push(Tool::debian("curl", "curl", "the object store"));
-    tools.push(Tool::debian("javac", "default-jdk-headless", "the images of Java workers"));
-    tools.push(Tool::debian("mvn", "maven", "fetching Kafka and its plugins"));
+    tools.push(packages::JDK);
+    tools.push(packages::MAVEN);
     tools.push(packages::MICROMAMBA);
     tools
 }

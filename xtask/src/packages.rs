@@ -19,6 +19,8 @@ pub(crate) struct Tool {
 }
 
 pub(crate) const MICROMAMBA: Tool = Tool::manual("micromamba", "programs from conda-forge");
+pub(crate) const JDK: Tool = Tool::manual("javac", "clients and servers in Java; JDK 25 or later");
+pub(crate) const MAVEN: Tool = Tool::manual("mvn", "fetching Java libraries; 3.10 or later");
 
 impl Tool {
     pub(crate) const fn debian(

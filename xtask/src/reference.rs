@@ -141,7 +141,7 @@ fn type_name(field: &JSONSchemaProps) -> String {
 }
 
 fn default_text(field: &JSONSchemaProps) -> String {
-    field.default.as_ref().map(|value| format!(" Default: `{}`.", value.0)).unwrap_or_default()
+    field.default.as_ref().map_or_default(|value| format!(" Default: `{}`.", value.0))
 }
 
 #[cfg(test)]

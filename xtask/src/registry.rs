@@ -7,8 +7,8 @@ use crate::packages::{self, Tool};
 use crate::{peers, process};
 
 const TOOLS: &[Tool] = &[
-    Tool::debian("javac", "default-jdk-headless", "Apicurio Registry and Flink's serializers"),
-    Tool::debian("mvn", "maven", "building Apicurio Registry"),
+    packages::JDK,
+    packages::MAVEN,
     Tool::debian("python3", "python3", "generating pairs of schemas"),
 ];
 

@@ -88,7 +88,7 @@ pub(super) async fn alter(
                 alter_subscription(controller, name, changes, replace_all, validate_only).await,
             ),
             Ok(Edit { resource: Resource::Archive, changes, .. }) => {
-                let status = archiver.map(Archiver::status).unwrap_or_default();
+                let status = archiver.map_or_default(Archiver::status);
                 Some(match admin::alter(cluster, &status, &changes, validate_only).await {
                     Ok(()) => outcome(Ok(())),
                     Err(AdminError::Submit(error)) => submit_error_response(&error),

@@ -59,7 +59,7 @@ impl Archiver {
         let head = read_if_available(read, bucket.is_available(), self.settings.commit_hold).await;
         if let Some(Ok(head)) = head {
             // Only the metadata can tell whether the point is this cluster's, which `catch_up` checks.
-            let point = head.map(|head| head.point).unwrap_or_default();
+            let point = head.map_or_default(|head| head.point);
             self.partitions.set_known_point(KnownPoint::Read(Arc::new(point)));
         }
     }
@@ -220,7 +220,7 @@ async fn is_prefix(reader: &PointReader, partition: &Partition) -> Result<bool, 
         return Ok(true);
     }
     let mut pieces = reader.read(TopicId(partition.topic_id), partition.index, end - 1);
-    let batches = pieces.try_next().await?.map(|piece| piece.batches).unwrap_or_default();
+    let batches = pieces.try_next().await?.map_or_default(|piece| piece.batches);
     let last = batches.first().map(|batch| batch.header()).filter(|it| it.base_offset < end);
     Ok(last.is_none_or(|header| {
         // Compaction merges empty batches.

@@ -27,7 +27,7 @@ impl Validator {
     ) -> Result<Self, SaslConfigError> {
         let validators = ["DefaultJwtValidator", "BrokerJwtValidator"];
         settings.class(keys::SASL_OAUTHBEARER_JWT_VALIDATOR_CLASS, &validators)?;
-        let options = jaas.map(|entry| entry.options.clone()).unwrap_or_default();
+        let options = jaas.map_or_default(|entry| entry.options.clone());
         let text = |key| settings.text(key).unwrap_or_default();
         let skew = settings.number(keys::SASL_OAUTHBEARER_CLOCK_SKEW_SECONDS);
         let expected = Expected {

@@ -53,7 +53,7 @@ impl Timing {
     }
 
     fn phases(&self) -> &'static [Phase] {
-        self.api.map(Phase::all_of).unwrap_or_default()
+        self.api.map_or_default(Phase::all_of)
     }
 }
 

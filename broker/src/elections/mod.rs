@@ -224,5 +224,5 @@ fn log_election(image: &MetadataImage, key: Key, outcome: &ElectionOutcome) {
 }
 
 fn name(image: &MetadataImage, (topic_id, index): Key) -> String {
-    image.topic_by_id(&topic_id).map(|topic| format!("{}-{index}", topic.name)).unwrap_or_default()
+    image.topic_by_id(&topic_id).map_or_default(|topic| format!("{}-{index}", topic.name))
 }

@@ -110,7 +110,7 @@ impl Sessions {
         }
         // Ids are positive, and collisions are rare because the map is small.
         let next = |last: i32| Some(next_id_or_epoch(last));
-        let last = self.last_id.fetch_update(Ordering::AcqRel, Ordering::Acquire, next);
+        let last = self.last_id.try_update(Ordering::AcqRel, Ordering::Acquire, next);
         let session = Arc::new(Session {
             id: next_id_or_epoch(last.unwrap_or_default()),
             reader: Mutex::new(reader),

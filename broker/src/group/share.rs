@@ -87,7 +87,7 @@ impl ShareGroups {
     pub(crate) fn partitions(&self, group_id: &str) -> Result<Partitions, ErrorCode> {
         self.groups.inner.read_coordinator(group_id, |coordinator, _| {
             let group = coordinator.cell(group_id).and_then(|cell| cell.share_group());
-            group.map(ShareGroup::initialized).unwrap_or_default()
+            group.map_or_default(ShareGroup::initialized)
         })
     }
 

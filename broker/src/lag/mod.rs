@@ -78,6 +78,6 @@ impl LagMetrics {
     pub(crate) fn text(&self) -> String {
         let latest = self.latest.lock();
         let fresh = latest.as_ref().filter(|last| last.finished.elapsed() < MAX_AGE);
-        fresh.map(|last| last.text.clone()).unwrap_or_default()
+        fresh.map_or_default(|last| last.text.clone())
     }
 }

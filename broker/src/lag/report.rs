@@ -81,10 +81,7 @@ impl Reporter {
                 {
                     (Ok(Some(first)), expiry_ms)
                 }
-                _ => (
-                    partition.first_unconsumed(remaining.clone()),
-                    monotonic_ms + CACHE_LIFETIME_MS,
-                ),
+                _ => (partition.first_unconsumed(remaining), monotonic_ms + CACHE_LIFETIME_MS),
             };
             let Ok(first) = found else {
                 report.omitted += 1;

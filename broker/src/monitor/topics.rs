@@ -53,6 +53,6 @@ impl Topics {
     }
 
     pub(super) fn history(&self, id: &Uuid) -> Vec<Sample> {
-        self.active.get(id).map(|(_, history)| history.samples()).unwrap_or_default()
+        self.active.get(id).map_or_default(|(_, history)| history.samples())
     }
 }

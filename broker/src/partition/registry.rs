@@ -332,7 +332,7 @@ impl Partitions {
         let hosted = work.iter().map(|(topic, existing)| HostedTopic {
             name: topic.name.clone(),
             id: topic.id,
-            usage: existing.map(|existing| Arc::clone(&existing.usage)).unwrap_or_default(),
+            usage: existing.map_or_default(|existing| Arc::clone(&existing.usage)),
             slots: slots.by_ref().take(topic.partitions.len()).collect(),
         });
         hosted.collect()

@@ -216,8 +216,7 @@ impl ProposalResponse {
             partition: planned.partition,
             from: image
                 .partition(&planned.topic, planned.partition)
-                .map(|partition| partition.replicas.to_vec())
-                .unwrap_or_default(),
+                .map_or_default(|partition| partition.replicas.to_vec()),
             to: planned.replicas.clone().unwrap_or_default(),
         });
         Self {

@@ -69,7 +69,7 @@ fn report(
     dirs: Option<DescribeLogDirsResponse>,
     traffic: Option<PartitionTrafficResponse>,
 ) -> Report {
-    let dirs = dirs.map(|response| response.results).unwrap_or_default();
+    let dirs = dirs.map_or_default(|response| response.results);
     let disks = dirs.iter().filter_map(|dir| {
         let total = u64::try_from(dir.total_bytes).ok()?;
         Some((total, u64::try_from(dir.usable_bytes).ok()?))

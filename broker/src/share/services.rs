@@ -42,7 +42,7 @@ impl Services {
     pub(super) fn may_warn(&self) -> bool {
         let now_ms = self.monotonic_ms();
         let advance = |next_ms| (next_ms <= now_ms).then_some(now_ms + WARNING_INTERVAL_MS);
-        self.next_warning_ms.fetch_update(Ordering::Relaxed, Ordering::Relaxed, advance).is_ok()
+        self.next_warning_ms.try_update(Ordering::Relaxed, Ordering::Relaxed, advance).is_ok()
     }
 
     pub(super) fn monotonic_ms(&self) -> u64 {

@@ -108,8 +108,7 @@ impl Opener<'_> {
             let found = opened.as_ref().ok().map(|directory| directory.id);
             let replaced = placement_file
                 .as_ref()
-                .map(|placement_file| placement_file.replaced_at(&name))
-                .unwrap_or_default();
+                .map_or_default(|placement_file| placement_file.replaced_at(&name));
             listed.push(Listed { path, recorded_id, replaced, found });
             match opened {
                 Ok(directory) => additional.push(directory),

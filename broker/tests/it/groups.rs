@@ -137,7 +137,7 @@ pub(crate) fn commit(
     OffsetCommitRequest {
         group_id: Str::copy(group),
         generation_id_or_member_epoch: joined.map_or(-1, |j| j.generation_id),
-        member_id: joined.map(|j| j.member_id.clone()).unwrap_or_default(),
+        member_id: joined.map_or_default(|j| j.member_id.clone()),
         topics: vec![OffsetCommitRequestTopic {
             name: Str::copy(topic),
             partitions: vec![OffsetCommitRequestPartition {

@@ -67,11 +67,7 @@ async fn list(admin: &Admin) -> anyhow::Result<()> {
     groups.sort_by(|a, b| a.group_id.cmp(&b.group_id));
     let mut table = Table::new(["GROUP", "TYPE", "STATE"]);
     for group in groups {
-        table.row([
-            group.group_id.to_string(),
-            group.protocol_type.to_string(),
-            group.state.to_string(),
-        ]);
+        table.row([group.group_id, group.protocol_type, group.state]);
     }
     table.print(&mut output::stdout())?;
     Ok(())

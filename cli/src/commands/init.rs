@@ -165,7 +165,8 @@ mod tests {
         for example in EXAMPLES {
             let root = tempfile::tempdir().unwrap();
             let dir = root.path().join("new/demo");
-            run(&InitArgs { dir: dir.clone(), example: example.clone(), sql: false }).unwrap();
+            let args = InitArgs { dir: dir.clone(), example: example.clone(), sql: false };
+            assert_eq!(run(&args).unwrap(), ExitCode::SUCCESS);
             for entry in fs::read_dir(Path::new("../examples").join(example.name)).unwrap() {
                 let source = entry.unwrap().path();
                 if source.extension().is_some_and(|kind| kind == "yaml" || kind == "sql") {

@@ -36,10 +36,7 @@ pub(crate) async fn run(args: OperatorArgs) -> anyhow::Result<ExitCode> {
     let mut extensions = ::operator::Extensions::default();
     extensions.apps = Some(&Library);
     extensions.check_broker_config = Some(|config| {
-        ::broker::config::check_broker_configs(config)
-            .err()
-            .map(|error| error.0)
-            .unwrap_or_default()
+        ::broker::config::check_broker_configs(config).err().map_or_default(|error| error.0)
     });
     ::operator::run_with_extensions(config, extensions, stop).await?;
     Ok(ExitCode::SUCCESS)

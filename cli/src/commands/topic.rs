@@ -165,7 +165,7 @@ async fn check_resets(admin: &Admin, topic: &str, keys: &[String]) -> anyhow::Re
         let known: Vec<String> = configs?.into_iter().map(|entry| entry.name).collect();
         if let Some(key) = keys.iter().find(|key| !known.contains(key)) {
             let suggestion = nearest_key(key, known.iter().map(String::as_str));
-            let hint = suggestion.map(|it| format!("; did you mean '{it}'?")).unwrap_or_default();
+            let hint = suggestion.map_or_default(|it| format!("; did you mean '{it}'?"));
             bail!("it has no setting '{key}'{hint}");
         }
     }

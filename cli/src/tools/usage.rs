@@ -49,7 +49,7 @@ fn add_second_dash(command: &Command, argument: &mut OsString) {
 }
 
 fn explain_unsupported(error: clap::Error) -> clap::Error {
-    let option = error.get(ContextKind::InvalidArg).map(ToString::to_string).unwrap_or_default();
+    let option = error.get(ContextKind::InvalidArg).map_or_default(ToString::to_string);
     let remedy = match option.as_str() {
         "--zookeeper" | "--authorizer" | "--authorizer-properties" => {
             "use --bootstrap-server with a broker's address"

@@ -169,8 +169,7 @@ async fn start_native(
         Ok(Ok(())) => Ok(worker),
         Ok(Err(error)) => Err(PlatformError::Connect(error.into())),
         Err(_) => {
-            let reason =
-                worker.herder().connectors().err().map(|e| e.to_string()).unwrap_or_default();
+            let reason = worker.herder().connectors().err().map_or_default(|e| e.to_string());
             stop_with_timeout("Connect worker", worker.shutdown()).await;
             let seconds = READY_TIMEOUT.as_secs();
             Err(PlatformError::Connect(anyhow::anyhow!(

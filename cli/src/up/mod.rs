@@ -359,7 +359,7 @@ fn report_exit(
             } else {
                 "raise the app's processing.stateVersion".to_owned()
             };
-            let mut errors = platform.as_ref().map(once::errors).unwrap_or_default();
+            let mut errors = platform.as_ref().map_or_default(once::errors);
             if !errors.is_empty() {
                 errors
                     .push(format!("correct the cause; then, to process all input again, {rerun}"));
@@ -367,13 +367,18 @@ fn report_exit(
                 return ExitCode::FAILURE;
             }
             let totals = platform.as_ref().and_then(once::totals).unwrap_or_default();
-            let problems = platform.as_ref().map(data_problems::open).unwrap_or_default();
+            let problems = platform.as_ref().map_or_default(data_problems::open);
             let mut lines = Vec::new();
             if problems.is_empty() {
                 lines.push(format!("done: all input is processed{totals}"));
             }
             if !is_ephemeral && platform.as_ref().is_some_and(once::has_read_nothing) {
-                lines.push(format!("there was no new input; to start afresh, {rerun}"));
+                // A warning can give the cause, such as an old snapshot, and needs another remedy.
+                lines.push(if warnings.is_empty() {
+                    format!("there was no new input; to start afresh, {rerun}")
+                } else {
+                    "there was no new input".to_owned()
+                });
             }
             if !problems.is_empty() {
                 lines.extend(data_problems::describe(&problems, &totals, is_ephemeral));

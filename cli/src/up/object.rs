@@ -98,7 +98,7 @@ impl Origin {
 
     /// Returns the base directory for relative paths in the document.
     pub(crate) fn dir(&self) -> PathBuf {
-        self.file.parent().map(Path::to_path_buf).unwrap_or_default()
+        self.file.parent().map_or_default(Path::to_path_buf)
     }
 }
 

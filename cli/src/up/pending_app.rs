@@ -40,7 +40,7 @@ impl PendingApp {
     /// Loads the schemas from the app's registry, and compiles the app.
     pub(crate) async fn compile(&self) -> Result<DesiredApp, CompileError> {
         let spec = streams_app::spec_with_credentials(&self.declared)?;
-        let urls = spec.schema_registry.map(|registry| registry.url).unwrap_or_default();
+        let urls = spec.schema_registry.map_or_default(|registry| registry.url);
         let schemas = Schemas::load(&urls, &self.topics.registered).await?;
         Ok(streams_app::compile(self.declared.clone(), schemas)?)
     }

@@ -12,7 +12,7 @@ pub struct CompileError {
 /// A failed call.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub enum CallError {
-    #[error("uncaught exception{}", .line.map(|line| format!(" at line {line}")).unwrap_or_default())]
+    #[error("uncaught exception{}", .line.map_or_default(|line| format!(" at line {line}")))]
     Exception { line: Option<u32>, message: String },
     #[error(transparent)]
     Limit(#[from] Limit),

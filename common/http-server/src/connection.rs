@@ -1,6 +1,5 @@
 //! Serves the requests of one connection sequentially.
 
-use std::convert::Infallible;
 use std::pin::pin;
 use std::time::Duration;
 
@@ -44,7 +43,7 @@ pub(crate) async fn serve(
             let with_deadline = |incoming| body::with_deadline(incoming, deadline, state.clone());
             let Ok(mut response) = router.call(request.map(with_deadline)).await;
             pending_receipt.begin(&mut response);
-            Ok::<_, Infallible>(response)
+            Ok::<_, !>(response)
         }
     });
     let mut connection = pin!(

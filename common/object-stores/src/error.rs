@@ -30,7 +30,7 @@ pub(crate) fn describe(error: &Error) -> String {
     let message = error.to_string();
     let mut text: String =
         message.chars().take_while(|c| !"<{".contains(*c)).take(MAX_CHARS).collect();
-    let code = message.split_once("<Code>").map(|(_, rest)| rest).unwrap_or_default();
+    let code = message.split_once("<Code>").map_or_default(|(_, rest)| rest);
     text.extend(code.chars().take_while(char::is_ascii_alphanumeric).take(MAX_CHARS));
     let causes = std::iter::successors(std::error::Error::source(error), |cause| cause.source());
     if let Some(cause) = causes.filter_map(|cause| cause.downcast_ref::<std::io::Error>()).last() {

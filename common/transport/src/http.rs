@@ -23,7 +23,7 @@ pub fn pinned_client(
 
 /// Returns a builder for plain HTTP that trusts no certificates.
 pub fn plain() -> reqwest::ClientBuilder {
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(crate::tls::crypto_provider());
     let versions = ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .unwrap_or_else(|_| unreachable!("ring has the default versions"));

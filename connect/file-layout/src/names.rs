@@ -40,7 +40,7 @@ impl Names {
         let Names { delimiter, width } = self;
         let topic = escape(&partition.topic);
         let number = partition.partition;
-        let last = last.map(|last| format!("{delimiter}{last:0width$}")).unwrap_or_default();
+        let last = last.map_or_default(|last| format!("{delimiter}{last:0width$}"));
         format!("{topic}{delimiter}{number}{delimiter}{first:0width$}{last}{extension}")
     }
 

@@ -156,7 +156,7 @@ impl Run {
 }
 
 fn create_connector(plugins: &Plugins, config: &Config) -> Result<AnyConnector, ConnectError> {
-    let class = config.get(CONNECTOR_CLASS).map(String::as_str).unwrap_or_default();
+    let class = config.get(CONNECTOR_CLASS).map_or_default(String::as_str);
     match plugins.connector(class) {
         Some((_, connector)) => Ok(connector),
         None => Err(ConnectError::Fatal(

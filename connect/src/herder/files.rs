@@ -73,7 +73,7 @@ impl Herder {
 }
 
 pub(crate) fn files<'a>(plugins: &Plugins, config: &'a Config) -> Vec<(&'static str, &'a str)> {
-    let class = config.get(CONNECTOR_CLASS).map(|class| class.trim()).unwrap_or_default();
+    let class = config.get(CONNECTOR_CLASS).map_or_default(|class| class.trim());
     let Some((_, connector)) = plugins.connector(class) else { return Vec::new() };
     let keys = connector.connector().file_keys().iter();
     keys.filter_map(|key| Some((*key, config.get(*key)?.trim()))).collect()

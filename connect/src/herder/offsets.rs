@@ -220,7 +220,7 @@ impl Herder {
         let resolved = self.settings.providers().resolve_async(&stored).await;
         let Resolved { config, redactor } =
             resolved.map_err(|e| HerderError::BadRequest(e.to_string()))?;
-        let class = config.get(CONNECTOR_CLASS).map(String::as_str).unwrap_or_default();
+        let class = config.get(CONNECTOR_CLASS).map_or_default(String::as_str);
         let rejected =
             |error: ConnectError| HerderError::BadRequest(redactor.redact_message(error));
         match self.plugins.connector(class) {

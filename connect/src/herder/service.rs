@@ -253,7 +253,7 @@ impl Herder {
     }
 
     pub(crate) fn connector_type(&self, config: &Config) -> &'static str {
-        let class = config.get(CONNECTOR_CLASS).map(String::as_str).unwrap_or_default();
+        let class = config.get(CONNECTOR_CLASS).map_or_default(String::as_str);
         self.plugins.connector(class).map_or("unknown", |(_, connector)| connector.kind().name())
     }
 }

@@ -27,7 +27,7 @@ pub fn def_of(plugins: &Plugins, config: &Config) -> Option<ConfigDef> {
 /// with these `properties`. Blocks while it resolves the references in `config`.
 #[doc(hidden)]
 pub fn is_unbounded(plugins: &Plugins, properties: &Config, config: &Config) -> bool {
-    let class = config.get(CONNECTOR_CLASS).map(|class| class.trim()).unwrap_or_default();
+    let class = config.get(CONNECTOR_CLASS).map_or_default(|class| class.trim());
     let Some((_, plugin)) = plugins.connector(class) else { return false };
     let resolved = Providers::available(plugins, properties).resolve_available(config);
     resolved.is_ok_and(|resolved| plugin.connector().is_unbounded(&resolved.config))
@@ -45,7 +45,7 @@ pub(super) fn validate_change(
     config: &Config,
     stored: Option<&Config>,
 ) -> ConfigInfos {
-    let class = config.get(CONNECTOR_CLASS).map(|class| class.trim()).unwrap_or_default();
+    let class = config.get(CONNECTOR_CLASS).map_or_default(|class| class.trim());
     let Some((class, connector)) = plugins.connector(class) else {
         return ConfigInfos::check(class, &source_def(), config, |_| {
             vec![unknown_class(plugins, config)].into_iter().flatten().collect()

@@ -137,8 +137,7 @@ impl OffsetStore {
     pub fn all(&self, connector: &str) -> Vec<(OffsetMap, OffsetMap)> {
         let offsets_in =
             |store: &OffsetStore| store.offsets.lock().get(connector).cloned().unwrap_or_default();
-        let mut all =
-            self.fallback.as_ref().map(|fallback| offsets_in(&fallback.store)).unwrap_or_default();
+        let mut all = self.fallback.as_ref().map_or_default(|fallback| offsets_in(&fallback.store));
         all.extend(offsets_in(self));
         all.into_values().collect()
     }

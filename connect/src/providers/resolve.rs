@@ -59,7 +59,7 @@ impl Providers {
         properties: Config,
     ) -> Result<(Providers, Resolved), Vec<ConfigProblem>> {
         let mut providers = Providers::default();
-        let names = properties.get(PROVIDERS).map(String::as_str).unwrap_or_default();
+        let names = properties.get(PROVIDERS).map_or_default(String::as_str);
         for name in names.split(',').map(str::trim).filter(|name| !name.is_empty()) {
             let key = format!("{PROVIDERS}.{name}.class");
             let provider = create_provider(plugins, &properties, name, properties.get(&key));
@@ -79,7 +79,7 @@ impl Providers {
 
     /// Creates those of a Java worker's providers that also work in this process.
     pub(crate) fn available(plugins: &Plugins, properties: &Config) -> Providers {
-        let names = properties.get(PROVIDERS).map(String::as_str).unwrap_or_default();
+        let names = properties.get(PROVIDERS).map_or_default(String::as_str);
         let by_name = names.split(',').map(str::trim).filter_map(|name| {
             let class = properties.get(&format!("{PROVIDERS}.{name}.class"));
             Some((name.to_owned(), create_provider(plugins, properties, name, class).ok()?))

@@ -3,7 +3,6 @@
 //! A new problem is saved before the next offset commit, after which a restarted task would not find
 //! it again. Repetitions are saved periodically, so a crash can lose part of a count.
 
-use std::convert::Infallible;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -58,7 +57,7 @@ impl ProblemWriter {
     }
 
     /// Saves new reports until dropped.
-    pub(super) async fn watch(&self) -> Infallible {
+    pub(super) async fn watch(&self) -> ! {
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;
             if self.save().await {

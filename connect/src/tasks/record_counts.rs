@@ -1,7 +1,6 @@
 //! Counts a task's records, and reports a task that skips most of them. With
 //! `errors.tolerance=all`, such a task stays RUNNING and has no lag.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::sync::atomic::Ordering::Relaxed;
 use std::sync::atomic::{AtomicBool, AtomicU64};
@@ -58,7 +57,7 @@ impl RecordCounts {
     }
 
     /// Reports failures and recoveries until dropped.
-    pub(super) async fn watch(&self, reporter: &Reporter) -> Infallible {
+    pub(super) async fn watch(&self, reporter: &Reporter) -> ! {
         let mut rate = FailureRate::default();
         loop {
             tokio::time::sleep(SAMPLE_INTERVAL).await;

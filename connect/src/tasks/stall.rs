@@ -1,7 +1,6 @@
 //! Detects busy tasks that make no progress. They stay RUNNING, and their status and a metric
 //! report the stall.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use tokio::time::Instant;
@@ -79,11 +78,7 @@ impl Detector {
 }
 
 /// Reports stalls and recoveries until dropped.
-pub(super) async fn watch(
-    progress: &Progress,
-    reporter: &Reporter,
-    timeout: Duration,
-) -> Infallible {
+pub(super) async fn watch(progress: &Progress, reporter: &Reporter, timeout: Duration) -> ! {
     let mut detector = Detector::default();
     loop {
         tokio::time::sleep(timeout / SAMPLES_PER_TIMEOUT).await;

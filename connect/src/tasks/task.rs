@@ -115,9 +115,9 @@ async fn run_monitored(
     });
     let result = tokio::select! {
         result = &mut task => result,
-        never = problems.watch() => match never {},
-        never = stall::watch(&progress, &reporter, settings.tasks.stall_timeout) => match never {},
-        never = progress.records.watch(&reporter) => match never {},
+        never = problems.watch() => never,
+        never = stall::watch(&progress, &reporter, settings.tasks.stall_timeout) => never,
+        never = progress.records.watch(&reporter) => never,
         () = grace_period_elapsed(&stop, settings.graceful_timeout) => {
             tracing::warn!(task = %reporter.id, "the task did not stop in time and was aborted");
             task.abort();
@@ -160,7 +160,7 @@ async fn run(
     supervision: Supervision,
 ) -> Result<(), ConnectError> {
     let config = &start.spec.connector;
-    let class = config.get(CONNECTOR_CLASS).map(String::as_str).unwrap_or_default();
+    let class = config.get(CONNECTOR_CLASS).map_or_default(String::as_str);
     let Some((_, connector)) = shared.plugins.connector(class) else {
         return Err(ConnectError::fatal(format!(
             "this worker has no connector of class {class:?}"

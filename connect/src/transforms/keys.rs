@@ -16,7 +16,7 @@ pub(super) fn aliases<'a>(
     config: &'a Config,
     list: &str,
 ) -> impl Iterator<Item = &'a str> + use<'a> {
-    let text = config.get(list).map(|text| text.trim()).unwrap_or_default();
+    let text = config.get(list).map_or_default(|text| text.trim());
     text.split_terminator(',').map(str::trim)
 }
 

@@ -1,5 +1,7 @@
 //! A worker against a real broker, over real sockets and real files.
 
+#![recursion_limit = "256"]
+
 mod authentication;
 mod conformance;
 mod crash;

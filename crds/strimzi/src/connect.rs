@@ -152,7 +152,7 @@ pub(crate) fn workers<'r>(
         ));
     }
     let authentication = connection.peek("authentication");
-    let access = cluster.map(|it| access::of_client(it, authentication)).unwrap_or_default();
+    let access = cluster.map_or_default(|it| access::of_client(it, authentication));
     if cluster.is_some() && access.is_empty() {
         connection.at("authentication").warning(
             "the workers' permissions cannot be copied; a Connector whose config does not show its \

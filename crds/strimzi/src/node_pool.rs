@@ -111,7 +111,7 @@ impl<'r> Pool<'r> {
             is_controller: true,
             known_ids: Vec::new(),
             labels: Map::new(),
-            volumes: spec.optional_map("storage").map(storage::volumes).unwrap_or_default(),
+            volumes: spec.optional_map("storage").map_or_default(storage::volumes),
             overrides: Defaults { pod: None, container: None, resources: None },
             templates: spec.split(&[]),
             location: spec.location.clone(),
@@ -153,7 +153,7 @@ pub(crate) fn inherit_templates(
     pools: &mut [Pool<'_>],
 ) {
     for key in SHARED_TEMPLATES {
-        let first = pools.first().map(|pool| pool.templates.peek(key).clone()).unwrap_or_default();
+        let first = pools.first().map_or_default(|pool| pool.templates.peek(key).clone());
         if !first.is_null() && pools.iter().all(|pool| *pool.templates.peek(key) == first) {
             template.omit(key, "not used, because every pool overrides it");
             for pool in pools.iter_mut() {

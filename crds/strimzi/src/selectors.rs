@@ -105,7 +105,7 @@ impl Selectors {
         let Some(Value::Array(expressions)) = selector.get_mut("matchExpressions") else { return };
         for expression in expressions {
             let Some(key) = expression["key"].as_str() else { continue };
-            let values = expression["values"].as_array().map(Vec::as_slice).unwrap_or_default();
+            let values = expression["values"].as_array().map_or_default(Vec::as_slice);
             let renamed = self.rename(key, values);
             expression["key"] = renamed.into();
         }

@@ -57,9 +57,7 @@ fn section(title: &str, classes: &[(&str, Vec<Value>)]) -> String {
     let is_common = |key: &&Value| classes.iter().all(|(_, keys)| keys.contains(key));
     let common = classes.iter().take(1).flat_map(|(_, keys)| keys).filter(is_common);
     let mut section = format!("\n## {title}\n");
-    section += &table(common)
-        .map(|table| format!("\nAll have these keys:\n\n{table}"))
-        .unwrap_or_default();
+    section += &table(common).map_or_default(|table| format!("\nAll have these keys:\n\n{table}"));
     for (index, (class, keys)) in classes.iter().enumerate() {
         let name = class.rsplit('.').next().unwrap_or(class);
         let same = classes[..index].iter().find(|(_, earlier)| earlier == keys);

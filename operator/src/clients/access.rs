@@ -124,7 +124,7 @@ pub(crate) fn brokers<'a>(
         pod.map(pod_state) == Some(PodState::Ready)
     };
     let identity = identity.and_then(Identity::read);
-    let ports = identity.as_ref().map(|identity| identity.recorded.ports).unwrap_or_default();
+    let ports = identity.as_ref().map_or_default(|identity| identity.recorded.ports);
     LiveBrokers {
         http,
         kafka,

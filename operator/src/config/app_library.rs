@@ -74,7 +74,7 @@ impl AppTopics {
     /// Returns the topics of an application's SQL, or else of its sources, tables and pipelines.
     pub(crate) fn of(spec: &StreamsAppSpec, library: Option<&dyn AppLibrary>) -> Self {
         if let Some(sql) = &spec.sql {
-            return library.map(|library| library.sql_topics(sql)).unwrap_or_default();
+            return library.map_or_default(|library| library.sql_topics(sql));
         }
         let app = spec.app();
         Self {

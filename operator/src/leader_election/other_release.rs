@@ -4,7 +4,6 @@
 //! upgrade. A second release there shares it too, and its objects go unmanaged while the other
 //! leads.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use k8s_openapi::api::coordination::v1::Lease;
@@ -16,7 +15,7 @@ use crate::config::{LEASE_NAME, OperatorConfig};
 const POLL_INTERVAL: Duration = Duration::from_secs(30);
 
 /// Logs one warning per foreign leader while this operator is on standby.
-pub(crate) async fn warn(client: Client, config: &OperatorConfig) -> Infallible {
+pub(crate) async fn warn(client: Client, config: &OperatorConfig) -> ! {
     let namespace = &config.own_namespace;
     let leases = Api::<Lease>::namespaced(client, namespace);
     let mut last_leader = None;

@@ -44,7 +44,7 @@ impl Material {
         let not_after = now.saturating_add(LIFETIME).unwrap_or(Timestamp::MAX);
         let (authority, certificate, key) = sign(host, now, not_after)
             .map_err(|source| CertificateError { host: host.to_owned(), source })?;
-        let old = before.map(|b| first_authorities(&b.authorities)).unwrap_or_default();
+        let old = before.map_or_default(|b| first_authorities(&b.authorities));
         Ok(Self { authorities: authority + &old, certificate, key, not_after })
     }
 

@@ -4,12 +4,12 @@ use std::io;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use rustls::ServerConfig;
-use rustls::crypto::ring;
 use rustls::pki_types::pem::PemObject as _;
 use rustls::pki_types::{CertificateDer, PrivateKeyDer};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
 use tokio_rustls::server::TlsStream;
+use transport::tls::crypto_provider;
 
 use super::Material;
 
@@ -35,7 +35,7 @@ impl Serving {
         let certificates: Result<Vec<_>, _> =
             CertificateDer::pem_slice_iter(material.certificate.as_bytes()).collect();
         let key = PrivateKeyDer::from_pem_slice(material.key.as_bytes())?;
-        let config = ServerConfig::builder_with_provider(Arc::new(ring::default_provider()))
+        let config = ServerConfig::builder_with_provider(Arc::new(crypto_provider()))
             .with_safe_default_protocol_versions()?
             .with_no_client_auth()
             .with_single_cert(certificates?, key)?;

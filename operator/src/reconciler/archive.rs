@@ -127,7 +127,7 @@ fn health_of(failure: KafkaError) -> Health {
 /// Returns the health status while a backup waits for the next complete restore point.
 pub(crate) fn waiting_for_point(backup: &str, status: &archive_api::Status) -> Health {
     let cause = status.backup_delay_reason();
-    let cause = cause.map(|cause| format!(": {cause}")).unwrap_or_default();
+    let cause = cause.map_or_default(|cause| format!(": {cause}"));
     let text = format!("backup {backup} waits for a complete restore point{cause}");
     Health::reconciling(Reason::Applying, text)
 }

@@ -170,7 +170,7 @@ pub(crate) async fn run_to_completion<K: Reconcile, T>(
     });
     tokio::select! {
         () = running => {}
-        never = counting => match never {},
+        never = counting => never,
     }
 }
 
@@ -301,7 +301,7 @@ async fn write<K: Reconcile>(
     health: &Health,
     mut status: K::Status,
 ) -> Result<(), KubeError> {
-    let before = object.status().map(|s| K::conditions(s).to_vec()).unwrap_or_default();
+    let before = object.status().map_or_default(|s| K::conditions(s).to_vec());
     let generation = object.meta().generation;
     let mut conditions = health.conditions(&before, generation, Time(Timestamp::now()));
     // These conditions are independent of the health, so the reconcile puts them into the status.

@@ -1,6 +1,5 @@
 //! Counts the objects of a kind by their state, for the metrics.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -12,10 +11,7 @@ use crate::metrics::Metrics;
 
 const INTERVAL: Duration = Duration::from_secs(10);
 
-pub(super) async fn publish<K: Reconcile>(
-    store: Store<Guarded<K>>,
-    metrics: Arc<Metrics>,
-) -> Infallible {
+pub(super) async fn publish<K: Reconcile>(store: Store<Guarded<K>>, metrics: Arc<Metrics>) -> ! {
     // Each watched namespace contributes to the same gauges.
     let mut counted = [("ready", 0), ("working", 0), ("stalled", 0)];
     loop {
@@ -30,7 +26,7 @@ pub(super) async fn publish<K: Reconcile>(
 
 fn state<K: Reconcile>(object: &Guarded<K>) -> &'static str {
     let Ok(object) = &object.0 else { return "stalled" };
-    let conditions = object.status().map(K::conditions).unwrap_or_default();
+    let conditions = object.status().map_or_default(K::conditions);
     if conditions::is_stalled(conditions) {
         "stalled"
     } else if conditions::is_ready(conditions, object.meta().generation) {

@@ -61,7 +61,7 @@ impl ResolvedCluster {
         let found = api::get::<Cluster>(&ctx.client, namespace, name).await?;
         let Some(found) = found else { return Self::get_remote(ctx, namespace, name).await };
         let address = ctx.kafka.prepare(&ctx.client, namespace, name).await?;
-        let conditions = found.status.as_ref().map(|s| s.conditions.as_slice()).unwrap_or_default();
+        let conditions = found.status.as_ref().map_or_default(|s| s.conditions.as_slice());
         let hold = hold(&found);
         let ready = hold.is_none() && (is_running(&found) || is_stalled_intact(&found));
         let is_hibernated = found.spec.hibernate;
@@ -86,7 +86,7 @@ impl ResolvedCluster {
     ) -> Result<Option<Self>, KubeError> {
         let Some(found) = remote::get(ctx, namespace, name).await? else { return Ok(None) };
         let remote = Box::pin(Remote::resolve(&found, ctx)).await?;
-        let conditions = found.status.as_ref().map(|s| s.conditions.as_slice()).unwrap_or_default();
+        let conditions = found.status.as_ref().map_or_default(|s| s.conditions.as_slice());
         let ready = remote.is_ok() && conditions::is_ready(conditions, found.metadata.generation);
         let waiting = |cause: Health| {
             let text = format!("waiting for RemoteCluster {name}: {}", cause.message());
@@ -170,7 +170,7 @@ fn has_serving_broker(cluster: &Cluster, now: Timestamp) -> bool {
 }
 
 pub(crate) fn ready_reason(conditions: &[Condition]) -> String {
-    conditions.iter().find(|c| c.type_ == "Ready").map(|c| c.reason.clone()).unwrap_or_default()
+    conditions.iter().find(|c| c.type_ == "Ready").map_or_default(|c| c.reason.clone())
 }
 
 /// Returns the cluster if it exists and is ready.
@@ -195,7 +195,7 @@ pub(crate) fn cluster_serving<'a, K: Resource>(
 
 /// Returns the health status for an unready cluster. `cause` describes the blocked operation.
 pub(crate) fn unready(name: &str, cluster: &ResolvedCluster, cause: Option<&str>) -> Health {
-    let cause = cause.map(|cause| format!("; until then: {cause}")).unwrap_or_default();
+    let cause = cause.map_or_default(|cause| format!("; until then: {cause}"));
     let text = format!("waiting for Cluster {name}, which is not ready: {}{cause}", cluster.reason);
     Health::reconciling(Reason::ClusterNotReady, text)
 }

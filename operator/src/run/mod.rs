@@ -186,7 +186,7 @@ async fn run_as_leader(
     let mut leadership = Leadership::start(client.clone(), &config).await?;
     let acquired = tokio::select! {
         acquired = leadership.acquired(stop) => acquired?,
-        never = other_release::warn(client.clone(), &config) => match never {},
+        never = other_release::warn(client.clone(), &config) => never,
     };
     if !acquired {
         leadership.release().await;

@@ -9,7 +9,7 @@ use super::{FakeApi, conflict, not_found};
 /// Deletes an object if the preconditions match, and its dependents unless they are orphaned.
 pub(super) fn delete(api: &FakeApi, path: &str, options: &Value) -> Response {
     let mut objects = api.objects.lock().unwrap();
-    let existing = objects.get(path).map(|object| object["metadata"].clone()).unwrap_or_default();
+    let existing = objects.get(path).map_or_default(|object| object["metadata"].clone());
     let is_target = |field: &str| {
         let requested = &options["preconditions"][field];
         existing.is_null() || requested.is_null() || *requested == existing[field]

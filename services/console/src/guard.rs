@@ -153,7 +153,7 @@ fn check_sender(shared: &Shared, sender: Sender, request: &Parts) -> Result<()> 
 }
 
 fn check_csrf_token(browser: &BrowserRequest, request: &Parts) -> Result<()> {
-    let token = request.headers.get("x-csrf-token").map(HeaderValue::as_bytes).unwrap_or_default();
+    let token = request.headers.get("x-csrf-token").map_or_default(HeaderValue::as_bytes);
     if !bool::from(token.ct_eq(browser.csrf_token().as_bytes())) {
         return Err(Error::forbidden("The page's CSRF token is missing or has expired.")
             .with_remedy("Reload the page and try again."));

@@ -64,8 +64,8 @@ fn plan(app: SqlApp<'_>, topics: &RegistryCatalog, schemas: &Schemas) -> Result<
 
 /// The values in an error of planning are literals of the spec, so they can be shown.
 fn diagnostic(path: &str, error: &Error) -> Diagnostic {
-    let value = error.value().map(|value| format!(": {value:?}")).unwrap_or_default();
-    let hint = error.hint().map(|hint| format!("; {hint}")).unwrap_or_default();
+    let value = error.value().map_or_default(|value| format!(": {value:?}"));
+    let hint = error.hint().map_or_default(|hint| format!("; {hint}"));
     let location = error.location();
     Diagnostic {
         path: path.to_owned(),

@@ -79,7 +79,7 @@ pub(super) fn compile(compiler: &mut Compiler<'_>) {
 }
 
 fn columns(options: Option<&CsvOptions>) -> &[String] {
-    options.map(|options| options.columns.as_slice()).unwrap_or_default()
+    options.map_or_default(|options| options.columns.as_slice())
 }
 
 fn store_kind(compiler: &mut Compiler<'_>, table: &Table, index: usize) -> StoreKind {

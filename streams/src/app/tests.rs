@@ -293,7 +293,7 @@ fn pipelines_read_each_other() {
         problems(&app),
         ["pipelines[0].from: the pipeline `words` comes later: move it before this one"]
     );
-    app.pipelines.truncate(0);
+    app.pipelines.clear();
     assert!(problems(&app).iter().any(|p| p.contains("the app does nothing")));
     app.sources.clear();
     assert!(problems(&app).iter().any(|p| p.contains("the app reads nothing")));

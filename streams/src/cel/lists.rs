@@ -29,7 +29,7 @@ pub(super) fn sort(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
 /// Sorts pairs of a key and an element, stably, and returns the elements.
 pub(super) fn sorted(mut keyed: Vec<(Value, Value)>) -> Result<Value> {
     logical::unify_sort_keys(&mut keyed);
-    let first = keyed.first().map(|(key, _)| key.clone()).unwrap_or_default();
+    let first = keyed.first().map_or_default(|(key, _)| key.clone());
     if let Some((key, _)) = keyed.iter().find(|(key, _)| order(&first, key).is_none()) {
         return Err(mismatch("<", &first, key));
     }

@@ -4,7 +4,6 @@ use super::op::{self, Op};
 use super::scope::Var;
 use crate::Value;
 use crate::value::{Fields, MapTemplate};
-use std::convert::Infallible;
 
 /// Folds constants and sorts the keys of map literals. An operation that fails is kept, so that it
 /// fails its record. Calls and loops are kept, because their results can be huge.
@@ -37,7 +36,7 @@ fn folded(op: &Op) -> Option<Value> {
         }
         Op::List(elements) => constants(elements).map(Value::list),
         Op::Record(template, values) => {
-            template.fill(constants(values)?.into_iter().map(Ok::<_, Infallible>)).ok()
+            template.fill(constants(values)?.into_iter().map(Ok::<_, !>)).ok()
         }
         _ => None,
     }

@@ -167,7 +167,7 @@ impl<'a, 's> StepCompiler<'a, 's> {
         }
         let table = self.compiler.spec.tables.iter().find(|table| *table.name == *name);
         let csv = table.and_then(|table| table.csv.as_ref());
-        csv.map(|csv| csv.columns.as_slice()).unwrap_or_default()
+        csv.map_or_default(|csv| csv.columns.as_slice())
     }
 
     pub(crate) fn global_table(&self, name: &str) -> Option<GlobalRows> {

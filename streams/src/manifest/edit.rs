@@ -535,7 +535,7 @@ impl<'a> Edit<'a> {
         let ids = &self.observed.ids;
         repeated.extend(side_topics(self.topology, self.app).filter(|name| ids.contains_key(name)));
 
-        let mut obsolete = next.rebuild.take().map(|last| last.obsolete).unwrap_or_default();
+        let mut obsolete = next.rebuild.take().map_or_default(|last| last.obsolete);
         let with_id = |name: &String| Some((name.clone(), ids.get(name)?.clone()));
         obsolete.extend(scope.internal.iter().filter_map(with_id));
         let is_replaced = |entry: &Entry| scope.internal.contains(&entry.topic(self.app));

@@ -30,7 +30,7 @@ pub(crate) fn versioned_table_store() -> Supplier {
             return Ok(());
         }
         let mut store = context.versioned_store(0)?;
-        let old = store.get(&record.key)?.map(|(value, _)| value).unwrap_or_default();
+        let old = store.get(&record.key)?.map_or_default(|(value, _)| value);
         match store.put(&record.key, &record.value, record.timestamp_ms)? {
             VersionPut::TooLate => {
                 context.count_drop(DropReason::Late);

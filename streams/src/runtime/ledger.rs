@@ -117,7 +117,7 @@ impl Ledger {
         if self.is_memory_only {
             return DataProblems::default();
         }
-        self.inputs.get(input).map(Entry::all).unwrap_or_default()
+        self.inputs.get(input).map_or_default(Entry::all)
     }
 
     pub(super) fn on_commit(&mut self, input: &TopicPartition) {

@@ -149,7 +149,7 @@ pub(super) async fn wait_for_topics(
                     .error
                     .as_ref()
                     .filter(|error| error.code != ErrorCode::UNKNOWN_TOPIC_OR_PARTITION);
-                let cause = cause.map(|error| format!(" ({error})")).unwrap_or_default();
+                let cause = cause.map_or_default(|error| format!(" ({error})"));
                 format!("`{}`, which the app {usage}{cause}", topic.name)
             })
             .collect();

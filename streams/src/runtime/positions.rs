@@ -75,7 +75,7 @@ impl StreamThread {
             let start = start.map_err(|StateLost| self.context.state_lost(task.id(), None))?;
             let restored = task.position(&id.topic, id.partition);
             task.start_at(id, start);
-            let problems = committed.get(id).map(stored_problems).unwrap_or_default();
+            let problems = committed.get(id).map_or_default(stored_problems);
             self.context.shared_status.ledger().open(id.clone(), problems);
             let Some(start) = start else {
                 unread.insert(id.clone(), state.is_recreated);

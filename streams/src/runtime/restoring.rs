@@ -9,7 +9,6 @@
 //! in passes. Each pass reopens the state, which detects truncated changelogs and outdated state.
 
 use std::collections::BTreeSet;
-use std::convert::Infallible;
 use std::time::Duration;
 
 use parking_lot::Mutex;
@@ -80,7 +79,7 @@ fn batches(mut tasks: Vec<RestoringTask>) -> Vec<Vec<RestoringTask>> {
 #[derive(Debug, Default)]
 pub(super) struct Standbys {
     tasks: BTreeSet<TaskId>,
-    thread: Option<Background<Infallible>>,
+    thread: Option<Background<!>>,
 }
 
 impl Standbys {

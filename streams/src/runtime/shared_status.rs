@@ -149,7 +149,7 @@ impl SharedStatus {
         let mut status = self.snapshot();
         status.message = self.0.lock().redacted_message.clone().or(status.message);
         if status.state == WorkerState::Running && self.is_failing() {
-            let other = status.message.map(|message| message + "; ").unwrap_or_default();
+            let other = status.message.map_or_default(|message| message + "; ");
             status.message = Some(other + failure_rate::MESSAGE);
         }
         status

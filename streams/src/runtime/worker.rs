@@ -61,7 +61,7 @@ pub struct WorkerHandle {
 
 /// The worker stopped before the awaited condition was met.
 #[derive(Debug, thiserror::Error)]
-#[error("the worker has stopped{}", .0.as_ref().map(|reason| format!(": {reason}")).unwrap_or_default())]
+#[error("the worker has stopped{}", .0.as_ref().map_or_default(|reason| format!(": {reason}")))]
 pub struct Stopped(Option<String>);
 
 impl Worker {

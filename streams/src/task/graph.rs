@@ -273,7 +273,7 @@ impl Graph {
     }
 
     pub(super) fn name(&self, node_index: usize) -> Str {
-        self.nodes.get(node_index).map(|node| node.name.clone()).unwrap_or_default()
+        self.nodes.get(node_index).map_or_default(|node| node.name.clone())
     }
 
     /// Initializes processors children first, so that forwarded records reach initialized ones.

@@ -87,7 +87,7 @@ impl Receipt {
 
 /// Returns the data problems that were committed with the offset.
 pub(crate) fn stored_problems(committed: &CommittedOffset) -> DataProblems {
-    Receipt::of(committed).map(|receipt| receipt.problems).unwrap_or_default()
+    Receipt::of(committed).map_or_default(|receipt| receipt.problems)
 }
 
 /// Returns whether an administrator has set the offset. Workers before release 0.2 write no receipt

@@ -275,7 +275,7 @@ impl Restoring {
         // A full state rewrite also rolls back the unfinished commit.
         let unfinished = restored.unfinished.as_ref().map(|(id, _)| *id);
         let compensates = if self.is_truncated { None } else { unfinished };
-        let mut keys = restored.unfinished.map(|(_, keys)| keys).unwrap_or_default();
+        let mut keys = restored.unfinished.map_or_default(|(_, keys)| keys);
         if !keys.is_empty() || !restored.stale.is_empty() {
             tracing::info!(task = %self.id, unfinished = keys.len(), stale = restored.stale.len(),
                 "writing again what an unfinished commit or another worker has overwritten");

@@ -96,7 +96,7 @@ impl Step {
     }
 
     fn evaluate(self, mut records: Vec<(String, i64)>, input: &Input) -> Vec<(String, i64)> {
-        let other = self.input().map(|topic| read(input, topic)).unwrap_or_default();
+        let other = self.input().map_or_default(|topic| read(input, topic));
         let right = Table::from_iter(other.clone());
         if let Step::Merge(_) = self {
             records.extend(other);
@@ -218,7 +218,7 @@ impl App {
             let mut steps = Vec::new();
             for (number, step) in &pipeline.steps {
                 topics.extend(step.input());
-                let operations = step.operations(&step.input().map(name).unwrap_or_default());
+                let operations = step.operations(&step.input().map_or_default(name));
                 for (index, operation) in operations.iter().enumerate() {
                     steps.push(format!("{{name: {output}-{number}-{index}, {operation}}}"));
                 }

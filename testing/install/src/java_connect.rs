@@ -11,8 +11,8 @@ use crate::{conda, locked_dir, maven, maven_project, pip, run};
 const MONGODB_VERSION: &str = "8.3.7";
 const MONGODB_CONNECTOR_VERSION: &str = "2.0.1";
 const ICEBERG_VERSION: &str = "1.12.0";
-const HADOOP_VERSION: &str = "3.4.1";
-const PYTHON_PACKAGES: [&str; 2] = ["pyiceberg[pyarrow]==0.12.0", "pymongo==4.20.3"];
+const HADOOP_VERSION: &str = "3.5.0";
+const PYTHON_PACKAGES: [&str; 2] = ["pyiceberg[pyarrow]==0.12.0", "pymongo==4.21.0"];
 
 /// Installs MongoDB, and returns the directory of `mongod`.
 pub fn mongodb() -> Result<PathBuf> {

@@ -8,7 +8,7 @@ use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
 
-const NODE_VERSION: &str = "22";
+const NODE_VERSION: &str = "26";
 
 /// Uses only Central, even if an artifact declares other repositories.
 const MAVEN_SETTINGS: &str = "<settings><mirrors><mirror><id>others</id><mirrorOf>external:*,!central</mirrorOf>\
@@ -59,7 +59,7 @@ pub fn maven(name: &str, project: &str) -> Result<PathBuf> {
         mvn.args(["--batch-mode", "--quiet", "--file"]).arg(&pom);
         // User settings take precedence.
         mvn.arg("--global-settings").arg(&settings);
-        mvn.arg("org.apache.maven.plugins:maven-dependency-plugin:3.8.1:copy-dependencies");
+        mvn.arg("org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies");
         run(mvn.arg(format!("-DoutputDirectory={}", partial.display())))?;
         fs::rename(&partial, &jars)
             .with_context(|| format!("cannot move the jars of {name} into place"))?;

@@ -1,10 +1,11 @@
 //! Locks that block only the simulated thread. Acquiring one is also where threads are preempted.
 
+use std::marker::PhantomData;
 use std::sync::atomic::Ordering::{AcqRel, Acquire, Release};
 use std::sync::atomic::{AtomicBool, AtomicUsize};
 use std::time::Duration;
 
-use parking_lot::lock_api::{self, GuardNoSend};
+use parking_lot::lock_api;
 
 use crate::coroutine;
 use crate::scheduler::{self, ThreadId, try_world, world};
@@ -98,7 +99,7 @@ impl RawLock {
     }
 
     fn try_shared(&self) -> bool {
-        self.holders.fetch_update(AcqRel, Acquire, |readers| readers.checked_add(1)).is_ok()
+        self.holders.try_update(AcqRel, Acquire, |readers| readers.checked_add(1)).is_ok()
     }
 
     fn release_exclusive(&self) {
@@ -107,22 +108,31 @@ impl RawLock {
     }
 }
 
+/// An acquisition of a lock. As with `parking_lot`, it cannot be sent to another thread.
+#[derive(Debug, Default)]
+pub struct Held(PhantomData<std::sync::MutexGuard<'static, ()>>);
+
 // SAFETY: `holders` admits one exclusive holder, with acquire and release ordering.
 #[allow(unsafe_code)]
 unsafe impl lock_api::RawMutex for RawLock {
     const INIT: Self = Self::new();
-    type GuardMarker = GuardNoSend;
+    type Guard = Held;
 
-    fn lock(&self) {
+    fn lock(&self) -> Held {
         self.acquire(Self::try_exclusive);
+        Held::default()
     }
 
-    fn try_lock(&self) -> bool {
-        self.try_exclusive()
+    fn try_lock(&self) -> Option<Held> {
+        self.try_exclusive().then(Held::default)
     }
 
-    unsafe fn unlock(&self) {
+    unsafe fn unlock(&self, _: Held) {
         self.release_exclusive();
+    }
+
+    fn is_locked(&self) -> bool {
+        self.holders.load(Acquire) != 0
     }
 }
 
@@ -132,22 +142,22 @@ unsafe impl lock_api::RawMutexTimed for RawLock {
     type Duration = Duration;
     type Instant = Instant;
 
-    fn try_lock_for(&self, timeout: Duration) -> bool {
+    fn try_lock_for(&self, timeout: Duration) -> Option<Held> {
         if !coroutine::is_running() {
-            return self.try_exclusive();
+            return self.try_exclusive().then(Held::default);
         }
         self.try_lock_until(Instant::now() + timeout)
     }
 
-    fn try_lock_until(&self, deadline: Instant) -> bool {
+    fn try_lock_until(&self, deadline: Instant) -> Option<Held> {
         preempt();
         while !self.try_exclusive() {
             if Instant::now() >= deadline {
-                return false;
+                return None;
             }
             crate::thread::sleep(POLL_INTERVAL);
         }
-        true
+        Some(Held::default())
     }
 }
 
@@ -155,31 +165,42 @@ unsafe impl lock_api::RawMutexTimed for RawLock {
 #[allow(unsafe_code)]
 unsafe impl lock_api::RawRwLock for RawLock {
     const INIT: Self = Self::new();
-    type GuardMarker = GuardNoSend;
+    type SharedGuard = Held;
+    type ExclusiveGuard = Held;
 
-    fn lock_shared(&self) {
+    fn lock_shared(&self) -> Held {
         self.acquire(Self::try_shared);
+        Held::default()
     }
 
-    fn try_lock_shared(&self) -> bool {
-        self.try_shared()
+    fn try_lock_shared(&self) -> Option<Held> {
+        self.try_shared().then(Held::default)
     }
 
-    unsafe fn unlock_shared(&self) {
+    unsafe fn unlock_shared(&self, _: Held) {
         self.holders.fetch_sub(1, Release);
         self.waiters.wake(usize::MAX);
     }
 
-    fn lock_exclusive(&self) {
+    fn lock_exclusive(&self) -> Held {
         self.acquire(Self::try_exclusive);
+        Held::default()
     }
 
-    fn try_lock_exclusive(&self) -> bool {
-        self.try_exclusive()
+    fn try_lock_exclusive(&self) -> Option<Held> {
+        self.try_exclusive().then(Held::default)
     }
 
-    unsafe fn unlock_exclusive(&self) {
+    unsafe fn unlock_exclusive(&self, _: Held) {
         self.release_exclusive();
+    }
+
+    fn is_locked(&self) -> bool {
+        self.holders.load(Acquire) != 0
+    }
+
+    fn is_locked_exclusive(&self) -> bool {
+        self.holders.load(Acquire) == EXCLUSIVE
     }
 }
 

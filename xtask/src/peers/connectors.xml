@@ -5,7 +5,7 @@
   <artifactId>bench-connectors</artifactId>
   <version>1</version>
   <properties>
-    <aws>2.59.7</aws>
+    <aws>2.61.10</aws>
     <debezium>3.6.0.Final</debezium>
     <hibernate>7.2.19.Final</hibernate>
     <kafka>4.3.1</kafka>

@@ -10,7 +10,7 @@ pub(crate) mod kafka;
 pub(crate) mod node;
 pub(crate) mod python;
 
-use crate::packages::Tool;
+use crate::packages::{self, Tool};
 
 /// An absolute path, because a library cannot be found through `PATH`.
 const GSSAPI_PLUGIN: &str = if cfg!(target_arch = "aarch64") {
@@ -22,8 +22,7 @@ const GSSAPI_PLUGIN: &str = if cfg!(target_arch = "aarch64") {
 /// Tools for the installers and clients.
 pub(crate) const TOOLS: &[Tool] = &[
     Tool::debian("kcat", "kcat", "one of the clients under test"),
-    Tool::debian("java", "default-jre-headless", "Kafka's own clients"),
-    Tool::debian("javac", "default-jdk-headless", "authentication and authorization tests"),
+    packages::JDK,
     Tool::debian("openssl", "openssl", "certificates for those tests"),
     Tool::debian("krb5kdc", "krb5-kdc", "the Kerberos authentication test"),
     Tool::debian("kadmin.local", "krb5-admin-server", "the principals of that test"),
@@ -39,6 +38,6 @@ pub(crate) const TOOLS: &[Tool] = &[
         "python3-confluent-kafka",
         "Kerberos authentication in librdkafka",
     ),
-    Tool::debian("mvn", "maven", "fetching Kafka's own clients"),
+    packages::MAVEN,
     Tool::debian("python3", "python3", "kafka-python"),
 ];

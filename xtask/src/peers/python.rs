@@ -8,8 +8,8 @@ use anyhow::Result;
 use crate::packages;
 use crate::process::{command, output};
 
-const VERSION: &str = "3.0.12";
-const LIBRDKAFKA_VERSION: &str = "2.16.1";
+const VERSION: &str = "3.0.13";
+const LIBRDKAFKA_VERSION: &str = "2.16.2";
 const AVRO_VERSION: &str = "1.12.2";
 
 /// Installs kafka-python and returns the interpreter path.

@@ -138,7 +138,7 @@ fn reference_lists_every_metric() -> Result<()> {
 fn metric_names(source: &str) -> Vec<String> {
     let code = source.split("#[cfg(test)]").next().unwrap_or_default().replace("\\\"", "");
     let parts: Vec<_> = code.split('"').collect();
-    let literals = parts.chunks_exact(2).filter(|pair| !pair[0].ends_with("label("));
+    let literals = parts.as_chunks::<2>().0.iter().filter(|pair| !pair[0].ends_with("label("));
     let literals = literals.map(|pair| pair[1]);
     let literals: Vec<_> =
         literals.filter(|text| !["", "counter", "gauge"].contains(text)).collect();

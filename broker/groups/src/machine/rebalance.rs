@@ -347,11 +347,7 @@ impl Group {
             error: ErrorCode::NONE,
             protocol_type: self.protocol_type.clone(),
             protocol_name: self.protocol_name.clone(),
-            assignment: self
-                .members
-                .get(member_id)
-                .map(|m| m.assignment.clone())
-                .unwrap_or_default(),
+            assignment: self.members.get(member_id).map_or_default(|m| m.assignment.clone()),
         }
     }
 

@@ -50,7 +50,7 @@ pub trait ConfigSchema: Send + Sync + Debug {
 /// An invalid config change.
 #[derive(Debug, Error, Clone, PartialEq, Eq)]
 pub enum ConfigError {
-    #[error("Unknown {kind} config name: {key}{}", nearest.map(|n| format!(" (did you mean {n}?)")).unwrap_or_default())]
+    #[error("Unknown {kind} config name: {key}{}", nearest.map_or_default(|n| format!(" (did you mean {n}?)")))]
     Unknown {
         /// `topic`, `broker`, `group`.
         kind: &'static str,

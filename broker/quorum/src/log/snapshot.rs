@@ -41,7 +41,7 @@ pub(crate) struct Gap {
 impl Gap {
     /// Reads a snapshot's gaps. Returns none if it is damaged.
     pub(crate) fn of_snapshot(bytes: &[u8]) -> Vec<Self> {
-        Head::read(bytes).map(|head| head.gaps).unwrap_or_default()
+        Head::read(bytes).map_or_default(|head| head.gaps)
     }
 
     /// Returns whether the takeover lacks changes of a log that ends at this offset and epoch.

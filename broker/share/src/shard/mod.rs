@@ -115,7 +115,7 @@ impl Shard {
 
     pub fn state(&self, key: &ShareKey) -> StoredState {
         let StateSummary { state_epoch, start_offset, .. } = self.summary(key);
-        let batches = self.states.get(key).map(State::batches).unwrap_or_default();
+        let batches = self.states.get(key).map_or_default(State::batches);
         StoredState { state_epoch, start_offset, batches }
     }
 

@@ -85,7 +85,7 @@ pub(crate) fn topic_partitions(
         let visible = names.filter(|name| access.allows(Describe, Topic, name));
         request.topics = visible.map(|name| TopicRequest { name: name.clone() }).collect();
     }
-    let first = request.cursor.as_ref().map(|cursor| cursor.topic_name.clone()).unwrap_or_default();
+    let first = request.cursor.as_ref().map_or_default(|cursor| cursor.topic_name.clone());
     request.topics.retain(|topic| topic.name >= first);
     if request.topics.is_empty() {
         return Decision::Deny(DescribeTopicPartitionsResponse::default());

@@ -28,7 +28,7 @@ pub(super) async fn missing(cluster: &Cluster, updates: &[FeatureUpdate]) -> Opt
     if raised.is_empty() {
         return None;
     }
-    let voters = cluster.quorum.status().await.map(|status| status.voters).unwrap_or_default();
+    let voters = cluster.quorum.status().await.map_or_default(|status| status.voters);
     let voters = voters.iter().map(|voter| voter.id);
     let active = image.brokers().filter(|entry| !entry.fenced).map(|entry| entry.id);
     let nodes: BTreeSet<i32> = active.chain(voters).filter(|id| *id != cluster.node_id).collect();

@@ -540,7 +540,7 @@ impl Term<'_> {
                         caveats::join([message, skipped_ranges(image, &name), status.message]);
                 }
                 Phase::Completed if row.request.source == Source::Recovery && attached > 0 => {
-                    let omitted = status.message.map(|text| text + "; ").unwrap_or_default();
+                    let omitted = status.message.map_or_default(|text| text + "; ");
                     status.message = Some(format!(
                         "{omitted}{attached} partitions still read from archive.recovery.url; keep that archive until they are copied"
                     ));

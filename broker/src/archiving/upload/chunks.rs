@@ -166,7 +166,7 @@ impl Uploader<'_> {
         let is_valid =
             |it: &Rewrite| it.log_version == log_version && it.chunks.end() > Some(start);
         let rewrite = upload.entry.rewrite.take().filter(is_valid);
-        let mut chunks = rewrite.map(|rewrite| rewrite.chunks).unwrap_or_default();
+        let mut chunks = rewrite.map_or_default(|rewrite| rewrite.chunks);
         let offset = chunks.end().unwrap_or(start);
         let cursor =
             Cursor { offset, end: source.cut.stable, producers: None, rejects_gaps: false };

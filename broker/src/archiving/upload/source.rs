@@ -99,7 +99,7 @@ impl Source {
             });
         let aborted: Vec<_> = aborted.collect();
         planted!(ArchivedAbortsOmitted, aborted => Vec::new());
-        let producers = cursor.producers.as_ref().map(Producers::to_snapshot).unwrap_or_default();
+        let producers = cursor.producers.as_ref().map_or_default(Producers::to_snapshot);
         Ok(builder.finish(sequence, aborted, self.log.epochs.clone(), producers.into(), now_ms))
     }
 }

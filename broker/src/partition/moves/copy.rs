@@ -319,7 +319,7 @@ fn report(partition: &Partition, errors: Vec<DiskError>) {
 }
 
 fn source(error: &CopyError) -> String {
-    std::error::Error::source(error).map(ToString::to_string).unwrap_or_default()
+    std::error::Error::source(error).map_or_default(ToString::to_string)
 }
 
 /// Reads the next chunk to copy.
@@ -344,7 +344,7 @@ fn into_bytes(read: Read) -> Result<Bytes, CopyError> {
     let slice = match read {
         Read::Empty => return Ok(Bytes::new()),
         Read::Memory(slice) => slice,
-        Read::Cold(cold) => cold.run_and_look(false)?.map(|found| found.slice).unwrap_or_default(),
+        Read::Cold(cold) => cold.run_and_look(false)?.map_or_default(|found| found.slice),
     };
     join(&slice).map_err(|_| CopyError::Unreadable)
 }

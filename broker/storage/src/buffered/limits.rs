@@ -47,7 +47,7 @@ impl Buffering {
 
     pub(super) fn try_acquire(self: &Arc<Self>) -> Option<Permit> {
         let take = |free: usize| free.checked_sub(1);
-        self.free_permits.fetch_update(Ordering::Relaxed, Ordering::Relaxed, take).ok()?;
+        self.free_permits.try_update(Ordering::Relaxed, Ordering::Relaxed, take).ok()?;
         Some(Permit(Arc::clone(self)))
     }
 }

@@ -90,7 +90,8 @@ pub(crate) fn read_intact(
 /// Moves past the last indexed batch before `offset`, if that batch confirms its entry. Returns the
 /// offset at which the walk continues.
 fn skip_indexed(walk: &mut Walk<'_>, index: &[u8], base: i64, offset: i64) -> i64 {
-    let entries = index.chunks_exact(OffsetEntry::BYTES).map(OffsetEntry::get);
+    let (entries, _) = index.as_chunks::<{ OffsetEntry::BYTES }>();
+    let entries = entries.iter().map(|entry| OffsetEntry::get(entry));
     let earlier = entries.filter(|entry| base + entry.key() < offset);
     let Some(entry) = earlier.max_by_key(|entry| entry.position) else { return base };
     walk.seek(u64::from(entry.position));

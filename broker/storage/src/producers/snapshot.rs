@@ -191,7 +191,7 @@ pub(super) fn decode(content: &[u8], now_ms: i64) -> Option<Producers> {
         return None;
     }
     let mut producers = Producers::default();
-    for entry in entries.chunks_exact(ENTRY_BYTES) {
+    for entry in entries.as_chunks::<ENTRY_BYTES>().0 {
         take(&mut producers, entry, now_ms)?;
     }
     Some(producers)

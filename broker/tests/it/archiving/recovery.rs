@@ -44,7 +44,7 @@ async fn lost_cluster_returns_with_whole_transactions_and_its_settings() {
     let open = transactional(&client, "open").await;
     let producer = transactional(&client, "busy").await;
     let transactions = async {
-        for number in 0.. {
+        for number in 0..=usize::MAX {
             begin(&producer, &["tiered", "plain"], &value(number)).await;
             match number % 4 {
                 0 => producer.abort_transaction().await.unwrap(),

@@ -51,7 +51,7 @@ fn observe(status: Status, name: &str) -> Observed<PointId> {
         Some(Some(point)) => Observed::Finished(*point),
         Some(None) => {
             let reason = status.backup_delay_reason();
-            let reason = reason.map(|reason| format!(": {reason}")).unwrap_or_default();
+            let reason = reason.map_or_default(|reason| format!(": {reason}"));
             Observed::InProgress(format!("Waiting for the next complete restore point{reason}"))
         }
         None => Observed::Absent,

@@ -145,7 +145,7 @@ fn observe(mut status: Status, name: &str) -> Observed<RestoreStatus> {
 
 impl Report for Restored {
     fn write_text(&self, out: &mut impl Write) -> io::Result<()> {
-        let source = self.point.as_ref().map(|point| format!(" from {point}")).unwrap_or_default();
+        let source = self.point.as_ref().map_or_default(|point| format!(" from {point}"));
         let name = escape::line(&self.name);
         let size = output::bytes(self.copied_bytes);
         writeln!(out, "Restore {name} has completed{source}, and copied {size}.")?;

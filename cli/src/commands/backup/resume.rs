@@ -57,8 +57,7 @@ fn observe(status: &Status, sequence: u64) -> Observed<Outcome> {
             Observed::Finished(Outcome::Resumed { partial_reason: status.partial_reason.clone() })
         }
         None => {
-            let reason =
-                status.backup_delay_reason().map(|it| format!(": {it}")).unwrap_or_default();
+            let reason = status.backup_delay_reason().map_or_default(|it| format!(": {it}"));
             Observed::InProgress(format!("Waiting for the controller to read the archive{reason}"))
         }
         Some(_) => {

@@ -145,8 +145,8 @@ pub(super) async fn run(options: &Options) -> anyhow::Result<ExitCode> {
     let mut settings = options.brokers.settings(&[])?;
     settings.set("default.api.timeout.ms", options.timeout);
     let result = execute(&admin_client(settings)?, options).await;
-    print::outcome("\nError: Executing consumer group command failed due to ", result)?;
     // Kafka's tool fails only on invalid usage.
+    let _ = print::outcome("\nError: Executing consumer group command failed due to ", result)?;
     Ok(ExitCode::SUCCESS)
 }
 

@@ -175,7 +175,7 @@ pub(crate) fn is_source(connector: &Declared<ConnectorSpec>) -> bool {
 
 fn read_topics(connector: &Declared<ConnectorSpec>) -> Vec<(String, crate::up::object::Location)> {
     let location = || connector.origin.at(&["spec", "config", "topics"]);
-    let listed = connector.spec.config.get("topics").map(String::as_str).unwrap_or_default();
+    let listed = connector.spec.config.get("topics").map_or_default(String::as_str);
     listed
         .split(',')
         .map(str::trim)

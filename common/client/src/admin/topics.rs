@@ -228,7 +228,7 @@ fn describe(topic: MetadataResponseTopic) -> TopicDescription {
         .collect();
     partitions.sort_by_key(|p| p.id);
     TopicDescription {
-        name: topic.name.map(|n| n.to_string()).unwrap_or_default(),
+        name: topic.name.map_or_default(|n| n.to_string()),
         topic_id: topic.topic_id,
         is_internal: topic.is_internal,
         partitions,

@@ -37,6 +37,6 @@ impl Consumer {
     /// [`crate::RebalanceEvent::Assigned`] follows every change.
     pub fn standby_tasks(&self) -> Vec<(Str, i32)> {
         let member = self.shared.state.lock().member.clone();
-        member.map(|member| member.standby_tasks()).unwrap_or_default()
+        member.map_or_default(|member| member.standby_tasks())
     }
 }

@@ -1,6 +1,5 @@
 //! Cooperative members, which keep their assignment while rejoining (KIP-429).
 
-use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
 use protocol::ErrorCode;
@@ -54,9 +53,9 @@ impl Shared {
 }
 
 /// Sends heartbeats during a cooperative join, to keep confirming the assignment. Never returns.
-pub(super) async fn send_heartbeats(shared: &Shared) -> Infallible {
+pub(super) async fn send_heartbeats(shared: &Shared) -> ! {
     if shared.retained_generation().is_none() {
-        return std::future::pending().await;
+        std::future::pending::<!>().await;
     }
     let coordinator = &*shared.coordinator;
     let period = Duration::from_millis(shared.config.heartbeat_interval_ms.max(1).into());

@@ -34,7 +34,7 @@ pub(super) async fn run(shared: Arc<Shared>) {
                 break;
             }
             joined = join(&shared) => joined,
-            never = cooperative::send_heartbeats(&shared) => match never {},
+            never = cooperative::send_heartbeats(&shared) => never,
         };
         let Some(assigned) = joined else { continue };
         tracing::debug!(

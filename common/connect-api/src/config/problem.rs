@@ -26,7 +26,7 @@ impl ConfigProblem {
     /// Converts the first problem to a startup error.
     pub fn first(problems: Vec<ConfigProblem>) -> ConnectError {
         let problem = problems.into_iter().next();
-        ConnectError::fatal(problem.map(|problem| problem.message).unwrap_or_default())
+        ConnectError::fatal(problem.map_or_default(|problem| problem.message))
     }
 }
 

@@ -75,7 +75,7 @@ impl TrustStore {
     /// A client that checks a server's certificate against these authorities and against the host
     /// of its URL.
     pub(super) fn client_config(self) -> Result<ClientConfig, rustls::Error> {
-        let provider = Arc::new(rustls::crypto::ring::default_provider());
+        let provider = Arc::new(transport::tls::crypto_provider());
         let builder = ClientConfig::builder_with_provider(provider);
         let builder = builder.with_safe_default_protocol_versions()?;
         Ok(builder.with_root_certificates(self.roots).with_no_client_auth())

@@ -19,7 +19,7 @@ const CERTIFICATES: &str = "schema.registry.ssl.truststore.certificates";
 async fn add_tls(platform: &Fixture, host: &str) -> (String, String) {
     let own = rcgen::generate_simple_self_signed([host.to_owned()]).unwrap();
     let key = PrivatePkcs8KeyDer::from(own.signing_key.serialize_der());
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(transport::tls::crypto_provider());
     let config =
         ServerConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
     let config = config.unwrap().with_no_client_auth();

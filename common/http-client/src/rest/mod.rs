@@ -109,7 +109,7 @@ impl Request {
         let mut url = Url::parse(base).ok().filter(Url::has_host).ok_or(Error::InvalidAddress)?;
         url.set_path(&format!("{}{}", url.path().trim_end_matches('/'), path(&self.path)?));
         if !self.query.is_empty() {
-            let prefix = url.query().map(|query| format!("{query}&")).unwrap_or_default();
+            let prefix = url.query().map_or_default(|query| format!("{query}&"));
             url.set_query(Some(&format!("{prefix}{}", self.query)));
         }
         Ok(url)

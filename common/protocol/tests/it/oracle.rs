@@ -20,11 +20,11 @@ fn compare<O: Message, T: Decodable + Encodable + TheirMessage>() {
             continue;
         }
         for seed in 1000..1000 + SAMPLES {
-            let bytes = Bytes::from(wire::random(message, version, seed, false));
+            let mut bytes = Bytes::from(wire::random(message, version, seed, false));
             let our = O::decode(&mut Decoder::new(bytes.clone()), version).unwrap();
             let mut e = Encoder::new();
             our.encode(&mut e, version).unwrap();
-            let their = T::decode(&mut bytes.clone(), version).unwrap();
+            let their = T::decode(&mut bytes, version).unwrap();
             let mut theirs = BytesMut::new();
             their.encode(&mut theirs, version).unwrap();
             assert_eq!(

@@ -97,7 +97,7 @@ impl Writer<'_> {
     fn value(&mut self, field: &Value, ty: &str, compact: bool, depth: u32, set: bool) {
         match ty {
             "bool" if set => {
-                let default = field.get("default").map(Value::to_string).unwrap_or_default();
+                let default = field.get("default").map_or_default(Value::to_string);
                 self.bytes.push(u8::from(!default.contains("true")));
             }
             "bool" => self.bytes.push(self.random.u8(0..2)),

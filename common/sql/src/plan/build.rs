@@ -362,7 +362,7 @@ fn extended(input: &Plan, added: impl IntoIterator<Item = Field>) -> Vec<Field> 
 
 /// A column keeps its modifier only if all inputs have it.
 fn union_columns(inputs: &[Plan]) -> Vec<Field> {
-    let mut columns = inputs.first().map(|first| first.columns.clone()).unwrap_or_default();
+    let mut columns = inputs.first().map_or_default(|first| first.columns.clone());
     for input in inputs {
         for (column, other) in columns.iter_mut().zip(&input.columns) {
             if column.modifier != other.modifier {

@@ -42,7 +42,7 @@ impl Login {
         let entry = value(properties, JAAS).map(jaas::parse).transpose();
         let entry = entry.map_err(|error| SettingsError::new(JAAS, error))?;
         let mechanism = mechanism(properties, entry.as_ref())?;
-        let options = entry.map(|entry| entry.options).unwrap_or_default();
+        let options = entry.map_or_default(|entry| entry.options);
         let option = |name: &str| {
             let missing =
                 || SettingsError::new(JAAS, format!("{mechanism} needs the option {name}"));

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rustls::ServerConfig;
-use rustls::crypto::ring::default_provider;
 use rustls::server::danger::ClientCertVerifier;
 use rustls::server::{NoServerSessionStorage, WebPkiClientVerifier};
 use rustls::sign::SingleCertAndKey;
@@ -165,7 +164,7 @@ fn client_verifier(properties: &Properties) -> Result<Arc<dyn ClientCertVerifier
     };
     let trust = Trust::load(properties)?;
     let roots = Arc::clone(trust.roots());
-    let provider = Arc::new(default_provider());
+    let provider = Arc::new(super::crypto_provider());
     let webpki = (!roots.is_empty())
         .then(|| WebPkiClientVerifier::builder_with_provider(roots, provider).build());
     let webpki = webpki.transpose().map_err(|error| invalid(&error.to_string()))?;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use rustls::crypto::CryptoProvider;
-use rustls::crypto::ring::{cipher_suite, default_provider};
+use rustls::crypto::ring::cipher_suite;
 use rustls::version::{TLS12, TLS13};
 use rustls::{ConfigBuilder, ConfigSide, SupportedCipherSuite, WantsVerifier, WantsVersions};
 
@@ -52,7 +52,7 @@ pub(super) fn choose<S: ConfigSide>(
     let versions = versions.into_iter();
     let has_suite = |version: &_| cipher_suites.iter().any(|suite| suite.version() == *version);
     let versions: Vec<_> = versions.filter(has_suite).collect();
-    let provider = Arc::new(CryptoProvider { cipher_suites, ..default_provider() });
+    let provider = Arc::new(CryptoProvider { cipher_suites, ..crypto_provider() });
     builder(provider).with_protocol_versions(&versions).map_err(|_| {
         let suite_names = preferred().map(|suite| java_name(&suite)).join(", ");
         SettingsError::new(
@@ -68,4 +68,13 @@ fn suites(names: &[&str]) -> Vec<SupportedCipherSuite> {
     }
     let find_suite = |name: &&str| preferred().into_iter().find(|suite| java_name(suite) == *name);
     names.iter().filter_map(find_suite).collect()
+}
+
+/// Returns the cryptography of all TLS connections.
+#[expect(
+    deprecated,
+    reason = "it lacks post-quantum algorithms, but AWS-LC takes minutes to build"
+)]
+pub fn crypto_provider() -> CryptoProvider {
+    rustls::crypto::ring::default_provider()
 }

@@ -14,6 +14,8 @@ mod trust;
 mod verifier;
 
 pub use acceptor::{Accepted, Acceptor, HandshakeError};
+#[doc(hidden)]
+pub use algorithms::crypto_provider;
 pub(crate) use connector::{client_config, connect};
 pub use own::{has_trust_store, own_principal};
 pub(crate) use read_ahead::ReadAhead;

@@ -16,7 +16,7 @@ const MAX_COMPARISONS: usize = 1024;
 /// Returns whether the constraints of `issuer`, if any, permit every name of `certificate`.
 pub(super) fn permit(issuer: &X509Certificate<'_>, certificate: &X509Certificate<'_>) -> bool {
     let Ok(alternatives) = certificate.subject_alternative_name() else { return false };
-    let mut names = alternatives.map(|names| names.value.general_names.clone()).unwrap_or_default();
+    let mut names = alternatives.map_or_default(|names| names.value.general_names.clone());
     names.push(GeneralName::DirectoryName(certificate.subject().clone()));
     // A CN that looks like a domain can serve as the host name.
     let host = subject::fallback_host(certificate).filter(|name| name.contains('.'));

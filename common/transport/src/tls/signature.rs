@@ -8,7 +8,6 @@ use std::sync::LazyLock;
 use p256::ecdsa::signature::hazmat::PrehashVerifier;
 use ring::digest::{SHA512, digest};
 use rustls::client::danger::HandshakeSignatureValid;
-use rustls::crypto::ring::default_provider;
 use rustls::crypto::{WebPkiSupportedAlgorithms, verify_tls13_signature_with_raw_key};
 use rustls::pki_types::{SignatureVerificationAlgorithm, alg_id};
 use rustls::{CertificateError, DigitallySignedStruct, Error};
@@ -18,7 +17,7 @@ use x509_parser::certificate::X509Certificate;
 type Algorithm = &'static dyn SignatureVerificationAlgorithm;
 
 pub(super) static ALGORITHMS: LazyLock<WebPkiSupportedAlgorithms> =
-    LazyLock::new(|| default_provider().signature_verification_algorithms);
+    LazyLock::new(|| super::crypto_provider().signature_verification_algorithms);
 
 pub(super) fn parse(der: &[u8]) -> Result<X509Certificate<'_>, CertificateError> {
     match X509Certificate::from_der(der) {

@@ -36,7 +36,7 @@ pub(crate) async fn handshake(
     let serve = async {
         let mut accepted = server.accept(far).await?;
         accepted.stream.read_u8().await?;
-        let name = accepted.principal.map(String::from).unwrap_or_default();
+        let name = accepted.principal.map_or_default(String::from);
         accepted.stream.write_all(name.as_bytes()).await?;
         Ok::<_, HandshakeError>(accepted.stream.flush().await?)
     };

@@ -2,7 +2,6 @@
 //!
 //! These are not errors, because a table may be created or published after the connector starts.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use connect_api::data_problem;
@@ -81,7 +80,7 @@ fn update_warning(tables: &[SelectedTable], shared: &Shared) {
 
 /// Repeats the check, so that the warning follows changes to the database. It reports no data problem,
 /// because a new table may be about to be published.
-pub(crate) async fn watch(backend: &impl Backend, shared: &Shared) -> Infallible {
+pub(crate) async fn watch(backend: &impl Backend, shared: &Shared) -> ! {
     let mut interval = INTERVAL_AFTER_WARNING;
     loop {
         tokio::time::sleep(interval).await;

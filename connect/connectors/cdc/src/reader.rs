@@ -1,6 +1,5 @@
 //! Reads the database and resumes from its position after retriable failures.
 
-use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
 use backoff::Backoff;
@@ -35,18 +34,18 @@ async fn run_on(
     let signal_offsets = output.signal_offsets();
     tokio::select! {
         result = read(backend, output) => result,
-        never = incremental::serve(backend, &shared, channels.jobs) => match never {},
-        never = signal::topic::consume(&shared, signal_offsets, channels.signals) => match never {},
-        never = coverage::watch(backend, &shared) => match never {},
-        never = run_heartbeat_query(backend, &shared) => match never {},
+        never = incremental::serve(backend, &shared, channels.jobs) => never,
+        never = signal::topic::consume(&shared, signal_offsets, channels.signals) => never,
+        never = coverage::watch(backend, &shared) => never,
+        never = run_heartbeat_query(backend, &shared) => never,
     }
 }
 
-async fn run_heartbeat_query<B: Backend>(backend: &B, shared: &Shared) -> Infallible {
+async fn run_heartbeat_query<B: Backend>(backend: &B, shared: &Shared) -> ! {
     let settings = &shared.settings;
     let mut idle_session = None;
     let (Some(interval), Some(sql)) = (settings.heartbeat, &settings.heartbeat_query) else {
-        return std::future::pending().await;
+        std::future::pending::<!>().await
     };
     loop {
         tokio::time::sleep(interval).await;
@@ -70,8 +69,8 @@ async fn read(backend: &impl Backend, mut output: Output) -> Result<(), CdcError
     let settings = &shared.settings;
     if settings.snapshot == SnapshotMode::InitialOnly && !output.needs_snapshot() {
         let warning = "the database was not read, because snapshot.mode is initial_only and the \
-                       connector has a stored offset; a new snapshot does not remove deleted \
-                       rows, so it needs empty topics and sink tables";
+                       connector has a stored offset; for a new snapshot, reset its offsets and \
+                       start with empty topics, app state and sink tables, or deleted rows remain";
         shared.set_warning(WarningKind::OldSnapshot, Some(warning.to_owned()));
     }
     let mut retries = 0_u32;

@@ -4,9 +4,9 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use rustls::ClientConfig;
 use rustls::pki_types::CertificateDer;
 use rustls::pki_types::pem::PemObject;
-use rustls::{ClientConfig, crypto};
 use transport::tls::ServerVerifier;
 
 /// TLS modes, from weakest to strongest.
@@ -40,7 +40,7 @@ pub fn client_config(tls: &Tls) -> io::Result<ClientConfig> {
         None => ServerVerifier::public(),
     };
     let verifier = verifier.with_host_check(tls.mode == TlsMode::VerifyHost);
-    let provider = Arc::new(crypto::ring::default_provider());
+    let provider = Arc::new(transport::tls::crypto_provider());
     let builder =
         ClientConfig::builder_with_provider(provider).with_safe_default_protocol_versions();
     let builder = builder.map_err(io::Error::other)?;

@@ -135,7 +135,7 @@ impl Values {
         for (type_, level) in keys::GZIP_KEYS {
             if self.choose(type_, &[("none", false), ("gzip", true)]) {
                 let level = self.parsed.int(level).and_then(|level| u32::try_from(level).ok());
-                chosen = Some(level.map(flate2::Compression::new).unwrap_or_default());
+                chosen = Some(level.map_or_default(flate2::Compression::new));
             }
         }
         chosen

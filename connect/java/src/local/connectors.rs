@@ -58,7 +58,7 @@ impl Connectors {
 
     fn summarize(&self, name: &str, info: &Value, status: &Value) -> ConnectorSummary {
         let state_of = |job: &Value| job["state"].as_str().unwrap_or_default().to_owned();
-        let tasks = status["tasks"].as_array().map(Vec::as_slice).unwrap_or_default();
+        let tasks = status["tasks"].as_array().map_or_default(Vec::as_slice);
         let mut jobs = [&status["connector"]].into_iter().chain(tasks);
         let trace = jobs.find_map(|job| job["trace"].as_str());
         let state = state_of(&status["connector"]);

@@ -39,7 +39,8 @@ pub(super) fn unpack(
 
 fn unpack_zip(file: impl Read + Seek, output: &mut Output<'_>) -> Result<(), PluginError> {
     let mut archive = ZipArchive::new(file).map_err(io::Error::from)?;
-    let has = |suffix| archive.file_names().any(|name| name.ends_with(suffix));
+    let names: Vec<_> = archive.file_names().collect::<Result<_, _>>().map_err(io::Error::from)?;
+    let has = |suffix| names.iter().any(|name| name.ends_with(suffix));
     // A JAR file may contain others, and an archive may have a stray class file.
     if !has(".jar") || has(".class") && has("META-INF/MANIFEST.MF") {
         let mut jar = archive.into_inner();
@@ -48,7 +49,7 @@ fn unpack_zip(file: impl Read + Seek, output: &mut Output<'_>) -> Result<(), Plu
     }
     for index in 0..archive.len() {
         let mut entry = archive.by_index(index).map_err(io::Error::from)?;
-        let name = entry.name().to_owned();
+        let name = entry.name().map_err(io::Error::from)?.into_owned();
         if entry.is_symlink() {
             return Err(PluginError::UnsafeEntry(name.into()));
         }

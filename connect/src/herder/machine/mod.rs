@@ -148,7 +148,7 @@ impl Machine {
 
     /// Returns the topics a connector has used since the last reset.
     pub fn topics(&self, name: &str) -> Vec<String> {
-        self.topics.get(name).map(|topics| topics.keys().cloned().collect()).unwrap_or_default()
+        self.topics.get(name).map_or_default(|topics| topics.keys().cloned().collect())
     }
 
     /// Returns whether a connector's target is STOPPED and it has fully stopped. Nothing runs

@@ -81,7 +81,7 @@ impl Submitter {
         while let Some((records, taken)) = self.in_flight.unsent() {
             self.supervision.check_ownership().await;
             let Err(error) = self.producer.send_all(records, taken).await else { break };
-            let topic = self.in_flight.skip_one().map(|record| record.topic).unwrap_or_default();
+            let topic = self.in_flight.skip_one().map_or_default(|record| record.topic);
             if let Err(error) = Box::pin(self.skip_rejected(&topic, &error)).await {
                 self.close_run();
                 return Err(error);

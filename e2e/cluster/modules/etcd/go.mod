@@ -1,6 +1,6 @@
 module vltava.dev/e2e/cluster/etcd
 
-go 1.24.0
+go 1.27.0
 
 tool go.etcd.io/etcd/server/v3
 

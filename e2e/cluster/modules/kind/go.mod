@@ -1,6 +1,6 @@
 module vltava.dev/e2e/cluster/kind
 
-go 1.24.0
+go 1.27.0
 
 tool sigs.k8s.io/kind
 

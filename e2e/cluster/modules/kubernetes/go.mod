@@ -1,6 +1,6 @@
 module vltava.dev/e2e/cluster/kubernetes
 
-go 1.24.0
+go 1.27.0
 
 tool (
 	k8s.io/kubernetes/cmd/kube-apiserver

@@ -1,6 +1,6 @@
 module vltava.dev/e2e/cluster/local-path-provisioner
 
-go 1.24.0
+go 1.27.0
 
 tool github.com/rancher/local-path-provisioner
 

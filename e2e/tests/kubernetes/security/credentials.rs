@@ -37,7 +37,7 @@ pub(super) fn rotate_password(
     let no_overlap = r#"{"spec": {"rotation": {"overlapSeconds": 0}}}"#;
     namespace.kubectl(&["patch", &object, "--type=merge", "--patch", no_overlap], "")?;
     wait::until("the old password to be rejected", DEADLINE, || {
-        let rejection = list(&old).err().map(|error| error.to_string()).unwrap_or_default();
+        let rejection = list(&old).err().map_or_default(|error| error.to_string());
         ensure!(rejection.contains("invalid credentials"), "it is not: {rejection}");
         Ok(())
     })?;

@@ -51,7 +51,7 @@ impl Identity {
             replicated: is_true(REPLICATED),
             has_throttle: is_true(LIMITED),
             security: data.get(SECURITY).map(|text| Stage::read(text)),
-            ports: internal_port.map(Ports::from_internal).unwrap_or_default(),
+            ports: internal_port.map_or_default(Ports::from_internal),
         };
         Some(Self { cluster_id, voters, recorded })
     }

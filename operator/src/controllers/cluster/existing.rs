@@ -83,7 +83,7 @@ fn reported_ids(live: &Live) -> BTreeSet<i32> {
 fn stranded(live: &Live, recorded: &Recorded) -> impl Iterator<Item = i32> {
     let sets = set_ids(live);
     let volumes = volume_ids(live);
-    let removing = live.status.scaling.as_ref().map(|s| s.removing.as_slice()).unwrap_or_default();
+    let removing = live.status.scaling.as_ref().map_or_default(|s| s.removing.as_slice());
     recorded
         .brokers
         .iter()
@@ -125,7 +125,7 @@ pub(super) fn history(
     identity: Option<&Identity>,
     peak_broker_count: usize,
 ) -> DurabilityHistory {
-    let recorded = identity.map(|identity| identity.recorded.clone()).unwrap_or_default();
+    let recorded = identity.map_or_default(|identity| identity.recorded.clone());
     let is_small = (1..MIN_REPLICATED_BROKERS).contains(&reported_ids(live).len());
     let is_growing =
         !recorded.bootstrapped && is_small && peak_broker_count >= MIN_REPLICATED_BROKERS;

@@ -81,7 +81,7 @@ pub(crate) fn observed(desired: &Desired, live: &Live, now: Timestamp) -> Cluste
         scaling: live.status.scaling.clone().unwrap_or_default(),
         bootstrapped: desired.identity().is_some_and(|identity| identity.recorded.bootstrapped),
         initial_voters: desired.identity().map_or(1, |identity| identity.voters.len()),
-        voters: desired.identity().map(Identity::current_voters).unwrap_or_default(),
+        voters: desired.identity().map_or_default(Identity::current_voters),
         internal_topics: defaults::internal_topics(&desired.config),
         delete_volumes: desired.delete_volumes,
         replace_lost: desired.replace_lost,

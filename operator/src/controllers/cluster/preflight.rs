@@ -19,7 +19,7 @@ pub(super) fn config(
     default_image: &str,
     (desired, live): (&Desired, &Live),
 ) -> Option<Health> {
-    let problems = check.map(|check| check(&desired.config)).unwrap_or_default();
+    let problems = check.map_or_default(|check| check(&desired.config));
     let runs_image = |broker: &Broker| {
         let pod = live.pod(&names::pod(&desired.name, broker.id));
         pod.and_then(|pod| pod.spec.as_ref()?.containers.first()?.image.as_ref())

@@ -184,8 +184,7 @@ pub(crate) fn validate(
     };
     let withheld = joining::withheld(&name, live, identity_state.identity(), &members);
     let history = existing::history(live, identity_state.identity(), peak_brokers);
-    let recorded =
-        identity_state.identity().map(|identity| identity.recorded.clone()).unwrap_or_default();
+    let recorded = identity_state.identity().map_or_default(|identity| identity.recorded.clone());
     let recorded = Recorded { members, ..recorded };
     let config = with_defaults(&spec_config, peak_brokers, history);
     let dynamic_config = Record::next(dynamic_config::read(live).as_ref(), &config);

@@ -134,7 +134,7 @@ fn names<'a>(
     annotations: &'a BTreeMap<String, String>,
     key: &'static str,
 ) -> Result<BTreeSet<&'a str>, InvalidNames> {
-    let list = annotations.get(key).map(String::as_str).unwrap_or_default();
+    let list = annotations.get(key).map_or_default(String::as_str);
     let names = list.split(|c: char| c == ',' || c.is_whitespace());
     let names: BTreeSet<_> = names.filter(|name| !name.is_empty()).collect();
     if let Some(name) = names.iter().find(|name| !is_name(name)) {
@@ -154,7 +154,7 @@ fn is_name(name: &str) -> bool {
 
 /// Adds the `dir` provider, restricted to the mount directories, unless one with that name exists.
 pub(super) fn add_provider(config: &mut BTreeMap<String, String>, mounts: &[Mount]) {
-    let listed = config.get(PROVIDERS).map(String::as_str).unwrap_or_default();
+    let listed = config.get(PROVIDERS).map_or_default(String::as_str);
     let listed: Vec<_> = listed.split(',').map(str::trim).filter(|name| !name.is_empty()).collect();
     if mounts.is_empty() || listed.contains(&PROVIDER) {
         return;

@@ -53,7 +53,7 @@ pub(super) async fn of(
     {
         return Ok(Err(health));
     }
-    let before = live.login.user.as_ref().map(worker::permissions_of).unwrap_or_default();
+    let before = live.login.user.as_ref().map_or_default(worker::permissions_of);
     if !permissions.contains(&before) {
         // A revoked ACL is not restored, so keep all of them until a worker reports what is
         // running.

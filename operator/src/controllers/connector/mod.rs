@@ -153,11 +153,8 @@ async fn execute(
             "changing a connector"
         );
         apply::apply(rest_client, desired, &change).await?;
-        let status = live
-            .info
-            .as_ref()
-            .map(|info| status::from_info(info, &desired.config))
-            .unwrap_or_default();
+        let status =
+            live.info.as_ref().map_or_default(|info| status::from_info(info, &desired.config));
         return Ok((Health::reconciling(Reason::Applying, change.describe()), status));
     }
     Ok(status::status(desired, live))

@@ -120,7 +120,7 @@ pub(super) fn next(
         if last_request.as_ref().is_some_and(|last| last.id == id) {
             continue;
         }
-        let mut earlier = last_request.as_ref().map(id_history).unwrap_or_default();
+        let mut earlier = last_request.as_ref().map_or_default(id_history);
         let is_repeated = earlier.contains(&id);
         earlier.retain(|other| *other != id);
         earlier.truncate(MAX_EARLIER_IDS);

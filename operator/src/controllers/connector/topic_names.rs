@@ -14,7 +14,7 @@ fn is_legal(c: char) -> bool {
 }
 
 pub(super) fn list<'a>(config: &'a Config, key: &str) -> impl Iterator<Item = &'a str> + use<'a> {
-    let items = config.get(key).map(String::as_str).unwrap_or_default().split(',');
+    let items = config.get(key).map_or_default(String::as_str).split(',');
     items.map(str::trim).filter(|item| !item.is_empty())
 }
 

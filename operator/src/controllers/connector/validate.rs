@@ -86,7 +86,7 @@ fn usable_connect<'a>(
         return Err(Health::Ready(Reason::ConnectorSuspended, text));
     }
     Err(workers::unready_health(object, connect).unwrap_or_else(|| {
-        let reason = status.map(|status| ready_reason(&status.conditions)).unwrap_or_default();
+        let reason = status.map_or_default(|status| ready_reason(&status.conditions));
         let text = format!("waiting for Connect {name}, which is not ready: {reason}");
         Health::reconciling(Reason::ConnectNotReady, text)
     }))

@@ -116,7 +116,7 @@ pub(super) fn unready_health(object: &Connector, connect: &Connect) -> Option<He
     object.spec.workers.as_ref()?;
     let generation = connect.metadata.generation;
     let status = connect.status.as_ref().filter(|status| status.observed_generation == generation);
-    let conditions = status.map(|status| status.conditions.as_slice()).unwrap_or_default();
+    let conditions = status.map_or_default(|status| status.conditions.as_slice());
     if conditions::is_ready(conditions, generation) {
         return None;
     }

@@ -77,7 +77,7 @@ impl Consumer {
         replicas: i32,
         autoscaling: Option<Autoscaling>,
     ) -> Self {
-        let conditions = object.status().map(K::conditions).unwrap_or_default();
+        let conditions = object.status().map_or_default(K::conditions);
         Self {
             resource: ApiResource::erase::<K>(&()),
             reference: object.object_ref(&()),

@@ -63,7 +63,7 @@ pub(crate) fn validate<'a>(object: &Topic, found: &'a Live) -> Result<&'a Resolv
 /// restarting brokers.
 fn may_change_early(object: &Topic, cluster: &ResolvedCluster) -> bool {
     let status = object.status.as_ref();
-    let conditions = status.map(|status| status.conditions.as_slice()).unwrap_or_default();
+    let conditions = status.map_or_default(|status| status.conditions.as_slice());
     let is_known = status.is_some_and(|status| status.topic_id.is_some());
     (is_known || cluster.stalled || cluster.is_serving)
         && !conditions::is_ready(conditions, object.metadata.generation)

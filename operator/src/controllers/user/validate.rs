@@ -122,8 +122,7 @@ fn managed<'a>(object: &User, live: &'a Live) -> Result<Target<'a>, ValidationEr
     }
     let (Some(security), Some(authority)) = (security_of(cluster), &live.authority) else {
         if !stays_open(cluster) {
-            let status =
-                cluster.status.as_ref().map(|status| &*status.conditions).unwrap_or_default();
+            let status = cluster.status.as_ref().map_or_default(|status| &*status.conditions);
             if security_of(cluster).is_some() || conditions::is_stalled(status) {
                 return Err(waiting(&format!(
                     "cannot issue credentials: {}",

@@ -59,7 +59,7 @@ async fn send(
     for ca in CertificateDer::pem_slice_iter(trusted.authorities.as_bytes()) {
         roots.add(ca.unwrap()).unwrap();
     }
-    let provider = Arc::new(rustls::crypto::ring::default_provider());
+    let provider = Arc::new(transport::tls::crypto_provider());
     let config = rustls::ClientConfig::builder_with_provider(provider)
         .with_safe_default_protocol_versions()
         .unwrap()
@@ -174,7 +174,7 @@ async fn processes_only_requests_with_the_token() {
     let other = material();
     server.serving.set(own.clone()).unwrap();
     for (key, is_accepted) in [(None, false), (Some(&other), false), (Some(&own), true)] {
-        let suffix = key.map(|key| format!("/{}", token::of(key))).unwrap_or_default();
+        let suffix = key.map_or_default(|key| format!("/{}", token::of(key)));
         for route in [EVICT, PREVIEW] {
             let path = format!("{route}{suffix}");
             let (_, response) = send(&server, &own, &path, &review("x", false)).await.unwrap();

@@ -73,7 +73,7 @@ impl Cookie {
     fn header(&self, value: &str, max_age_s: Option<i64>) -> String {
         let Self { name, path, .. } = self;
         let secure = if self.is_secure { "; Secure" } else { "" };
-        let max_age = max_age_s.map(|seconds| format!("; Max-Age={seconds}")).unwrap_or_default();
+        let max_age = max_age_s.map_or_default(|seconds| format!("; Max-Age={seconds}"));
         format!("{name}={value}; Path={path}; HttpOnly; SameSite=Lax{secure}{max_age}")
     }
 }

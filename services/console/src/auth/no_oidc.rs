@@ -1,6 +1,5 @@
 //! Replaces `oidc` in a build without that feature. Its types have no values.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -9,7 +8,7 @@ use http_server::login::Credentials;
 use super::{LoginError, OidcConfig};
 use crate::{ConsoleConfig, Params, StartError};
 
-pub(super) struct RelyingParty(Infallible);
+pub(super) struct RelyingParty(!);
 
 impl RelyingParty {
     pub(super) fn new(_: &OidcConfig, _: &ConsoleConfig) -> Result<Arc<Self>, StartError> {
@@ -37,7 +36,7 @@ impl RelyingParty {
     }
 }
 
-pub(super) struct Grant(Infallible);
+pub(super) struct Grant(!);
 
 impl Grant {
     pub(super) async fn credentials(&self, _: Instant) -> Result<Credentials, LoginError> {

@@ -149,7 +149,7 @@ impl<'a> DeadLetter<'a> {
         // A share group's dead letter has the time of its write, which differs between duplicates.
         let timestamp_ms =
             if self.convention == Convention::Share { -1 } else { self.timestamp_ms() };
-        let topic_id = self.topic_id().map(|id| format!("/{id}")).unwrap_or_default();
+        let topic_id = self.topic_id().map_or_default(|id| format!("/{id}"));
         let position = format!("{topic}/{partition}/{offset}/{timestamp_ms}{topic_id}");
         digest(&[
             Some(position.as_bytes()),

@@ -108,7 +108,7 @@ async fn render(cx: Context, cluster: Arc<Observation>, name: &str) -> Result<Re
         records: lag.records(),
         uncommitted: lag.uncommitted(),
         seconds: lag.seconds(),
-        owners: owners.get(&lag.log.id).map(Vec::as_slice).unwrap_or_default(),
+        owners: owners.get(&lag.log.id).map_or_default(Vec::as_slice),
     });
     let view = View {
         name,

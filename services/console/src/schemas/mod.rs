@@ -92,7 +92,7 @@ async fn subject(cx: Context, Path(subject): Path<String>) -> Result<Response> {
         None => None,
     };
     let text = current.text();
-    let hunks = base.as_ref().map(|base| diff::hunks(&base.text(), &text)).unwrap_or_default();
+    let hunks = base.as_ref().map_or_default(|base| diff::hunks(&base.text(), &text));
     let view = View { subject, versions, compatibility, current, text, base, hunks };
     cx.render("schemas/subject.html", &view)
 }

@@ -49,7 +49,7 @@ impl Topic {
             replicas: &partition.replicas,
             isr: &partition.isr,
             offline: &partition.offline,
-            adding: self.adding.get(&partition.id).map(Vec::as_slice).unwrap_or_default(),
+            adding: self.adding.get(&partition.id).map_or_default(Vec::as_slice),
             min_isr: self.min_isr,
         })
     }

@@ -100,7 +100,7 @@ pub(super) async fn detail(cx: Context, Path(text): Path<String>) -> Result<Resp
     let view = DetailView {
         principal: principal.as_str(),
         name: principal.name(),
-        mechanisms: credentials.as_ref().map(mechanisms).unwrap_or_default(),
+        mechanisms: credentials.as_ref().map_or_default(mechanisms),
         quotas,
         acls,
         managed: resource(&cx, &principal).map(|resource| resource.managed()),

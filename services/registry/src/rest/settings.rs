@@ -78,7 +78,7 @@ pub(super) async fn mode(app: extract::State<App>, input: Input) -> HandlerResul
 pub(super) async fn set_mode(app: extract::State<App>, input: Input) -> HandlerResult {
     let scope = input.scope()?;
     let force = input.flag("force")?;
-    let name = input.object()?.get("mode").map(text).unwrap_or_default();
+    let name = input.object()?.get("mode").map_or_default(text);
     let mode =
         keyword(&name).filter(|mode| *mode != Mode::Forward).ok_or(ApiError::InvalidMode(name))?;
     app.change(&input, move |state| {

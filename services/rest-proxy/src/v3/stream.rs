@@ -1,7 +1,6 @@
 //! `POST .../records`. The body is one record or an unbounded stream. The response streams one line
 //! per record, in order.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 
 use axum::body::{Body, BodyDataStream};
@@ -49,7 +48,7 @@ pub(super) async fn produce(cluster: Cluster, body: Body) -> HandlerResult {
     });
     let responses = responses.buffered(MAX_GROUPS).map(move |lines| {
         let _running = &task_token;
-        Ok::<_, Infallible>(lines)
+        Ok::<_, !>(lines)
     });
     Ok(respond(200, Body::from_stream(responses)))
 }

@@ -107,7 +107,7 @@ impl ProvenanceTracker {
         let graph = &compiler.graph;
         let added = &graph.added_stores()[self.app.stores.len()..];
         let mut fields = json!(step.operation);
-        let others = fields.get_mut("with").map(|with| self.resolve(with)).unwrap_or_default();
+        let others = fields.get_mut("with").map_or_default(|with| self.resolve(with));
         let buffers = !added.is_empty() && !matches!(step.operation, Operation::Deduplicate(_));
         let joins_tables = output.is_table() && !others.is_empty();
         result.is_table = output.is_table();
@@ -151,7 +151,7 @@ impl ProvenanceTracker {
         match with {
             Value::Array(all) => all.iter_mut().flat_map(|one| self.resolve(one)).collect(),
             Value::Object(member) => {
-                member.get_mut("from").map(|from| self.resolve(from)).unwrap_or_default()
+                member.get_mut("from").map_or_default(|from| self.resolve(from))
             }
             name => {
                 let flow = self.flow(name.as_str().unwrap_or_default());

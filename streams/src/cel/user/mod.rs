@@ -43,7 +43,7 @@ impl UserFunction {
 
     /// Like every cause of a failed record, the message may quote the record.
     fn failure(&self, error: &CallError) -> EvalError {
-        let detail = error.detail().map(|detail| format!(": {detail}")).unwrap_or_default();
+        let detail = error.detail().map_or_default(|detail| format!(": {detail}"));
         let message = format!("function `{}`: {error}{detail}", self.name);
         match error {
             CallError::Limit(_) | CallError::Start(_) => EvalError::limit(message),

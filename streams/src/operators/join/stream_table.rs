@@ -22,7 +22,7 @@ fn look_up(table: TableView, joiner: Joiner) -> Supplier {
             }
         }
         context.count_join(|join| join.add_event(row.is_some()));
-        let row = row.map(|(value, _)| value).unwrap_or_default();
+        let row = row.map_or_default(|(value, _)| value);
         let has_result = joiner.has_result(&record.value, &row);
         if has_result {
             record.value = joiner.join(&record.key, (&record.value, &row))?;

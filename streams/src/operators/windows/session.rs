@@ -37,7 +37,7 @@ pub(super) fn aggregate(
         timestamp_ms: window.end_ms,
     };
     // A session of a single instant is updated in place.
-    let old = adjacent.pop_if(|_| window == record_window).map(|(_, old)| old).unwrap_or_default();
+    let old = adjacent.pop_if(|_| window == record_window).map_or_default(|(_, old)| old);
     updates
         .extend(adjacent.into_iter().rev().map(|(session, old)| change(session, old, Value::Null)));
     updates.push(change(window, old, arrival.added_to(&current, context)?));

@@ -111,7 +111,7 @@ fn typed_rows_have_the_values_and_errors_of_serialized_rows() {
                 let expected: Option<(Bytes, i64)> = model.get(&key).cloned().unwrap_or_default();
                 let read = |(text, ms): (Bytes, i64)| (format.read(Some(&text)).unwrap(), ms);
                 let found = fixture.stores.get_value(0, &key).unwrap();
-                assert_eq!(found, expected.clone().map(read));
+                assert_eq!(found, expected.map(read));
                 let raw = fixture.stores.get_raw(0, &key).unwrap();
                 assert_eq!(raw.map(read), found);
                 let unchanged = found.filter(|_| random.u8(..4) == 0);

@@ -22,7 +22,7 @@ impl Processor for Previous {
         if record.key.is_null() {
             return Ok(());
         }
-        let previous = context.get(0, &record.key)?.map(|(value, _)| value).unwrap_or_default();
+        let previous = context.get(0, &record.key)?.map_or_default(|(value, _)| value);
         context.put(0, &record.key, &record.value, record.timestamp_ms)?;
         let value = combine(&Text::from_value(&previous)?, "p", &Text::from_value(&record.value)?);
         context.forward(Record { value: value.into_value(), ..record });

@@ -31,7 +31,7 @@ impl Drivers {
                 .arg(JAVA_DRIVER),
             "",
         )
-        .context("the Java load needs a JDK: Debian's package default-jdk-headless")?;
+        .context("the Java load needs JDK 25 or later")?;
         let class_path = format!("{}:{kafka_class_path}", classes.display());
         Ok(Self { python: python.to_owned(), class_path })
     }

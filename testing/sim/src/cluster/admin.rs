@@ -277,7 +277,7 @@ pub(super) fn reassign(world: &World) {
     fastrand::shuffle(&mut replicas);
     replicas.truncate(world.plan.replication_factor);
     world.count("reassignments");
-    set_replicas(world, &topic, index, Some(replicas).filter(|_| !one_in(6)));
+    set_replicas(world, &topic, index, (!one_in(6)).then_some(replicas));
 }
 
 fn request_election(world: &World, election_type: i8, topic: &str, index: i32) {

@@ -156,7 +156,7 @@ impl World {
         self.spawn(move |world| {
             world.replace_disk(follower, 60);
             let until_ms = elapsed_ms() + delay_ms + fastrand::u64(50..600);
-            world.races.isolated.set(Some((leader, until_ms)).filter(|_| fastrand::bool()));
+            world.races.isolated.set(fastrand::bool().then_some((leader, until_ms)));
             if world.last(delay_ms + fastrand::u64(5..300)) && fastrand::bool() {
                 world.crash(leader, Crash::Process);
             }

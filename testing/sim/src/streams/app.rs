@@ -182,7 +182,7 @@ impl Processor for Append {
         if !update.contains(self.0) {
             return Ok(());
         }
-        let row = context.get(0, &record.key)?.map(|(row, _)| text(&row)).unwrap_or_default();
+        let row = context.get(0, &record.key)?.map_or_default(|(row, _)| text(&row));
         let value = Value::text(&format!("{row} {update}"));
         let stored = if update.ends_with(DELETE) { &Value::Null } else { &value };
         context.put(0, &record.key, stored, record.timestamp_ms)?;

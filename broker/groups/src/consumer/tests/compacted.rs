@@ -252,7 +252,7 @@ impl Run {
                 assert_eq!(log, Some(known));
             }
             Some(known) => {
-                let offsets = log.map(|log| log.offsets).unwrap_or_default();
+                let offsets = log.map_or_default(|log| log.offsets);
                 assert_eq!(offsets, known.offsets);
             }
         }

@@ -99,8 +99,8 @@ pub(crate) async fn run(options: &Options) -> anyhow::Result<ExitCode> {
         );
     }
     let result = execute(&admin, options).await;
-    print::outcome("\nError: Executing share group command failed due to ", result)?;
     // Kafka's tool fails only in the cases above.
+    let _ = print::outcome("\nError: Executing share group command failed due to ", result)?;
     Ok(ExitCode::SUCCESS)
 }
 

@@ -139,7 +139,7 @@ async fn plan_reset(
             return Ok(None);
         }
     }
-    let mut topics = group.as_ref().map(internal_topics).unwrap_or_default();
+    let mut topics = group.as_ref().map_or_default(internal_topics);
     for topic in &options.delete_internal_topic {
         ensure!(topics.contains(topic), "'{topic}' is not an internal topic of group '{id}'");
     }

@@ -124,7 +124,7 @@ fn record(definitions: &[ast::StructField]) -> Result<Type> {
     let mut fields = Vec::new();
     for definition in definitions {
         let identifier = definition.field_name.as_ref();
-        let name = identifier.map(syntax::fold).unwrap_or_default();
+        let name = identifier.map_or_default(syntax::fold);
         if !names.insert(name.clone()) {
             let message = format!("field \"{name}\" is specified more than once");
             let location = identifier.and_then(|identifier| syntax::start(identifier.span));

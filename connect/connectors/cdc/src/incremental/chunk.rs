@@ -1,6 +1,5 @@
 //! Reads chunks from the database.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use connect_api::{OffsetMap, Value, data_problem};
@@ -51,7 +50,7 @@ pub(crate) async fn serve<B: Backend>(
     backend: &B,
     shared: &Shared,
     mut jobs: mpsc::Receiver<Job>,
-) -> Infallible {
+) -> ! {
     let mut idle_session = None;
     while let Some(Job { request, cursor, table_offset, streamed, mut reply }) = jobs.recv().await {
         // The reader may be waiting for capacity in the channel.

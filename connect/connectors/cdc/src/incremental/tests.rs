@@ -60,8 +60,7 @@ fn pause_and_stop_survive_restart() {
         ("stop", "", None),
     ] {
         progress.apply(Signal::parse(&format!("{type_}-snapshot"), data).unwrap()).unwrap();
-        progress =
-            progress.encode().map(|text| Progress::decode(&text).unwrap()).unwrap_or_default();
+        progress = progress.encode().map_or_default(|text| Progress::decode(&text).unwrap());
         assert_eq!(progress.current().map(|(request, _)| request.includes(table.name())), includes);
     }
     assert_eq!(progress.encode(), None);

@@ -107,7 +107,7 @@ impl CapturedTable {
                 schema: (!field.name.starts_with(HIDDEN_HASH)).then_some(schema),
                 is_required: field.is_required,
                 default,
-                source_type: declared.map(ColumnDeclaration::source_type).unwrap_or_default(),
+                source_type: declared.map_or_default(ColumnDeclaration::source_type),
             });
             fields.push((field, form));
         }

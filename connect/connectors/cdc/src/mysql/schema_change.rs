@@ -99,7 +99,7 @@ pub(super) async fn snapshot(
 
 async fn show_create(session: &mut Session, name: &TableName) -> Result<String, CdcError> {
     let sql = format!("SHOW CREATE TABLE {}", quote_table(name));
-    Ok(session.rows(&sql).await?.pop().map(|[_, sql]| sql).unwrap_or_default())
+    Ok(session.rows(&sql).await?.pop().map_or_default(|[_, sql]| sql))
 }
 
 pub(super) async fn record(

@@ -50,7 +50,7 @@ impl Batch {
         let records = std::mem::replace(&mut self.records, Vec::with_capacity(count));
         let positions = std::mem::replace(&mut self.positions, Vec::with_capacity(count));
         let offsets = SourceOffsets::new(Arc::clone(&self.partition), move |index| {
-            positions[index].as_ref().map(Position::offset).unwrap_or_default()
+            positions[index].as_ref().map_or_default(Position::offset)
         });
         self.closed.push(SourceBatch::new(records, offsets));
     }

@@ -28,7 +28,7 @@ pub(super) async fn read(
     if let Some(name) = exported {
         session.run(&format!("SET TRANSACTION SNAPSHOT {}", escape_literal(name))).await?;
     }
-    let table_ids = output.position().map(|position| position.tables.clone()).unwrap_or_default();
+    let table_ids = output.position().map_or_default(|position| position.tables.clone());
     let mut tables = Vec::new();
     for table in publication::readable(settings, options, session).await? {
         if (table_ids.is_empty() || table_ids.contains(&table.id))

@@ -126,7 +126,7 @@ impl Connection {
     }
 
     pub(super) async fn value(&mut self, sql: &str) -> Result<String, CdcError> {
-        Ok(self.rows(sql).await?.pop().map(|[value]| value).unwrap_or_default())
+        Ok(self.rows(sql).await?.pop().map_or_default(|[value]| value))
     }
 
     /// Returns the server's major version.

@@ -1,7 +1,6 @@
 //! Reads signals from a Kafka topic. Its offsets are stored with the connector's position.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::error::Error;
 use std::time::Duration;
 
@@ -116,8 +115,8 @@ pub(crate) async fn consume(
     shared: &Shared,
     offsets: BTreeMap<i32, i64>,
     sender: mpsc::Sender<ConsumedSignal>,
-) -> Infallible {
-    let Some(options) = &shared.settings.signals.topic else { return std::future::pending().await };
+) -> ! {
+    let Some(options) = &shared.settings.signals.topic else { std::future::pending::<!>().await };
     let mut reader = TopicReader { shared, options, offsets, sender };
     loop {
         if let Err(error) = reader.read().await {

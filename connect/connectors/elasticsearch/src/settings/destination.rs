@@ -80,7 +80,7 @@ fn read_aiven(values: &Values) -> Result<(Naming, Option<Stream>), ConfigProblem
         }
         None => {
             let prefix = if values.is_true(STREAMS) { values.text(STREAM_PREFIX) } else { None };
-            let prefix = prefix.map(|prefix| prefix.to_lowercase() + "-").unwrap_or_default();
+            let prefix = prefix.map_or_default(|prefix| prefix.to_lowercase() + "-");
             let naming =
                 Naming::Topic { prefix, renamed: pairs(values, INDEX_MAP)?, vendor: Vendor::Aiven };
             naming.name("topic").map_err(|reason| ConfigProblem::invalid(STREAM_PREFIX, reason))?;

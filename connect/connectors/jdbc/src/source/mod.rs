@@ -78,7 +78,7 @@ impl Connector for JdbcSourceConnector {
     }
 
     fn task_configs(&self, config: &Config, max_tasks: u32) -> Result<Vec<Config>, ConnectError> {
-        let tables = self.monitor.as_ref().map(Monitor::tables).unwrap_or_default();
+        let tables = self.monitor.as_ref().map_or_default(Monitor::tables);
         selection::check_topics(&tables)?;
         // Run one task even without tables, so that its status reports the wait.
         let tasks = tables.len().min(max_tasks as usize).max(1);

@@ -1,6 +1,5 @@
 //! Reads a task's queriers in rounds, over one connection.
 
-use std::convert::Infallible;
 use std::time::Instant;
 
 use connect_api::{ConnectError, SourceBatch};
@@ -25,7 +24,7 @@ pub(super) struct Reader {
 
 impl Reader {
     /// Returns only on a fatal error.
-    pub(super) async fn run(mut self) -> Result<Infallible, ConnectError> {
+    pub(super) async fn run(mut self) -> Result<!, ConnectError> {
         loop {
             // In this order: the open work is listed after the bounds are observed, and before the
             // rows are read.

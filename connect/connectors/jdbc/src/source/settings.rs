@@ -160,7 +160,7 @@ impl ColumnNames {
     }
 
     pub(super) fn for_table(&self, table: Option<&TableName>) -> &[String] {
-        let name = table.map(TableName::to_string).unwrap_or_default();
+        let name = table.map_or_default(TableName::to_string);
         let found = self.by_table.iter().find(|(tables, _)| tables.is_match(&name));
         found.map_or(&self.default, |(_, names)| names)
     }

@@ -3,7 +3,6 @@
 //! The polls drive the reader. If it were spawned, one core would allocate each row and another
 //! would convert and free it.
 
-use std::convert::Infallible;
 use std::future::poll_fn;
 use std::pin::Pin;
 use std::sync::Arc;
@@ -38,7 +37,7 @@ struct Running {
     queries: Arc<Queries>,
     /// As of the last poll that was empty.
     is_waiting: bool,
-    reader: MaybeDone<BoxFuture<'static, Result<Infallible, ConnectError>>>,
+    reader: MaybeDone<BoxFuture<'static, Result<!, ConnectError>>>,
 }
 
 impl Running {

@@ -2,7 +2,6 @@
 //! admin request delays no records.
 
 use std::collections::BTreeSet;
-use std::convert::Infallible;
 use std::pin::pin;
 use std::time::Instant;
 
@@ -56,7 +55,7 @@ impl<'a> Copier<'a> {
         self.throttle.lock().total_bytes
     }
 
-    pub(super) async fn run(&self) -> Infallible {
+    pub(super) async fn run(&self) -> ! {
         let mut verifiers = pin!(join_all((0..CONCURRENT_READERS).map(|_| self.verify())));
         let mut workers = FuturesUnordered::new();
         let mut running = BTreeSet::<i32>::new();

@@ -29,7 +29,7 @@ impl Migration {
     ) -> Result<(), MigrateError> {
         let copier = Copier::new(self);
         tokio::select! {
-            never = Box::pin(copier.run()) => match never {},
+            never = Box::pin(copier.run()) => never,
             result = Box::pin(self.monitor(&copier, &mut report)) => result,
         }
     }

@@ -67,7 +67,7 @@ impl CutOver {
 }
 
 fn target_id(topic: &Topic) -> String {
-    topic.target.as_ref().map(|it| it.description.topic_id.to_string()).unwrap_or_default()
+    topic.target.as_ref().map_or_default(|it| it.description.topic_id.to_string())
 }
 
 impl Migration {

@@ -94,7 +94,7 @@ impl Connector for ReplicationConnector {
 
     fn task_configs(&self, config: &Config, max_tasks: u32) -> Result<Vec<Config>, ConnectError> {
         let plan = self.monitor.as_ref().map(Monitor::plan);
-        Ok(plan.map(|plan| plan.task_configs(config, max_tasks)).unwrap_or_default())
+        Ok(plan.map_or_default(|plan| plan.task_configs(config, max_tasks)))
     }
 
     fn task_class(&self) -> &'static str {

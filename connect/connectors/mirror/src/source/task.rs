@@ -50,7 +50,7 @@ impl SourceTask for ReplicationTask {
     }
 
     fn gauges(&self) -> Vec<Gauge> {
-        self.running.as_ref().map(RunningTask::gauges).unwrap_or_default()
+        self.running.as_ref().map_or_default(RunningTask::gauges)
     }
 
     fn is_waiting_for_source(&self) -> bool {

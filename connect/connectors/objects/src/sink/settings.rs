@@ -44,7 +44,7 @@ impl Settings {
     pub(super) fn new(cloud: Cloud, config: &Config) -> Result<Settings, Vec<ConfigProblem>> {
         let (parsed, mut problems) = keys::def(cloud).parse(config);
         for (key, no_op_value) in keys::REJECTED {
-            let value = config.get(key).map(|value| value.trim()).unwrap_or_default();
+            let value = config.get(key).map_or_default(|value| value.trim());
             if !value.is_empty() && !value.eq_ignore_ascii_case(no_op_value) {
                 problems
                     .push(ConfigProblem::invalid(key, format!("only {no_op_value} is supported")));
@@ -79,7 +79,7 @@ impl Settings {
 }
 
 fn nulls(config: &Config, parsed: &Parsed) -> Result<Nulls, ConfigProblem> {
-    let worker_setting = |key: &str| config.get(key).map(|value| value.trim()).unwrap_or_default();
+    let worker_setting = |key: &str| config.get(key).map_or_default(|value| value.trim());
     let has_dead_letters = worker_setting("errors.tolerance").eq_ignore_ascii_case("all")
         && !worker_setting("errors.deadletterqueue.topic.name").is_empty();
     let text = |key| parsed.text(key).unwrap_or_default();

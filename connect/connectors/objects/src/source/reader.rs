@@ -1,6 +1,5 @@
 //! Background reader that periodically lists the directory and reads new files.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Instant;
 
@@ -47,7 +46,7 @@ pub(super) struct Reader {
 }
 
 impl Reader {
-    pub(super) async fn run(mut self) -> Result<Infallible, ConnectError> {
+    pub(super) async fn run(mut self) -> Result<!, ConnectError> {
         let mut schedule = Schedule::new(self.settings.poll_interval, self.settings.delay);
         let mut backoff = BACKOFF;
         loop {

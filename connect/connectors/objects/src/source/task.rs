@@ -1,6 +1,5 @@
 //! The source task. The reader runs in the background, which makes polling cancel safe.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -30,7 +29,7 @@ pub(super) struct ObjectSourceTask {
 struct Running {
     batches: mpsc::Receiver<Vec<SourceRecord>>,
     status: watch::Receiver<Status>,
-    reader: AbortOnDropHandle<Result<Infallible, ConnectError>>,
+    reader: AbortOnDropHandle<Result<!, ConnectError>>,
 }
 
 impl ObjectSourceTask {

@@ -88,7 +88,7 @@ impl StreamProgress {
     }
 
     pub(super) fn offset(&self) -> OffsetMap {
-        let mut offset = self.position.as_ref().map(Position::offset).unwrap_or_default();
+        let mut offset = self.position.as_ref().map_or_default(Position::offset);
         self.recent.add_to(&mut offset);
         offset
     }

@@ -94,7 +94,7 @@ fn template(
         labels: names::labels(&name),
         extra_labels: Map::new(),
         annotations: Map::new(),
-        config_hash: login.map(|login| login.hash.clone()).unwrap_or_default(),
+        config_hash: login.map_or_default(|login| login.hash.clone()),
         service_account: crate::names::cluster::common(&name),
         container: names::CONTAINER,
         image,

@@ -50,7 +50,7 @@ impl Record {
         };
         // If brokers restart anyway, put all keys in the file, so that none is briefly missing.
         let in_file = before.filter(is_running).map_or(&dynamic, |before| &before.in_file).clone();
-        let mut own = before.map(|before| before.own.clone()).unwrap_or_default();
+        let mut own = before.map_or_default(|before| before.own.clone());
         let mut desired = Map::new();
         for (key, value) in dynamic {
             if in_file.get(&key) == Some(&value) && !own.contains_key(&key) {

@@ -102,8 +102,7 @@ pub(crate) fn authority_status(
     status.config_map = names::trusted(cluster);
     status.name.clone_from(&info.common_name);
     status.not_after = info.not_after.to_string();
-    status.brokers_not_after =
-        certificates.brokers_not_after.map(|at| at.to_string()).unwrap_or_default();
+    status.brokers_not_after = certificates.brokers_not_after.map_or_default(|at| at.to_string());
     status.phase = authority.phase().name().to_owned();
     status.waiting_for.clone_from(&certificates.waiting_for);
     Some(status)

@@ -50,7 +50,7 @@ pub(crate) fn permissions_of(user: &User) -> Permissions {
 
 /// Returns whether the permissions have propagated to all brokers.
 pub(crate) fn has_permissions(user: &User, permissions: &Permissions) -> bool {
-    let conditions = user.status.as_ref().map(|status| &*status.conditions).unwrap_or_default();
+    let conditions = user.status.as_ref().map_or_default(|status| &*status.conditions);
     conditions::is_ready(conditions, user.metadata.generation)
         && permissions_of(user).contains(permissions)
 }
@@ -113,9 +113,9 @@ fn rejection(user: &User, step: Step<'_>) -> Option<Health> {
 
 /// Surfaces the generated User's status on its owner, where administrators look for it.
 fn unready(user: &User) -> Health {
-    let conditions = user.status.as_ref().map(|status| &*status.conditions).unwrap_or_default();
+    let conditions = user.status.as_ref().map_or_default(|status| &*status.conditions);
     let ready = conditions.iter().find(|c| c.type_ == "Ready" && c.status == "False");
-    let cause = ready.map(|ready| format!(": {}", ready.message)).unwrap_or_default();
+    let cause = ready.map_or_default(|ready| format!(": {}", ready.message));
     let text = format!("waiting for User {}{cause}", user.name_any());
     if conditions::is_stalled(conditions) {
         Health::stalled(Reason::Conflict, text)

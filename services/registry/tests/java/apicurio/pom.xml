@@ -32,7 +32,7 @@
     <sourceDirectory>.</sourceDirectory>
     <plugins>
       <plugin>
-        <artifactId>maven-dependency-plugin</artifactId><version>3.8.1</version>
+        <artifactId>maven-dependency-plugin</artifactId><version>3.11.0</version>
         <executions><execution>
           <phase>compile</phase>
           <goals><goal>unpack</goal></goals>

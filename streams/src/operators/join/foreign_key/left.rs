@@ -94,7 +94,7 @@ impl Left {
         let results = context.store(RESULT)?;
         context.stores.restore_key_types(results, &mut key);
         let left = self.table.get(context, Lookup::latest(TABLE, &key))?;
-        let left = left.map(|(value, _)| value).unwrap_or_default();
+        let left = left.map_or_default(|(value, _)| value);
         if hash(&self.value, &left)? != response.subscriber.hash {
             context.count_drop(DropReason::Superseded);
             return Ok(());

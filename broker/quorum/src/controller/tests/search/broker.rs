@@ -20,7 +20,7 @@ impl Known {
     pub(super) fn new(partition: PartitionImage, minimum: usize, before: Option<Self>) -> Self {
         // Proposed additions still count while the proposal is pending.
         let same = |of: &Self| of.partition.partition_epoch == partition.partition_epoch;
-        let counted = before.filter(same).map(|before| before.counted).unwrap_or_default();
+        let counted = before.filter(same).map_or_default(|before| before.counted);
         Self { none_eligible: partition.elr.is_empty(), partition, minimum, counted }
     }
 

@@ -42,7 +42,7 @@ impl Parts {
         for (index, field) in fields.enumerate() {
             let exception = default
                 .get(1..)
-                .and_then(|pairs| pairs.chunks_exact(2).find(|pair| pair[0] == index));
+                .and_then(|pairs| pairs.as_chunks::<2>().0.iter().find(|pair| pair[0] == index));
             let collation =
                 exception.map(|pair| &pair[1]).or(default.first()).or(per_column.get(index));
             field.charset = collation

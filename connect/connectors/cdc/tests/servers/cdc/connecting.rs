@@ -15,8 +15,7 @@ fn problem(db: &Database, pairs: &str) -> String {
         .1
         .validate_live(&db.config(pairs))
         .pop()
-        .map(|(_, problem)| problem)
-        .unwrap_or_default()
+        .map_or_default(|(_, problem)| problem)
 }
 
 fn authenticates_over_tls(engine: Engine) {

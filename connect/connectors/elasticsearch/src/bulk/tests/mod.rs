@@ -5,7 +5,6 @@ mod order;
 mod redelivery;
 mod responses;
 
-use std::convert::Infallible;
 use std::time::{Duration, Instant};
 
 use connect_api::Value;
@@ -46,7 +45,7 @@ fn add_as(operation: Operation, lane: &mut Lane, offset: i64, now: Instant) {
     let item = Item::new(origin, operation, Some(offset as u64 % 3), operation == Operation::Index);
     let Ok(()) = lane.add(item, now, |body| {
         body.extend(format!("{offset}\n").bytes());
-        Ok::<_, Infallible>(())
+        Ok::<_, !>(())
     });
 }
 

@@ -156,7 +156,7 @@ fn to_db_error(error: tokio_postgres::Error) -> DbError {
                 "a date or timestamp is beyond the years -9999 to 9999".to_owned(),
             );
         }
-        let cause = error.source().map(|cause| format!(": {cause}")).unwrap_or_default();
+        let cause = error.source().map_or_default(|cause| format!(": {cause}"));
         return DbError::Retriable(format!("{error}{cause}"));
     };
     let code = server.code().code();

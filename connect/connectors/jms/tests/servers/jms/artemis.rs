@@ -18,10 +18,10 @@ use tempfile::TempDir;
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(60);
 
 const ARTIFACTS: [&str; 4] = [
-    "org.apache.artemis:artemis-server:2.57.0",
-    "org.apache.artemis:artemis-amqp-protocol:2.57.0",
-    "org.apache.artemis:artemis-stomp-protocol:2.57.0",
-    "org.apache.artemis:artemis-jakarta-client:2.57.0",
+    "org.apache.artemis:artemis-server:2.58.0",
+    "org.apache.artemis:artemis-amqp-protocol:2.58.0",
+    "org.apache.artemis:artemis-stomp-protocol:2.58.0",
+    "org.apache.artemis:artemis-jakarta-client:2.58.0",
 ];
 
 pub(crate) struct Artemis {
@@ -109,7 +109,7 @@ impl Artemis {
         stream.set_read_timeout(Some(TIMEOUT))?;
         writeln!(stream, "{command}")?;
         stream.read_to_string(&mut response)?;
-        let log = || self.server.as_ref().map(Server::log).unwrap_or_default();
+        let log = || self.server.as_ref().map_or_default(Server::log);
         Ok(response.strip_suffix("done").with_context(log)?.lines().map(str::to_owned).collect())
     }
 

@@ -11,7 +11,7 @@ use e2e::vltava::{Server, free_address};
 use super::worker::{self, field, number, read, record};
 
 const ARTIFACTS: [&str; 2] =
-    ["org.apache.activemq:activemq-broker:6.2.10", "org.apache.activemq:activemq-amqp:6.2.10"];
+    ["org.apache.activemq:activemq-broker:6.4.1", "org.apache.activemq:activemq-amqp:6.4.1"];
 
 #[tokio::test]
 async fn exchanges_messages_with_openwire_clients() -> Result<()> {
@@ -29,7 +29,7 @@ async fn exchanges_messages_with_openwire_clients() -> Result<()> {
         let mut sink = worker::sink(&config("in")).await?;
         // A topic discards messages until the source has subscribed.
         let sending = async {
-            for offset in 0.. {
+            for offset in 0..=i64::MAX {
                 sink.put(&[record(offset, Value::Int64(7))]).await.unwrap();
                 tokio::time::sleep(Duration::from_millis(200)).await;
             }

@@ -18,7 +18,7 @@ use super::bucket::{Plain, block_on, files_in};
 use super::sink::{check_store, connector, ids_in, open, record};
 use super::source::wait_for_records;
 
-const VERSION: &str = "3.35.0";
+const VERSION: &str = "3.38.0";
 pub(super) const ACCOUNT: &str = "test";
 pub(super) const KEY: &str = "dGVzdA==";
 

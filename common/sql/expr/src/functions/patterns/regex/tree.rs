@@ -130,7 +130,7 @@ impl Node {
 }
 
 fn repetition(regex: &str, min: u8, max: Option<u8>, preference: Option<Preference>) -> String {
-    let max = max.map(|max| max.to_string()).unwrap_or_default();
+    let max = max.map_or_default(|max| max.to_string());
     // This does not change the matching texts, but lets the search for the start stop early.
     let laziness = if preference == Some(Preference::Shortest) { "?" } else { "" };
     format!("(?:{regex}){{{min},{max}}}{laziness}")
