@@ -69,7 +69,7 @@ async fn add_identity_headers(State(slot): SlotState, request: Request, next: Ne
     let Some(safety) = slot.get() else { return response };
     let Some(status) = safety.cluster.quorum.status().await else { return response };
     let headers = response.headers_mut();
-    if let Ok(id) = HeaderValue::from_str(&safety.cluster.id) {
+    if let Ok(id) = HeaderValue::from_bytes(safety.cluster.id.as_bytes()) {
         headers.insert(CLUSTER_ID, id);
     }
     headers.insert(METADATA_OFFSET, status.high_watermark.into());

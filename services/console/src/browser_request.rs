@@ -95,9 +95,9 @@ impl BrowserRequest {
     /// Makes the browser load `url`, which must not come from the request.
     pub(crate) fn redirect_to_url(&self, url: &str) -> Response {
         if self.is_htmx {
-            [("hx-redirect", url)].into_response()
+            [("hx-redirect", url.as_bytes())].into_response()
         } else {
-            (StatusCode::SEE_OTHER, [(header::LOCATION, url)]).into_response()
+            (StatusCode::SEE_OTHER, [(header::LOCATION, url.as_bytes())]).into_response()
         }
     }
 }

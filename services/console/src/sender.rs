@@ -58,7 +58,7 @@ mod tests {
             ("10.0.0.1", "192.0.2.2, unknown", "10.0.0.1"),
         ] {
             let mut headers = HeaderMap::new();
-            headers.insert("x-forwarded-for", forwarded.parse().unwrap());
+            headers.insert("x-forwarded-for", forwarded.as_bytes().try_into().unwrap());
             let sender = Sender::new(peer.parse().unwrap(), &headers, &proxies);
             assert_eq!(sender.address.to_string(), expected, "{forwarded}");
         }

@@ -54,7 +54,8 @@ impl HttpEndpoint {
             if header == AUTHORIZATION || header == credentials_header {
                 return Err(EndpointError::ConfidentialHeader(name.clone()));
             }
-            headers.insert(header, HeaderValue::try_from(value).map_err(|_| invalid(name))?);
+            let value = HeaderValue::from_bytes(value.as_bytes()).map_err(|_| invalid(name))?;
+            headers.insert(header, value);
         }
         let url = UrlTemplate::parse(&spec.url)?;
         Ok(HttpEndpoint { url, headers, credentials_header, has_body })
@@ -66,7 +67,7 @@ impl HttpEndpoint {
     ) -> Result<Box<dyn Backend>, SetupError> {
         let mut headers = self.headers.clone();
         if let Some(credentials) = credentials {
-            let mut value = HeaderValue::try_from(credentials)
+            let mut value = HeaderValue::from_bytes(credentials.as_bytes())
                 .map_err(|_| SetupError::MalformedCredentials("a header value, on one line"))?;
             value.set_sensitive(true);
             headers.insert(&self.credentials_header, value);

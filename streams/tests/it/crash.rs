@@ -1,30 +1,18 @@
 //! Repeated `kill -9` of a worker under load.
 
 use crate::support::{Cluster, wait_for, word_count, words};
+use broker_testing::examples;
 use client::TopicPartition;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
-
-/// Returns the path of an example that cargo built with this test.
-pub(crate) fn example(name: &str) -> PathBuf {
-    let own = std::env::current_exe().unwrap();
-    let target = own.parent().and_then(Path::parent).unwrap();
-    let path = target.join("examples").join(name);
-    assert!(
-        path.exists(),
-        "{} is not built: run `cargo build -p streams --examples`",
-        path.display()
-    );
-    path
-}
 
 fn spawn(bootstrap: &str, state_dir: &Path) -> Child {
     spawn_example("word_count", bootstrap, state_dir)
 }
 
 pub(crate) fn spawn_example(name: &str, bootstrap: &str, state_dir: &Path) -> Child {
-    Command::new(example(name))
+    Command::new(examples::path(name))
         .args([bootstrap, &state_dir.display().to_string()])
         .stdout(Stdio::null())
         .stderr(Stdio::null())
@@ -159,7 +147,7 @@ async fn worker_resumes_once_state_is_writable() {
     // Writes beyond the limit must fail without killing the process.
     let mut child = Command::new("sh")
         .args(["-c", "trap '' XFSZ; exec \"$0\" \"$@\""])
-        .arg(example("word_count"))
+        .arg(examples::path("word_count"))
         .args([cluster.bootstrap(), dir.path().display().to_string()])
         .stdout(Stdio::null())
         .stderr(Stdio::null())

@@ -1,8 +1,8 @@
 //! `examples/custom-app`, which is built as an example of this crate.
 
-use crate::crash::example;
 use crate::reset::{in_time, remove_members};
 use crate::support::Cluster;
+use broker_testing::examples;
 use client::ProducerRecord;
 use std::process::Stdio;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use tokio::io::{AsyncBufReadExt, BufReader};
 use tokio::process::Command;
 
 fn program(cluster: &Cluster, command: &str) -> Command {
-    let mut program = Command::new(example("custom_app"));
+    let mut program = Command::new(examples::path("custom_app"));
     program.args([command, "--application-id=app"]).kill_on_drop(true);
     program.arg(format!("--bootstrap={}", cluster.bootstrap()));
     program

@@ -1,8 +1,9 @@
 //! Workers in a streams group.
 
-use crate::crash::{example, signal};
+use crate::crash::signal;
 use crate::queries;
 use crate::support::{Cluster, wait_for, word_count, word_count_with, words};
+use broker_testing::examples;
 use bytes::Bytes;
 use client::ProducerRecord;
 use std::collections::BTreeMap;
@@ -96,7 +97,7 @@ struct Process(Child);
 
 impl Process {
     fn start(cluster: &Cluster, state_dir: &Path, guarantee: Guarantee) -> Process {
-        let mut command = Command::new(example("word_count"));
+        let mut command = Command::new(examples::path("word_count"));
         command.arg(cluster.bootstrap()).arg(state_dir).arg("group.protocol=streams");
         command.arg(format!("processing.guarantee={guarantee}"));
         Process(command.stdout(Stdio::null()).spawn().unwrap())

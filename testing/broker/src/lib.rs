@@ -3,6 +3,7 @@
 //! It must not depend on those crates. It is only a dev-dependency and panics on errors.
 
 pub mod certificates;
+pub mod examples;
 pub mod protected;
 pub mod routes;
 mod sasl;

@@ -134,13 +134,12 @@ async fn work_queue_example_keeps_an_invalid_job() {
         cluster.create(topic).await;
     }
     write(&client, "jobs", 0, &["twelve".to_owned(), "12".to_owned()]).await;
-    let test = std::env::current_exe().unwrap();
-    let _worker = tokio::process::Command::new(test.with_file_name("../examples/work_queue"))
+    let _worker = tokio::process::Command::new(broker_testing::examples::path("work_queue"))
         .env_clear()
         .env("KAFKA_BOOTSTRAP_SERVERS", &cluster.bootstrap)
         .kill_on_drop(true)
         .spawn()
-        .expect("run `cargo build -p client --examples`");
+        .unwrap();
     assert_eq!(texts(&read(&client, "results", 1).await), ["12 squared is 144"]);
     assert_eq!(texts(&read(&client, "dlq.jobs", 1).await), ["twelve"]);
 }

@@ -46,7 +46,8 @@ impl Http {
         let url = &endpoint.url;
         let mut plain = request.build(&self.client, url).map_err(|error| unusable(&error))?;
         if let Some(Credentials { header }) = &endpoint.credentials {
-            let header = HeaderValue::from_str(header).map_err(|error| unusable(&error))?;
+            let header =
+                HeaderValue::from_bytes(header.as_bytes()).map_err(|error| unusable(&error))?;
             plain = plain.header(AUTHORIZATION, header);
         }
         let unavailable = |why| RegistryError::Unavailable { url: url.clone(), why };

@@ -109,9 +109,9 @@ impl Federation {
                 .await
                 .map_err(|error| format!("cannot read the token in {path}: {error}"))?,
             Location::Url(url) => {
-                let request = headers
-                    .iter()
-                    .fold(self.http.get(url), |request, (name, value)| request.header(name, value));
+                let request = headers.iter().fold(self.http.get(url), |request, (name, value)| {
+                    request.header(name, value.as_bytes())
+                });
                 request.send().await?.error_for_status()?.text().await?
             }
         };

@@ -7,8 +7,8 @@ mod model;
 mod proxy;
 mod step;
 
-use crate::crash::example;
 use crate::support::Cluster;
+use broker_testing::examples;
 use client::{OffsetSpec, TopicPartition};
 use model::{INPUTS, Model, Results};
 use proxy::{Kill, KillPoint, Process, Proxy};
@@ -43,7 +43,7 @@ impl Run {
     }
 
     fn spawn(&self, bootstrap: &str) -> Process {
-        let mut command = Command::new(example("orders"));
+        let mut command = Command::new(examples::path("orders"));
         command.arg(bootstrap).arg(self.dir.path()).arg(self.guarantee.name());
         Process(command.stdout(Stdio::null()).spawn().unwrap())
     }

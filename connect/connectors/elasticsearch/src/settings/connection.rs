@@ -99,7 +99,7 @@ fn authorization(values: &Values) -> Result<Option<HeaderValue>, ConfigProblem> 
         (None, _, None) => return Err(ConfigProblem::invalid(USER, "a password needs a user")),
         (_, None, None) => return Err(ConfigProblem::invalid(PASSWORD, "a user needs a password")),
     };
-    let header = HeaderValue::from_str(&text);
+    let header = HeaderValue::from_bytes(text.as_bytes());
     let mut header =
         header.map_err(|_| ConfigProblem::invalid(API_KEY, "it has a control character"))?;
     header.set_sensitive(true);

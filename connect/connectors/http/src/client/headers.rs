@@ -66,7 +66,20 @@ fn append(headers: &mut HeaderMap, entry: &str) -> Result<(), HeaderError> {
 
 /// Returns a value that `Debug` hides, or `None` if the text has a control character.
 pub(super) fn sensitive(text: &str) -> Option<HeaderValue> {
-    let mut value = HeaderValue::from_str(text).ok()?;
+    let mut value = HeaderValue::from_bytes(text.as_bytes()).ok()?;
     value.set_sensitive(true);
     Some(value)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn accepts_values_that_are_not_ascii() {
+        let mut headers = HeaderMap::new();
+        append(&mut headers, "X-City: Plzeň").unwrap();
+        assert_eq!(headers["x-city"].as_bytes(), "Plzeň".as_bytes());
+        assert!(append(&mut headers, "X-City: a\nb").is_err());
+    }
 }
