@@ -373,12 +373,9 @@ fn report_exit(
                 lines.push(format!("done: all input is processed{totals}"));
             }
             if !is_ephemeral && platform.as_ref().is_some_and(once::has_read_nothing) {
-                // A warning can give the cause, such as an old snapshot, and needs another remedy.
-                lines.push(if warnings.is_empty() {
-                    format!("there was no new input; to start afresh, {rerun}")
-                } else {
-                    "there was no new input".to_owned()
-                });
+                lines.push(format!(
+                    "there was no new input; to process the old input again, {rerun}"
+                ));
             }
             if !problems.is_empty() {
                 lines.extend(data_problems::describe(&problems, &totals, is_ephemeral));

@@ -93,15 +93,16 @@ pub(super) fn is_advisable(desired: &Desired, last: &LastSettings) -> bool {
     !has_archive(desired, last) && can_reread_input(desired)
 }
 
-/// Returns whether file sources write all input of the apps, directly or through other apps.
-/// Otherwise a reset may delete the only copy of that input.
+/// Returns whether all sources read files, and write all input of the apps, directly or through
+/// other apps. Otherwise a reset may delete the only copy of some records.
 fn can_reread_input(desired: &Desired) -> bool {
-    let from_files: BTreeSet<String> = desired
-        .connectors
-        .values()
-        .filter(|source| file::running_source_path(source).is_some_and(|path| path.is_file()))
-        .flat_map(connector::outputs)
-        .collect();
+    let mut from_files = BTreeSet::new();
+    for source in desired.connectors.values().filter(|source| connector::is_source(source)) {
+        if !file::running_source_path(source).is_some_and(|path| path.is_file()) {
+            return false;
+        }
+        from_files.extend(connector::outputs(source));
+    }
     let mut pending_inputs = desired.pending_apps.values().flat_map(|app| &app.topics.inputs);
     if !pending_inputs.all(|topic| from_files.contains(topic)) {
         return false;

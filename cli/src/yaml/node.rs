@@ -127,7 +127,12 @@ impl Node {
 
 impl From<Spanned<Value>> for Node {
     fn from(spanned: Spanned<Value>) -> Self {
-        Self { at: Position::from_location(spanned.referenced), value: spanned.value }
+        let location = match spanned.value {
+            // `long_numbers` reads the digits at this position, also for an alias.
+            Value::Float(_) => spanned.defined,
+            _ => spanned.referenced,
+        };
+        Self { at: Position::from_location(location), value: spanned.value }
     }
 }
 
@@ -174,6 +179,14 @@ impl<'de> Visitor<'de> for ValueVisitor {
 
     fn visit_u64<E>(self, value: u64) -> Result<Value, E> {
         Ok(i64::try_from(value).map_or(Value::Unsigned(value), Value::Integer))
+    }
+
+    fn visit_i128<E>(self, value: i128) -> Result<Value, E> {
+        Ok(Value::Float(value as f64))
+    }
+
+    fn visit_u128<E>(self, value: u128) -> Result<Value, E> {
+        Ok(Value::Float(value as f64))
     }
 
     fn visit_f64<E>(self, value: f64) -> Result<Value, E> {

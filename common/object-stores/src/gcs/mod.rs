@@ -106,7 +106,9 @@ pub(crate) fn builder(
     let builder = GoogleCloudStorageBuilder::new()
         .with_bucket_name(bucket)
         .with_http_connector(Adapter::new(connections, Api::Gcs))
-        .with_retry(http::retries());
+        .with_retry(http::retries())
+        // Not every endpoint has the batch API, and its errors lack the codes of the XML API.
+        .with_disable_bulk_delete(true);
     match endpoint {
         Some(url) => builder.with_base_url(url.as_str().trim_end_matches('/')),
         None => builder,

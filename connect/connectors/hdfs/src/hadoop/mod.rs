@@ -19,6 +19,7 @@ use crate::error::SinkError;
 use crate::protocol::{Request, Response, Steps};
 
 const DIR_PERMISSION: u32 = 0o755;
+const FILE_PERMISSION: u32 = 0o644;
 /// Names that are read within one deadline.
 const PAGE: usize = 1000;
 
@@ -88,7 +89,8 @@ impl Hdfs {
     /// Also creates parent directories.
     pub(crate) async fn create(&self, path: &str, chunks: Vec<Bytes>) -> Result<(), SinkError> {
         self.call(("write", path), DATA_NODE_TIMEOUT, |client, path| async move {
-            write(client.create(&path, WriteOptions::default()).await?, chunks).await
+            let options = WriteOptions::default().permission(FILE_PERMISSION);
+            write(client.create(&path, options).await?, chunks).await
         })
         .await
     }

@@ -90,6 +90,8 @@ fn builder(cluster: &Cluster) -> ClientBuilder {
             if cluster.kerberos.is_some() { "kerberos" } else { "simple" },
         ),
         (random_order.as_str(), "true"),
+        // Permissions do not depend on the files in `hadoop.conf.dir`.
+        ("fs.permissions.umask-mode", "022"),
         // The task retries, and reports the cause in its status.
         ("dfs.client.failover.max.attempts", "6"),
         ("dfs.client.failover.sleep.base.millis", "50"),

@@ -6,7 +6,7 @@ use std::thread;
 use cel::common::ast::{EntryExpr, Expr};
 use cel::{Env, IdedExpr};
 
-use super::Variable;
+use super::{Variable, optional};
 
 const MAX_BYTES: usize = 2_048;
 /// Evaluation is recursive, and runs on the stack of a task.
@@ -14,6 +14,8 @@ pub(super) const MAX_DEPTH: usize = 24;
 const MAX_NESTED_LOOPS: usize = 2;
 /// The parser needs more than 8 MiB at its recursion limit. Untouched pages cost nothing.
 const PARSER_STACK_BYTES: usize = 256 << 20;
+/// The parser's errors have no kinds.
+const PARSER_DEPTH_MESSAGE: &str = "Recursion limit";
 /// The identifiers that name a type or a namespace.
 const BUILT_IN: [&str; 10] =
     ["bool", "bytes", "double", "int", "list", "map", "null_type", "optional", "string", "strings"];
@@ -46,9 +48,11 @@ pub(super) fn compile(
         return Err(CompileError::TooLong);
     }
     let run = || {
-        let root = env.parser().parse(source).map_err(|parse| {
-            CompileError::Syntax(parse.errors.first().map_or(1, |error| error.pos.1.max(1)))
+        let mut root = env.parser().parse(source).map_err(|parse| match parse.errors.first() {
+            Some(error) if error.msg.contains(PARSER_DEPTH_MESSAGE) => CompileError::TooDeep,
+            error => CompileError::Syntax(error.map_or(1, |error| error.pos.1.max(1))),
         })?;
+        optional::guard_operands(&mut root);
         let mut checker = Checker { known, used: BTreeSet::new(), loop_variables: Vec::new() };
         checker.check(&root, 1)?;
         let used = checker.used;

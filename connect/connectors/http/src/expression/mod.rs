@@ -2,6 +2,7 @@
 
 mod check;
 mod json;
+mod optional;
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::{Arc, LazyLock};
@@ -136,6 +137,7 @@ impl Scope {
         let _ =
             context.add_function("first", |This(list): This<Value>| element(&list, <[_]>::first));
         let _ = context.add_function("last", |This(list): This<Value>| element(&list, <[_]>::last));
+        optional::add_functions(&mut context);
         let used = expressions.into_iter().flat_map(|it| &it.variables).copied().collect();
         Self { context, used }
     }
@@ -195,6 +197,7 @@ mod tests {
             ("body.a.first().n + 1", "2"),
             ("body.a.last().n", r#""123456789012345678901""#),
             ("body.c.last().?n", "null"),
+            ("[body.?b.?n, body.c.?n, body.b[?0], body.?a[?0].?n]", "[null,null,null,1]"),
             ("body.?x.y.or(body.?b)", r#""s3cret""#),
             ("body.a.map(it, type(it.n) == int)", "[true,false]"),
             ("{'z': 1.5, 'y': 'a,b'.split(',')}", r#"{"y":["a","b"],"z":1.5}"#),
@@ -215,7 +218,7 @@ mod tests {
             ("body.b - 1", "wrong type"),
             ("body.a.all(x, body.a.all(y, body.a.all(z, true)))", "loops"),
             (&format!("{}1", "1+".repeat(500)), "nested too deeply"),
-            (&format!("{}1", "(".repeat(1_000)), "syntax error"),
+            (&format!("{}1", "(".repeat(1_000)), "nested too deeply"),
             (&" ".repeat(9_999), "exceeds"),
         ] {
             let error = evaluate(source).unwrap_err();
