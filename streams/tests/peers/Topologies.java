@@ -7,6 +7,8 @@ import java.time.Duration;
 import java.util.*;
 import java.util.stream.IntStream;
 import org.apache.kafka.common.serialization.*;
+// By name, because the launcher would otherwise find Serdes.java in this directory.
+import org.apache.kafka.common.serialization.Serdes;
 import org.apache.kafka.common.utils.Bytes;
 import org.apache.kafka.streams.*;
 import org.apache.kafka.streams.kstream.*;
