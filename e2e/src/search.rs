@@ -64,7 +64,7 @@ impl Product {
         ];
         let class = format!("{self:?}");
         let source = MAIN.replace("PRODUCT", name).replace("CLASS", &class);
-        let mut java = install::java(&install::java_program(&class, &source, &artifacts)?);
+        let mut java = install::java_17_program(&class, &source, &artifacts)?;
         java.arg(class).args(settings).arg(format!("path.home={}", home.display()));
         Ok(java)
     }

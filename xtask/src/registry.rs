@@ -17,6 +17,7 @@ pub(crate) fn run() -> Result<()> {
     process::run(
         process::suite("java", &[])
             .env("APICURIO_JAR", peers::apicurio::install()?)
+            .env("APICURIO_JAVA", test_install::jdk_17()?.join("bin/java"))
             .env("FLINK_CLASSPATH", peers::flink::install()?)
             .env("LIBRDKAFKA_PYTHON", peers::python::install_serializers()?),
     )

@@ -250,9 +250,8 @@ fn renamed_input_of_one_line_is_rejected_unless_lines_follow() {
 #[test]
 fn reset_is_not_suggested_if_a_source_cannot_be_read_again() {
     let example = Example::copy("wordcount");
-    let source = example.read("source.yaml").replace("lines", "other");
-    example.write("other.txt", "a\n");
-    example.write("other.yaml", &source.replace("  class:", "  state: stopped\n  class:"));
+    let source = example.read("source.yaml").replace("read-lines", "stopped");
+    example.write("stopped.yaml", &source.replace("  class:", "  state: stopped\n  class:"));
     assert_runs(&example, &[]);
     let (_, stderr) = run(&example, &[]);
     assert!(stderr.contains("no new input") && !stderr.contains("--reset"), "{stderr}");

@@ -70,6 +70,29 @@ pub fn maven(name: &str, project: &str) -> Result<PathBuf> {
 /// Fetches artifacts (`group:artifact:version`) and compiles the Java `source` of `class` against
 /// them; returns the class path.
 pub fn java_program(class: &str, source: &str, artifacts: &[&str]) -> Result<String> {
+    compile_java(Command::new("javac"), class, source, artifacts)
+}
+
+/// Installs JDK 17 and returns its `JAVA_HOME`. Some older servers do not run on a current JDK.
+pub fn jdk_17() -> Result<PathBuf> {
+    Ok(conda("openjdk", "17")?.with_file_name("lib/jvm"))
+}
+
+/// Like [`java_program`] followed by [`java`], with [`jdk_17`].
+pub fn java_17_program(class: &str, source: &str, artifacts: &[&str]) -> Result<Command> {
+    let programs = jdk_17()?.join("bin");
+    let class_path = compile_java(Command::new(programs.join("javac")), class, source, artifacts)?;
+    let mut command = Command::new(programs.join("java"));
+    command.args(java(&class_path).get_args());
+    Ok(command)
+}
+
+fn compile_java(
+    mut javac: Command,
+    class: &str,
+    source: &str,
+    artifacts: &[&str],
+) -> Result<String> {
     let mut dependencies = String::new();
     for artifact in artifacts {
         let parts: Vec<&str> = artifact.split(':').collect();
@@ -87,7 +110,6 @@ pub fn java_program(class: &str, source: &str, artifacts: &[&str]) -> Result<Str
     if !is_current || !classes.join(format!("{class}.class")).is_file() {
         recreate_dir(&classes)?;
         fs::write(&file, source)?;
-        let mut javac = Command::new("javac");
         run(javac.args(["-proc:none", "-cp", &class_path, "-d"]).arg(&classes).arg(&file))?;
     }
     Ok(class_path)

@@ -24,7 +24,9 @@ pub(crate) fn install() -> Result<PathBuf> {
         for file in FILES {
             fs::copy(source.join(file), root.join(file))?;
         }
-        run(command("mvn").current_dir(&root).args(["--batch-mode", "--quiet", "package"]))?;
+        let mut mvn = command("mvn");
+        mvn.env("JAVA_HOME", test_install::jdk_17()?);
+        run(mvn.current_dir(&root).args(["--batch-mode", "--quiet", "package"]))?;
         fs::write(root.join("ready"), content)?;
     }
     Ok(root.join("target/apicurio-1-runner.jar"))

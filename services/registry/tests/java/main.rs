@@ -26,7 +26,7 @@ async fn output(command: &mut Command) -> String {
 
 /// Starts Apicurio on a free port. Returns its process and the URL of its copy of Confluent's API.
 async fn apicurio() -> (Child, String) {
-    let mut command = Command::new("java");
+    let mut command = Command::new(installed("APICURIO_JAVA"));
     command.args(["-XX:TieredStopAtLevel=1", "-Dquarkus.log.console.json=false"]);
     command.args(["-Dquarkus.http.host=127.0.0.1", "-Dquarkus.http.port=0"]);
     command.args(["-jar", &installed("APICURIO_JAR")]);

@@ -29,10 +29,9 @@ pub(super) struct Metastore {
 
 impl Metastore {
     fn start() -> Result<Metastore> {
-        let classes = install::java_program("Metastore", SOURCE, &ARTIFACTS)?;
         let dir = TempDir::new()?;
         let port = free_ports(2)?;
-        let mut java = install::java(&classes);
+        let mut java = install::java_17_program("Metastore", SOURCE, &ARTIFACTS)?;
         java.arg("Metastore").arg(dir.path()).args([port, port + 1].map(|port| port.to_string()));
         let server = Server::start(java, &dir.path().join("log"))?.listens_on(local(port + 1))?;
         Ok(Metastore { _server: server, _dir: dir, address: local(port) })
