@@ -20,6 +20,9 @@ use crate::protocol::{Request, Response, Steps};
 
 const DIR_PERMISSION: u32 = 0o755;
 const FILE_PERMISSION: u32 = 0o644;
+const NO_TICKET: &str = "Kerberos: the NameNode requires a ticket, and the worker has none; check \
+    hdfs.authentication.kerberos, test the login with `kinit -kt KEYTAB PRINCIPAL`, and install \
+    the package libgssapi-krb5-2 (Debian, Ubuntu) or krb5-libs (Red Hat)";
 /// Names that are read within one deadline.
 const PAGE: usize = 1000;
 
@@ -276,7 +279,9 @@ async fn write(mut file: FileWriter, chunks: Vec<Bytes>) -> Result<(), HdfsError
 fn classify_error(error: &HdfsError) -> Result<String, SinkError> {
     let first_line = |text: &str| text.lines().next().unwrap_or_default().to_owned();
     Ok(match error {
-        HdfsError::OperationFailed(reason) if reason.contains("libgssapi") => {
+        HdfsError::OperationFailed(reason) | HdfsError::SASLError(reason)
+            if reason.contains("libgssapi") =>
+        {
             return Err(SinkError::Fatal(
                 "Kerberos for HDFS needs the library libgssapi_krb5.so.2 on the worker's machine; install the package \
                  libgssapi-krb5-2 (Debian, Ubuntu) or krb5-libs (Red Hat), and start the worker again"
@@ -289,6 +294,8 @@ fn classify_error(error: &HdfsError) -> Result<String, SinkError> {
             ));
         }
         HdfsError::GSSAPIError(_, _, reason) => format!("Kerberos: {reason}"),
+        // The library does not report why it has no ticket.
+        HdfsError::NoSASLMechanism => NO_TICKET.to_owned(),
         HdfsError::RPCError(class, reason) | HdfsError::FatalRPCError(class, reason) => {
             format!("{} ({})", first_line(reason), class.rsplit('.').next().unwrap_or_default())
         }
