@@ -355,7 +355,8 @@ fn report_exit(
             let rerun = if is_ephemeral {
                 format!("run: {}", command_line(None))
             } else if reset::is_advisable(desired, &inventory.settings) {
-                format!("run: {}", command_line(Some(RESET_FLAG)))
+                let command = command_line(Some(RESET_FLAG));
+                format!("reset the pipeline, which deletes its topics and output files: {command}")
             } else {
                 "raise the app's processing.stateVersion".to_owned()
             };
@@ -373,9 +374,7 @@ fn report_exit(
                 lines.push(format!("done: all input is processed{totals}"));
             }
             if !is_ephemeral && platform.as_ref().is_some_and(once::has_read_nothing) {
-                lines.push(format!(
-                    "there was no new input; to process the old input again, {rerun}"
-                ));
+                lines.push(format!("there was no new input; to process all input again, {rerun}"));
             }
             if !problems.is_empty() {
                 lines.extend(data_problems::describe(&problems, &totals, is_ephemeral));

@@ -70,7 +70,7 @@ async fn read(backend: &impl Backend, mut output: Output) -> Result<(), CdcError
     if settings.snapshot == SnapshotMode::InitialOnly && !output.needs_snapshot() {
         let warning = "the database was not read, because snapshot.mode is initial_only and the \
                        connector has a stored offset; for a new snapshot, reset its offsets and \
-                       use new topics, app state and sink tables, or deleted rows remain";
+                       use new topics, app state, sink tables and files, or deleted rows remain";
         shared.set_warning(WarningKind::OldSnapshot, Some(warning.to_owned()));
     }
     let mut retries = 0_u32;

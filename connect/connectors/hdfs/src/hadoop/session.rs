@@ -90,6 +90,9 @@ fn builder(cluster: &Cluster) -> ClientBuilder {
             if cluster.kerberos.is_some() { "kerberos" } else { "simple" },
         ),
         (random_order.as_str(), "true"),
+        // Accept the principal that the NameNode advertises, because variables are not expanded.
+        ("dfs.namenode.kerberos.principal", ""),
+        ("dfs.namenode.kerberos.principal.pattern", "*"),
         // Permissions do not depend on the files in `hadoop.conf.dir`.
         ("fs.permissions.umask-mode", "022"),
         // The task retries, and reports the cause in its status.

@@ -198,6 +198,7 @@ mod tests {
             ("body.a.last().n", r#""123456789012345678901""#),
             ("body.c.last().?n", "null"),
             ("[body.?b.?n, body.c.?n, body.b[?0], body.?a[?0].?n]", "[null,null,null,1]"),
+            ("[{'n': null}.?n[0], body.?a[0].n]", "[null,1]"),
             ("body.?x.y.or(body.?b)", r#""s3cret""#),
             ("body.a.map(it, type(it.n) == int)", "[true,false]"),
             ("{'z': 1.5, 'y': 'a,b'.split(',')}", r#"{"y":["a","b"],"z":1.5}"#),

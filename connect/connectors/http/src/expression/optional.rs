@@ -6,7 +6,7 @@
 use std::mem;
 use std::sync::Arc;
 
-use cel::common::ast::operators::{OPT_INDEX, OPT_SELECT};
+use cel::common::ast::operators::{INDEX, OPT_INDEX, OPT_SELECT};
 use cel::common::ast::{CallExpr, EntryExpr, Expr};
 use cel::objects::OptionalValue;
 use cel::{Context, ExecutionError, IdedExpr, Value};
@@ -40,15 +40,27 @@ pub(super) fn guard_operands(node: &mut IdedExpr) {
 }
 
 fn guard_call(call: &mut CallExpr) {
+    let has_optional_operand = call.args.first().is_some_and(is_optional);
     call.target.as_deref_mut().into_iter().chain(&mut call.args).for_each(guard_operands);
     let guard = match call.func_name.as_str() {
         OPT_SELECT => IF_MAP,
         OPT_INDEX => IF_COLLECTION,
+        INDEX if has_optional_operand => IF_COLLECTION,
         _ => return,
     };
     if let Some(operand) = call.args.first_mut() {
         let args = vec![IdedExpr { id: operand.id, expr: mem::take(&mut operand.expr) }];
         operand.expr = Expr::Call(CallExpr { func_name: guard.to_owned(), target: None, args });
+    }
+}
+
+/// Returns whether `node` is an optional selection, or continues one.
+fn is_optional(node: &IdedExpr) -> bool {
+    match &node.expr {
+        Expr::Select(select) => is_optional(&select.operand),
+        Expr::Call(call) if call.func_name == INDEX => call.args.first().is_some_and(is_optional),
+        Expr::Call(call) => [OPT_INDEX, OPT_SELECT].contains(&call.func_name.as_str()),
+        _ => false,
     }
 }
 
