@@ -1,7 +1,7 @@
 //! Apicurio Registry, built in the cache from the Maven project in `registry/tests/java/apicurio`.
 
 use std::fs;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use anyhow::Result;
 
@@ -9,6 +9,7 @@ use crate::process::{command, run};
 use crate::workspace;
 
 const FILES: [&str; 2] = ["pom.xml", "NoDynamicConfig.java"];
+const SYSTEM_TRUST_STORE: &str = "/etc/ssl/certs/java/cacerts";
 
 /// Builds the server, cached by project content, and returns its executable jar.
 pub(crate) fn install() -> Result<PathBuf> {
@@ -24,8 +25,13 @@ pub(crate) fn install() -> Result<PathBuf> {
         for file in FILES {
             fs::copy(source.join(file), root.join(file))?;
         }
-        let mut mvn = command("mvn");
+        // The plugin of Quarkus 2.7 needs classes that later versions of Maven lack.
+        let mut mvn = command(test_install::conda("maven", "3.8")?.join("mvn"));
         mvn.env("JAVA_HOME", test_install::jdk_17()?);
+        // That JDK's own trust store lacks the authorities that were added to this machine.
+        if Path::new(SYSTEM_TRUST_STORE).is_file() {
+            mvn.arg(format!("-Djavax.net.ssl.trustStore={SYSTEM_TRUST_STORE}"));
+        }
         run(mvn.current_dir(&root).args(["--batch-mode", "--quiet", "package"]))?;
         fs::write(root.join("ready"), content)?;
     }
