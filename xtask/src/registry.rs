@@ -9,6 +9,7 @@ use crate::{peers, process};
 const TOOLS: &[Tool] = &[
     packages::JDK,
     packages::MAVEN,
+    packages::MICROMAMBA,
     Tool::debian("python3", "python3", "generating pairs of schemas"),
 ];
 
