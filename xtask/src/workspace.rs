@@ -60,6 +60,7 @@ const OPTIONAL_DIRS: &[&str] = &[
     "operator",
     "services/registry",
     "services/rest-proxy",
+    "services/sql",
     "streams/formats",
     "streams/incremental",
     "streams/sql",

@@ -1,0 +1,3 @@
+//! Conversion between records and SQL rows.
+
+#![doc(hidden)]

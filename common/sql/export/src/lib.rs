@@ -1,0 +1,3 @@
+//! Writes the rows of a query as CSV or JSON.
+
+#![doc(hidden)]

@@ -1,0 +1,3 @@
+//! Reads the rows of topics for a query.
+
+#![doc(hidden)]

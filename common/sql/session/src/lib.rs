@@ -1,0 +1,3 @@
+//! Runs a user's SQL statements against a cluster.
+
+#![doc(hidden)]

@@ -1,0 +1,3 @@
+//! PostgreSQL's system catalogs, as views of a user's topics.
+
+#![doc(hidden)]

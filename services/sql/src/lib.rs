@@ -1,0 +1,3 @@
+//! A read-only PostgreSQL endpoint for topics and views.
+
+#![doc(hidden)]
