@@ -144,23 +144,10 @@ fn csv_line(partition: i32, Match { record, key, value }: Match) -> String {
     )
 }
 
-/// Quotes a cell, and inserts an apostrophe wherever a spreadsheet could start a formula. A
-/// spreadsheet that expects another separator ignores the quotes, so a cell may also start after a
-/// semicolon, a tab or a line break.
 fn csv_cell(text: &str) -> String {
-    let mut cell = String::from('"');
-    let mut at_start = true;
-    for c in text.chars() {
-        match c {
-            '=' | '+' | '-' | '@' | '＝' | '＋' | '－' | '＠' if at_start => cell.push('\''),
-            '"' => cell.push('"'),
-            _ => {}
-        }
-        cell.push(c);
-        let is_ignored = c.is_whitespace() || c.is_control() || c == '"';
-        at_start = matches!(c, ';' | '\t' | '\r' | '\n') || (at_start && is_ignored);
-    }
-    cell + "\""
+    let mut cell = String::new();
+    spreadsheet::write_text_cell(text, &mut cell);
+    cell
 }
 
 fn json_line(partition: i32, Match { record, key, value }: Match) -> String {
@@ -193,21 +180,4 @@ fn headers(record: &Record) -> Value {
         json!({ "name": &**name, "format": format, "value": value.as_ref().map(|_| text) })
     });
     headers.collect()
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn csv_cells_never_start_a_formula() {
-        for (text, cell) in [
-            ("=1+1", "\"'=1+1\""),
-            (" \t@SUM(A1)", "\" \t'@SUM(A1)\""),
-            ("a;=1\n-2", "\"a;'=1\n'-2\""),
-            ("a-b,\"c\"", "\"a-b,\"\"c\"\"\""),
-        ] {
-            assert_eq!(csv_cell(text), cell);
-        }
-    }
 }
