@@ -28,3 +28,4 @@ mod syntax;
 pub use plan::Plan;
 pub use program::{Program, Query};
 pub use relation::{Catalog, Relation};
+pub use syntax::limits::{STACK_BYTES, assume_large_stack};

@@ -25,8 +25,18 @@ pub trait Catalog {
 pub struct Relation {
     pub name: String,
     pub columns: Vec<Field>,
+    /// The number of last columns that `*`, column aliases and `NATURAL` joins omit. A statement can
+    /// still name them.
+    pub hidden_columns: usize,
     pub definition: Definition,
     pub location: Option<Location>,
+}
+
+impl Relation {
+    /// Returns the columns of `*`.
+    pub fn visible_columns(&self) -> &[Field] {
+        &self.columns[..self.columns.len().saturating_sub(self.hidden_columns)]
+    }
 }
 
 #[derive(Clone, Debug, PartialEq)]
@@ -34,6 +44,8 @@ pub enum Definition {
     Source(Source),
     /// A materialized view. Plain views and common table expressions are inlined instead.
     View(View),
+    /// A table of `pg_catalog` or `information_schema`. Only ad-hoc queries read one.
+    System,
 }
 
 /// A relation whose rows come from a topic.

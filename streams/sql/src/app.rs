@@ -53,7 +53,9 @@ impl App {
 pub(crate) fn source_of(relation: &Relation) -> Result<&Source> {
     match &relation.definition {
         Definition::Source(source) => Ok(source),
-        Definition::View(_) => Err(Error::internal("a view is planned as a source")),
+        Definition::View(_) | Definition::System => {
+            Err(Error::internal("a relation without a topic is planned as a source"))
+        }
     }
 }
 

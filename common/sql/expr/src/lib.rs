@@ -20,6 +20,7 @@ mod eval;
 mod expr;
 mod function;
 mod functions;
+pub mod quote;
 mod table;
 pub mod user;
 pub mod window;

@@ -285,6 +285,6 @@ pub(super) fn plan_column(plan: &Plan, position: usize) -> Column {
 fn primary_key(relation: &Relation) -> Option<&[usize]> {
     match &relation.definition {
         Definition::Source(Source { primary_key, .. }) => primary_key.as_deref(),
-        Definition::View(_) => None,
+        Definition::View(_) | Definition::System => None,
     }
 }

@@ -95,6 +95,7 @@ fn is_event_time(mut plan: &Plan, mut column: usize) -> bool {
         let origin = match &plan.node {
             Node::Scan { relation, columns } => match &relation.definition {
                 Definition::View(view) => Some((&view.plan, columns[column])),
+                Definition::System => None,
                 Definition::Source(source) => {
                     let is_declared =
                         source.watermark.is_some_and(|it| it.column == columns[column]);

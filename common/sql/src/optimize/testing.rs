@@ -37,6 +37,7 @@ pub(crate) fn scan(name: &str) -> Plan {
     Plan::scan(Arc::new(Relation {
         name: name.to_owned(),
         columns: ["a", "b", "c"].map(|name| Field::new(name, Type::Int8)).into(),
+        hidden_columns: 0,
         definition: Definition::Source(source),
         location: None,
     }))

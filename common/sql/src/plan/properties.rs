@@ -387,6 +387,7 @@ impl Analysis {
                 }
                 result
             }
+            Definition::System => Properties::unknown(relation.columns.len()),
             Definition::View(view) => {
                 if let Some(known) = self.views.get(&relation.name) {
                     return known.clone();

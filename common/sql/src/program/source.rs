@@ -318,6 +318,7 @@ impl Draft {
         Ok(Relation {
             name: name.text.clone(),
             columns: self.columns,
+            hidden_columns: 0,
             definition: Definition::Source(self.source),
             location: name.location,
         })

@@ -39,7 +39,13 @@ impl Catalog for Topics {
             inferred_value: None,
         };
         let definition = Definition::Source(source);
-        Ok(Some(Relation { name: name.to_owned(), columns, definition, location: None }))
+        Ok(Some(Relation {
+            name: name.to_owned(),
+            columns,
+            hidden_columns: 0,
+            definition,
+            location: None,
+        }))
     }
 
     fn function(&self, _: &str) -> Option<Arc<UserFunction>> {

@@ -97,6 +97,7 @@ impl Compiler<'_> {
         Ok(Arc::new(Relation {
             name: name.text.clone(),
             columns: plan.columns.clone(),
+            hidden_columns: 0,
             definition: Definition::View(View { plan, emits_on_close }),
             location: name.location,
         }))

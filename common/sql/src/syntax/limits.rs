@@ -4,6 +4,7 @@
 //! fits in a stack of 2 MiB without optimization. A chain such as `a + b + c` counts as well as
 //! nesting does, because it becomes a tree of the same depth.
 
+use std::cell::Cell;
 use std::{panic, thread};
 
 use sql_types::{Error, Result, SqlState};
@@ -34,14 +35,28 @@ pub(crate) const MAX_QUERY_CHAIN: usize = 128;
 /// `sqlparser` counts a query, and the relation or expression that contains the next one.
 pub(super) const PARSER_RECURSION_LIMIT: usize = 2 * (MAX_QUERY_DEPTH + 1);
 
-const PARSER_STACK_BYTES: usize = 32 << 20;
+/// The stack that parsing needs. Without optimization, the frames of `sqlparser` are so large that a
+/// few levels of subqueries can overflow the stack of an ordinary thread.
+pub const STACK_BYTES: usize = 32 << 20;
 
-/// Runs `parse` on a dedicated thread. Without optimization, the frames of `sqlparser` are so large
-/// that a few levels of subqueries can overflow the stack of an ordinary thread.
+thread_local! {
+    static HAS_LARGE_STACK: Cell<bool> = const { Cell::new(false) };
+}
+
+/// Declares that the current thread has a stack of [`STACK_BYTES`], so that it can parse statements
+/// without starting another thread.
+pub fn assume_large_stack() {
+    HAS_LARGE_STACK.set(true);
+}
+
+/// Runs `parse` on a thread with a stack of [`STACK_BYTES`].
 pub(super) fn with_parser_stack<T: Send>(parse: impl FnOnce() -> Result<T> + Send) -> Result<T> {
+    if HAS_LARGE_STACK.get() {
+        return parse();
+    }
     thread::scope(|scope| {
         let builder = thread::Builder::new().name("sql-parser".to_owned());
-        match builder.stack_size(PARSER_STACK_BYTES).spawn_scoped(scope, parse) {
+        match builder.stack_size(STACK_BYTES).spawn_scoped(scope, parse) {
             Ok(thread) => thread.join().unwrap_or_else(|payload| panic::resume_unwind(payload)),
             Err(error) => {
                 let message = format!("cannot start the thread of the SQL parser: {error}");

@@ -42,6 +42,15 @@ pub enum Datum {
     Jsonb(Jsonb),
     Array(Arc<[Datum]>),
     Record(Arc<[Datum]>),
+    /// A [`Type::Reg`](crate::Type::Reg). It is compared by its OID, and written as its name.
+    Reg(Arc<Object>),
+}
+
+/// An object of the system catalog.
+#[derive(Debug)]
+pub struct Object {
+    pub oid: u32,
+    pub name: String,
 }
 
 // Batches and state consist of datums, so their size decides how much fits in the CPU's caches.
@@ -82,6 +91,7 @@ impl Datum {
                 let mut orderings = pairs.map(|(left, right)| left.sql_cmp(right));
                 orderings.find(|ordering| ordering.is_ne()).unwrap_or(left.len().cmp(&right.len()))
             }
+            (Self::Reg(left), Self::Reg(right)) => left.oid.cmp(&right.oid),
             // The planner casts both operands to one type, so one of them is null.
             _ => self.is_null().cmp(&other.is_null()),
         }
@@ -95,6 +105,24 @@ impl Datum {
             Self::Int4(value) => Ok(i64::from(*value)),
             Self::Int8(value) => Ok(*value),
             _ => Err(unexpected_type("an integer")),
+        }
+    }
+
+    /// Returns a value of type `oid`.
+    pub fn oid(oid: u32) -> Self {
+        Self::Int8(oid.into())
+    }
+
+    /// Returns a value of a type such as `regclass`.
+    pub fn object(oid: u32, name: impl Into<String>) -> Self {
+        Self::Reg(Arc::new(Object { oid, name: name.into() }))
+    }
+
+    /// Returns an `oid`, or the OID of a type such as `regclass`.
+    pub fn as_oid(&self) -> Result<u32> {
+        match self {
+            Self::Reg(object) => Ok(object.oid),
+            _ => self.as_int8()?.try_into().map_err(|_| unexpected_type("an oid")),
         }
     }
 
@@ -123,6 +151,7 @@ impl Datum {
             Self::Numeric(value) => value.heap_size(),
             Self::Text(text) if text.is_heap_allocated() => text.len(),
             Self::Char(text) => text.len(),
+            Self::Reg(object) => size_of::<Object>() + object.name.len(),
             Self::Bytea(bytes) => bytes.len(),
             Self::Jsonb(value) => value.heap_size(),
             Self::Array(items) | Self::Record(items) => {
@@ -255,6 +284,7 @@ impl Hash for Datum {
             Self::Uuid(value) => value.hash(state),
             Self::Jsonb(value) => value.hash(state),
             Self::Array(items) | Self::Record(items) => items.hash(state),
+            Self::Reg(object) => object.oid.hash(state),
         }
     }
 }

@@ -83,6 +83,13 @@ impl Error {
         self
     }
 
+    /// Maps the location, such as from a statement to the text that contains it.
+    #[must_use]
+    pub fn relocated(mut self, relocate: impl FnOnce(Location) -> Location) -> Self {
+        self.0.location = self.0.location.map(relocate);
+        self
+    }
+
     pub fn state(&self) -> SqlState {
         self.0.state
     }
@@ -138,6 +145,8 @@ macro_rules! states {
 }
 
 states! {
+    ConnectionFailure = "08006",
+    ProtocolViolation = "08P01",
     FeatureNotSupported = "0A000",
     CardinalityViolation = "21000",
     DataException = "22000",
@@ -165,11 +174,25 @@ states! {
     InvalidEscapeSequence = "22025",
     ArraySubscriptError = "2202E",
     InvalidTextRepresentation = "22P02",
+    InvalidBinaryRepresentation = "22P03",
     UntranslatableCharacter = "22P05",
     NotNullViolation = "23502",
+    ActiveSqlTransaction = "25001",
+    ReadOnlySqlTransaction = "25006",
+    NoActiveSqlTransaction = "25P01",
+    InFailedSqlTransaction = "25P02",
+    IdleInTransactionSessionTimeout = "25P03",
+    InvalidSqlStatementName = "26000",
+    InvalidAuthorizationSpecification = "28000",
+    InvalidPassword = "28P01",
+    InvalidCursorName = "34000",
     ExternalRoutineException = "38000",
+    InvalidSavepointSpecification = "3B001",
+    InvalidCatalogName = "3D000",
     InvalidSchemaName = "3F000",
+    InsufficientPrivilege = "42501",
     SyntaxError = "42601",
+    InvalidName = "42602",
     NameTooLong = "42622",
     DuplicateColumn = "42701",
     AmbiguousColumn = "42702",
@@ -184,19 +207,32 @@ states! {
     CannotCoerce = "42846",
     UndefinedFunction = "42883",
     UndefinedTable = "42P01",
+    UndefinedParameter = "42P02",
+    DuplicateCursor = "42P03",
+    DuplicatePreparedStatement = "42P05",
     DuplicateTable = "42P07",
+    AmbiguousParameter = "42P08",
     AmbiguousAlias = "42P09",
     InvalidColumnReference = "42P10",
     InvalidTableDefinition = "42P16",
     InvalidObjectDefinition = "42P17",
     IndeterminateDatatype = "42P18",
+    InvalidRecursion = "42P19",
     WindowingError = "42P20",
     OutOfMemory = "53200",
+    TooManyConnections = "53300",
+    ConfigurationLimitExceeded = "53400",
     ProgramLimitExceeded = "54000",
     StatementTooComplex = "54001",
     TooManyColumns = "54011",
     TooManyArguments = "54023",
+    ObjectNotInPrerequisiteState = "55000",
+    CantChangeRuntimeParam = "55P02",
+    QueryCanceled = "57014",
+    AdminShutdown = "57P01",
+    CannotConnectNow = "57P03",
     IoError = "58030",
+    SnapshotTooOld = "72000",
     InternalError = "XX000",
     DataCorrupted = "XX001",
 }

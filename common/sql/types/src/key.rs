@@ -68,6 +68,7 @@ pub fn encode(value: &Datum, order: Order, out: &mut Vec<u8>) {
             out.extend_from_slice(&(interval.span() ^ i128::MIN).to_be_bytes());
         }
         Datum::Uuid(uuid) => out.extend_from_slice(&uuid.0),
+        Datum::Reg(object) => encode_integer(i64::from(object.oid), out),
         Datum::Jsonb(value) => value.encode_key(out),
         Datum::Array(items) | Datum::Record(items) => {
             for item in items.iter() {

@@ -22,6 +22,7 @@ pub mod float;
 pub mod jsonb;
 pub mod key;
 pub mod numeric;
+mod oid;
 mod order;
 pub mod row;
 #[cfg(test)]
@@ -31,10 +32,10 @@ mod ty;
 mod uuid;
 
 pub use datetime::{Date, Interval, Time, Timestamp, Zone};
-pub use datum::{Datum, MAX_VALUE_BYTES, Text};
+pub use datum::{Datum, MAX_VALUE_BYTES, Object, Text};
 pub use error::{Error, Location, Result, SqlState};
 pub use jsonb::Jsonb;
 pub use numeric::Numeric;
 pub use order::Order;
-pub use ty::{Field, Modifier, Type};
+pub use ty::{Field, Modifier, ObjectKind, Type};
 pub use uuid::Uuid;

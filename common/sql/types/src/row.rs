@@ -57,6 +57,7 @@ mod tag {
     pub(super) const JSONB: u8 = 22;
     pub(super) const ARRAY: u8 = 23;
     pub(super) const RECORD: u8 = 24;
+    pub(super) const REG: u8 = 25;
 }
 
 /// Appends `value`.
@@ -93,6 +94,9 @@ pub fn encode(value: &Datum, out: &mut Vec<u8>) {
         Datum::Jsonb(value) => writer.tag(tag::JSONB).bytes(value.to_string().as_bytes()),
         Datum::Array(items) => writer.tag(tag::ARRAY).items(items),
         Datum::Record(items) => writer.tag(tag::RECORD).items(items),
+        Datum::Reg(object) => {
+            writer.tag(tag::REG).signed(i64::from(object.oid)).bytes(object.name.as_bytes())
+        }
     };
 }
 
@@ -198,6 +202,7 @@ impl<'a> Reader<'a, '_> {
             tag::JSONB => Datum::Jsonb(Jsonb::parse(self.text()?).ok()?),
             tag::ARRAY => Datum::Array(self.items(depth)?),
             tag::RECORD => Datum::Record(self.items(depth)?),
+            tag::REG => Datum::object(self.signed()?.try_into().ok()?, self.text()?),
             _ => return None,
         })
     }

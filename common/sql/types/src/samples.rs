@@ -69,6 +69,7 @@ pub(crate) fn value(rng: &mut Rng, ty: &Type) -> Datum {
         Type::Record(fields) => {
             Datum::Record(fields.iter().map(|field| value(rng, &field.ty)).collect())
         }
+        _ => panic!("type {ty} has no samples"),
     }
 }
 

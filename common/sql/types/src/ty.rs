@@ -31,6 +31,32 @@ pub enum Type {
     /// An array with one dimension, whose first index is 1. Its elements are not arrays.
     Array(Arc<Type>),
     Record(Arc<[Field]>),
+
+    // The remaining types exist for the system catalog, and only ad-hoc queries have them.
+    /// An object identifier. Its values are those of [`Type::Int8`] that fit a `u32`.
+    Oid,
+    /// An object identifier that is written as a name, such as `regclass`.
+    Reg(ObjectKind),
+    /// An identifier. Has the values of [`Type::Text`].
+    Name,
+    /// `"char"`. Has the values of [`Type::Text`] with at most one ASCII character.
+    InternalChar,
+    /// Has the values of [`Type::Text`] that are valid JSON.
+    Json,
+    /// A list whose first index is 0. Its value is its text, such as `1 2`.
+    Int2Vector,
+    /// As [`Type::Int2Vector`], with elements of [`Type::Oid`].
+    OidVector,
+}
+
+/// The kind of object that a [`Type::Reg`] identifies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
+pub enum ObjectKind {
+    Relation,
+    Type,
+    Function,
+    Schema,
+    Role,
 }
 
 /// A constraint that a cast applies to a value, or to the elements of an array.
@@ -72,6 +98,26 @@ impl Type {
         }
     }
 
+    /// Returns the type of the elements of an `int2vector` or an `oidvector`.
+    pub fn vector_element(&self) -> Option<&'static Self> {
+        match self {
+            Self::Int2Vector => Some(&Self::Int2),
+            Self::OidVector => Some(&Self::Oid),
+            _ => None,
+        }
+    }
+
+    /// Returns whether sources and views can have the type.
+    pub fn is_storable(&self) -> bool {
+        match self {
+            Self::Oid | Self::Reg(_) | Self::Name | Self::InternalChar | Self::Json => false,
+            Self::Int2Vector | Self::OidVector => false,
+            Self::Array(element) => element.is_storable(),
+            Self::Record(fields) => fields.iter().all(|field| field.ty.is_storable()),
+            _ => true,
+        }
+    }
+
     /// Returns whether equal values are always identical. `1.0` and `1.00` are only equal.
     pub fn has_unique_representation(&self) -> bool {
         match self {
@@ -109,6 +155,13 @@ impl fmt::Display for Type {
             Self::Jsonb => "jsonb",
             Self::Array(element) => return write!(f, "{element}[]"),
             Self::Record(_) => "record",
+            Self::InternalChar => "\"char\"",
+            Self::Oid
+            | Self::Reg(_)
+            | Self::Name
+            | Self::Json
+            | Self::Int2Vector
+            | Self::OidVector => return f.write_str(&self.catalog_name()),
         })
     }
 }

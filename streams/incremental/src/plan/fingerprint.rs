@@ -57,6 +57,7 @@ impl Fingerprints {
         match node {
             Node::Scan { relation, columns } => match &relation.definition {
                 Definition::Source(source) => source_text(relation, source, columns),
+                Definition::System => format!("system {} {columns:?}", relation.name),
                 Definition::View(view) => {
                     format!("view {} {columns:?}", self.view(&relation.name, view))
                 }

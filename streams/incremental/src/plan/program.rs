@@ -24,6 +24,7 @@ pub(super) fn plan(program: &Program, options: Options) -> Result<Dataflow> {
                     }
                 }
             }
+            Definition::System => return Err(Error::internal("an app reads a system table")),
             Definition::View(view) => {
                 let plan = |planner: &mut Planner| plan_view(planner, view);
                 let stream = planner.scoped(&relation.name, view.emits_on_close, plan);

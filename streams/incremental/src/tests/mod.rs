@@ -179,7 +179,7 @@ impl Harness {
 fn definition(relation: &Relation) -> &Source {
     match &relation.definition {
         Definition::Source(source) => source,
-        Definition::View(_) => panic!("{} is a view", relation.name),
+        _ => panic!("{} is not a source", relation.name),
     }
 }
 

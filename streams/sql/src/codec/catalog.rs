@@ -159,7 +159,7 @@ fn describe(name: &str, key: Option<&Latest>, value: &Latest) -> Relation {
         inferred_value,
     };
     let definition = Definition::Source(source);
-    Relation { name: name.to_owned(), columns, definition, location: None }
+    Relation { name: name.to_owned(), columns, hidden_columns: 0, definition, location: None }
 }
 
 fn inferred(latest: &Latest, columns: &[(Field, Origin)]) -> Inferred {

@@ -10,6 +10,7 @@ pub(super) enum Category {
     Array,
     Boolean,
     DateTime,
+    Internal,
     Number,
     /// Records and polymorphic parameters.
     Pseudo,
@@ -26,11 +27,13 @@ impl Category {
             Type::Bool => Self::Boolean,
             Type::Int2 | Type::Int4 | Type::Int8 => Self::Number,
             Type::Float4 | Type::Float8 | Type::Numeric => Self::Number,
-            Type::Text | Type::Varchar | Type::Char => Self::String,
+            Type::Oid | Type::Reg(_) => Self::Number,
+            Type::Text | Type::Varchar | Type::Char | Type::Name => Self::String,
             Type::Date | Type::Time | Type::Timestamp | Type::TimestampTz => Self::DateTime,
             Type::Interval => Self::Timespan,
-            Type::Bytea | Type::Uuid | Type::Jsonb => Self::Other,
-            Type::Array(_) => Self::Array,
+            Type::Bytea | Type::Uuid | Type::Jsonb | Type::Json => Self::Other,
+            Type::InternalChar => Self::Internal,
+            Type::Array(_) | Type::Int2Vector | Type::OidVector => Self::Array,
             Type::Record(_) => Self::Pseudo,
         }
     }
@@ -38,7 +41,10 @@ impl Category {
 
 /// Returns whether a type is preferred within its category.
 pub(super) fn is_preferred(ty: &Type) -> bool {
-    matches!(ty, Type::Bool | Type::Float8 | Type::Text | Type::TimestampTz | Type::Interval)
+    matches!(
+        ty,
+        Type::Bool | Type::Float8 | Type::Oid | Type::Text | Type::TimestampTz | Type::Interval
+    )
 }
 
 pub(super) fn can_coerce(from: &Type, to: &Type, allowed: CastContext) -> bool {

@@ -5,6 +5,7 @@
 
 mod array;
 pub mod bytea;
+pub mod catalog;
 mod record;
 #[cfg(test)]
 mod tests;
@@ -17,9 +18,11 @@ use crate::{
 };
 
 /// Parses a value of type `ty`. `zone` applies to a `timestamptz` that does not state its own.
+///
+/// A type such as `regclass` accepts only a number here, because a name needs the catalog.
 pub fn parse(text: &str, ty: &Type, zone: &Zone) -> Result<Datum> {
     Ok(match ty {
-        Type::Unknown | Type::Text | Type::Varchar => Datum::from(reject_nul(text)?),
+        Type::Unknown | Type::Text | Type::Varchar | Type::Name => Datum::from(reject_nul(text)?),
         Type::Char => Datum::Char(reject_nul(text)?.into()),
         Type::Bool => Datum::Bool(parse_bool(text)?),
         Type::Int2 => Datum::Int2(parse_integer(text, ty)?),
@@ -38,6 +41,12 @@ pub fn parse(text: &str, ty: &Type, zone: &Zone) -> Result<Datum> {
         Type::Jsonb => Datum::Jsonb(Jsonb::parse(text)?),
         Type::Array(element) => array::parse(text, element, zone)?,
         Type::Record(fields) => record::parse(text, fields, zone)?,
+        Type::Oid => Datum::oid(catalog::parse_oid(text)?),
+        Type::Reg(_) => catalog::unnamed_object(catalog::parse_oid(text)?),
+        Type::InternalChar => catalog::parse_char(text)?,
+        Type::Json => Jsonb::parse(text).map(|_| Datum::from(text))?,
+        Type::Int2Vector => catalog::parse_vector(text, &Type::Int2)?,
+        Type::OidVector => catalog::parse_vector(text, &Type::Oid)?,
     })
 }
 
@@ -54,6 +63,7 @@ pub fn write(value: &Datum, zone: &Zone, out: &mut String) -> Result<()> {
         Datum::Numeric(value) => display(value, out)?,
         Datum::Text(text) => out.push_str(text),
         Datum::Char(text) => out.push_str(text),
+        Datum::Reg(object) => out.push_str(&object.name),
         Datum::Bytea(bytes) => bytea::write(bytes, out),
         Datum::Date(value) => display(value, out)?,
         Datum::Time(value) => display(value, out)?,

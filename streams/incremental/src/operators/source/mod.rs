@@ -190,7 +190,13 @@ fn with_stamp(relation: &Relation, source: &Source) -> Relation {
     columns.push(Field::new("_partition", Type::Int4));
     columns.push(Field::new("_timestamp", Type::TimestampTz));
     let name = relation.name.clone();
-    Relation { name, columns, definition: Definition::Source(source), location: relation.location }
+    Relation {
+        name,
+        columns,
+        hidden_columns: 0,
+        definition: Definition::Source(source),
+        location: relation.location,
+    }
 }
 
 /// Returns the columns that [`with_stamp`] adds.

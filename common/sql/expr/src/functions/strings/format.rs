@@ -2,8 +2,9 @@
 
 use sql_types::{Datum, Error, Result, SqlState, Type, Zone, text};
 
-use super::{Builder, quote};
+use super::Builder;
 use crate::Args;
+use crate::quote;
 
 pub(super) fn format(args: Args<'_>) -> Result<Datum> {
     if args[0].is_null() {

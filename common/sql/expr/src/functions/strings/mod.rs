@@ -3,7 +3,6 @@
 mod builder;
 mod case;
 mod format;
-mod quote;
 mod slice;
 mod split;
 #[cfg(test)]
@@ -20,6 +19,7 @@ pub(super) use self::case::{to_lower, to_upper};
 use self::slice::Side;
 pub(super) use self::slice::{clamp_count, int4, overlay_bounds, substr_range};
 use super::{BOOL, CHAR, INT4, INT8, TEXT, array_of};
+use crate::quote;
 use crate::table::Category;
 use crate::{Args, Param, Rows, cast};
 
