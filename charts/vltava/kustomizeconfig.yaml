@@ -37,6 +37,7 @@ nameReference:
     group: vltava.dev
     fieldSpecs:
       - {kind: Cluster, path: spec/restProxy/schemaRegistryRef/name}
+      - {kind: Cluster, path: spec/sql/schemaRegistryRef/name}
       - {kind: Schema, path: spec/registryRef/name}
   - kind: ConfigMap
     version: v1
@@ -63,6 +64,7 @@ nameReference:
       - {kind: Cluster, path: spec/console/singleSignOn/oidc/caSecretRef/name}
       - {kind: Cluster, path: spec/canary/pod/imagePullSecrets/name}
       - {kind: Cluster, path: spec/restProxy/pod/imagePullSecrets/name}
+      - {kind: Cluster, path: spec/sql/pod/imagePullSecrets/name}
       - {kind: Connect, path: spec/pod/imagePullSecrets/name}
       - {kind: SchemaRegistry, path: spec/pod/imagePullSecrets/name}
       - {kind: StreamsApp, path: spec/pod/imagePullSecrets/name}

@@ -14,6 +14,7 @@ pub mod pool;
 pub mod resource;
 pub mod rest_proxy;
 pub mod security;
+pub mod sql_endpoint;
 pub mod tenant;
 
 use kube::KubeSchema;

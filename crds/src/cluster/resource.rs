@@ -13,6 +13,7 @@ use super::maintenance::Maintenance;
 use super::pool::{Pool, PoolStatus, Role};
 use super::rest_proxy::{RestProxy, RestProxyStatus};
 use super::security::{Security, SecurityStatus};
+use super::sql_endpoint::{SqlEndpoint, SqlEndpointStatus};
 use super::{BrokerStatus, Brokers, ClusterRebalance, OPERATOR_KEYS};
 use crate::config;
 use crate::pod::PodSettings;
@@ -72,12 +73,18 @@ super::kind::cluster! {
         /// SCRAM passwords. Otherwise it listens only on loopback. Removing the field deletes it.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub console: Option<Console>,
+        /// Deploys a read-only PostgreSQL endpoint for topics and views. If the security mode is
+        /// `required`, it serves TLS at `NAME-sql:5432`, and users log in with their SCRAM
+        /// passwords. Otherwise it listens only on loopback. Removing the field deletes it.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub sql: Option<SqlEndpoint>,
         /// Deploys a canary that measures the availability and latency of each broker. Removing the
         /// field deletes it. Neither change restarts a broker.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub canary: Option<Canary>,
-        /// Stops the brokers, the REST proxy, the console and the canary, and keeps the volumes.
-        /// Scaling or a volume replacement finishes first. Other edits apply when the cluster wakes.
+        /// Stops the brokers, the REST proxy, the console, the SQL endpoint and the canary, and
+        /// keeps the volumes. Scaling or a volume replacement finishes first. Other edits apply
+        /// when the cluster wakes.
         #[serde(default, skip_serializing_if = "std::ops::Not::not")]
         pub hibernate: bool,
         /// Maintenance windows, and the pace of rolling restarts.
@@ -147,6 +154,9 @@ pub struct ClusterStatus {
     /// Status of the console, if deployed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub console: Option<ConsoleStatus>,
+    /// Status of the SQL endpoint, if deployed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sql: Option<SqlEndpointStatus>,
     /// Status of the canary, if deployed.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub canary: Option<CanaryStatus>,

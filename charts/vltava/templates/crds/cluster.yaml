@@ -1256,9 +1256,9 @@ spec:
                 type: string
               hibernate:
                 description: >-
-                  Stops the brokers, the REST proxy, the console and the canary, and keeps the
-                  volumes. Scaling or a volume replacement finishes first. Other edits apply when the
-                  cluster wakes.
+                  Stops the brokers, the REST proxy, the console, the SQL endpoint and the
+                  canary, and keeps the volumes. Scaling or a volume replacement finishes first. Other
+                  edits apply when the cluster wakes.
                 type: boolean
               image:
                 description: "Container image of the brokers. Default: the operator's default image at the time the brokers were created, so upgrading the operator does not restart them. Removing this field switches to the operator's current default."
@@ -3095,6 +3095,380 @@ spec:
                 - fieldPath: .authorization
                   message: "tenants and userNamespaces need authorization: acl, which confines them"
                   rule: "!has(self.authorization) || self.authorization == 'acl' || ((!has(self.tenants) || size(self.tenants) == 0) && (!has(self.userNamespaces) || size(self.userNamespaces) == 0))"
+              sql:
+                description: >-
+                  Deploys a read-only PostgreSQL endpoint for topics and views. If the security
+                  mode is `required`, it serves TLS at `NAME-sql:5432`, and users log in with their
+                  SCRAM passwords. Otherwise it listens only on loopback. Removing the field
+                  deletes it.
+                properties:
+                  image:
+                    description: "Container image of the instances. Default: the operator's default image at the time they were created, so upgrading the operator does not restart them."
+                    maxLength: 512
+                    minLength: 1
+                    type: string
+                  limits:
+                    description: Limits on the queries of each instance.
+                    properties:
+                      indexMemory:
+                        description: "Memory of the indexes for lookups by key, in `Ki`, `Mi` or `Gi`. Default: `256Mi`."
+                        maxLength: 8
+                        pattern: ^[1-9][0-9]{0,5}(Ki|Mi|Gi)$
+                        type: string
+                      queries:
+                        description: "Number of concurrent queries. Default: 16."
+                        format: int32
+                        maximum: 1024
+                        minimum: 1
+                        type: integer
+                      queriesPerUser:
+                        description: "Number of concurrent queries of one user. Default: 8."
+                        format: int32
+                        maximum: 1024
+                        minimum: 1
+                        type: integer
+                      queryMemory:
+                        description: "Memory of one query, in `Ki`, `Mi` or `Gi`. Default: `128Mi`."
+                        maxLength: 8
+                        pattern: ^[1-9][0-9]{0,5}(Ki|Mi|Gi)$
+                        type: string
+                      resultSize:
+                        description: "Size of one query's result, in `Ki`, `Mi` or `Gi`. Default: `1Gi`."
+                        maxLength: 8
+                        pattern: ^[1-9][0-9]{0,5}(Ki|Mi|Gi)$
+                        type: string
+                      timeoutSeconds:
+                        description: "Duration of one query, in seconds. Default: 300."
+                        format: int32
+                        maximum: 604800
+                        minimum: 1
+                        type: integer
+                    type: object
+                  logStatements:
+                    description: Whether to log the text of each statement, which can contain personal data.
+                    type: boolean
+                  pod:
+                    description: >-
+                      Labels, placement and other settings of the pods. Of the Cluster's `spec.pod`,
+                      only `imagePullSecrets` applies.
+                    properties:
+                      affinity:
+                        description: >-
+                          Affinity, as in a pod spec. The default `podAntiAffinity`, which prefers one
+                          pod per node, applies unless overridden here.
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      annotations:
+                        additionalProperties:
+                          type: string
+                        description: Additional pod annotations.
+                        type: object
+                      automountServiceAccountToken:
+                        description: "Whether to mount a token for the Kubernetes API, which only sidecars can need. Default: false."
+                        type: boolean
+                      containerSecurityContext:
+                        description: Security context of the main container. Each field overrides its default.
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      disruptionBudget:
+                        description: >-
+                          The pods' PodDisruptionBudget. All pools share the one of their Cluster. A
+                          canary, console or REST proxy has one only if this is set.
+                        properties:
+                          annotations:
+                            additionalProperties:
+                              type: string
+                            description: Additional annotations of the PodDisruptionBudget.
+                            type: object
+                          labels:
+                            additionalProperties:
+                              type: string
+                            description: Additional labels of the PodDisruptionBudget.
+                            type: object
+                          maxUnavailable:
+                            description: "Number of pods that evictions may make unavailable. Zero blocks node drains. Default: 1."
+                            format: int32
+                            minimum: 0
+                            type: integer
+                        type: object
+                      dnsConfig:
+                        description: DNS settings, as in a pod spec.
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      env:
+                        description: Environment variables of the main container.
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        maxItems: 128
+                        type: array
+                      envFrom:
+                        description: Secrets and ConfigMaps whose keys become variables of the main container.
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        maxItems: 32
+                        type: array
+                      hostAliases:
+                        description: Entries for `/etc/hosts`, as in a pod spec.
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        maxItems: 64
+                        type: array
+                      imagePullSecrets:
+                        description: Secrets for pulling the image.
+                        items:
+                          description: A reference to an object in the same namespace.
+                          properties:
+                            name:
+                              description: Name of the object, in the same namespace.
+                              maxLength: 253
+                              minLength: 1
+                              type: string
+                          required:
+                          - name
+                          type: object
+                        maxItems: 16
+                        type: array
+                      initContainers:
+                        description: >-
+                          Containers that run to completion before the main container, after the sidecars
+                          start.
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        maxItems: 16
+                        type: array
+                      labels:
+                        additionalProperties:
+                          type: string
+                        description: Additional pod labels.
+                        type: object
+                      livenessProbe:
+                        description: "Timing of the liveness probe. Default: every 10 seconds, up to 6 failures."
+                        properties:
+                          failureThreshold:
+                            description: Consecutive failures after which the probe fails.
+                            format: int32
+                            minimum: 1
+                            type: integer
+                          initialDelaySeconds:
+                            description: "Delay before the first attempt. Default: 0."
+                            format: int32
+                            minimum: 0
+                            type: integer
+                          periodSeconds:
+                            description: Interval between attempts.
+                            format: int32
+                            minimum: 1
+                            type: integer
+                          successThreshold:
+                            description: >-
+                              Consecutive successes that end a failure. Only a readiness probe can require
+                              more than 1.
+                            format: int32
+                            minimum: 1
+                            type: integer
+                          timeoutSeconds:
+                            description: "Timeout of an attempt. Default: 3."
+                            format: int32
+                            minimum: 1
+                            type: integer
+                        type: object
+                      nodeSelector:
+                        additionalProperties:
+                          type: string
+                        description: Labels that a node must have.
+                        type: object
+                      priorityClassName:
+                        description: Name of the pods' PriorityClass.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      readinessProbe:
+                        description: "Timing of the readiness probe. Default: every 2 seconds, up to 3 failures."
+                        properties:
+                          failureThreshold:
+                            description: Consecutive failures after which the probe fails.
+                            format: int32
+                            minimum: 1
+                            type: integer
+                          initialDelaySeconds:
+                            description: "Delay before the first attempt. Default: 0."
+                            format: int32
+                            minimum: 0
+                            type: integer
+                          periodSeconds:
+                            description: Interval between attempts.
+                            format: int32
+                            minimum: 1
+                            type: integer
+                          successThreshold:
+                            description: >-
+                              Consecutive successes that end a failure. Only a readiness probe can require
+                              more than 1.
+                            format: int32
+                            minimum: 1
+                            type: integer
+                          timeoutSeconds:
+                            description: "Timeout of an attempt. Default: 3."
+                            format: int32
+                            minimum: 1
+                            type: integer
+                        type: object
+                      runtimeClassName:
+                        description: Name of the pods' RuntimeClass.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      schedulerName:
+                        description: Scheduler that places the pods.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      securityContext:
+                        description: "Security context, as in a pod spec. Each field overrides its default, such as `runAsUser: 65532`."
+                        type: object
+                        x-kubernetes-preserve-unknown-fields: true
+                      serviceAccount:
+                        description: The pods' ServiceAccount and cloud identity.
+                        properties:
+                          annotations:
+                            additionalProperties:
+                              type: string
+                            description: >-
+                              Annotations, such as `eks.amazonaws.com/role-arn` or
+                              `iam.gke.io/gcp-service-account`.
+                            type: object
+                          name:
+                            description: An existing ServiceAccount to use instead of the one that the operator creates.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          tokenAudience:
+                            description: >-
+                              Mounts a token for this audience at
+                              `/var/run/secrets/vltava.dev/identity/token`, for identity federation on clusters that do not inject one.
+                            maxLength: 512
+                            minLength: 1
+                            type: string
+                        type: object
+                      sidecars:
+                        description: Containers that start before the main container and stop after it.
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        maxItems: 16
+                        type: array
+                      startupProbe:
+                        description: "Timing of the startup probe. Default: every second, up to 600 failures."
+                        properties:
+                          failureThreshold:
+                            description: Consecutive failures after which the probe fails.
+                            format: int32
+                            minimum: 1
+                            type: integer
+                          initialDelaySeconds:
+                            description: "Delay before the first attempt. Default: 0."
+                            format: int32
+                            minimum: 0
+                            type: integer
+                          periodSeconds:
+                            description: Interval between attempts.
+                            format: int32
+                            minimum: 1
+                            type: integer
+                          successThreshold:
+                            description: >-
+                              Consecutive successes that end a failure. Only a readiness probe can require
+                              more than 1.
+                            format: int32
+                            minimum: 1
+                            type: integer
+                          timeoutSeconds:
+                            description: "Timeout of an attempt. Default: 3."
+                            format: int32
+                            minimum: 1
+                            type: integer
+                        type: object
+                      terminationGracePeriodSeconds:
+                        description: "Time to stop cleanly. Default: 60 for brokers and 30 for workers."
+                        format: int32
+                        maximum: 86400
+                        minimum: 1
+                        type: integer
+                      tolerations:
+                        description: Tolerations, as in a pod spec.
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        maxItems: 64
+                        type: array
+                      topologySpreadConstraints:
+                        description: >-
+                          Topology spread constraints, as in a pod spec. They replace the defaults, which
+                          prefer an even spread.
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        maxItems: 16
+                        type: array
+                      volumeMounts:
+                        description: Additional mounts of the main container.
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        maxItems: 64
+                        type: array
+                      volumes:
+                        description: Additional volumes, as in a pod spec.
+                        items:
+                          type: object
+                          x-kubernetes-preserve-unknown-fields: true
+                        maxItems: 64
+                        type: array
+                    type: object
+                  replicas:
+                    default: 1
+                    description: Number of instances.
+                    format: int32
+                    maximum: 100
+                    minimum: 1
+                    type: integer
+                  resources:
+                    description: "CPU and memory of each instance. A memory limit must be at least `limits.queries` times `limits.queryMemory`, plus `limits.indexMemory` and 256Mi. Default: requests of 100m and 256Mi, and that sum as the memory limit."
+                    properties:
+                      limits:
+                        additionalProperties:
+                          x-kubernetes-preserve-unknown-fields: true
+                        description: Resource limits.
+                        maxProperties: 16
+                        type: object
+                      requests:
+                        additionalProperties:
+                          x-kubernetes-preserve-unknown-fields: true
+                        description: "Resource requests, such as `cpu: 500m` and `memory: 1Gi`."
+                        maxProperties: 16
+                        type: object
+                    type: object
+                  schemaRegistryRef:
+                    description: The SchemaRegistry for records in Avro, Protobuf and JSON Schema.
+                    properties:
+                      name:
+                        description: Name of the object, in the same namespace.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                    required:
+                    - name
+                    type: object
+                  tokenListener:
+                    description: "Name of a listener that verifies tokens, which users then enter instead of SCRAM passwords. It needs `authentication: oauth`, the type `internal` or `clusterIP`, and TLS with a certificate of the cluster CA."
+                    maxLength: 11
+                    minLength: 1
+                    type: string
+                type: object
             type: object
           status:
             default:
@@ -3486,6 +3860,30 @@ spec:
               selector:
                 description: Label selector of the pods of `spec.brokers`, for the `scale` subresource.
                 type: string
+              sql:
+                description: Status of the SQL endpoint, if deployed.
+                properties:
+                  address:
+                    description: >-
+                      Address inside Kubernetes, as `host:port`. Absent if the instances listen only
+                      on loopback.
+                    type: string
+                  message:
+                    default: ""
+                    description: Human-readable details.
+                    type: string
+                  ready:
+                    default: false
+                    description: >-
+                      Whether all instances are up to date and serving. The Cluster's conditions
+                      cover only the brokers.
+                    type: boolean
+                  readyReplicas:
+                    default: 0
+                    description: Number of ready instances.
+                    format: int32
+                    type: integer
+                type: object
               version:
                 description: >-
                   Broker version, as of the last time all brokers were serving. Multiple versions
