@@ -4,82 +4,111 @@ use std::cell::Cell;
 
 use sql_types::{Datum, Error, Result, SqlState};
 
+const MIB: usize = 1 << 20;
+
 /// The resources that one execution may use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
-    /// The approximate size of the rows that are held at one time, including the result.
+    /// The approximate memory that operators and sources hold at one time.
     pub memory_bytes: usize,
-    /// The number of rows that all operators produce, plus the pairs that joins compare.
+    /// The number of rows that operators generate or compare. By default it is unlimited, and
+    /// [`Sources::check_interrupt`](super::Sources::check_interrupt) limits the time instead.
     pub steps: u64,
 }
 
 impl Default for Limits {
     fn default() -> Self {
-        Self { memory_bytes: 256 << 20, steps: 1 << 30 }
+        Self { memory_bytes: 256 * MIB, steps: u64::MAX }
     }
 }
 
-/// Counts the resources in use.
-pub(super) struct Budget {
-    limits: Limits,
-    memory_bytes: Cell<usize>,
-    steps: Cell<u64>,
+/// Counts the memory that one execution uses.
+#[derive(Debug)]
+pub struct Budget {
+    limit: usize,
+    used: Cell<usize>,
 }
 
 impl Budget {
-    pub(super) fn new(limits: Limits) -> Self {
-        Self { limits, memory_bytes: Cell::new(0), steps: Cell::new(0) }
+    pub fn new(memory_bytes: usize) -> Self {
+        Self { limit: memory_bytes, used: Cell::new(0) }
     }
 
-    pub(super) fn step(&self) -> Result<()> {
-        let limit = self.limits.steps;
-        if self.steps.get() >= limit {
-            let message = format!("the query processes more than {limit} rows");
-            let error = Error::new(SqlState::ProgramLimitExceeded, message);
-            return Err(error.with_hint("add a filter or a join condition"));
-        }
-        self.steps.set(self.steps.get() + 1);
-        Ok(())
-    }
-
-    pub(super) fn reservation(&self) -> Reservation<'_> {
+    /// Returns an empty reservation.
+    pub fn reservation(&self) -> Reservation<'_> {
         Reservation { budget: self, bytes: 0 }
+    }
+
+    /// Returns the number of bytes that are not reserved.
+    pub fn available(&self) -> usize {
+        self.limit - self.used.get()
+    }
+
+    #[cold]
+    fn exceeded(&self) -> Error {
+        let limit = self.limit as f64 / MIB as f64;
+        let precision = if self.limit.is_multiple_of(MIB) { 0 } else { 2 };
+        let message = format!("the query exceeds the memory limit of {limit:.precision$} MiB");
+        Error::new(SqlState::OutOfMemory, message)
+            .with_hint("add a filter or a LIMIT, or select fewer columns")
     }
 }
 
-/// The memory of one operator, which is released when the reservation is dropped.
-pub(super) struct Reservation<'a> {
+/// The memory of one operator or source, which is released when the reservation is dropped.
+#[derive(Debug)]
+pub struct Reservation<'a> {
     budget: &'a Budget,
     bytes: usize,
 }
 
 impl Reservation<'_> {
-    pub(super) fn add_row(&mut self, row: &[Datum]) -> Result<()> {
+    pub fn bytes(&self) -> usize {
+        self.bytes
+    }
+
+    /// Reserves more memory.
+    ///
+    /// # Errors
+    ///
+    /// Fails with [`SqlState::OutOfMemory`], and reserves nothing, if the budget is too small.
+    #[inline]
+    pub fn grow(&mut self, bytes: usize) -> Result<()> {
+        if bytes > self.budget.available() {
+            return Err(self.budget.exceeded());
+        }
+        self.budget.used.update(|used| used + bytes);
+        self.bytes += bytes;
+        Ok(())
+    }
+
+    /// Releases memory, but not more than is reserved.
+    #[inline]
+    pub fn shrink(&mut self, bytes: usize) {
+        let bytes = bytes.min(self.bytes);
+        self.budget.used.update(|used| used - bytes);
+        self.bytes -= bytes;
+    }
+
+    /// Grows or shrinks the reservation to `bytes`.
+    pub fn resize(&mut self, bytes: usize) -> Result<()> {
+        self.shrink(self.bytes.saturating_sub(bytes));
+        self.grow(bytes - self.bytes)
+    }
+
+    /// Reserves the memory of a copy of `row` in a vector.
+    pub fn add_row(&mut self, row: &[Datum]) -> Result<()> {
         let heap: usize = row.iter().map(Datum::heap_size).sum();
-        self.add(size_of::<Vec<Datum>>() + size_of_val(row) + heap)
+        self.grow(size_of::<Vec<Datum>>() + size_of_val(row) + heap)
     }
 
     /// Accounts for an entry of a hash table whose value is a vector.
     pub(super) fn add_key(&mut self, key: &[u8]) -> Result<()> {
-        self.add(2 * size_of::<Vec<u8>>() + key.len())
-    }
-
-    fn add(&mut self, bytes: usize) -> Result<()> {
-        let limit = self.budget.limits.memory_bytes;
-        let total = self.budget.memory_bytes.get().checked_add(bytes);
-        let Some(total) = total.filter(|&total| total <= limit) else {
-            let message = format!("the query needs more than {limit} bytes of memory");
-            let error = Error::new(SqlState::OutOfMemory, message);
-            return Err(error.with_hint("add a filter or a LIMIT, or select fewer columns"));
-        };
-        self.budget.memory_bytes.set(total);
-        self.bytes += bytes;
-        Ok(())
+        self.grow(2 * size_of::<Vec<u8>>() + key.len())
     }
 }
 
 impl Drop for Reservation<'_> {
     fn drop(&mut self) {
-        self.budget.memory_bytes.set(self.budget.memory_bytes.get() - self.bytes);
+        self.shrink(self.bytes);
     }
 }

@@ -74,7 +74,7 @@ impl Executor<'_> {
         let bucket = join_key(join, &left, |key| key.left).and_then(|key| table.buckets.get(&key));
         let mut has_match = false;
         for &index in bucket.into_iter().flatten() {
-            self.budget.step()?;
+            self.step()?;
             let pair = concat(&left, &table.rows[index]);
             if !join.condition.is_true(&pair, self.context)? {
                 continue;

@@ -12,6 +12,7 @@ mod expand;
 mod groups;
 mod join;
 mod order;
+mod source;
 #[cfg(test)]
 mod tests;
 mod windows;
@@ -21,10 +22,10 @@ use std::cell::Cell;
 use sql_expr::{Context, Expr};
 use sql_types::{Datum, Error, Order, Result, SqlState, key};
 
-pub use self::budget::Limits;
-use self::budget::{Budget, Reservation};
+pub use self::budget::{Budget, Limits, Reservation};
 pub use self::expand::Expansion;
 pub use self::order::{compare_peers, compare_rows};
+pub use self::source::{Scan, Sources};
 pub use self::windows::{FixedWindows, window_micros};
 use crate::plan::{Expand, Node, TimeWindow, WindowShape};
 use crate::relation::Definition;
@@ -35,15 +36,7 @@ const MAX_DEPTH: usize = 400;
 
 pub type Row = Vec<Datum>;
 
-/// Supplies the rows of sources.
-pub trait Sources {
-    /// Returns these columns of all rows of a source. For a table, these are its current rows.
-    fn scan(
-        &self,
-        relation: &Relation,
-        columns: &[usize],
-    ) -> Result<Box<dyn Iterator<Item = Result<Row>> + '_>>;
-}
+const STEPS_PER_INTERRUPT_CHECK: u64 = 4096;
 
 /// Returns the rows of `plan`. They are ordered only if its root is a `Sort` or a `TopN`, or a
 /// projection of one.
@@ -57,9 +50,24 @@ pub fn run(
     context: &Context,
     limits: Limits,
 ) -> Result<Vec<Row>> {
-    let executor = Executor { sources, context, budget: Budget::new(limits), depth: Cell::new(0) };
+    let executor = Executor::new(sources, context, limits);
     let mut memory = executor.budget.reservation();
     executor.collect(plan, &mut memory)
+}
+
+/// Passes the rows of `plan` to `sink`, in the order of [`run`].
+///
+/// # Errors
+///
+/// Fails as [`run`] does, or with the error of `sink`.
+pub fn stream(
+    plan: &Plan,
+    sources: &dyn Sources,
+    context: &Context,
+    limits: Limits,
+    sink: &mut dyn FnMut(&[Datum]) -> Result<()>,
+) -> Result<()> {
+    Executor::new(sources, context, limits).run(plan, &mut |row| sink(&row))
 }
 
 /// Receives the rows of an operator.
@@ -69,21 +77,43 @@ struct Executor<'a> {
     sources: &'a dyn Sources,
     context: &'a Context,
     budget: Budget,
+    max_steps: u64,
+    steps: Cell<u64>,
     /// The number of active calls of [`Executor::run`].
     depth: Cell<usize>,
 }
 
-impl Executor<'_> {
+impl<'a> Executor<'a> {
+    fn new(sources: &'a dyn Sources, context: &'a Context, limits: Limits) -> Self {
+        let budget = Budget::new(limits.memory_bytes);
+        let max_steps = limits.steps;
+        Self { sources, context, budget, max_steps, steps: Cell::new(0), depth: Cell::new(0) }
+    }
+
+    fn step(&self) -> Result<()> {
+        let steps = self.steps.get();
+        if steps >= self.max_steps {
+            let message = format!("the query processes more than {steps} rows");
+            let error = Error::new(SqlState::ProgramLimitExceeded, message);
+            return Err(error.with_hint("add a filter or a join condition"));
+        }
+        self.steps.set(steps + 1);
+        if steps.is_multiple_of(STEPS_PER_INTERRUPT_CHECK) {
+            self.sources.check_interrupt()?;
+        }
+        Ok(())
+    }
+
     fn run(&self, plan: &Plan, sink: Sink<'_>) -> Result<()> {
         let depth = self.depth.get();
         if depth >= MAX_DEPTH {
             let message = format!("the query and its views nest more than {MAX_DEPTH} operators");
             return Err(Error::new(SqlState::StatementTooComplex, message));
         }
-        self.budget.step()?;
+        self.step()?;
         self.depth.set(depth + 1);
         let result = self.run_operator(&plan.node, &mut |row| {
-            self.budget.step()?;
+            self.step()?;
             sink(row)
         });
         self.depth.set(depth);
@@ -92,14 +122,22 @@ impl Executor<'_> {
 
     fn run_operator(&self, node: &Node, sink: Sink<'_>) -> Result<()> {
         match node {
-            Node::Scan { relation, columns } => self.scan(relation, columns, sink),
+            Node::Scan { relation, columns } => self.scan(relation, columns, None, sink),
             Node::Values(rows) => rows.iter().try_for_each(|exprs| sink(self.eval(exprs, &[])?)),
             Node::Project { input, exprs } => {
                 self.run(input, &mut |row| sink(self.eval(exprs, &row)?))
             }
-            Node::Filter { input, condition } => self.run(input, &mut |row| {
-                if condition.is_true(&row, self.context)? { sink(row) } else { Ok(()) }
-            }),
+            Node::Filter { input, condition } => {
+                let sink = &mut |row: Row| {
+                    if condition.is_true(&row, self.context)? { sink(row) } else { Ok(()) }
+                };
+                match &input.node {
+                    Node::Scan { relation, columns } => {
+                        self.scan(relation, columns, Some(condition), sink)
+                    }
+                    _ => self.run(input, sink),
+                }
+            }
             Node::Expand(expand) => self.expand(expand, sink),
             Node::Aggregate(aggregate) => self.aggregate(aggregate, sink),
             Node::Join(join) => self.join(join, sink),
@@ -139,18 +177,24 @@ impl Executor<'_> {
         exprs.iter().map(|expr| expr.eval(row, self.context)).collect()
     }
 
-    fn scan(&self, relation: &Relation, columns: &[usize], sink: Sink<'_>) -> Result<()> {
+    fn scan(
+        &self,
+        relation: &Relation,
+        columns: &[usize],
+        filter: Option<&Expr>,
+        sink: Sink<'_>,
+    ) -> Result<()> {
         if let Definition::View(view) = &relation.definition {
             return self.run(&view.plan, &mut |row| sink(pick(&row, columns)));
         }
-        for row in self.sources.scan(relation, columns)? {
-            let row = row?;
+        let scan = Scan { relation, columns, filter, context: self.context, budget: &self.budget };
+        self.sources.scan(&scan, &mut |row| {
             if row.len() != columns.len() {
                 return Err(Error::internal("a scan returned a row of the wrong length"));
             }
-            sink(row)?;
-        }
-        Ok(())
+            self.step()?;
+            sink(row.to_vec())
+        })
     }
 
     fn expand(&self, expand: &Expand, sink: Sink<'_>) -> Result<()> {

@@ -9,7 +9,7 @@ use sql_expr::window::{Bound, Frame, Units, WindowCall, WindowFunction};
 use sql_expr::{Comparison, Context, Expr, ExprKind, Function, Param, SortKey, Table};
 use sql_types::{Datum, Field, Order, Result, Type};
 
-use crate::execute::{self, Limits, Row, Sources};
+use crate::execute::{self, Limits, Row, Scan, Sources};
 use crate::plan::{JoinKind, JoinMode, Node, Ranking, SetCall, TopN};
 use crate::relation::{Definition, Envelope, Origin, Source, Topic};
 use crate::{Plan, Relation};
@@ -77,14 +77,11 @@ impl Database {
 }
 
 impl Sources for Database {
-    fn scan(
-        &self,
-        relation: &Relation,
-        columns: &[usize],
-    ) -> Result<Box<dyn Iterator<Item = Result<Row>> + '_>> {
-        let columns = columns.to_vec();
-        let rows = self.0[&relation.name].iter();
-        Ok(Box::new(rows.map(move |row| Ok(columns.iter().map(|&c| row[c].clone()).collect()))))
+    fn scan(&self, scan: &Scan<'_>, sink: &mut dyn FnMut(&[Datum]) -> Result<()>) -> Result<()> {
+        for row in &self.0[&scan.relation.name] {
+            sink(&scan.columns.iter().map(|&column| row[column].clone()).collect::<Row>())?;
+        }
+        Ok(())
     }
 }
 

@@ -5,7 +5,7 @@ use sql_expr::user::UserFunction;
 use sql_types::{Datum, Field, Location, Result, Type, Zone, text};
 
 use super::{Program, Query};
-use crate::execute::{self, Limits, Row, Sources};
+use crate::execute::{self, Limits, Row, Scan, Sources};
 use crate::relation::{Definition, Envelope, Format, Origin, Source, Topic};
 use crate::{Catalog, Relation};
 
@@ -58,26 +58,22 @@ impl Catalog for Topics {
 }
 
 impl Sources for Topics {
-    fn scan(
-        &self,
-        relation: &Relation,
-        columns: &[usize],
-    ) -> Result<Box<dyn Iterator<Item = Result<Row>> + '_>> {
+    fn scan(&self, scan: &Scan<'_>, sink: &mut dyn FnMut(&[Datum]) -> Result<()>) -> Result<()> {
+        let Scan { relation, columns, .. } = scan;
         let lines: &[&str] = match relation.name.as_str() {
             "t" => &["1|10|w", "2|10|x", "3|20|y", "4||z"],
             "u" => &["1|10", "2|10", "3|", "4|30"],
             _ => &["2020-01-01 00:01", "2020-01-01 00:04", "2020-01-01 00:12"],
         };
-        let mut rows = Vec::<Result<Row>>::new();
         for line in lines {
             let values: Vec<_> = line.split('|').collect();
             let row = columns.iter().map(|&column| match values[column] {
                 "" => Ok(Datum::Null),
                 value => text::parse(value, &relation.columns[column].ty, &Zone::default()),
             });
-            rows.push(row.collect());
+            sink(&row.collect::<Result<Row>>()?)?;
         }
-        Ok(Box::new(rows.into_iter()))
+        Ok(())
     }
 }
 

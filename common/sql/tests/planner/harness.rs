@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use sql::execute::{self, Limits, Row, Sources};
+use sql::execute::{self, Limits, Row, Scan, Sources};
 use sql::{Catalog, Program, Query, Relation};
 use sql_expr::Context;
 use sql_expr::user::UserFunction;
@@ -62,15 +62,12 @@ impl Catalog for Fixture {
 }
 
 impl Sources for Fixture {
-    fn scan(
-        &self,
-        relation: &Relation,
-        columns: &[usize],
-    ) -> Result<Box<dyn Iterator<Item = Result<Row>> + '_>> {
-        let row = |number| -> Result<Row> {
-            Ok(columns.iter().map(|column| sample(&relation.columns[*column].ty, number)).collect())
-        };
-        Ok(Box::new([1, 2, 3].map(row).into_iter()))
+    fn scan(&self, scan: &Scan<'_>, sink: &mut dyn FnMut(&[Datum]) -> Result<()>) -> Result<()> {
+        for number in 1..=3 {
+            let types = scan.columns.iter().map(|column| &scan.relation.columns[*column].ty);
+            sink(&types.map(|ty| sample(ty, number)).collect::<Row>())?;
+        }
+        Ok(())
     }
 }
 

@@ -8,7 +8,7 @@ mod time;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use sql::execute::{self, Sources};
+use sql::execute::{self, Scan, Sources};
 use sql::relation::{Definition, Source};
 use sql::{Catalog, Program, Relation};
 use sql_expr::user::UserFunction;
@@ -188,14 +188,11 @@ fn definition(relation: &Relation) -> &Source {
 struct Contents(BTreeMap<String, BTreeMap<i32, Vec<Datum>>>);
 
 impl Sources for Contents {
-    fn scan(
-        &self,
-        relation: &Relation,
-        columns: &[usize],
-    ) -> Result<Box<dyn Iterator<Item = Result<execute::Row>> + '_>> {
-        let rows = self.0.get(&relation.name).into_iter().flat_map(BTreeMap::values);
-        let columns = columns.to_vec();
-        Ok(Box::new(rows.map(move |row| Ok(columns.iter().map(|it| row[*it].clone()).collect()))))
+    fn scan(&self, scan: &Scan<'_>, sink: &mut dyn FnMut(&[Datum]) -> Result<()>) -> Result<()> {
+        for row in self.0.get(&scan.relation.name).into_iter().flat_map(BTreeMap::values) {
+            sink(&scan.columns.iter().map(|column| row[*column].clone()).collect::<Vec<_>>())?;
+        }
+        Ok(())
     }
 }
 

@@ -3,10 +3,10 @@
 use std::collections::HashMap;
 
 use anyhow::Result;
-use sql::execute::{self, Limits, Row, Sources};
-use sql::{Query, Relation};
+use sql::Query;
+use sql::execute::{self, Limits, Scan, Sources};
 use sql_expr::Context;
-use sql_types::Error;
+use sql_types::{Datum, Error};
 
 use crate::outcome::{EmptyCatalog, Failure, Outcome, capture, to_text};
 use crate::postgres::{Column, Postgres};
@@ -164,9 +164,9 @@ struct NoSources;
 impl Sources for NoSources {
     fn scan(
         &self,
-        _: &Relation,
-        _: &[usize],
-    ) -> sql_types::Result<Box<dyn Iterator<Item = sql_types::Result<Row>> + '_>> {
+        _: &Scan<'_>,
+        _: &mut dyn FnMut(&[Datum]) -> sql_types::Result<()>,
+    ) -> sql_types::Result<()> {
         Err(Error::internal("an expression reads a source"))
     }
 }

@@ -2,8 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use sql::Relation;
-use sql::execute::{self, Sources};
+use sql::execute::{Scan, Sources};
 use sql_types::{Datum, Result, Type, Zone, text};
 
 use crate::Random;
@@ -146,16 +145,12 @@ impl Database {
 }
 
 impl Sources for Database {
-    fn scan(
-        &self,
-        relation: &Relation,
-        columns: &[usize],
-    ) -> Result<Box<dyn Iterator<Item = Result<execute::Row>> + '_>> {
-        let mut rows = Vec::<Result<execute::Row>>::new();
-        for row in self.rows(&relation.name) {
-            rows.push(columns.iter().map(|column| value(&row, *column)).collect());
+    fn scan(&self, scan: &Scan<'_>, sink: &mut dyn FnMut(&[Datum]) -> Result<()>) -> Result<()> {
+        for row in self.rows(&scan.relation.name) {
+            let values = scan.columns.iter().map(|column| value(&row, *column));
+            sink(&values.collect::<Result<Vec<_>>>()?)?;
         }
-        Ok(Box::new(rows.into_iter()))
+        Ok(())
     }
 }
 
