@@ -24,11 +24,14 @@ pub(crate) fn write(out: &mut impl Write) -> io::Result<()> {
     Ok(())
 }
 
-/// Returns `None` for an entry that only implements syntax.
+/// Returns `None` for an entry that implements syntax, or that only tools call.
 fn row(entry: &Entry) -> Option<String> {
     let example = entry.example?;
     let signatures: Vec<_> = entry.overloads.iter().map(|it| code(&signature(it))).collect();
     let restriction = match entry.overloads.iter().map(|function| function.volatility).min()? {
+        _ if entry.overloads.iter().all(|function| function.needs_session) => {
+            " Only an [ad-hoc query](sql-queries.md) can use it."
+        }
         Volatility::Immutable => "",
         Volatility::Clock => " A view can use it only in a [time filter](sql.md#time-filters).",
         Volatility::Volatile => " A view cannot use it.",

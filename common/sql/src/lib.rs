@@ -26,6 +26,6 @@ pub mod relation;
 mod syntax;
 
 pub use plan::Plan;
-pub use program::{Program, Query};
+pub use program::{Description, Parameter, Program, Query};
 pub use relation::{Catalog, Relation};
 pub use syntax::limits::{STACK_BYTES, assume_large_stack};

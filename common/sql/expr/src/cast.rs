@@ -5,9 +5,11 @@
 
 use sql_types::jsonb::Value;
 use sql_types::{
-    Datum, Error, Field, Interval, Jsonb, Modifier, Numeric, Result, SqlState, Time, Type, Zone,
-    text,
+    Datum, Error, Field, Interval, Jsonb, Modifier, Numeric, ObjectKind, Result, SqlState, Time,
+    Type, Zone, text,
 };
+
+use crate::{Context, environment};
 
 /// A place where a cast may be applied. A later context also permits the casts of earlier ones.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash)]
@@ -38,6 +40,18 @@ pub fn context(from: &Type, to: &Type) -> Option<CastContext> {
         | (Type::Interval, Type::Time) => Some(Assignment),
         (Type::Bool, Type::Int4) | (Type::Int4 | Type::Jsonb, Type::Bool) => Some(Explicit),
         (Type::Jsonb, _) if number_rank(to).is_some() => Some(Explicit),
+        (Type::Int2 | Type::Int4 | Type::Int8, Type::Oid | Type::Reg(_))
+        | (Type::Oid, Type::Reg(_))
+        | (Type::Reg(_), Type::Oid)
+        | (Type::Text | Type::Varchar, Type::Reg(ObjectKind::Relation))
+        | (Type::InternalChar, Type::Text) => Some(Implicit),
+        (Type::Oid | Type::Reg(_), Type::Int4 | Type::Int8)
+        | (Type::Text | Type::Varchar | Type::Char, Type::InternalChar)
+        | (Type::Json, Type::Jsonb)
+        | (Type::Jsonb, Type::Json) => Some(Assignment),
+        (Type::Int2Vector | Type::OidVector, Type::Array(to)) => {
+            context(from.vector_element()?, to)
+        }
         (Type::Array(from), Type::Array(to)) => context(from, to),
         (Type::Record(from), Type::Record(to)) if from.len() == to.len() => {
             let mut pairs = from.iter().zip(to.iter());
@@ -70,6 +84,11 @@ pub fn apply(
         (Datum::Record(values), Type::Record(from), Type::Record(to)) => {
             convert_record(values, from, to, is_explicit, zone)?
         }
+        (_, Type::Int2Vector | Type::OidVector, Type::Array(_)) => {
+            let (array, from) = vector_as_array(value, from)?;
+            apply(&array, &from, to, None, is_explicit, zone)?
+        }
+        (_, Type::Oid | Type::Reg(_), Type::Int4) => value.as_oid()?.cast_signed().into(),
         // The conversion may belong to a comparison, where PostgreSQL accepts any value.
         _ if !is_explicit && widens_to_timestamp(from, to) => {
             convert(value, to, zone).map_err(|_| {
@@ -83,6 +102,41 @@ pub fn apply(
         Some(modifier) => constrain(&converted, modifier, is_explicit),
         None => Ok(converted),
     }
+}
+
+/// Converts `value` to `to`, which is a type such as `regclass` for objects of `kind`, or its array.
+pub fn to_object(
+    value: &Datum,
+    from: &Type,
+    to: &Type,
+    kind: ObjectKind,
+    context: &Context,
+) -> Result<Datum> {
+    let value = match (value, from, to) {
+        (Datum::Text(_), Type::Int2Vector | Type::OidVector, _) => vector_as_array(value, from)?.0,
+        (Datum::Text(_) | Datum::Char(_), _, Type::Array(_)) => {
+            text::parse(value.as_text()?, &Type::Text.array(), context.zone())?
+        }
+        _ => value.clone(),
+    };
+    environment::cast_to_object(&value, kind, context.environment()?)
+}
+
+/// Converts an integer to an `oid`. As in PostgreSQL, a negative `integer` wraps around.
+pub(crate) fn to_oid(value: &Datum) -> Result<u32> {
+    match value {
+        Datum::Int2(value) => Ok(i32::from(*value).cast_unsigned()),
+        Datum::Int4(value) => Ok(value.cast_unsigned()),
+        Datum::Reg(object) => Ok(object.oid),
+        _ => value.as_int8()?.try_into().map_err(|_| out_of_range(&Type::Oid)),
+    }
+}
+
+/// Returns the elements of an `int2vector` or an `oidvector` as an array, and its type.
+fn vector_as_array(value: &Datum, ty: &Type) -> Result<(Datum, Type)> {
+    let element = ty.vector_element().ok_or_else(|| no_cast(ty))?;
+    let items = text::catalog::vector_items(value.as_text()?, element)?;
+    Ok((Datum::Array(items.into()), element.clone().array()))
 }
 
 /// Returns whether a cast is one of the implicit casts to a timestamp. They fail only for a value
@@ -108,7 +162,7 @@ fn number_rank(ty: &Type) -> Option<u8> {
 }
 
 fn is_text(ty: &Type) -> bool {
-    matches!(ty, Type::Text | Type::Varchar | Type::Char)
+    matches!(ty, Type::Text | Type::Varchar | Type::Char | Type::Name)
 }
 
 fn convert_record(
@@ -128,15 +182,21 @@ fn convert_record(
 /// Converts a value that is not null to another type.
 fn convert(value: &Datum, to: &Type, zone: &Zone) -> Result<Datum> {
     Ok(match (value, to) {
-        (Datum::Text(_), Type::Text | Type::Varchar) => value.clone(),
-        (Datum::Char(text), Type::Text | Type::Varchar) => text.trim_end_matches(' ').into(),
+        (Datum::Text(_), Type::Text | Type::Varchar | Type::Name) => value.clone(),
+        (Datum::Char(text), Type::Text | Type::Varchar | Type::Name) => {
+            text.trim_end_matches(' ').into()
+        }
         (Datum::Text(_) | Datum::Char(_), _) => text::parse(value.as_text()?, to, zone)?,
         // The output function writes `t` and `f` instead.
         (Datum::Bool(value), Type::Text | Type::Varchar) => boolean_text(*value).into(),
         (Datum::Bool(value), Type::Char) => Datum::Char(boolean_text(*value).into()),
-        (_, Type::Text | Type::Varchar) => text::to_string(value, zone)?.into(),
+        (_, Type::Text | Type::Varchar | Type::Name | Type::Json) => {
+            text::to_string(value, zone)?.into()
+        }
         (_, Type::Char) => Datum::Char(text::to_string(value, zone)?.into()),
 
+        (_, Type::Oid) => Datum::oid(to_oid(value)?),
+        (Datum::Reg(object), _) => from_integer(object.oid.into(), to)?,
         (Datum::Bool(value), Type::Int4) => i32::from(*value).into(),
         (Datum::Int4(value), Type::Bool) => (*value != 0).into(),
         (Datum::Int2(_) | Datum::Int4(_) | Datum::Int8(_), _) => {

@@ -6,7 +6,7 @@
 use std::borrow::Cow;
 use std::iter;
 
-use sql_types::{Datum, Error, Result};
+use sql_types::{Datum, Error, Result, Type};
 
 use crate::{
     Args, Body, Comparison, Context, Expr, ExprKind, Function, Quantifier, Rows, Volatility, When,
@@ -29,6 +29,9 @@ impl Expr {
             }
             ExprKind::Cast { value, modifier, is_explicit } => {
                 let input = value.eval_borrowed(row, context)?;
+                if let Type::Reg(kind) = self.ty.element().unwrap_or(&self.ty) {
+                    return cast::to_object(&input, &value.ty, &self.ty, *kind, context);
+                }
                 cast::apply(&input, &value.ty, &self.ty, *modifier, *is_explicit, context.zone())
             }
             ExprKind::Compare { .. }
@@ -272,8 +275,6 @@ fn eval_all(exprs: &[Expr], row: &[Datum], context: &Context) -> Result<Vec<Datu
 
 #[cfg(test)]
 mod tests {
-    use sql_types::Type;
-
     use super::*;
     use crate::Table;
 

@@ -8,6 +8,7 @@ use sql_types::{Datum, Result, Type, Zone};
 
 use crate::Context;
 use crate::aggregate::AggregateKind;
+use crate::environment::Environment;
 use crate::window::WindowKind;
 
 /// An overload. Operators are functions that are named by their symbol, as in `pg_operator`.
@@ -24,6 +25,9 @@ pub struct Function {
     /// Whether a null argument gives null, or no rows, without a call of the body.
     pub is_strict: bool,
     pub volatility: Volatility,
+    /// Whether only an ad-hoc query can call it, because it reads the session's
+    /// [`Environment`](crate::environment::Environment) or uses a type of the system catalog.
+    pub needs_session: bool,
     pub body: Body,
 }
 
@@ -43,7 +47,7 @@ pub enum Param {
 /// The inputs of a function other than its arguments.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Volatility {
-    /// Only the time zone, which is fixed for a statement.
+    /// Only the time zone and the session, which are fixed for a statement.
     Immutable,
     /// The time of the [`Context`].
     Clock,
@@ -84,6 +88,11 @@ impl<'a> Args<'a> {
     /// Returns the statement's time zone.
     pub fn zone(self) -> &'a Zone {
         self.context.zone()
+    }
+
+    /// Returns the session.
+    pub fn environment(self) -> Result<&'a dyn Environment> {
+        self.context.environment()
     }
 
     /// Returns each argument with its type.

@@ -16,6 +16,7 @@ pub mod aggregate;
 pub mod cast;
 mod context;
 mod display;
+pub mod environment;
 mod eval;
 mod expr;
 mod function;

@@ -1,7 +1,9 @@
 //! Quoting of identifiers and literals for use in SQL text.
 
+use sql_types::{Error, Result, SqlState};
+
 /// PostgreSQL's keywords that are reserved in some position, in ascending order.
-const KEYWORDS: &str = "\
+pub(crate) const KEYWORDS: &str = "\
     all analyse analyze and any array as asc asymmetric authorization between bigint binary bit \
     boolean both case cast char character check coalesce collate collation column concurrently \
     constraint create cross current_catalog current_date current_role current_schema \
@@ -28,4 +30,53 @@ pub fn identifier(name: &str) -> String {
 pub fn literal(text: &str) -> String {
     let prefix = if text.contains('\\') { "E" } else { "" };
     format!("{prefix}'{}'", text.replace('\'', "''").replace('\\', "\\\\"))
+}
+
+/// Splits a qualified name such as `public."Orders"`, and folds or unquotes each part.
+///
+/// # Errors
+///
+/// Fails if `text` does not start with a name, or if `is_strict` and something follows the name.
+pub fn parse_name(text: &str, is_strict: bool) -> Result<Vec<String>> {
+    let invalid = || {
+        Error::new(SqlState::InvalidParameterValue, "string is not a valid identifier")
+            .with_value(text)
+    };
+    let mut parts = Vec::new();
+    let mut rest = text;
+    loop {
+        let (part, after) = split_identifier(skip_spaces(rest)).ok_or_else(invalid)?;
+        parts.push(part);
+        sql_types::text::check_size(parts.len() * size_of::<String>())?;
+        rest = skip_spaces(after);
+        match rest.strip_prefix('.') {
+            Some(after) => rest = after,
+            None if is_strict && !rest.is_empty() => return Err(invalid()),
+            None => return Ok(parts),
+        }
+    }
+}
+
+fn skip_spaces(text: &str) -> &str {
+    text.trim_start_matches(|next: char| next.is_ascii_whitespace())
+}
+
+/// Returns the identifier at the start of `text`, and the text after it.
+fn split_identifier(text: &str) -> Option<(String, &str)> {
+    if !text.starts_with('"') {
+        let is_start = |next: char| next.is_ascii_alphabetic() || next == '_' || !next.is_ascii();
+        let is_part = |next: char| is_start(next) || next.is_ascii_digit() || next == '$';
+        let (name, rest) = text.split_at(text.find(|next| !is_part(next)).unwrap_or(text.len()));
+        return name.starts_with(is_start).then(|| (name.to_ascii_lowercase(), rest));
+    }
+    // A doubled quote looks like two adjacent quoted strings.
+    let mut pieces = Vec::new();
+    let mut rest = text;
+    while let Some(quoted) = rest.strip_prefix('"') {
+        let (piece, after) = quoted.split_once('"')?;
+        pieces.push(piece);
+        rest = after;
+    }
+    let name = pieces.join("\"");
+    (!name.is_empty()).then_some((name, rest))
 }

@@ -20,7 +20,7 @@ pub struct Entry {
     /// The heading under which the reference lists the entry.
     pub category: &'static str,
     pub description: &'static str,
-    /// An entry without an example implements syntax, and the reference omits it.
+    /// The reference omits an entry without an example. It implements syntax, or only tools call it.
     pub example: Option<Example>,
     pub overloads: Vec<Function>,
 }
@@ -94,6 +94,7 @@ impl Entry {
             columns: Vec::new(),
             is_strict: true,
             volatility: Volatility::Immutable,
+            needs_session: false,
             body,
         });
         self

@@ -1,5 +1,6 @@
 //! The items of `FROM`.
 
+use sql_expr::environment::{DATABASE, PUBLIC_SCHEMA};
 use sql_expr::{Expr, SortKey};
 use sql_types::{Error, Result, SqlState};
 use sqlparser::ast;
@@ -22,7 +23,7 @@ pub(super) struct FromItem {
 /// Returns the name of a relation. It can contain dots, as the name of a topic often does.
 pub(crate) fn relation_name(name: &ast::ObjectName) -> String {
     match syntax::fold_parts(name).as_slice() {
-        [schema, name] if schema == "public" => name.clone(),
+        [schema, name] if schema == PUBLIC_SCHEMA => name.clone(),
         parts => parts.join("."),
     }
 }
@@ -197,7 +198,7 @@ impl Binder<'_> {
     /// Reads a common table expression, a declared relation or a topic.
     pub(super) fn relation(&mut self, name: &ast::ObjectName) -> Result<BoundQuery> {
         let location = syntax::name_location(name);
-        let text = relation_name(name);
+        let text = self.resolve_name(name).map_err(|error| error.at(location))?;
         if name.0.len() == 1
             && let Some(query) = self.cte(&text)?
         {
@@ -208,11 +209,25 @@ impl Binder<'_> {
         Ok(query)
     }
 
+    /// Returns the name of a relation without the database, unless a topic's name starts with that.
+    fn resolve_name(&mut self, name: &ast::ObjectName) -> Result<String> {
+        let text = relation_name(name);
+        if let [database, _, _] = syntax::fold_parts(name).as_slice()
+            && database == DATABASE
+            && self.relations.resolve(&text)?.is_none()
+        {
+            return Ok(relation_name(&ast::ObjectName(name.0[1..].to_vec())));
+        }
+        Ok(text)
+    }
+
     /// Reads a declared relation or a topic.
     pub(crate) fn read(&mut self, name: &str) -> Result<BoundQuery> {
         match self.relations.resolve(name)? {
             Some(Declared::Relation(relation) | Declared::Topic(relation)) => {
-                Ok(BoundQuery::new(Plan::scan(relation)))
+                let width = relation.visible_columns().len();
+                let hidden = relation.columns.len() - width;
+                Ok(BoundQuery { width, hidden, ..BoundQuery::new(Plan::scan(relation)) })
             }
             Some(Declared::Inlined(query)) => self.inline(&query),
             Some(Declared::Sink(_)) => {
@@ -229,7 +244,11 @@ impl Binder<'_> {
         name: Option<Name>,
         alias: Option<&ast::TableAlias>,
     ) -> Result<FromItem> {
-        let columns = (0..query.width).map(|index| plan_column(&query.plan, index)).collect();
+        let columns = (0..query.width + query.hidden).map(|position| Column {
+            is_hidden: position >= query.width,
+            ..plan_column(&query.plan, position)
+        });
+        let columns = columns.collect();
         self.item(query.plan, columns, &query.order, name, alias)
     }
 
@@ -270,7 +289,8 @@ impl Binder<'_> {
         name: Option<Name>,
         alias: Option<&ast::TableAlias>,
     ) -> Result<Option<Name>> {
-        let fields = columns.iter_mut().map(|column| &mut column.field).collect();
+        let visible = columns.iter_mut().filter(|column| !column.is_hidden);
+        let fields = visible.map(|column| &mut column.field).collect();
         let alias = alias.map(|alias| namespace::apply_alias(alias, fields)).transpose()?;
         self.block.table_names.extend(name.iter().chain(&alias).map(|name| name.text.clone()));
         Ok(alias.or(name))
@@ -279,7 +299,7 @@ impl Binder<'_> {
 
 /// Returns a column of `plan`, by its position.
 pub(super) fn plan_column(plan: &Plan, position: usize) -> Column {
-    Column { field: plan.columns[position].clone(), expr: plan.column(position) }
+    Column::new(plan.columns[position].clone(), plan.column(position))
 }
 
 fn primary_key(relation: &Relation) -> Option<&[usize]> {

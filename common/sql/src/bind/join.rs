@@ -6,7 +6,7 @@ use sql_types::{Error, Field, Result, SqlState, Type};
 use sqlparser::ast::{self, JoinConstraint, JoinOperator};
 
 use super::from::FromItem;
-use super::namespace::{Column, Namespace, Table, WholeRow};
+use super::namespace::{Column, Namespace, Table, WholeRow, visible};
 use super::scope::Clause;
 use super::stage::{self, Stage};
 use super::{Binder, expr, reject_clauses, size};
@@ -112,9 +112,9 @@ impl Binder<'_> {
             JoinConstraint::Using(names) => (using_names(names)?, None),
             JoinConstraint::UsingAlias(names, alias) => (using_names(names)?, Some(alias.into())),
             JoinConstraint::Natural => {
-                let names = left.columns.iter().map(|column| &column.field.name);
+                let names = visible(&left.columns).map(|column| &column.field.name);
                 let common =
-                    names.filter(|name| right.columns.iter().any(|c| c.field.name == **name));
+                    names.filter(|name| visible(&right.columns).any(|c| c.field.name == **name));
                 (common.map(|name| Name { text: name.clone(), location: None }).collect(), None)
             }
         };
@@ -137,7 +137,7 @@ impl Binder<'_> {
             let right = take_column(&mut right.columns, name, "right")?;
             let located = |error: Error| error.at(name.location);
             let value = self.merge(kind, left.clone(), right.clone()).map_err(located)?;
-            merged.push(Column { field: self.field(name.text.clone(), &value), expr: value });
+            merged.push(Column::new(self.field(name.text.clone(), &value), value));
             equalities.push(expr::operator("=", left, right, &self.context).map_err(located)?);
         }
         let mut namespace = Namespace::of_table(None, merged.clone());

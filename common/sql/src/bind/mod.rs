@@ -36,11 +36,12 @@ mod table_function;
 mod targets;
 mod time_window;
 
-use sql_expr::{Context, Expr, Volatility};
-use sql_types::{Datum, Error, Field, Result, Type, Zone};
+use sql_expr::{Expr, Volatility};
+use sql_types::{Datum, Error, Field, Result, Type};
 use sqlparser::ast;
 
 use self::columns::{ColumnId, Columns};
+use self::expr::Context;
 pub(crate) use self::from::relation_name;
 use self::join::Markers;
 use self::namespace::Namespace;
@@ -71,10 +72,10 @@ pub(crate) struct Binder<'a> {
 }
 
 impl<'a> Binder<'a> {
-    pub(crate) fn new(catalog: &'a dyn Catalog, zone: Zone) -> Self {
+    pub(crate) fn new(catalog: &'a dyn Catalog, context: Context) -> Self {
         Self {
             relations: Relations::new(catalog),
-            context: Context::new(zone),
+            context,
             columns: Columns::default(),
             block: Block::default(),
             enclosing: Vec::new(),

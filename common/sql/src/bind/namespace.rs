@@ -40,6 +40,8 @@ pub(super) enum WholeRow {
 pub(super) struct Column {
     pub(super) field: Field,
     pub(super) expr: Expr,
+    /// Whether only its name refers to it, and `*` does not.
+    pub(super) is_hidden: bool,
 }
 
 /// The key of a table in `FROM`, which determines its other columns.
@@ -90,15 +92,24 @@ impl Namespace {
 }
 
 impl Column {
+    pub(super) fn new(field: Field, expr: Expr) -> Self {
+        Self { field, expr, is_hidden: false }
+    }
+
     /// Returns the fields of a record as columns, or `None` for another type.
     pub(super) fn fields_of(record: &Expr) -> Option<Vec<Self>> {
         let Type::Record(fields) = &record.ty else { return None };
         let columns = fields.iter().enumerate().map(|(index, field)| {
             let kind = ExprKind::Field { record: Box::new(record.clone()), index };
-            Self { field: field.clone(), expr: Expr::new(kind, field.ty.clone()) }
+            Self::new(field.clone(), Expr::new(kind, field.ty.clone()))
         });
         Some(columns.collect())
     }
+}
+
+/// Returns the columns of `*`.
+pub(super) fn visible(columns: &[Column]) -> impl Iterator<Item = &Column> {
+    columns.iter().filter(|column| !column.is_hidden)
 }
 
 /// Returns the only column with this name.

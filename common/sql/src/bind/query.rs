@@ -20,6 +20,8 @@ pub(crate) struct BoundQuery {
     /// The columns of the result, followed by those that only `order` needs.
     pub(super) plan: Plan,
     pub(super) width: usize,
+    /// The number of columns after the result that a statement can name. Only a relation has them.
+    pub(super) hidden: usize,
     pub(super) order: Vec<SortKey>,
     /// The number of keys of `order` that come from the query's `ORDER BY`, and so define its ties.
     pub(super) explicit_keys: usize,
@@ -38,7 +40,7 @@ pub(super) struct Cte {
 impl BoundQuery {
     pub(crate) fn new(plan: Plan) -> Self {
         let width = plan.width();
-        Self { plan, width, order: Vec::new(), explicit_keys: 0, unknowns: Vec::new() }
+        Self { plan, width, hidden: 0, order: Vec::new(), explicit_keys: 0, unknowns: Vec::new() }
     }
 
     pub(crate) fn columns(&self) -> &[Field] {
@@ -144,7 +146,7 @@ impl Binder<'_> {
             ast::SetExpr::Table(table) => {
                 let ast::Table { schema_name, table_name } = &**table;
                 let parts: Vec<_> = schema_name.iter().chain(table_name).cloned().collect();
-                self.relation(&ast::ObjectName::from(parts))?
+                BoundQuery { hidden: 0, ..self.relation(&ast::ObjectName::from(parts))? }
             }
             ast::SetExpr::Insert(_)
             | ast::SetExpr::Update(_)

@@ -5,12 +5,12 @@ use std::rc::Rc;
 
 use sql_expr::aggregate::AggregateCall;
 use sql_expr::window::WindowCall;
-use sql_expr::{Context, Expr, ExprKind, When};
+use sql_expr::{Expr, ExprKind, When};
 use sql_types::{Error, Field, Result, SqlState, Type};
 use sqlparser::ast;
 
 use super::columns::{Derivation, Derived, qualified};
-use super::expr::{CallKind, Scope, SubqueryKind, Window, did_you_mean};
+use super::expr::{CallKind, Context, Scope, SubqueryKind, Window, did_you_mean};
 use super::join::Markers;
 use super::namespace::{self, Namespace, Table, WholeRow};
 use super::subquery::BoundSubquery;
@@ -251,7 +251,7 @@ impl Scope for Binder<'_> {
     fn row(&mut self, relation: &str) -> Result<Option<Expr>> {
         let Some(table) = self.table(relation) else { return Ok(None) };
         let row = table.row;
-        let columns = table.columns.iter().cloned();
+        let columns = namespace::visible(&table.columns).cloned();
         let (fields, mut values): (Vec<_>, Vec<_>) =
             columns.map(|column| (column.field, column.expr)).unzip();
         self.budget.spend(fields.len())?;

@@ -273,6 +273,6 @@ impl Binder<'_> {
                 has_rank: false,
             })),
         };
-        Ok(BoundQuery { plan, width: targets.width, order, explicit_keys, unknowns })
+        Ok(BoundQuery { plan, width: targets.width, hidden: 0, order, explicit_keys, unknowns })
     }
 }

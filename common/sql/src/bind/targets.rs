@@ -110,7 +110,7 @@ impl Binder<'_> {
             return Ok(targets_of(self.table_columns(relation)?, location));
         }
         if let Some(fields) = expr::expand_wildcard(self, value)? {
-            let columns = fields.into_iter().map(|(field, expr)| Column { field, expr });
+            let columns = fields.into_iter().map(|(field, expr)| Column::new(field, expr));
             return Ok(targets_of(columns.collect(), location));
         }
         let name = alias.unwrap_or_else(|| expr::column_name(value));
@@ -149,7 +149,7 @@ impl Binder<'_> {
     }
 
     fn table_columns(&self, name: &ast::ObjectName) -> Result<Vec<Column>> {
-        let text = super::from::relation_name(name);
+        let text = syntax::without_schema(&syntax::fold_parts(name), 1).join(".");
         match self.table(&text) {
             Some(table) => Ok(table.columns.clone()),
             None => Err(self.undefined_table(&text).at(syntax::name_location(name))),
@@ -164,6 +164,9 @@ impl Binder<'_> {
     ) -> Result<Option<usize>> {
         let clause = self.block.clause;
         let index = match syntax::unnested(item) {
+            ast::Expr::Value(value) if matches!(value.value, ast::Value::Placeholder(_)) => {
+                Ok(None)
+            }
             ast::Expr::Value(value) => targets.by_position(&value.value, clause).map(Some),
             ast::Expr::Identifier(name) => {
                 let name = syntax::fold(name);
@@ -228,6 +231,6 @@ impl Binder<'_> {
 }
 
 pub(super) fn targets_of(columns: Vec<Column>, location: Option<Location>) -> Vec<Target> {
-    let targets = columns.into_iter();
-    targets.map(|Column { field, expr }| Target { name: field.name, expr, location }).collect()
+    let targets = columns.into_iter().filter(|column| !column.is_hidden);
+    targets.map(|Column { field, expr, .. }| Target { name: field.name, expr, location }).collect()
 }

@@ -5,9 +5,9 @@ use sql_types::{Error, Field, Interval, Result, SqlState, Type};
 use sqlparser::ast;
 
 use super::from::{FromItem, default_alias, plan_column};
-use super::namespace::{self, Namespace};
+use super::namespace::{self, Column, Namespace};
 use super::scope::Clause;
-use super::{Binder, expr};
+use super::{Binder, BoundQuery, expr};
 use crate::Plan;
 use crate::plan::WindowShape;
 use crate::syntax::{self, Name, TimeWindowCall, TimeWindowFunction, TimeWindowInput};
@@ -32,7 +32,8 @@ impl Binder<'_> {
                 (self.in_clause(Clause::From, visible, |binder| binder.query(query))?, None)
             }
         };
-        let mut plan = query.unordered();
+        let hidden = query.width..query.width + query.hidden;
+        let mut plan = BoundQuery { width: hidden.end, ..query }.unordered();
         let width = plan.width();
         let shape = self.window_shape(call, &plan)?;
         let mut time = position(&plan, &call.time)?;
@@ -54,7 +55,11 @@ impl Binder<'_> {
         let first_bound = plan.width();
         let plan = plan.time_window(time, shape).at(call.location);
         let positions = (0..width).chain(first_bound..plan.width());
-        let columns = positions.map(|position| plan_column(&plan, position)).collect();
+        let columns = positions.map(|position| Column {
+            is_hidden: hidden.contains(&position),
+            ..plan_column(&plan, position)
+        });
+        let columns = columns.collect();
         self.item(plan, columns, &[], name, alias)
     }
 
@@ -107,6 +112,10 @@ impl Binder<'_> {
         };
         let constant = self.constant(value, &Type::Interval, what)?;
         if constant.is_null() {
+            // The value of a parameter is not known yet, and does not affect the types.
+            if self.context.is_describing() {
+                return Ok(Interval::from_micros(1));
+            }
             return Err(invalid("must not be null"));
         }
         let duration = constant.as_interval()?;

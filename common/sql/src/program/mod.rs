@@ -1,5 +1,6 @@
 //! Compiles SQL text to optimized plans.
 
+mod query;
 mod source;
 #[cfg(test)]
 mod tests;
@@ -12,8 +13,10 @@ use std::sync::Arc;
 
 use sql_types::{Error, Field, Location, Result, SqlState, Zone};
 
+pub use self::query::{Description, Parameter, parse_type};
 pub use self::usage::TopicUsage;
-use crate::bind::{Binder, expr};
+use crate::bind::Binder;
+use crate::bind::expr::{self, Context, Parameters};
 use crate::relation::{Definition, Topic};
 use crate::syntax::{self, Name, Statement, StatementKind};
 use crate::{Catalog, Plan, Relation};
@@ -131,7 +134,8 @@ impl<'a> Compiler<'a> {
             zone = Zone::parse(name).map_err(|error| error.at(*location))?;
             statements = rest;
         }
-        let binder = Binder::new(catalog, zone.clone());
+        let context = Context::new(sql_expr::Context::new(zone.clone()), Parameters::Forbidden);
+        let binder = Binder::new(catalog, context);
         let mut compiler = Self { binder, zone, sinks: Vec::new(), view_depths: HashMap::new() };
         for statement in statements {
             compiler.declare(&statement.kind).map_err(|error| error.at(statement.location))?;

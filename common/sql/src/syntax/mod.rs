@@ -45,9 +45,10 @@ mod time_window;
 mod tokens;
 mod types;
 
+use sql_expr::environment::{CATALOG_SCHEMA, DATABASE, INFORMATION_SCHEMA, PUBLIC_SCHEMA};
 use sql_types::{Error, Location, Result, SqlState};
 use sqlparser::ast;
-use sqlparser::tokenizer::Span;
+use sqlparser::tokenizer::{Span, Token};
 
 pub(crate) use self::statement::{
     ColumnDefinition, CreateSink, CreateSource, CreateView, Include, Included, Name, RowFormat,
@@ -56,7 +57,7 @@ pub(crate) use self::statement::{
 pub(crate) use self::time_window::{TimeWindowCall, TimeWindowFunction, TimeWindowInput};
 
 /// The schema of built-in functions and types.
-pub(crate) const BUILTIN_SCHEMA: &str = "pg_catalog";
+pub(crate) const BUILTIN_SCHEMA: &str = CATALOG_SCHEMA;
 
 /// The name of the call that stands for `x BETWEEN SYMMETRIC a AND b`, which the tree lacks.
 pub(crate) const BETWEEN_SYMMETRIC: &str = "BETWEEN SYMMETRIC";
@@ -65,6 +66,21 @@ pub(crate) const BETWEEN_SYMMETRIC: &str = "BETWEEN SYMMETRIC";
 pub(crate) fn parse(text: &str) -> Result<Vec<Statement>> {
     let statements = tokens::statements(text)?;
     limits::with_parser_stack(|| statements.into_iter().map(ddl::statement).collect())
+}
+
+/// Parses the name of a type.
+pub(crate) fn parse_type(text: &str) -> Result<ast::DataType> {
+    let Ok([tokens]) = <[_; 1]>::try_from(tokens::statements(text)?) else {
+        return Err(syntax_error("invalid type name"));
+    };
+    limits::with_parser_stack(|| {
+        let dialect = dialect::Dialect::default();
+        let mut parser = dialect.parser(tokens);
+        let mut reader = reader::Reader::new(&mut parser, &dialect);
+        let data_type = reader.data_type()?;
+        reader.expect_token(&Token::EOF)?;
+        Ok(data_type)
+    })
 }
 
 /// Returns the name that an identifier stands for: lower case, unless it is quoted.
@@ -78,6 +94,21 @@ pub(crate) fn fold(identifier: &ast::Ident) -> String {
 /// Returns the folded parts of a qualified name.
 pub(crate) fn fold_parts(name: &ast::ObjectName) -> Vec<String> {
     name.0.iter().filter_map(ast::ObjectNamePart::as_ident).map(fold).collect()
+}
+
+/// Removes the database and the schema from a name, if at least `length` parts remain.
+pub(crate) fn without_schema(parts: &[String], length: usize) -> &[String] {
+    let is_schema =
+        |name: &str| matches!(name, PUBLIC_SCHEMA | CATALOG_SCHEMA | INFORMATION_SCHEMA);
+    match parts {
+        [database, schema, rest @ ..]
+            if database == DATABASE && is_schema(schema) && rest.len() >= length =>
+        {
+            rest
+        }
+        [schema, rest @ ..] if is_schema(schema) && rest.len() >= length => rest,
+        _ => parts,
+    }
 }
 
 /// Returns the location at which a span starts, unless the span is empty.

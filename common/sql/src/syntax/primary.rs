@@ -55,6 +55,9 @@ impl Reader<'_, '_> {
             Token::Word(_) if self.is_at(0, "TRUE") => Value::Boolean(true),
             Token::Word(_) if self.is_at(0, "FALSE") => Value::Boolean(false),
             word if is_any_word(word, RESERVED) => return self.reserved_word(),
+            Token::Word(_) if self.is_at(0, "CURRENT_SCHEMA") && *self.peek(1) != Token::LParen => {
+                return self.identifier().map(call_without_parentheses);
+            }
             Token::Word(_) if self.is_at_typed_literal() => return self.typed_literal(),
             Token::Word(_) => return self.name_or_call(),
             _ => return Err(self.expected("an expression")),

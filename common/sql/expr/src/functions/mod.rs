@@ -10,6 +10,7 @@ mod json;
 mod math;
 mod patterns;
 mod strings;
+mod system;
 mod windows;
 
 use sql_types::Type;
@@ -44,7 +45,7 @@ fn array_of(element: Type) -> Param {
 /// Adds the entries of one category.
 type Register = fn(&mut Category);
 
-const CATEGORIES: [(&str, Register); 11] = [
+const CATEGORIES: [(&str, Register); 12] = [
     ("Conditions", conditional::register),
     ("Numbers", math::register),
     ("Text", strings::register),
@@ -56,6 +57,7 @@ const CATEGORIES: [(&str, Register); 11] = [
     ("JSON", json::register),
     ("Aggregates", aggregates::register),
     ("Window functions", windows::register),
+    ("System information", system::register),
 ];
 
 pub(crate) fn all() -> Vec<Entry> {

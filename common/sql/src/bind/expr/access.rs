@@ -10,9 +10,6 @@ use super::literal::{field, fields_of};
 use super::{ExprBinder, Scope, call, did_you_mean, resolve_unknown};
 use crate::syntax;
 
-/// The schema of all relations.
-const SCHEMA: &str = "public";
-
 /// Expands `(record).*` or `relation.*` to its fields. Returns `None` for any other expression.
 pub(crate) fn expand_wildcard(
     scope: &mut dyn Scope,
@@ -26,10 +23,7 @@ impl ExprBinder<'_> {
     /// `(column).field`, `column.field` is also accepted, as in other streaming systems.
     pub(super) fn name(&mut self, parts: &[ast::Ident]) -> Result<Expr> {
         let parts: Vec<String> = parts.iter().map(syntax::fold).collect();
-        let parts = match parts.as_slice() {
-            [schema, rest @ ..] if schema == SCHEMA && rest.len() > 1 => rest,
-            all => all,
-        };
+        let parts = syntax::without_schema(&parts, 2);
         match parts {
             [] => Err(Error::internal("a name is empty")),
             [name] => match self.scope.column(None, name)? {
@@ -55,9 +49,8 @@ impl ExprBinder<'_> {
 
     pub(super) fn whole_row(&mut self, relation: &ast::ObjectName) -> Result<Expr> {
         let parts = syntax::fold_parts(relation);
-        let row = match parts.as_slice() {
+        let row = match syntax::without_schema(&parts, 1) {
             [name] => self.scope.row(name)?,
-            [schema, name] if schema == SCHEMA => self.scope.row(name)?,
             _ => None,
         };
         row.ok_or_else(|| {
@@ -112,7 +105,7 @@ impl ExprBinder<'_> {
 
     fn subscript(&mut self, value: Expr, subscript: &Subscript) -> Result<Expr> {
         let (function, args) = match (&value.ty, subscript) {
-            (Type::Array(_), Subscript::Index { index }) => {
+            (Type::Array(_) | Type::Int2Vector | Type::OidVector, Subscript::Index { index }) => {
                 ("array_subscript", vec![value, self.array_index(index)?])
             }
             (Type::Array(_), Subscript::Slice { lower_bound, upper_bound, .. }) => {

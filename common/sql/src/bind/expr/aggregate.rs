@@ -1,13 +1,13 @@
 //! Calls of aggregate functions.
 
 use sql_expr::aggregate::AggregateCall;
-use sql_expr::{Context, Expr, ExprKind, Volatility};
+use sql_expr::{Expr, ExprKind, Volatility};
 use sql_types::{Datum, Error, Order, Result, SqlState, Type};
 use sqlparser::ast::{self, FunctionArgumentClause, FunctionArguments};
 
 use super::call::{argument_list, is_star, wrong_kind};
 use super::overload::resolve_function;
-use super::{CallKind, ExprBinder, resolve_unknown};
+use super::{CallKind, Context, ExprBinder, resolve_unknown};
 use crate::syntax::{self, syntax_error};
 
 /// The aggregates whose input is given by `WITHIN GROUP`.

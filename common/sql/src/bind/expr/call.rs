@@ -3,14 +3,17 @@
 use std::sync::Arc;
 
 use sql_expr::cast::CastContext;
+use sql_expr::environment::{INFORMATION_SCHEMA, PUBLIC_SCHEMA};
 use sql_expr::user::UserFunction;
-use sql_expr::{Body, Context, Expr, ExprKind, Param, Table};
+use sql_expr::{Body, Expr, ExprKind, Param, Table};
 use sql_types::{Error, Field, Result, SqlState, Type};
 use sqlparser::ast::{self, FunctionArg, FunctionArgExpr, FunctionArguments};
 
 use super::coercion::{can_coerce, convert};
 use super::overload::{Request, coerce_all, resolve_function, types_of};
-use super::{CallKind, ExprBinder, Scope, SubqueryKind, coerce, data_type, hints, literal};
+use super::{
+    CallKind, Context, ExprBinder, Scope, SubqueryKind, coerce, data_type, hints, literal,
+};
 use crate::plan::SetCall;
 use crate::syntax::{self, BETWEEN_SYMMETRIC, BUILTIN_SCHEMA, syntax_error};
 
@@ -143,7 +146,7 @@ impl ExprBinder<'_> {
         let mut parts = syntax::fold_parts(name);
         let name = parts.pop().unwrap_or_default();
         let schema = parts.join(".");
-        if !matches!(schema.as_str(), "" | "public" | BUILTIN_SCHEMA) {
+        if !matches!(schema.as_str(), "" | PUBLIC_SCHEMA | BUILTIN_SCHEMA | INFORMATION_SCHEMA) {
             let message = format!("schema \"{schema}\" does not exist");
             return Err(Error::new(SqlState::InvalidSchemaName, message));
         }
@@ -185,7 +188,8 @@ impl ExprBinder<'_> {
     }
 
     fn builtin(&mut self, name: &str, args: &[FunctionArg]) -> Result<Expr> {
-        let target = data_type::by_name(name);
+        let target = Type::from_catalog_name(name)
+            .filter(|ty| ty.is_storable() || self.context().has_environment());
         // The name is checked first, since arguments in another dialect's style may not be columns.
         if target.is_none() && Table::get().overloads(name).is_empty() {
             return Err(hints::undefined_function(name, self.scope.catalog()));

@@ -1,14 +1,14 @@
 //! Explicit casts, typed literals and `COLLATE`.
 
 use sql_expr::cast::CastContext;
-use sql_expr::{Context, Expr, ExprKind};
+use sql_expr::{Expr, ExprKind};
 use sql_types::datetime::IntervalField;
 use sql_types::{Datum, Error, Interval, Result, SqlState, Type};
 use sqlparser::ast::{self, IntervalFields};
 
 use super::coercion::{Category, convert};
 use super::data_type::cast_target;
-use super::{ExprBinder, call};
+use super::{Context, ExprBinder, call};
 use crate::syntax;
 
 /// The names of the only collation. `"C"` has the same order, but other rules for case.
@@ -16,7 +16,7 @@ const COLLATIONS: [&str; 3] = ["default", "C.UTF-8", "C.utf8"];
 
 impl ExprBinder<'_> {
     pub(super) fn cast(&mut self, value: &ast::Expr, target: &ast::DataType) -> Result<Expr> {
-        let (ty, modifier) = cast_target(target)?;
+        let (ty, modifier) = cast_target(target, self.context())?;
         let value = match (syntax::unnested(value), ty.element(), target) {
             (ast::Expr::Array(array), Some(element), _) => {
                 self.typed_array(&array.elem, element)?

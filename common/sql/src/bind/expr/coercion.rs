@@ -1,8 +1,10 @@
 //! Conversions between types, and the choice of a type for several values.
 
 use sql_expr::cast::{self, CastContext};
-use sql_expr::{Context, Expr, ExprKind};
+use sql_expr::{Expr, ExprKind};
 use sql_types::{Datum, Error, Field, Modifier, Result, SqlState, Type, text};
+
+use super::Context;
 
 /// A group of types among which implicit conversions are considered: `pg_type.typcategory`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -121,7 +123,11 @@ pub(super) fn convert(
 fn parse_unknown(literal: &Expr, ty: &Type, context: &Context) -> Result<Datum> {
     match literal.as_literal() {
         Some(Datum::Null) => Ok(Datum::Null),
-        Some(value) => text::parse(value.as_text()?, ty, context.zone()),
+        Some(value @ Datum::Text(text)) => match ty.element().unwrap_or(ty) {
+            Type::Reg(kind) => cast::to_object(value, &Type::Text, ty, *kind, context),
+            _ => text::parse(text, ty, context.zone()),
+        },
+        Some(parameter) => context.infer(parameter, ty).map(|()| Datum::Null),
         None => Err(Error::internal("an expression of unknown type is not a literal")),
     }
 }
@@ -130,6 +136,10 @@ fn parse_unknown(literal: &Expr, ty: &Type, context: &Context) -> Result<Datum> 
 pub(crate) fn resolve_unknown(mut value: Expr) -> Expr {
     if value.ty == Type::Unknown {
         value.ty = Type::Text;
+        if !matches!(value.as_literal(), Some(Datum::Text(_))) {
+            // It is null, or a parameter without a value.
+            value = Expr::null(Type::Text);
+        }
     }
     value
 }
@@ -177,6 +187,11 @@ pub(crate) fn unify(
         coerce_implicitly(value, &ty, context)
     });
     Ok((values.collect::<Result<_>>()?, ty))
+}
+
+/// Returns the type of the elements of an array, or of a type that converts to one.
+pub(super) fn element_type(ty: &Type) -> Option<&Type> {
+    ty.element().or(ty.vector_element())
 }
 
 /// Returns the type of arrays of `element`.

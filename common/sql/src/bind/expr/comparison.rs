@@ -1,6 +1,6 @@
 //! Comparisons of values and of rows.
 
-use sql_expr::{Comparison, Context, Expr, ExprKind, When};
+use sql_expr::{Comparison, Expr, ExprKind, When};
 use sql_types::{Error, Result, SqlState, Type};
 use sqlparser::ast;
 
@@ -8,7 +8,7 @@ use super::call::plain_arguments;
 use super::duplication::share;
 use super::literal::{fields_of, record};
 use super::operator::{Comparable, comparison, operator};
-use super::{ExprBinder, SubqueryKind, resolve_unknown};
+use super::{Context, ExprBinder, SubqueryKind, resolve_unknown};
 use crate::syntax::{self, syntax_error};
 
 /// An operand of a comparison.

@@ -1,13 +1,13 @@
 //! `CASE`, `COALESCE`, `NULLIF`, `GREATEST` and `LEAST`.
 
-use sql_expr::{Context, Expr, ExprKind, When};
+use sql_expr::{Expr, ExprKind, When};
 use sql_types::{Error, Result, Type};
 use sqlparser::ast;
 
 use super::coercion::coerce_implicitly;
 use super::duplication::check_copies;
 use super::operator::Comparable;
-use super::{ExprBinder, call, operator, resolve_unknown, unify};
+use super::{Context, ExprBinder, call, operator, resolve_unknown, unify};
 use crate::syntax::{self, syntax_error};
 
 impl ExprBinder<'_> {

@@ -8,7 +8,7 @@ use sql_types::{Error, Field, Modifier, Result, SqlState, Type};
 use sqlparser::ast::{self, ArrayElemTypeDef, DataType, IntervalFields, TypeModifier};
 
 use super::coercion::array_type;
-use super::hints;
+use super::{Context, hints};
 use crate::syntax::{self, syntax_error};
 
 const MAX_LENGTH: i64 = 10 << 20;
@@ -17,12 +17,24 @@ const MAX_SECOND_DIGITS: u8 = 6;
 
 /// Resolves the type of a column.
 pub(crate) fn data_type(data_type: &DataType) -> Result<(Type, Option<Modifier>)> {
+    storable(any_type(data_type)?)
+}
+
+/// Resolves a type, which can be one that only the system catalog has.
+pub(crate) fn any_type(data_type: &DataType) -> Result<(Type, Option<Modifier>)> {
     if let DataType::Interval { fields: Some(fields), .. } = data_type
         && !matches!(fields, IntervalFields::Second | IntervalFields::DayToSecond)
     {
         return Err(Error::unsupported(format!("INTERVAL {fields} here"), "use the type interval"));
     }
-    cast_target(data_type)
+    resolve(data_type)
+}
+
+fn storable((ty, modifier): (Type, Option<Modifier>)) -> Result<(Type, Option<Modifier>)> {
+    if !ty.is_storable() {
+        return Err(hints::undefined_type(&ty.element().unwrap_or(&ty).catalog_name()));
+    }
+    Ok((ty, modifier))
 }
 
 /// Returns the modifier that all values of an expression satisfy because it is a cast.
@@ -34,14 +46,22 @@ pub(crate) fn modifier(expr: &Expr) -> Option<Modifier> {
 }
 
 /// Resolves a type. The caller applies the qualifier of an interval.
-pub(super) fn cast_target(target: &DataType) -> Result<(Type, Option<Modifier>)> {
+pub(super) fn cast_target(
+    target: &DataType,
+    context: &Context,
+) -> Result<(Type, Option<Modifier>)> {
+    let resolved = resolve(target)?;
+    if context.has_environment() { Ok(resolved) } else { storable(resolved) }
+}
+
+fn resolve(target: &DataType) -> Result<(Type, Option<Modifier>)> {
     match target {
         DataType::Custom(name, modifiers) => {
             named(name, modifiers).map_err(|error| error.at(syntax::name_location(name)))
         }
         DataType::Interval { precision, .. } => Ok((Type::Interval, precision.map(second_digits))),
         DataType::Array(ArrayElemTypeDef::SquareBracket(element, _)) => {
-            let (element, modifier) = data_type(element)?;
+            let (element, modifier) = any_type(element)?;
             Ok((array_type(element)?, modifier))
         }
         DataType::Struct(fields, _) => Ok((record(fields)?, None)),
@@ -49,34 +69,9 @@ pub(super) fn cast_target(target: &DataType) -> Result<(Type, Option<Modifier>)>
     }
 }
 
-/// Returns the type with this name in PostgreSQL's catalog.
-pub(super) fn by_name(name: &str) -> Option<Type> {
-    Some(match name {
-        "bool" => Type::Bool,
-        "int2" => Type::Int2,
-        "int4" => Type::Int4,
-        "int8" => Type::Int8,
-        "float4" => Type::Float4,
-        "float8" => Type::Float8,
-        "numeric" => Type::Numeric,
-        "text" => Type::Text,
-        "varchar" => Type::Varchar,
-        "bpchar" => Type::Char,
-        "bytea" => Type::Bytea,
-        "date" => Type::Date,
-        "time" => Type::Time,
-        "timestamp" => Type::Timestamp,
-        "timestamptz" => Type::TimestampTz,
-        "interval" => Type::Interval,
-        "uuid" => Type::Uuid,
-        "jsonb" => Type::Jsonb,
-        _ => return None,
-    })
-}
-
 fn named(name: &ast::ObjectName, modifiers: &[TypeModifier]) -> Result<(Type, Option<Modifier>)> {
     let name = syntax::fold_parts(name).join(".");
-    let ty = by_name(&name).ok_or_else(|| hints::undefined_type(&name))?;
+    let ty = Type::from_catalog_name(&name).ok_or_else(|| hints::undefined_type(&name))?;
     let modifier = match (&ty, modifiers) {
         (_, []) => return Ok((ty, None)),
         (Type::Numeric, [precision, scale @ ..]) if scale.len() <= 1 => {

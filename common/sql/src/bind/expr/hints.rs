@@ -24,7 +24,6 @@ const UNSUPPORTED_FUNCTIONS: &[(&[&str], &str)] = &[
     (&["unistr"], "chr(code) or a literal such as E'\\u017e'"),
     (&["to_number"], "a cast to numeric, after replace or translate has removed the separators"),
     (&["convert"], "convert_from or convert_to with UTF8"),
-    (&["parse_ident"], "string_to_array(text, '.')"),
     (&["timeofday"], "now()::text"),
     (&["like", "notlike", "similar_escape"], "LIKE or SIMILAR TO"),
     (&["to_tsvector", "json_to_tsvector", "jsonb_to_tsvector", "setweight", "ts_*"], TEXT_SEARCH),
@@ -36,8 +35,6 @@ const UNSUPPORTED_FUNCTIONS: &[(&[&str], &str)] = &[
     (&["xml*", "xpath*"], "a user-defined function"),
     (&["point", "line", "lseg", "box", "path", "polygon", "circle"], "a column per coordinate"),
     (&["host", "hostmask", "masklen", "netmask", "network", "inet_*"], "split_part on text"),
-    (&["version", "current_database", "current_schema*", "current_setting"], "a literal"),
-    (&["set_config"], "SET"),
 ];
 
 const TEXT_SEARCH: &str = "ILIKE or a regular expression";
@@ -87,7 +84,8 @@ const UNSUPPORTED_TYPES: &[(&[&str], &str)] = &[
     (&["serial", "smallserial", "bigserial", "oid"], "bigint"),
     (&["bit", "varbit"], "bytea or boolean"),
     (&["record"], "STRUCT<name type, ...>"),
-    (&["name", "char", "xml", "inet", "cidr", "macaddr", "regclass", "jsonpath"], "text"),
+    (&["name", "char", "xml", "inet", "cidr", "macaddr", "jsonpath"], "text"),
+    (&["reg*", "int2vector", "oidvector"], "text"),
     (&["tsvector", "tsquery", "point", "int4range", "int8range", "tsrange", "tstzrange"], "text"),
 ];
 
@@ -147,11 +145,6 @@ pub(super) fn undefined_function(name: &str, catalog: &dyn Catalog) -> Error {
     if let Some(alternative) = replacement(UNSUPPORTED_FUNCTIONS, name) {
         return Error::unsupported(format!("function {name}"), alternative);
     }
-    if matches!(name, "current_user" | "session_user" | "user" | "current_role" | "current_catalog")
-    {
-        let alternative = "a column with this name needs double quotes";
-        return Error::unsupported(name.to_uppercase(), alternative);
-    }
     let error = Error::new(SqlState::UndefinedFunction, format!("function {name} does not exist"));
     if let Some(hint) = replacement(FOREIGN_FUNCTIONS, name) {
         return error.with_hint(hint);
@@ -162,6 +155,23 @@ pub(super) fn undefined_function(name: &str, catalog: &dyn Catalog) -> Error {
     names.extend(documented.map(|entry| entry.name.to_owned()));
     names.extend(["coalesce", "nullif"].map(str::to_owned));
     did_you_mean(error, name, names)
+}
+
+/// Returns the error for a function that only an ad-hoc query can call.
+pub(super) fn needs_session(name: &str) -> Error {
+    match name {
+        "current_user" | "session_user" | "user" | "current_role" | "current_catalog" => {
+            let feature = format!("{} in a view", name.to_uppercase());
+            Error::unsupported(feature, "a column with this name needs double quotes")
+        }
+        "json_build_object" => {
+            Error::unsupported("function json_build_object", "use jsonb_build_object")
+        }
+        _ => Error::unsupported(
+            format!("function {name} in a view"),
+            "use a literal; only an ad-hoc query has a session and a system catalog",
+        ),
+    }
 }
 
 pub(super) fn undefined_type(name: &str) -> Error {

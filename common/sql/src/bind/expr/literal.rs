@@ -5,19 +5,19 @@ use sql_types::{Error, Field, Numeric, Result, SqlState, Type};
 use sqlparser::ast;
 
 use super::coercion::array_type;
-use super::{ExprBinder, resolve_unknown, unify};
+use super::{Context, ExprBinder, resolve_unknown, unify};
 use crate::syntax::syntax_error;
 
 /// PostgreSQL's limit on the fields of `ROW(..)`.
 const MAX_ROW_FIELDS: usize = 1664;
 
-pub(super) fn value(value: &ast::Value) -> Result<Expr> {
+pub(super) fn value(value: &ast::Value, context: &Context) -> Result<Expr> {
     match value {
         ast::Value::Null => Ok(Expr::null(Type::Unknown)),
         ast::Value::Boolean(value) => Ok(Expr::boolean(*value)),
         ast::Value::Number(digits, _) => number(digits),
         ast::Value::SingleQuotedString(text) => Ok(Expr::literal(text.as_str(), Type::Unknown)),
-        ast::Value::Placeholder(_) => Err(Error::unsupported("a parameter", "write its value")),
+        ast::Value::Placeholder(name) => context.parameter(name),
         _ => Err(syntax_error("invalid literal")),
     }
 }

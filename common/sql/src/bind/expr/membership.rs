@@ -1,15 +1,15 @@
 //! `IN`, `ANY` and `ALL`.
 
-use sql_expr::{Context, Expr, ExprKind, Quantifier};
+use sql_expr::{Expr, ExprKind, Quantifier};
 use sql_types::{Error, Result, SqlState, Type};
 use sqlparser::ast;
 
-use super::coercion::{array_type, coerce_implicitly};
+use super::coercion::{array_type, coerce_implicitly, element_type};
 use super::comparison::Operand;
 use super::duplication::share;
 use super::operator::Operator;
 use super::overload::coerce_all;
-use super::{ExprBinder, SubqueryKind, common_type};
+use super::{Context, ExprBinder, SubqueryKind, common_type};
 use crate::syntax::syntax_error;
 
 impl ExprBinder<'_> {
@@ -73,7 +73,7 @@ fn over_array(
     };
     let element = match &array.ty {
         Type::Unknown => &array.ty,
-        other => other.element().ok_or_else(|| wrong_type("an array on the right side"))?,
+        other => element_type(other).ok_or_else(|| wrong_type("an array on the right side"))?,
     };
     let operator = Operator::resolve(symbol, &value.ty, element)?;
     let (left, right) = operator.params()?;

@@ -14,6 +14,7 @@ mod cast;
 mod coercion;
 mod comparison;
 mod conditional;
+mod context;
 mod data_type;
 mod duplication;
 mod hints;
@@ -28,7 +29,7 @@ mod window;
 
 use sql_expr::aggregate::AggregateCall;
 use sql_expr::window::WindowCall;
-use sql_expr::{Context, Expr, Quantifier};
+use sql_expr::{Expr, Quantifier};
 use sql_types::{Error, Field, Location, Order, Result, Type};
 use sqlparser::ast;
 
@@ -37,7 +38,8 @@ pub(crate) use self::aggregate::{resolve_aggregate, sort_order};
 pub(crate) use self::call::{TableCall, bind_table_call, call};
 pub(crate) use self::coercion::{coerce, coerce_to_field, common_type, resolve_unknown, unify};
 pub(crate) use self::comparison::compare_rows;
-pub(crate) use self::data_type::{data_type, modifier};
+pub(crate) use self::context::{Context, Inference, Parameters};
+pub(crate) use self::data_type::{any_type, data_type, modifier};
 pub(crate) use self::hints::did_you_mean;
 pub(crate) use self::name::column_name;
 pub(crate) use self::operator::operator;
@@ -207,7 +209,7 @@ impl<'a> ExprBinder<'a> {
             E::CompoundIdentifier(names) => self.name(names),
             E::CompoundFieldAccess { root, access_chain } => self.access(root, access_chain),
             E::QualifiedWildcard(relation, _) => self.whole_row(relation),
-            E::Value(value) => literal::value(&value.value),
+            E::Value(value) => literal::value(&value.value, self.context()),
             E::Array(array) => self.array(&array.elem),
             E::Tuple(items) => self.row_fields(items).map(literal::record),
             E::Cast { expr, data_type, .. } => self.cast(expr, data_type),

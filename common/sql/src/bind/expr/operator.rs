@@ -2,19 +2,19 @@
 
 use std::sync::LazyLock;
 
-use sql_expr::{Comparison, Context, Expr, Param};
+use sql_expr::{Comparison, Expr, Param};
 use sql_types::{Error, Result, SqlState, Type};
 use sqlparser::ast;
 
-use super::ExprBinder;
 use super::coercion::{coerce_implicitly, is_implicit};
 use super::comparison::Operand;
 use super::overload::{Request, Resolved};
+use super::{Context, ExprBinder};
 use crate::syntax;
 
 /// The operand types of PostgreSQL's comparison operators. Each group has all of its pairs.
 static COMPARABLE: LazyLock<Vec<Vec<Param>>> = LazyLock::new(|| {
-    let groups: [&[Type]; 12] = [
+    let groups: [&[Type]; 14] = [
         &[Type::Bool],
         &[Type::Int2, Type::Int4, Type::Int8],
         &[Type::Float4, Type::Float8],
@@ -27,6 +27,8 @@ static COMPARABLE: LazyLock<Vec<Vec<Param>>> = LazyLock::new(|| {
         &[Type::Interval],
         &[Type::Uuid],
         &[Type::Jsonb],
+        &[Type::Oid],
+        &[Type::InternalChar],
     ];
     let mut signatures = vec![vec![Param::AnyArray, Param::AnyArray]];
     for group in groups {
@@ -107,7 +109,9 @@ impl Comparable {
             [Param::Exact(left), Param::Exact(right)] => {
                 Self { left: left.clone(), right: right.clone() }
             }
-            _ => both(if *left == Type::Unknown { right } else { left }),
+            _ if left.element().is_some() => both(left),
+            _ if right.element().is_some() || *left == Type::Unknown => both(right),
+            _ => both(left),
         })
     }
 

@@ -1,11 +1,12 @@
 //! Chooses among the overloads of a function or an operator.
 
-use sql_expr::{Context, Expr, ExprKind, Function, Param, Table};
+use sql_expr::{Expr, ExprKind, Function, Param, Table};
 use sql_types::{Error, Field, Result, SqlState, Type};
 
 use super::coercion::{
-    Category, array_type, coerce_implicitly, common_type, is_implicit, is_preferred,
+    Category, array_type, coerce_implicitly, common_type, element_type, is_implicit, is_preferred,
 };
+use super::{Context, hints};
 
 /// A call whose overload is sought.
 #[derive(Clone, Copy)]
@@ -26,6 +27,9 @@ pub(super) struct Resolved {
 
 impl Resolved {
     pub(super) fn coerce(&self, args: Vec<Expr>, context: &Context) -> Result<Vec<Expr>> {
+        if self.function.needs_session && !context.has_environment() {
+            return Err(hints::needs_session(self.function.name));
+        }
         coerce_all(args, &self.params, context)
     }
 
@@ -53,6 +57,13 @@ impl Request<'_> {
     pub(super) fn resolve(self) -> Result<Resolved> {
         self.check_supported()?;
         let mut overloads = Table::get().overloads(self.name);
+        // An overload for a vector must not make a call with an untyped literal ambiguous.
+        overloads.retain(|function| match function.params.first() {
+            Some(Param::Exact(ty)) if ty.vector_element().is_some() => {
+                self.args.first() == Some(ty)
+            }
+            _ => true,
+        });
         // An overload with a fixed number of parameters hides a variadic one with the same types.
         overloads.sort_by_key(|function| function.is_variadic);
         let mut functions = Vec::new();
@@ -271,9 +282,9 @@ impl Variables {
                 Param::Exact(ty) if !is_implicit(arg, ty) => return None,
                 Param::Exact(_) | Param::Any => {}
                 Param::AnyElement | Param::AnyNonArray => elements.push(arg),
-                Param::AnyArray => elements.push(arg.element()?),
+                Param::AnyArray => elements.push(element_type(arg)?),
                 Param::AnyCompatible => compatibles.push(arg),
-                Param::AnyCompatibleArray => compatibles.push(arg.element()?),
+                Param::AnyCompatibleArray => compatibles.push(element_type(arg)?),
             }
         }
         elements.dedup();

@@ -2,9 +2,9 @@
 
 use std::collections::HashMap;
 
+use sql_expr::Expr;
 use sql_expr::window::{Bound, Frame, Offset, Units, WindowCall, WindowFunction};
-use sql_expr::{Context, Expr};
-use sql_types::{Datum, Error, Interval, Order, Result, SqlState, Type};
+use sql_types::{Datum, Error, Interval, Order, Result, SqlState, Type, text};
 use sqlparser::ast::{self, WindowFrameBound, WindowFrameUnits};
 
 use super::aggregate::{constant, distinct_and_order};
@@ -12,7 +12,7 @@ use super::call::{aggregate_clause, argument_list, is_star};
 use super::coercion::{coerce_implicitly, is_implicit};
 use super::duplication::check_copies;
 use super::overload::resolve_function;
-use super::{CallKind, ExprBinder, Window, did_you_mean, operator, resolve_unknown};
+use super::{CallKind, Context, ExprBinder, Window, did_you_mean, operator, resolve_unknown};
 use crate::syntax;
 
 const MAX_NAMED_WINDOWS: usize = 100;
@@ -254,6 +254,10 @@ fn offset_value(offset: &Expr, context: &Context) -> Result<Datum> {
         Err(Error::new(SqlState::InvalidColumnReference, "frame offset must be a constant"))
     })?;
     let (is_valid, is_finite) = match &value {
+        // The value of a parameter is not known yet, and does not affect the types.
+        Datum::Null if context.is_describing() => {
+            return text::parse("0", &offset.ty, context.zone());
+        }
         Datum::Null => {
             return Err(Error::new(SqlState::NullValueNotAllowed, "frame offset must not be null"));
         }

@@ -20,6 +20,7 @@ impl Jsonb {
             }
             (Datum::Numeric(number), _) => Ok(Self::number(number.clone())),
             (Datum::Jsonb(value), _) => Ok(value.clone()),
+            (Datum::Text(text), Type::Json) => Self::parse(text),
             (Datum::Array(elements), Type::Array(ty)) => {
                 let elements = elements.iter().map(|element| Self::from_datum(element, ty, zone));
                 Self::array(elements.collect::<Result<_>>()?)

@@ -9,9 +9,14 @@ use crate::{Datum, Error, Result, SqlState, Type, Zone};
 pub(super) fn parse(text: &str, element: &Type, zone: &Zone) -> Result<Datum> {
     // A malformed array is reported before an invalid element.
     let items = split(text)?;
-    let values = items.iter().map(|item| match item {
-        Some(item) => super::parse(item, element, zone),
-        None => Ok(Datum::Null),
+    let mut bytes = 0;
+    let values = items.iter().map(|item| {
+        let Some(item) = item else { return Ok(Datum::Null) };
+        let value = super::parse(item, element, zone)?;
+        // A short text such as `1e131071` can be a large value.
+        bytes += value.heap_size();
+        check_size(bytes)?;
+        Ok(value)
     });
     Ok(Datum::Array(values.collect::<Result<_>>()?))
 }

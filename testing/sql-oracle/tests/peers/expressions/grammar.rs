@@ -45,8 +45,9 @@ impl Grammar {
     pub(super) fn new() -> Self {
         let mut productions = Vec::new();
         for function in Table::get().entries().iter().flat_map(|entry| &entry.overloads) {
-            // The two systems have different clocks and random numbers.
+            // The two systems have different clocks, random numbers and catalogs.
             if function.volatility == Volatility::Immutable
+                && !function.needs_session
                 && !OWN_FUNCTIONS.contains(&function.name)
             {
                 productions.extend(calls(function));

@@ -246,6 +246,11 @@ fn register_quoting(table: &mut Category) {
         .example("quote_ident('Order')", "\"Order\"")
         .scalar(&[TEXT], TEXT, |args| Builder::concat(&[&quote::identifier(args[0].as_text()?)]));
     table
+        .add("parse_ident", "Splits a qualified name; with `false`, other text may follow it.")
+        .example("parse_ident('Shop.\"Orders\"')", "{shop,Orders}")
+        .scalar(&[TEXT], array_of(Type::Text), parse_ident)
+        .scalar(&[TEXT, BOOL], array_of(Type::Text), parse_ident);
+    table
         .add("quote_literal", "Quotes a value as an SQL literal.")
         .example("quote_literal('it''s')", "'it''s'")
         .scalar(&[TEXT], TEXT, quote_value)
@@ -364,6 +369,12 @@ fn string_to_array(args: Args<'_>) -> Result<Datum> {
 
 fn string_to_table(args: Args<'_>) -> Result<Rows> {
     Ok(Box::new(split::fields(args)?.into_iter().map(Ok)))
+}
+
+fn parse_ident(args: Args<'_>) -> Result<Datum> {
+    let is_strict = args.get(1).map_or(Ok(true), |flag| flag.as_bool())?;
+    let parts = quote::parse_name(args[0].as_text()?, is_strict)?;
+    Ok(Datum::Array(parts.into_iter().map(Datum::from).collect()))
 }
 
 fn quote_value(args: Args<'_>) -> Result<Datum> {
