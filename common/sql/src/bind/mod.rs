@@ -25,6 +25,7 @@ mod limit;
 mod namespace;
 mod over;
 mod query;
+mod recursive;
 mod relations;
 mod scope;
 mod select;
@@ -86,17 +87,30 @@ impl<'a> Binder<'a> {
         }
     }
 
-    /// Removes the subqueries of a bound plan and optimizes it. Its columns keep their names.
-    pub(crate) fn finish(&mut self, mut plan: Plan) -> Result<Plan> {
+    /// Removes the subqueries of a view's plan and optimizes it. Its columns keep their names.
+    pub(crate) fn finish(&mut self, plan: Plan) -> Result<Plan> {
+        self.finish_with(plan, |plan, context| {
+            crate::optimize::run(crate::decorrelate::run(plan)?, context)
+        })
+    }
+
+    /// Does the same for a query that runs once, in which subqueries may remain.
+    pub(crate) fn finish_query(&mut self, plan: Plan) -> Result<Plan> {
+        self.finish_with(plan, crate::optimize::query)
+    }
+
+    fn finish_with(
+        &mut self,
+        mut plan: Plan,
+        optimize: fn(Plan, &sql_expr::Context) -> Result<Plan>,
+    ) -> Result<Plan> {
         if !stage::unresolved(&plan).is_empty() {
             return Err(Error::internal("no operator provides a column of the query"));
         }
         self.separate_scopes(&mut plan);
         let columns = plan.columns.clone();
         let location = plan.location;
-        let plan = crate::decorrelate::run(plan)
-            .and_then(|plan| crate::optimize::run(plan, &self.context))
-            .map_err(|error| error.at(location))?;
+        let plan = optimize(plan, &self.context).map_err(|error| error.at(location))?;
         Ok(plan.with_columns(columns))
     }
 

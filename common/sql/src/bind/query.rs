@@ -32,8 +32,8 @@ pub(crate) struct BoundQuery {
 /// A common table expression.
 pub(super) struct Cte {
     name: String,
-    /// Absent while a query of `WITH RECURSIVE` is not bound yet.
-    query: Option<Rc<BoundQuery>>,
+    /// Absent until a query of `WITH RECURSIVE` may be referred to.
+    pub(super) query: Option<Rc<BoundQuery>>,
     is_used: bool,
 }
 
@@ -162,7 +162,7 @@ impl Binder<'_> {
         self.in_block(|binder| binder.sort_result(bound, order, allows_expressions))
     }
 
-    fn with(&mut self, with: &ast::With) -> Result<()> {
+    pub(super) fn with(&mut self, with: &ast::With) -> Result<()> {
         let ast::With { with_token: _, recursive, cte_tables } = with;
         let first = self.ctes.len();
         let names: Vec<_> = cte_tables.iter().map(|cte| Name::from(&cte.alias.name)).collect();
@@ -180,7 +180,11 @@ impl Binder<'_> {
             // Without volatile functions, `MATERIALIZED` does not change the result.
             let ast::Cte { alias, query, from, materialized: _, closing_paren_token: _ } = cte;
             reject_clauses(&[(from.is_some(), "FROM after a WITH query", "start with SELECT")])?;
-            let mut bound = self.query(query)?;
+            let mut bound = if *recursive {
+                self.recursive_query(first + index, cte)?
+            } else {
+                self.query(query)?
+            };
             let name = namespace::apply_alias(alias, bound.columns_mut().iter_mut().collect())?;
             let cte = Cte { name: name.text, query: Some(Rc::new(bound)), is_used: false };
             match self.ctes.get_mut(first + index) {
@@ -195,8 +199,9 @@ impl Binder<'_> {
     pub(super) fn cte(&mut self, name: &str) -> Result<Option<BoundQuery>> {
         let Some(cte) = self.ctes.iter_mut().rfind(|cte| cte.name == name) else { return Ok(None) };
         let Some(query) = cte.query.clone() else {
-            let alternative = "refer only to earlier queries of WITH, and join once for each level";
-            return Err(Error::unsupported("a recursive query", alternative));
+            let alternative =
+                "refer to an earlier query of WITH, or to the query itself after UNION";
+            return Err(Error::unsupported("this form of recursive query", alternative));
         };
         if std::mem::replace(&mut cte.is_used, true) && find_volatile(&query.plan).is_some() {
             let feature = "a second reference to a WITH query that calls a volatile function";
@@ -278,6 +283,6 @@ fn sort_items(order_by: &ast::OrderBy) -> Result<&[ast::OrderByExpr]> {
     }
 }
 
-fn has_order_or_limit(query: &ast::Query) -> bool {
+pub(super) fn has_order_or_limit(query: &ast::Query) -> bool {
     query.order_by.is_some() || query.limit_clause.is_some() || query.fetch.is_some()
 }

@@ -31,7 +31,7 @@ impl Binder<'_> {
         Ok(result)
     }
 
-    fn set_operation(
+    pub(super) fn set_operation(
         &self,
         left: BoundQuery,
         operator: &SetOperator,
@@ -64,7 +64,7 @@ impl Binder<'_> {
         Ok(plan)
     }
 
-    fn convert(&self, mut query: BoundQuery, types: &[Type]) -> Result<Plan> {
+    pub(super) fn convert(&self, mut query: BoundQuery, types: &[Type]) -> Result<Plan> {
         let unknowns = std::mem::take(&mut query.unknowns);
         let plan = query.unordered();
         if plan.columns.iter().map(|field| &field.ty).eq(types) {
@@ -124,7 +124,11 @@ enum Counted {
     LeftOnly,
 }
 
-fn common_types(left: &BoundQuery, right: &BoundQuery, construct: &str) -> Result<Vec<Type>> {
+pub(super) fn common_types(
+    left: &BoundQuery,
+    right: &BoundQuery,
+    construct: &str,
+) -> Result<Vec<Type>> {
     if left.width != right.width {
         let message = format!("each {construct} query must have the same number of columns");
         return Err(syntax::syntax_error(message));

@@ -23,7 +23,7 @@ use std::mem;
 
 use sql_expr::aggregate::{self, AggregateCall};
 use sql_expr::{Comparison, Context, Expr, ExprKind, Param, Table, When};
-use sql_types::{Error, Result, Type};
+use sql_types::{Error, Result, SqlState, Type};
 
 use self::lift::Lifted;
 use crate::Plan;
@@ -34,8 +34,24 @@ use crate::plan::{TimeWindow, TopN, WindowShape};
 /// The number of operators that one plan may gain by copying outer queries.
 const MAX_COPIED_OPERATORS: usize = 1000;
 
+/// The treatment of a join that no method can replace.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Fallback {
+    Reject,
+    NestedLoops,
+}
+
 /// Returns an equivalent plan without dependent joins and `Outer` expressions.
-pub(crate) fn run(mut plan: Plan) -> Result<Plan> {
+pub(crate) fn run(plan: Plan) -> Result<Plan> {
+    decorrelate(plan, Fallback::Reject)
+}
+
+/// Replaces the dependent joins that a method applies to. Only a query can run the others.
+pub(crate) fn where_possible(plan: Plan) -> Result<Plan> {
+    decorrelate(plan, Fallback::NestedLoops)
+}
+
+fn decorrelate(mut plan: Plan, fallback: Fallback) -> Result<Plan> {
     if !plan.any(&mut is_dependent_join) {
         return Ok(plan);
     }
@@ -44,26 +60,42 @@ pub(crate) fn run(mut plan: Plan) -> Result<Plan> {
     optimize::inline_keys(&mut plan);
     optimize::push_filters(&mut plan);
     let mut copy_budget = MAX_COPIED_OPERATORS;
-    replace_joins(&mut plan, &mut copy_budget)?;
+    replace_joins(&mut plan, fallback, &mut copy_budget)?;
     Ok(plan.with_columns(columns))
 }
 
-pub(crate) fn is_dependent_join(plan: &Plan) -> bool {
+fn is_dependent_join(plan: &Plan) -> bool {
     matches!(plan.node, Node::Join(Join { mode: JoinMode::Dependent { .. }, .. }))
 }
 
-fn replace_joins(plan: &mut Plan, copy_budget: &mut usize) -> Result<()> {
+fn replace_joins(plan: &mut Plan, fallback: Fallback, copy_budget: &mut usize) -> Result<()> {
     for input in plan.inputs_mut() {
-        replace_joins(input, copy_budget)?;
+        replace_joins(input, fallback, copy_budget)?;
     }
     let Node::Join(join) = &mut plan.node else { return Ok(()) };
     let JoinMode::Dependent { scope } = join.mode else { return Ok(()) };
     let location = plan.location;
     let mut rewriter = Rewriter { scope: Scope(scope), copy_budget };
+    // No method passes an operator that evaluates its input repeatedly.
+    let mut is_obstacle = |operator: &Plan| {
+        let repeats = is_dependent_join(operator) || matches!(operator.node, Node::Recursive(_));
+        repeats && Scope(scope).is_in(operator)
+    };
+    if fallback == Fallback::NestedLoops && join.right.any(&mut is_obstacle) {
+        return Ok(());
+    }
+    let original = (fallback == Fallback::NestedLoops).then(|| join.clone());
     let condition = scalar::take(&mut join.condition);
     let result = rewriter.join(join.left.take(), join.kind, join.right.take(), condition);
-    let columns = mem::take(&mut plan.columns);
-    *plan = result.map_err(|error| error.at(location))?.with_columns(columns).at(location);
+    match (result, original) {
+        (Ok(replacement), _) => {
+            *plan = replacement.with_columns(mem::take(&mut plan.columns)).at(location);
+        }
+        (Err(error), Some(original)) if error.state() != SqlState::InternalError => {
+            *join = original;
+        }
+        (Err(error), _) => return Err(error.at(location)),
+    }
     Ok(())
 }
 

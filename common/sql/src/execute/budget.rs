@@ -6,6 +6,22 @@ use sql_types::{Datum, Error, Result, SqlState};
 
 const MIB: usize = 1 << 20;
 
+/// The bookkeeping of the allocator for each allocation.
+const ALLOCATION_BYTES: usize = 16;
+
+/// An entry of a hash table whose key is boxed, with its share of the empty slots.
+pub(super) const HASH_ENTRY_BYTES: usize = 48 + ALLOCATION_BYTES;
+
+/// Returns the memory of a copy of `values` within a vector.
+pub(super) fn value_bytes(values: &[Datum]) -> usize {
+    size_of_val(values) + values.iter().map(Datum::heap_size).sum::<usize>()
+}
+
+/// Returns the memory of a copy of `row` in a separate allocation.
+pub(super) fn row_bytes(row: &[Datum]) -> usize {
+    size_of::<Vec<Datum>>() + ALLOCATION_BYTES + value_bytes(row)
+}
+
 /// The resources that one execution may use.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Limits {
@@ -91,19 +107,19 @@ impl Reservation<'_> {
 
     /// Grows or shrinks the reservation to `bytes`.
     pub fn resize(&mut self, bytes: usize) -> Result<()> {
-        self.shrink(self.bytes.saturating_sub(bytes));
-        self.grow(bytes - self.bytes)
+        self.replace(self.bytes, bytes)
     }
 
-    /// Reserves the memory of a copy of `row` in a vector.
+    /// Accounts for a part of the reserved memory that has changed its size.
+    #[inline]
+    pub fn replace(&mut self, old_bytes: usize, new_bytes: usize) -> Result<()> {
+        self.shrink(old_bytes.saturating_sub(new_bytes));
+        self.grow(new_bytes.saturating_sub(old_bytes))
+    }
+
+    /// Reserves the memory of a copy of `row`.
     pub fn add_row(&mut self, row: &[Datum]) -> Result<()> {
-        let heap: usize = row.iter().map(Datum::heap_size).sum();
-        self.grow(size_of::<Vec<Datum>>() + size_of_val(row) + heap)
-    }
-
-    /// Accounts for an entry of a hash table whose value is a vector.
-    pub(super) fn add_key(&mut self, key: &[u8]) -> Result<()> {
-        self.grow(2 * size_of::<Vec<u8>>() + key.len())
+        self.grow(row_bytes(row))
     }
 }
 

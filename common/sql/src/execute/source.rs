@@ -30,7 +30,13 @@ pub trait Sources {
     /// stops a scan in this way when it has enough rows.
     fn scan(&self, scan: &Scan<'_>, sink: &mut dyn FnMut(&[Datum]) -> Result<()>) -> Result<()>;
 
-    /// Fails if the query is cancelled or has timed out. The executor calls it every few thousand
+    /// Returns roughly how many rows a relation has, if that is cheap to find out. A join holds
+    /// the input that it expects to be smaller.
+    fn estimate_rows(&self, _relation: &Relation) -> Option<u64> {
+        None
+    }
+
+    /// Fails if the query is cancelled or has timed out. The executor calls it about every thousand
     /// steps.
     fn check_interrupt(&self) -> Result<()> {
         Ok(())

@@ -126,7 +126,11 @@ fn is_event_time(mut plan: &Plan, mut column: usize) -> bool {
                 (column < input.width()).then_some((&**input, column))
             }
             Node::Union(inputs) => inputs.first().map(|input| (input, column)),
-            Node::Values(_) => None,
+            Node::Values(_)
+            | Node::Recursive(_)
+            | Node::WorkTable { .. }
+            | Node::Limit { .. }
+            | Node::Materialize { .. } => None,
         };
         let Some(origin) = origin else { return false };
         (plan, column) = origin;

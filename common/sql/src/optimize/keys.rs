@@ -24,6 +24,10 @@ pub(crate) fn inline_keys(plan: &mut Plan) {
 pub(super) fn extract(plan: &mut Plan) {
     plan.rewrite(&mut |plan| {
         let Node::Join(join) = &mut plan.node else { return };
+        // Nested loops gain nothing from keys.
+        if matches!(join.mode, JoinMode::Dependent { .. }) {
+            return;
+        }
         let left_width = join.left.width();
         let right_width = join.right.width();
         extract_from(join);

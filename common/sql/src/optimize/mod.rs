@@ -20,6 +20,7 @@ mod event_time;
 mod fold;
 mod keys;
 mod not_in;
+mod once;
 mod project;
 mod prune;
 mod pushdown;
@@ -31,7 +32,7 @@ pub(crate) mod testing;
 mod tests;
 
 use sql_expr::Context;
-use sql_types::{Error, Result};
+use sql_types::Result;
 
 use self::fold::OnError;
 pub(crate) use self::keys::inline_keys;
@@ -40,15 +41,23 @@ pub(crate) use self::pushdown::push_filters;
 use crate::Plan;
 use crate::plan::Node;
 
-/// Optimizes a plan that has no dependent joins.
+/// Decorrelates and optimizes the plan of a query that runs once.
+///
+/// # Errors
+///
+/// Fails as [`run`] does.
+pub(crate) fn query(plan: Plan, context: &Context) -> Result<Plan> {
+    let mut plan = run(crate::decorrelate::where_possible(plan)?, context)?;
+    once::run(&mut plan);
+    Ok(plan)
+}
+
+/// Optimizes a plan with the rules that also hold for views.
 ///
 /// # Errors
 ///
 /// Fails with the error of a constant expression that PostgreSQL would evaluate when planning.
 pub(crate) fn run(mut plan: Plan, context: &Context) -> Result<Plan> {
-    if plan.any(&mut crate::decorrelate::is_dependent_join) {
-        return Err(Error::internal("the optimizer received a dependent join"));
-    }
     let columns = plan.columns.clone();
     remove_inner_sorts(&mut plan, true);
     inline_keys(&mut plan);

@@ -5,7 +5,7 @@
 use std::mem;
 
 use sql_expr::aggregate::AggregateKind;
-use sql_expr::{Body, Expr};
+use sql_expr::{Body, Expr, ExprKind};
 use sql_types::Type;
 
 use crate::Plan;
@@ -47,6 +47,11 @@ fn prune(plan: &mut Plan, needed: &[usize]) -> Vec<usize> {
             needed.to_vec()
         }
         Node::Join(join) => prune_join(join, needed),
+        // The next iteration can read any column.
+        Node::Recursive(_) | Node::WorkTable { .. } => {
+            plan.inputs_mut().into_iter().for_each(run);
+            (0..plan.width()).collect()
+        }
         _ => prune_unary(plan, needed),
     };
     retain(&mut plan.columns, 0, &kept);
@@ -161,6 +166,9 @@ fn prune_join(join: &mut Join, needed: &[usize]) -> Vec<usize> {
         required.push(time);
         required.extend(version_columns(&join.right).into_iter().map(|column| width + column));
     }
+    if let JoinMode::Dependent { scope } = join.mode {
+        for_each_outer(&mut join.right, scope, &mut |column| required.push(*column));
+    }
     let kept = sorted(required);
     let (left, right) = kept.split_at(position(&kept, width));
     let right: Vec<_> = right.iter().map(|column| column - width).collect();
@@ -175,7 +183,22 @@ fn prune_join(join: &mut Join, needed: &[usize]) -> Vec<usize> {
     if let JoinMode::Temporal { time } = &mut join.mode {
         *time = position(left, *time);
     }
+    if let JoinMode::Dependent { scope } = join.mode {
+        for_each_outer(&mut join.right, scope, &mut |column| *column = position(left, *column));
+    }
     if matches!(join.kind, JoinKind::Semi | JoinKind::Anti) { left.to_vec() } else { kept }
+}
+
+/// Visits the column of each reference to the outer row of `scope`.
+fn for_each_outer(plan: &mut Plan, scope: usize, visit: &mut dyn FnMut(&mut usize)) {
+    plan.rewrite(&mut |operator| {
+        for expr in operator.exprs_mut() {
+            expr.rewrite(&mut |part| match &mut part.kind {
+                ExprKind::Outer { scope: other, column } if *other == scope => visit(column),
+                _ => {}
+            });
+        }
+    });
 }
 
 /// Returns the columns by which a temporal join tells rows and their versions apart. Unless the

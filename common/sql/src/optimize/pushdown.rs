@@ -34,7 +34,15 @@ fn push(plan: &mut Plan, mut conjuncts: Vec<Expr>, location: Option<Location>) {
             *plan = input.take();
             return push(plan, all, location);
         }
-        Node::Scan { .. } | Node::Values(_) => conjuncts,
+        Node::Scan { .. }
+        | Node::Values(_)
+        | Node::Recursive(_)
+        | Node::WorkTable { .. }
+        | Node::Limit { .. }
+        | Node::Materialize { .. } => {
+            plan.inputs_mut().into_iter().for_each(push_filters);
+            conjuncts
+        }
         Node::Project { input, exprs } => push_into(input, conjuncts, location, &|conjunct| {
             let mut read = conjunct.columns().into_iter().map(|column| &exprs[column]);
             if read.all(scalar::is_repeatable) {

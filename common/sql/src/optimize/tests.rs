@@ -51,6 +51,22 @@ fn rewrites_keep_the_results_of_random_plans() {
 }
 
 #[test]
+fn rewrites_keep_the_results_of_nested_loops() {
+    for seed in 0..1000 {
+        let original = Generator::new(seed).plan(4);
+        let mut result = optimized(original.clone());
+        super::once::run(&mut result);
+        let database = Database::random(&mut Rng::with_seed(seed));
+        let expected = database.run(&original).unwrap();
+        assert_eq!(
+            database.run(&result),
+            Ok(expected),
+            "seed {seed}:\n{original:#}became\n{result:#}"
+        );
+    }
+}
+
+#[test]
 fn reports_the_error_of_a_constant_unless_a_constant_skips_it() {
     let failing = || call("/", number(1), number(0));
     let case = |condition: Expr| {

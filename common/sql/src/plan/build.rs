@@ -11,7 +11,7 @@ use sql_expr::{Expr, ExprKind, Param, SortKey};
 use sql_types::{Field, Location, Type};
 
 use super::{Aggregate, Expand, Join, JoinKind, JoinMode, Node, Over, Plan, SetCall};
-use super::{TimeWindow, TopN, WindowShape};
+use super::{Recursive, TimeWindow, TopN, WindowShape};
 use crate::Relation;
 
 /// PostgreSQL's name for a column that has none.
@@ -54,6 +54,18 @@ impl Plan {
     /// Returns the rows of all inputs, which have the same types, with the names of the first.
     pub fn union(inputs: Vec<Self>) -> Self {
         Self::new(Node::Union(inputs))
+    }
+
+    /// Reads the latest rows of the recursive query with this ID.
+    pub fn work_table(id: usize, columns: Vec<Field>) -> Self {
+        Self::new(Node::WorkTable { id, columns })
+    }
+
+    /// Continues these rows with those of `step`, which has the same types.
+    #[must_use]
+    pub fn recursive(self, id: usize, step: Self, is_distinct: bool) -> Self {
+        let initial = Box::new(self);
+        Self::new(Node::Recursive(Recursive { id, initial, step: Box::new(step), is_distinct }))
     }
 
     /// Computes `exprs`. A column reference keeps the name of its column.
@@ -178,16 +190,19 @@ impl Plan {
 
     pub fn inputs_mut(&mut self) -> Vec<&mut Self> {
         match &mut self.node {
-            Node::Scan { .. } | Node::Values(_) => Vec::new(),
+            Node::Scan { .. } | Node::Values(_) | Node::WorkTable { .. } => Vec::new(),
             Node::Project { input, .. }
             | Node::Filter { input, .. }
             | Node::Sort { input, .. }
+            | Node::Limit { input, .. }
+            | Node::Materialize { input, .. }
             | Node::Expand(Expand { input, .. })
             | Node::Aggregate(Aggregate { input, .. })
             | Node::TopN(TopN { input, .. })
             | Node::Over(Over { input, .. })
             | Node::TimeWindow(TimeWindow { input, .. }) => vec![&mut **input],
             Node::Join(join) => vec![&mut *join.left, &mut *join.right],
+            Node::Recursive(recursive) => vec![&mut *recursive.initial, &mut *recursive.step],
             Node::Union(inputs) => inputs.iter_mut().collect(),
         }
     }
@@ -207,7 +222,11 @@ impl Plan {
             | Node::Union(_)
             | Node::TopN(_)
             | Node::TimeWindow(_)
-            | Node::Sort { .. } => Vec::new(),
+            | Node::Sort { .. }
+            | Node::Recursive(_)
+            | Node::WorkTable { .. }
+            | Node::Limit { .. }
+            | Node::Materialize { .. } => Vec::new(),
         }
     }
 
@@ -227,7 +246,11 @@ impl Plan {
             | Node::Union(_)
             | Node::TopN(_)
             | Node::TimeWindow(_)
-            | Node::Sort { .. } => Vec::new(),
+            | Node::Sort { .. }
+            | Node::Recursive(_)
+            | Node::WorkTable { .. }
+            | Node::Limit { .. }
+            | Node::Materialize { .. } => Vec::new(),
         }
     }
 
@@ -248,16 +271,19 @@ impl Plan {
 impl Node {
     fn inputs(&self) -> Vec<&Plan> {
         match self {
-            Self::Scan { .. } | Self::Values(_) => Vec::new(),
+            Self::Scan { .. } | Self::Values(_) | Self::WorkTable { .. } => Vec::new(),
             Self::Project { input, .. }
             | Self::Filter { input, .. }
             | Self::Sort { input, .. }
+            | Self::Limit { input, .. }
+            | Self::Materialize { input, .. }
             | Self::Expand(Expand { input, .. })
             | Self::Aggregate(Aggregate { input, .. })
             | Self::TopN(TopN { input, .. })
             | Self::Over(Over { input, .. })
             | Self::TimeWindow(TimeWindow { input, .. }) => vec![&**input],
             Self::Join(join) => vec![&*join.left, &*join.right],
+            Self::Recursive(recursive) => vec![&*recursive.initial, &*recursive.step],
             Self::Union(inputs) => inputs.iter().collect(),
         }
     }
@@ -273,7 +299,12 @@ impl Node {
             Self::Project { input, exprs } => {
                 exprs.iter().map(|expr| field_of(expr, &input.columns)).collect()
             }
-            Self::Filter { input, .. } | Self::Sort { input, .. } => input.columns.clone(),
+            Self::Filter { input, .. }
+            | Self::Sort { input, .. }
+            | Self::Limit { input, .. }
+            | Self::Materialize { input, .. }
+            | Self::Recursive(Recursive { initial: input, .. }) => input.columns.clone(),
+            Self::WorkTable { columns, .. } => columns.clone(),
             Self::Expand(Expand { input, calls, has_ordinality, .. }) => {
                 let ordinal = has_ordinality.then(|| Field::new("ordinality", Type::Int8));
                 extended(input, calls.iter().flat_map(SetCall::columns).chain(ordinal))

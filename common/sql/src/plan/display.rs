@@ -14,7 +14,7 @@ use std::fmt::{self, Display, Formatter};
 use sql_expr::{Expr, SortKey};
 
 use super::{Aggregate, Expand, Join, JoinKind, JoinMode, Node, Over, Plan, Ranking};
-use super::{TimeWindow, TopN, WindowShape};
+use super::{Recursive, TimeWindow, TopN, WindowShape};
 
 impl Display for Plan {
     fn fmt(&self, f: &mut Formatter<'_>) -> fmt::Result {
@@ -69,6 +69,16 @@ impl Display for Node {
                 }
             },
             Self::Sort { order, .. } => write!(f, "Sort [{}]", sort_keys(order)),
+            Self::Recursive(Recursive { id, is_distinct, .. }) => {
+                write!(f, "Recursive {id}{}", if *is_distinct { " distinct" } else { "" })
+            }
+            Self::WorkTable { id, .. } => write!(f, "WorkTable {id}"),
+            Self::Limit { offset, limit, .. } => {
+                f.write_str("Limit")?;
+                limit.iter().try_for_each(|limit| write!(f, " {limit}"))?;
+                if *offset > 0 { write!(f, " offset {offset}") } else { Ok(()) }
+            }
+            Self::Materialize { .. } => f.write_str("Materialize"),
         }
     }
 }

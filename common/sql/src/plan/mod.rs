@@ -53,6 +53,36 @@ pub enum Node {
         input: Box<Plan>,
         order: Vec<SortKey>,
     },
+    /// Only queries have this and the following operators. Views do not.
+    Recursive(Recursive),
+    /// Returns the rows that the previous iteration of the [`Recursive`] with this ID found.
+    WorkTable {
+        id: usize,
+        columns: Vec<Field>,
+    },
+    /// Skips `offset` rows and returns up to `limit`, in the order in which they arrive.
+    Limit {
+        input: Box<Plan>,
+        offset: u64,
+        limit: Option<u64>,
+    },
+    /// Evaluates its input the first time that it runs, and returns the same rows every time.
+    Materialize {
+        id: usize,
+        input: Box<Plan>,
+    },
+}
+
+/// `WITH RECURSIVE`. Returns the rows of `initial`, and then evaluates `step` for the latest rows
+/// until it finds none.
+#[derive(Clone, Debug, PartialEq)]
+pub struct Recursive {
+    /// The ID by which `step` reads its [`Node::WorkTable`].
+    pub id: usize,
+    pub initial: Box<Plan>,
+    pub step: Box<Plan>,
+    /// Whether rows that equal an earlier one are discarded, as with `UNION` without `ALL`.
+    pub is_distinct: bool,
 }
 
 /// Appends the results of set-returning functions to each row, then an optional `bigint` ordinal.

@@ -373,7 +373,10 @@ impl Analysis {
             Node::TopN(top) => self.plan(&top.input).top_n(top),
             Node::Over(over) => self.plan(&over.input).over(over),
             Node::TimeWindow(window) => self.plan(&window.input).time_window(window),
-            Node::Sort { input, .. } => self.plan(input),
+            Node::Sort { input, .. }
+            | Node::Limit { input, .. }
+            | Node::Materialize { input, .. } => self.plan(input),
+            Node::Recursive(_) | Node::WorkTable { .. } => Properties::unknown(plan.width()),
         }
     }
 

@@ -110,7 +110,7 @@ impl Query {
             return Err(error.at(sink.location));
         }
         let Compiler { mut binder, zone, .. } = Compiler::run(declarations, catalog)?;
-        let plan = binder.statement(query).and_then(|query| binder.finish(query.sorted()));
+        let plan = binder.statement(query).and_then(|query| binder.finish_query(query.sorted()));
         let plan = plan.map_err(|error| error.at(last.location))?;
         Ok(Self { plan, zone, is_explain: matches!(last.kind, StatementKind::Explain(_)) })
     }

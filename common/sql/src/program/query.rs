@@ -45,7 +45,7 @@ impl Query {
         let statement = parse(text)?;
         let (query, is_explain) = query_of(&statement)?;
         let mut binder = binder(catalog, context, Parameters::Values(parameters.to_vec()));
-        let plan = binder.statement(query).and_then(|query| binder.finish(query.sorted()));
+        let plan = binder.statement(query).and_then(|query| binder.finish_query(query.sorted()));
         let plan = plan.map_err(|error| error.at(statement.location))?;
         Ok(Self { plan, zone: context.zone().clone(), is_explain })
     }

@@ -140,7 +140,7 @@ fn time_windows_assign_rows() {
 #[test]
 fn rejects_unsupported_queries() {
     let queries = [
-        "WITH RECURSIVE s AS (SELECT 1 UNION ALL SELECT 1 FROM s) SELECT * FROM s",
+        "WITH RECURSIVE r AS (SELECT * FROM s), s AS (SELECT 1) SELECT * FROM r",
         "SELECT * FROM t FOR UPDATE",
         "SELECT * FROM t TABLESAMPLE SYSTEM (10)",
         "SELECT * FROM t LIMIT (SELECT 1)",
@@ -207,6 +207,11 @@ fn declaration_extends_a_registered_schema() {
 fn rejects_invalid_declarations() {
     for (sql, code) in [
         ("CREATE SOURCE s", "42P01"),
+        (
+            "CREATE MATERIALIZED VIEW v AS \
+             WITH RECURSIVE r (n) AS (SELECT id FROM t UNION SELECT n FROM r) SELECT n FROM r",
+            "0A000",
+        ),
         ("CREATE SOURCE s (a int, a int)", "42701"),
         ("CREATE SOURCE s (a int); CREATE SOURCE s (a int)", "42P07"),
         ("CREATE SOURCE s (a int, WATERMARK FOR a AS a)", "42804"),

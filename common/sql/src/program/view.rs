@@ -92,6 +92,10 @@ impl Compiler<'_> {
             let error = Error::unsupported("a volatile function in a view", alternative);
             return Err(error.at(operator.location));
         }
+        if plan.any(&mut |operator| matches!(operator.node, Node::Recursive(_))) {
+            let feature = "a recursive query in a materialized view";
+            return Err(Error::unsupported(feature, "join once for each level").at(plan.location));
+        }
         self.record_depth(name, &plan)?;
         let plan = self.binder.finish(plan)?;
         Ok(Arc::new(Relation {

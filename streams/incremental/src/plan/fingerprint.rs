@@ -97,6 +97,11 @@ impl Fingerprints {
                 }
             },
             Node::Sort { .. } => "sort".to_owned(),
+            // The planner rejects these, so no state has their fingerprint.
+            Node::Recursive(_)
+            | Node::WorkTable { .. }
+            | Node::Limit { .. }
+            | Node::Materialize { .. } => String::new(),
         }
     }
 }

@@ -148,6 +148,12 @@ impl Planner {
             },
             // A view has no order, as in PostgreSQL.
             logical::Node::Sort { input, .. } => self.plan(input),
+            logical::Node::Recursive(_)
+            | logical::Node::WorkTable { .. }
+            | logical::Node::Limit { .. }
+            | logical::Node::Materialize { .. } => {
+                Err(sql_types::Error::internal("a view has an operator of ad-hoc queries"))
+            }
         }
     }
 

@@ -1,10 +1,14 @@
-use sql_expr::{Context, Expr};
-use sql_types::{Datum, Interval, SqlState, Timestamp, Type};
+mod large_inputs;
 
-use super::Limits;
-use crate::Plan;
+use fastrand::Rng;
+use sql_expr::aggregate::compute;
+use sql_expr::{Context, Expr};
+use sql_types::{Datum, Interval, Numeric, Result, SqlState, Timestamp, Type};
+
+use super::{Limits, Row, Scan, Sources, compare_rows};
 use crate::optimize::testing::*;
-use crate::plan::{JoinKey, JoinKind, Node, Ranking, WindowShape};
+use crate::plan::{JoinKey, JoinKind, JoinMode, Node, Ranking, WindowShape};
+use crate::{Plan, Relation};
 
 /// Returns the sorted result, with `-` for null.
 fn result(plan: &Plan) -> String {
@@ -39,6 +43,82 @@ fn joins_by_kind() {
         join.condition = Expr::boolean(true);
         join.keys.push(JoinKey { left: 0, right: 0, matches_null: false });
         assert_eq!(result(&plan), expected);
+    }
+}
+
+/// Makes a join hold the relation with this name.
+struct Holding<'a>(&'a Database, &'a str);
+
+impl Sources for Holding<'_> {
+    fn scan(&self, scan: &Scan<'_>, sink: &mut dyn FnMut(&[Datum]) -> Result<()>) -> Result<()> {
+        self.0.scan(scan, sink)
+    }
+
+    fn estimate_rows(&self, relation: &Relation) -> Option<u64> {
+        (relation.name == self.1).then_some(1)
+    }
+}
+
+#[test]
+fn join_has_the_same_rows_whichever_input_it_holds() {
+    use JoinKind::{Anti, Full, Inner, Left, Right, Semi};
+    let mut random = Rng::with_seed(1);
+    for _ in 0..2000 {
+        let database = Database::random(&mut random);
+        let kind = random.choice([Inner, Left, Right, Full, Semi, Anti]).unwrap();
+        let condition =
+            if random.bool() { less(column(1), column(4)) } else { Expr::boolean(true) };
+        let mut plan = join(scan("s"), kind, scan("t"), condition);
+        let Node::Join(join) = &mut plan.node else { unreachable!() };
+        let key = JoinKey { left: 0, right: 2, matches_null: random.bool() };
+        join.keys.extend(random.bool().then_some(key));
+        let [left, right] = ["s", "t"].map(|held| {
+            let sources = Holding(&database, held);
+            let mut rows =
+                super::run(&plan, &sources, &Context::default(), Limits::default()).unwrap();
+            rows.sort_by(|left, right| compare_rows(&[], left, right));
+            rows
+        });
+        assert_eq!(left, right, "{plan}");
+        if let Node::Join(join) = &mut plan.node
+            && !matches!(kind, Right | Full)
+        {
+            join.mode = JoinMode::Dependent { scope: 0 };
+            assert_eq!(database.run(&plan), Ok(left), "{plan}");
+        }
+    }
+}
+
+#[test]
+fn aggregates_have_the_results_of_views() {
+    let texts = ["1", "1.0", "1.00", "-2.5", "-2.50", "NaN", "7"];
+    let mut random = Rng::with_seed(1);
+    let sql = |call: &str| format!("SELECT {call} FROM (SELECT 1.5 AS x, random()) v");
+    for call in [
+        "count(DISTINCT x)",
+        "sum(x)",
+        "sum(DISTINCT x)",
+        "min(x)",
+        "max(DISTINCT x)",
+        "array_agg(x ORDER BY -x DESC)",
+        "array_agg(DISTINCT x ORDER BY x DESC)",
+        "mode() WITHIN GROUP (ORDER BY x)",
+        "percentile_disc(0.5) WITHIN GROUP (ORDER BY x)",
+    ] {
+        let mut plan = large_inputs::plan(&sql(call));
+        let Node::Aggregate(aggregate) = &mut plan.node else { panic!("{plan}") };
+        let call = aggregate.calls[0].clone();
+        for _ in 0..50 {
+            let value =
+                |_| Datum::from(texts.get(random.usize(..8)).map(|it| Numeric::parse(it).unwrap()));
+            let values: Row = (0..12).map(value).collect();
+            let rows: Vec<_> = values.chunks(1).collect();
+            let expected = compute(&call, &rows, &Context::default()).unwrap();
+            let literal = |value: &Datum| vec![Expr::literal(value.clone(), Type::Numeric)];
+            let input = Plan::new(Node::Values(values.iter().map(literal).collect()));
+            let result = Database::default().run(&input.aggregate(Vec::new(), vec![call.clone()]));
+            assert_eq!(result, Ok(vec![vec![expected]]), "{call} of {values:?}");
+        }
     }
 }
 
