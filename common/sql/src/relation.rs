@@ -39,6 +39,24 @@ impl Relation {
     }
 }
 
+impl Relation {
+    pub fn source(&self) -> Option<&Source> {
+        if let Definition::Source(source) = &self.definition { Some(source) } else { None }
+    }
+
+    /// Returns a source without its positions in SQL text, so that it can outlive that text.
+    #[must_use]
+    pub fn without_locations(mut self) -> Self {
+        self.location = None;
+        if let Definition::Source(source) = &mut self.definition {
+            for option in &mut source.topic.options {
+                option.location = None;
+            }
+        }
+        self
+    }
+}
+
 #[derive(Clone, Debug, PartialEq)]
 pub enum Definition {
     Source(Source),
@@ -138,6 +156,31 @@ pub enum Format {
     Avro,
     Protobuf,
     JsonSchema,
+}
+
+impl Format {
+    pub const ALL: [Self; 7] = [
+        Self::Json,
+        Self::Csv,
+        Self::Text,
+        Self::Bytes,
+        Self::Avro,
+        Self::Protobuf,
+        Self::JsonSchema,
+    ];
+
+    /// Returns the value of the option `format`.
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::Json => "json",
+            Self::Csv => "csv",
+            Self::Text => "text",
+            Self::Bytes => "bytes",
+            Self::Avro => "avro",
+            Self::Protobuf => "protobuf",
+            Self::JsonSchema => "json_schema",
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

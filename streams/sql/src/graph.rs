@@ -100,7 +100,7 @@ fn describe_sink(app: &App, id: SinkId, has_registry: bool) -> StepKind {
     // The hash is persisted, so this text must not change.
     let text = serde_json::json!([
         sink.fingerprint.to_string(),
-        [format_name(key_format), format_name(value_format), envelope],
+        [key_format.name(), value_format.name(), envelope],
         options,
         columns,
     ]);
@@ -132,18 +132,6 @@ fn test_format(format: Option<Format>) -> streams::Format {
         None | Some(Format::Json | Format::Avro | Format::Protobuf | Format::JsonSchema) => {
             streams::Format::from(Serde::Json).with_exact_numbers()
         }
-    }
-}
-
-fn format_name(format: Format) -> &'static str {
-    match format {
-        Format::Json => "json",
-        Format::Csv => "csv",
-        Format::Text => "text",
-        Format::Bytes => "bytes",
-        Format::Avro => "avro",
-        Format::Protobuf => "protobuf",
-        Format::JsonSchema => "json_schema",
     }
 }
 

@@ -9,15 +9,6 @@ use crate::syntax::{Name, RowFormat};
 /// Kafka's limit.
 const MAX_TOPIC_NAME_BYTES: usize = 249;
 
-const FORMATS: [(&str, Format); 7] = [
-    ("json", Format::Json),
-    ("csv", Format::Csv),
-    ("text", Format::Text),
-    ("bytes", Format::Bytes),
-    ("avro", Format::Avro),
-    ("protobuf", Format::Protobuf),
-    ("json_schema", Format::JsonSchema),
-];
 const ENVELOPES: [(&str, Envelope); 2] =
     [("none", Envelope::None), ("debezium", Envelope::Debezium)];
 
@@ -55,8 +46,8 @@ impl TopicSettings {
                     settings.name.clone_from(&option.value);
                     name_location = option.location;
                 }
-                "format" | "value.format" => set(&mut settings.value_format, option, &FORMATS)?,
-                "key.format" => set(&mut settings.key_format, option, &FORMATS)?,
+                "format" | "value.format" => set(&mut settings.value_format, option, &formats())?,
+                "key.format" => set(&mut settings.key_format, option, &formats())?,
                 "envelope" => set(&mut settings.envelope, option, &ENVELOPES)?,
                 "connector" if option.value.eq_ignore_ascii_case("kafka") => {}
                 "connector" => {
@@ -124,4 +115,8 @@ pub(super) fn check_name(name: &str) -> Result<()> {
         return Err(Error::new(SqlState::InvalidParameterValue, message).with_hint(hint));
     }
     Ok(())
+}
+
+fn formats() -> [(&'static str, Format); Format::ALL.len()] {
+    Format::ALL.map(|format| (format.name(), format))
 }
