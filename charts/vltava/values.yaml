@@ -86,7 +86,7 @@ networkPolicy:
 metrics:
   # A Service for Prometheus discovery.
   service: false
-  # PodMonitors for the operator, brokers, canaries and workers. Needs the Prometheus Operator.
+  # PodMonitors for the operator, brokers, canaries, workers and SQL endpoints. Needs the Prometheus Operator.
   podMonitors:
     enabled: false
     # Labels by which Prometheus selects them.

@@ -5,6 +5,7 @@
   "broker" (list "admin" "cluster" "vltava_cluster")
   "canary" (list "metrics" "canary" "vltava_cluster" "vltava_canary")
   "connect" (list "rest" "connect" "vltava_connect")
+  "sql" (list "admin" "sql" "vltava_sql")
   "streams" (list "admin" "streams_app" "vltava_app")
   "registry" (list "rest" "schema_registry" "vltava_registry") }}
 {{- range $component, $of := $components }}

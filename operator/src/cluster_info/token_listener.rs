@@ -1,4 +1,4 @@
-//! The listener that verifies the tokens of the console's users. No I/O.
+//! The listener that verifies the tokens of the console's or the SQL endpoint's users. No I/O.
 
 use crds::cluster::listener::{ListenerType, OAuth};
 use crds::cluster::resource::ClusterSpec;
@@ -11,10 +11,17 @@ pub(crate) struct TokenListener<'a> {
 }
 
 impl<'a> TokenListener<'a> {
-    /// Returns the listener of `singleSignOn`, if the console and the workers can reach and trust it.
-    pub(crate) fn find(spec: &'a ClusterSpec) -> Option<Self> {
-        let name = &spec.console.as_ref()?.single_sign_on.as_ref()?.listener;
-        let listener = spec.listeners.iter().find(|listener| listener.name == *name)?;
+    pub(crate) fn of_console(spec: &'a ClusterSpec) -> Option<Self> {
+        Self::find(spec, &spec.console.as_ref()?.single_sign_on.as_ref()?.listener)
+    }
+
+    pub(crate) fn of_sql_endpoint(spec: &'a ClusterSpec) -> Option<Self> {
+        Self::find(spec, spec.sql.as_ref()?.token_listener.as_ref()?)
+    }
+
+    /// Returns the listener with this name, if the operator's pods can reach and trust it.
+    fn find(spec: &'a ClusterSpec, name: &'a str) -> Option<Self> {
+        let listener = spec.listeners.iter().find(|listener| listener.name == name)?;
         let is_usable = matches!(listener.type_, ListenerType::Internal | ListenerType::ClusterIp)
             && listener.has_tls()
             && listener.certificate_secret.is_none();

@@ -60,12 +60,13 @@ pub(crate) const EVICTING: &str = "vltava.dev/evicting";
 /// without a pod.
 pub(crate) const REPLACE_VOLUME: &str = "vltava.dev/replace-volume";
 
-// Labels that name an object's owner. A canary, console or REST proxy cannot use the label of their
-// Cluster, which selects brokers.
+// Labels that name an object's owner. A canary, console, REST proxy or SQL endpoint cannot use the
+// label of its Cluster, which selects brokers.
 pub(crate) const CLUSTER_KEY: &str = "vltava.dev/cluster";
 pub(crate) const CANARY_KEY: &str = "vltava.dev/canary";
 pub(crate) const CONSOLE_KEY: &str = "vltava.dev/console";
 pub(crate) const REST_PROXY_KEY: &str = "vltava.dev/rest-proxy";
+pub(crate) const SQL_ENDPOINT_KEY: &str = "vltava.dev/sql";
 pub(crate) const CONNECT_KEY: &str = "vltava.dev/connect";
 pub(crate) const CONNECTOR_KEY: &str = "vltava.dev/connector";
 pub(crate) const REMOTE_CLUSTER_KEY: &str = "vltava.dev/remote-cluster";
@@ -84,7 +85,7 @@ pub(crate) type Map = BTreeMap<String, String>;
 pub(crate) struct Labels<'a> {
     pub(crate) owner_key: &'static str,
     pub(crate) owner: &'a str,
-    /// `broker`, `canary`, `connect`, `console`, `registry`, `rest-proxy` or `streams`.
+    /// `broker`, `canary`, `connect`, `console`, `registry`, `rest-proxy`, `sql` or `streams`.
     pub(crate) component: &'static str,
 }
 

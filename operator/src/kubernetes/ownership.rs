@@ -16,15 +16,16 @@ use crate::kubernetes::conditions::Health;
 use crate::kubernetes::labels::{
     CANARY_KEY, CLUSTER_KEY, CONNECT_KEY, CONNECTOR_KEY, CONSOLE_KEY, HOLDER_CLUSTER,
     HOLDER_NAMESPACE, Map, REMOTE_CLUSTER_KEY, REST_PROXY_KEY, SCHEMA_REGISTRY_KEY,
-    STREAMS_APP_KEY,
+    SQL_ENDPOINT_KEY, STREAMS_APP_KEY,
 };
 
 /// Labels that name an owner, and the owner's kind.
-const OWNER_LABELS: [(&str, &str); 9] = [
+const OWNER_LABELS: [(&str, &str); 10] = [
     (CLUSTER_KEY, "Cluster"),
     (CANARY_KEY, "Cluster"),
     (CONSOLE_KEY, "Cluster"),
     (REST_PROXY_KEY, "Cluster"),
+    (SQL_ENDPOINT_KEY, "Cluster"),
     (CONNECT_KEY, "Connect"),
     (CONNECTOR_KEY, "Connector"),
     (REMOTE_CLUSTER_KEY, "RemoteCluster"),

@@ -17,19 +17,6 @@ pub(crate) fn common(cluster: &str) -> String {
     format!("{cluster}-console")
 }
 
-/// Secret with the server certificate. The plain name remains free for a User.
-pub(crate) fn secret(cluster: &str) -> String {
-    format!("{}-tls", common(cluster))
-}
-
 pub(crate) fn url(cluster: &str, namespace: &str) -> String {
     format!("https://{}.{namespace}.svc:{PORT}", common(cluster))
-}
-
-/// Host names of the Service and of `kubectl port-forward`.
-pub(crate) fn hosts(cluster: &str, namespace: &str) -> Vec<String> {
-    let service = common(cluster);
-    let qualified =
-        ["", ".svc", ".svc.cluster.local"].map(|suffix| format!("{service}.{namespace}{suffix}"));
-    [qualified, [service, "localhost".to_owned(), "127.0.0.1".to_owned()]].concat()
 }

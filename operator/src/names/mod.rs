@@ -6,4 +6,5 @@ pub(crate) mod connect;
 pub(crate) mod console;
 pub(crate) mod rest_proxy;
 pub(crate) mod schema_registry;
+pub(crate) mod sql_endpoint;
 pub(crate) mod streams_app;

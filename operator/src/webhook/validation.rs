@@ -100,7 +100,8 @@ fn pod_problem(spec: &Value, old: &Value) -> Option<String> {
 fn pods(spec: &Value) -> Vec<(String, &Value)> {
     let mut owners = vec![("spec".to_owned(), spec)];
     owners.extend(
-        ["canary", "console", "restProxy"].map(|field| (format!("spec.{field}"), &spec[field])),
+        ["canary", "console", "restProxy", "sql"]
+            .map(|field| (format!("spec.{field}"), &spec[field])),
     );
     let pools = spec["pools"].as_array().into_iter().flatten().enumerate();
     owners.extend(pools.map(|(index, pool)| (format!("spec.pools[{index}]"), pool)));

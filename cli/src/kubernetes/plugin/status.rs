@@ -240,9 +240,12 @@ impl Node {
 
     fn add_components(&mut self, status: &Value) {
         let state = |part: &Value| if part["ready"] == true { READY } else { WAITING };
-        for (field, label) in
-            [("canary", "canary"), ("console", "console"), ("restProxy", "REST proxy")]
-        {
+        for (field, label) in [
+            ("canary", "canary"),
+            ("console", "console"),
+            ("restProxy", "REST proxy"),
+            ("sql", "SQL endpoint"),
+        ] {
             if let Some(part) = status.get(field) {
                 self.children.push(Self::new(
                     label.to_owned(),

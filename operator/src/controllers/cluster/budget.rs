@@ -1,4 +1,4 @@
-//! The PodDisruptionBudget of a canary, console or REST proxy, which exists only on request.
+//! The PodDisruptionBudget of a companion or a gateway, which exists only on request.
 
 use crds::cluster::resource::Cluster;
 use k8s_openapi::api::policy::v1::PodDisruptionBudget;

@@ -43,6 +43,7 @@ pub(super) async fn reconcile(
         crate::names::canary::labels(&name),
         crate::names::console::labels(&name),
         crate::names::rest_proxy::labels(&name),
+        crate::names::sql_endpoint::labels(&name),
         names::labels(&name),
     ] {
         let owner = labels.owned_by(object.controller_owner_ref(&()));
@@ -87,6 +88,11 @@ fn stopped(live: &Live) -> ClusterStatus {
         proxy.ready = false;
         proxy.ready_replicas = 0;
         proxy.message = "hibernated".to_owned();
+    }
+    if let Some(endpoint) = &mut status.sql {
+        endpoint.ready = false;
+        endpoint.ready_replicas = 0;
+        endpoint.message = "hibernated".to_owned();
     }
     if let Some(canary) = &mut status.canary {
         canary.ready = false;

@@ -4,9 +4,10 @@
 //!
 //! A reconcile reads the live state ([`dereference`]), checks the spec ([`validate`]), applies pod
 //! dependencies ([`build`], [`apply`]), executes one step from [`plan`] ([`execute`]), and writes
-//! the [`status`]. The [`rest_proxy`], [`canary`] and [`console`] come last. [`hibernation`] replaces all
-//! steps. [`preview`] previews edits. [`security`] handles certificates, listeners and mode
-//! transitions, and [`archive`] backups and recovery. [`damage`] reports what awaits a repair.
+//! the [`status`]. The [`rest_proxy`], [`canary`], [`console`] and [`sql_endpoint`] come last.
+//! [`hibernation`] replaces all steps. [`preview`] previews edits. [`security`] handles
+//! certificates, listeners and mode transitions, and [`archive`] backups and recovery. [`damage`]
+//! reports what awaits a repair.
 
 mod apply;
 mod archive;
@@ -24,6 +25,7 @@ pub(crate) mod dns;
 mod dynamic_config;
 mod execute;
 mod existing;
+mod gateway;
 mod hibernation;
 mod joining;
 mod node_claims;
@@ -34,6 +36,7 @@ mod preflight;
 mod preview;
 mod rest_proxy;
 mod security;
+mod sql_endpoint;
 mod status;
 mod throttle;
 mod update_strategy;
@@ -102,7 +105,9 @@ async fn reconcile(cached: &Cluster, ctx: &Context) -> Result<Outcome<ClusterSta
     }
     let outcome = Box::pin(rest_proxy::reconcile(&object, ctx, outcome)).await;
     let outcome = Box::pin(canary::reconcile(&object, ctx, outcome)).await;
-    Ok(Box::pin(console::reconcile(&object, ctx, outcome)).await)
+    let definitions = gateway::Definitions::new(ctx, &object);
+    let outcome = Box::pin(console::reconcile(&object, ctx, &definitions, outcome)).await;
+    Ok(Box::pin(sql_endpoint::reconcile(&object, ctx, &definitions, outcome)).await)
 }
 
 /// Gives restarted brokers their zone, for which they would otherwise wait, and releases the claims

@@ -1,6 +1,7 @@
 //! Computes the Cluster's status.
 
 use std::collections::BTreeMap;
+use std::time::Duration;
 
 use crds::cluster::BrokerStatus;
 use crds::cluster::pool::PoolStatus;
@@ -18,6 +19,9 @@ use crate::kubernetes::{Health, api, conditions};
 use crate::names::cluster as names;
 use crate::reconciler::{Context, volumes};
 use crate::workload::{PodState, pod_state, set_state};
+
+/// Poll interval while a component changes. StatefulSet events usually arrive sooner.
+const COMPONENT_POLL_INTERVAL: Duration = Duration::from_secs(5);
 
 /// The status, reason and message of a condition.
 pub(super) type ConditionState = (ConditionStatus, &'static str, String);
@@ -137,6 +141,24 @@ pub(crate) fn with_note(note: Option<String>, health: Health) -> Health {
         (Some(note), Health::Ready(_, text)) => Health::ready(format!("{text}; {note}")),
         (_, health) => health,
     }
+}
+
+/// Adds the health of a component such as the console to the brokers' outcome. Returns whether the
+/// component is ready, and its message.
+pub(super) fn report_component(
+    title: &str,
+    component: &Health,
+    health: &mut Health,
+    requeue: &mut Duration,
+) -> (bool, String) {
+    let is_ready = matches!(component, Health::Ready(..));
+    let message = component.message().to_owned();
+    let note = (!is_ready).then(|| format!("the {title} is not ready: {message}"));
+    *health = with_note(note, health.clone());
+    if matches!(component, Health::Reconciling(..)) {
+        *requeue = (*requeue).min(COMPONENT_POLL_INTERVAL);
+    }
+    (is_ready, message)
 }
 
 /// Requires all brokers to be registered.

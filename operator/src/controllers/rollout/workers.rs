@@ -1,4 +1,4 @@
-//! Updates of the StatefulSet of a Connect, StreamsApp, SchemaRegistry, REST proxy or console.
+//! Updates of the StatefulSet of a Connect, StreamsApp, SchemaRegistry, or a Cluster's component.
 
 use crds::Reason;
 use crds::cluster::resource::Cluster;

@@ -148,9 +148,10 @@ fn of_worker(desired: &Desired<'_>, authentication: &str) -> Properties {
         ("rest.super.users", Principal::user(OPERATOR_NAME).as_str()),
     ]);
     all.extend(scram.map(|l| ("rest.sasl.bootstrap.servers".to_owned(), l.bootstrap.clone())));
-    // The console calls the workers with its users' tokens.
+    // The console and the SQL endpoint call the workers with their users' tokens.
     if let Target::Managed { cluster, security, .. } = desired.target
-        && let Some(listener) = TokenListener::find(&cluster.spec)
+        && let Some(listener) = TokenListener::of_console(&cluster.spec)
+            .or_else(|| TokenListener::of_sql_endpoint(&cluster.spec))
         && let Some(bootstrap) = listener.bootstrap(security)
     {
         all.extend(pairs(&[

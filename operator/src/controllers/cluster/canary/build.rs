@@ -5,7 +5,6 @@ use crds::cluster::resource::Cluster;
 use crds::user::AclOperation::{Create, Delete, Read, Write};
 use crds::user::AclResourceType::Topic;
 use k8s_openapi::api::core::v1::PodTemplateSpec;
-use k8s_openapi::api::networking::v1::{NetworkPolicy, NetworkPolicySpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::{Resource as _, ResourceExt as _};
 
@@ -44,15 +43,9 @@ pub(super) fn build(
         delete_claims: false,
     };
     let network = cluster.spec.security.as_ref().and_then(|it| it.network_policy.clone());
-    let policy = live.brokers_have_policy.then(|| NetworkPolicy {
-        metadata,
-        spec: Some(NetworkPolicySpec {
-            pod_selector: labels.label_selector().into(),
-            policy_types: Some(vec!["Ingress".to_owned()]),
-            ingress: Some(vec![security::metrics_rule(PORT.into(), &network.unwrap_or_default())]),
-            egress: None,
-        }),
-    });
+    let rule = security::metrics_rule(PORT.into(), &network.unwrap_or_default());
+    let policy =
+        live.brokers_have_policy.then(|| security::ingress_policy(metadata, labels, vec![rule]));
     // Describe on the cluster, which all workers have, reveals reassignments and drained brokers.
     let mut permissions = Permissions::of_workers();
     permissions.allow(Topic, TOPIC, &[Create, Delete, Read, Write]);

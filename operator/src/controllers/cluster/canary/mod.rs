@@ -7,8 +7,8 @@ use std::future::ready;
 use crds::cluster::resource::{Cluster, ClusterStatus};
 use kube::ResourceExt as _;
 
-use super::companion::{Companion, POLL_INTERVAL};
-use super::status::with_note;
+use super::companion::Companion;
+use super::status::report_component;
 use crate::controllers::user::worker::Kind;
 use crate::kubernetes::{Health, KubeError};
 use crate::names::canary as names;
@@ -30,14 +30,8 @@ pub(super) async fn reconcile(
     status.canary = None;
     if let Some(canary) = result.unwrap_or_else(|failure| may_exist.then(|| failure.health())) {
         let reported = status.canary.get_or_insert_default();
-        reported.ready = matches!(canary, Health::Ready(..));
-        canary.message().clone_into(&mut reported.message);
-        let note =
-            (!reported.ready).then(|| format!("the canary is not ready: {}", reported.message));
-        health = with_note(note, health);
-        if matches!(canary, Health::Reconciling(..)) {
-            requeue = requeue.min(POLL_INTERVAL);
-        }
+        (reported.ready, reported.message) =
+            report_component("canary", &canary, &mut health, &mut requeue);
     }
     Outcome::Reconciled { health, status, requeue }
 }

@@ -4,8 +4,6 @@
 mod apply;
 mod dereference;
 
-use std::time::Duration;
-
 use crds::Reason;
 use crds::cluster::resource::Cluster;
 use crds::pod::PodSettings;
@@ -27,9 +25,6 @@ use crate::reconciler::children::apply_set;
 use crate::reconciler::diagnosis::{self, EventSource};
 use crate::reconciler::{Context, Reconcile as _, stuck_pods};
 use crate::workload::{PodExtras, pods_health, set_state};
-
-/// Poll interval during changes. StatefulSet events usually arrive sooner.
-pub(super) const POLL_INTERVAL: Duration = Duration::from_secs(5);
 
 /// One reconcile of a companion.
 pub(super) struct Companion<'a> {

@@ -40,7 +40,7 @@ pub(super) fn validate(cluster: &ClusterSpec, spec: &Console) -> Result<(), Heal
         Some(sso) if sso.proxy.is_some() && !has_proxies => {
             "singleSignOn.proxy needs trustedProxies"
         }
-        Some(_) if TokenListener::find(cluster).is_none() => {
+        Some(_) if TokenListener::of_console(cluster).is_none() => {
             "singleSignOn.listener must name an internal or clusterIP listener with \
              authentication: oauth, with TLS, and without certificateSecret"
         }
@@ -69,7 +69,7 @@ fn find_invalid_value(cluster: &ClusterSpec, spec: &Console) -> Option<&'static 
         }
     }
     let oidc = sso.oidc.as_ref()?;
-    let issuer = oidc.issuer.as_ref().unwrap_or(&TokenListener::find(cluster)?.oauth.issuer);
+    let issuer = oidc.issuer.as_ref().unwrap_or(&TokenListener::of_console(cluster)?.oauth.issuer);
     if secure_url(issuer).is_none() {
         return Some("singleSignOn.oidc.issuer, or else the listener's, must be an https URL");
     }
@@ -112,7 +112,8 @@ pub(super) fn is_enabled(set: &StatefulSet) -> bool {
 pub(super) fn add_to(pod: &mut PodPlan<'_>, cluster: &ClusterSpec, spec: &Console) {
     pod.args.extend(spec.public_url.iter().map(|url| format!("{URL_FLAG}={url}")));
     pod.args.extend(spec.trusted_proxies.iter().map(|range| format!("--trusted-proxy={range}")));
-    let (Some(sso), Some(listener)) = (&spec.single_sign_on, TokenListener::find(cluster)) else {
+    let (Some(sso), Some(listener)) = (&spec.single_sign_on, TokenListener::of_console(cluster))
+    else {
         return;
     };
     pod.args.push(format!("--user-claim={}", listener.user_claim()));

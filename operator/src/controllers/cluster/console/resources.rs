@@ -9,13 +9,12 @@ use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 use serde_json::{Value, json};
 
+use crate::controllers::cluster::gateway::{Documents, document};
 use crate::kubernetes::redact::Redactor;
 use crate::kubernetes::{KubeError, api};
 use crate::names;
 use crate::reconciler::Context;
 
-/// A ConfigMap holds at most 1 MiB.
-const MAX_BYTES: usize = 900 << 10;
 /// Annotation with the address of a resource's HTTP API.
 const URL: &str = "vltava.dev/url";
 /// Annotation with the address of an app's query port. Its [`URL`] is a worker's admin port.
@@ -27,21 +26,13 @@ const MAX_WORKERS: i32 = 64;
 const SPEC_FIELDS: [&str; 7] =
     ["clusterRef", "connectRef", "connectorName", "topicName", "applicationId", "replicas", "acls"];
 
-/// A YAML stream of resources.
-#[derive(Default)]
-pub(super) struct Resources {
-    pub(super) text: String,
-    /// Number of resources that did not fit.
-    pub(super) omitted: usize,
-}
-
 /// Reads the resources in the cluster's namespace, most important first.
 pub(super) async fn collect(
     ctx: &Context,
     cluster: &str,
     namespace: &str,
     is_https: bool,
-) -> Result<Resources, KubeError> {
+) -> Result<Documents, KubeError> {
     let mut all = Vec::new();
     list::<Connect>(ctx, namespace, &mut all).await?;
     match list::<SchemaRegistry>(ctx, namespace, &mut all).await {
@@ -60,7 +51,7 @@ pub(super) async fn collect(
         manifest("Topic", &topic.name_any(), &json!({"spec": topic.spec, "status": topic.status}))
     }));
 
-    let mut resources = Resources::default();
+    let mut resources = Documents::default();
     let mut connects = Vec::new();
     for manifest in all {
         let spec = &manifest["spec"];
@@ -73,12 +64,7 @@ pub(super) async fn collect(
         if manifest["kind"] == "Connect" {
             connects.push(manifest["metadata"]["name"].clone());
         }
-        let document = documents(manifest, namespace, is_https);
-        if resources.text.len() + document.len() <= MAX_BYTES {
-            resources.text.push_str(&document);
-        } else {
-            resources.omitted += 1;
-        }
+        resources.push(&documents(manifest, namespace, is_https));
     }
     Ok(resources)
 }
@@ -145,11 +131,4 @@ fn documents(mut manifest: Value, namespace: &str, is_https: bool) -> String {
     };
     manifest["metadata"]["annotations"] = annotations;
     [manifest].iter().chain(&workers).map(document).collect()
-}
-
-/// Formats a YAML document, replacing the unprintable characters that only JSON allows. An error
-/// message can quote them from a record.
-fn document(manifest: &Value) -> String {
-    let is_unprintable = |c: char| c.is_control() || matches!(c, '\u{fffe}' | '\u{ffff}');
-    format!("---\n{}\n", manifest.to_string().replace(is_unprintable, "\u{fffd}"))
 }

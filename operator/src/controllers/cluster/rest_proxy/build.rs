@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use crds::cluster::resource::Cluster;
 use crds::cluster::rest_proxy::{PORT, RestProxy};
 use k8s_openapi::api::core::v1::PodTemplateSpec;
-use k8s_openapi::api::networking::v1::{NetworkPolicy, NetworkPolicySpec};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::{Resource as _, ResourceExt as _};
 
@@ -53,15 +52,7 @@ pub(super) fn build(
         requires_authentication,
         &config.own_namespace,
     );
-    let policy = NetworkPolicy {
-        metadata: meta(names::common(&name)),
-        spec: Some(NetworkPolicySpec {
-            pod_selector: labels.label_selector().into(),
-            policy_types: Some(vec!["Ingress".to_owned()]),
-            ingress: Some(vec![rule]),
-            egress: None,
-        }),
-    };
+    let policy = security::ingress_policy(meta(names::common(&name)), labels, vec![rule]);
     Children {
         policy: live.brokers_have_policy.then_some(policy),
         services: vec![

@@ -9,8 +9,8 @@ use crds::cluster::resource::{Cluster, ClusterStatus};
 use crds::cluster::rest_proxy::RestProxyStatus;
 use kube::ResourceExt as _;
 
-use super::companion::{Companion, POLL_INTERVAL};
-use super::status::with_note;
+use super::companion::Companion;
+use super::status::report_component;
 use crate::controllers::user::worker::{self, Kind, Login};
 use crate::kubernetes::{Health, KubeError};
 use crate::names::rest_proxy as names;
@@ -36,15 +36,8 @@ pub(super) async fn reconcile(
     let found = found.unwrap_or_else(|failure| may_exist.then(|| failure.health()));
     status.rest_proxy = None;
     if let Some(proxy_health) = found {
-        reported.ready = matches!(proxy_health, Health::Ready(..));
-        proxy_health.message().clone_into(&mut reported.message);
-        health = with_note(
-            (!reported.ready).then(|| format!("the REST proxy is not ready: {}", reported.message)),
-            health,
-        );
-        if matches!(proxy_health, Health::Reconciling(..)) {
-            requeue = requeue.min(POLL_INTERVAL);
-        }
+        (reported.ready, reported.message) =
+            report_component("REST proxy", &proxy_health, &mut health, &mut requeue);
         status.rest_proxy = Some(reported);
     }
     Outcome::Reconciled { health, status, requeue }

@@ -131,7 +131,11 @@ async fn find_worker_on_port(
     let flag = format!("--bootstrap={host}:{port}");
     let uses_port = |pod: &PodSpec| {
         // These use the plaintext port for anonymous callers until the brokers close it.
-        let proxies = [rest_proxy::CONTAINER, crate::names::console::CONTAINER];
+        let proxies = [
+            rest_proxy::CONTAINER,
+            crate::names::console::CONTAINER,
+            crate::names::sql_endpoint::CONTAINER,
+        ];
         let is_relevant =
             |c: &&Container| port != KAFKA_PORT || !proxies.contains(&c.name.as_str());
         // A canary has no data to lose, so it never delays the brokers.

@@ -47,7 +47,7 @@ pub(super) use self::certificates::{Certificates, reconcile_certificates};
 pub(super) use self::expose::expose;
 pub(super) use self::node_addresses::copy_node_addresses;
 pub(super) use self::pod::{add_to_pod, args, has_outdated_listener};
-pub(super) use self::policy::{metrics_rule, proxy_rule};
+pub(super) use self::policy::{ingress_policy, metrics_rule, proxy_rule};
 pub(super) use self::secured::SecuredCluster;
 pub(super) use self::services::{bootstrap_service, pod_ports};
 pub(super) use self::status::{add_to_status, authority_status};

@@ -13,13 +13,15 @@ use k8s_openapi::api::networking::v1::{
     IPBlock, NetworkPolicy, NetworkPolicyIngressRule, NetworkPolicyPeer, NetworkPolicyPort,
     NetworkPolicySpec,
 };
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::{LabelSelector, LabelSelectorRequirement};
+use k8s_openapi::apimachinery::pkg::apis::meta::v1::{
+    LabelSelector, LabelSelectorRequirement, ObjectMeta,
+};
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 
 use super::non_empty;
 use crate::cluster_info::security_stage::Stage;
 use crate::controllers::cluster::validate::Desired;
-use crate::kubernetes::labels::{MANAGED_BY, Map};
+use crate::kubernetes::labels::{Labels, MANAGED_BY, Map};
 use crate::names::cluster as names;
 use crate::workload::ADMIN_PORT;
 
@@ -60,12 +62,18 @@ fn build(desired: &Desired, operator_namespace: &str) -> NetworkPolicy {
     // Peers that were meant to authenticate must not reach a broker that has yet to require it.
     let is_safe = |l: &&Listener| l.is_anonymous() || !security.anonymous_ports.contains(&port(l));
     rules.extend(reachable.filter(is_safe).map(|l| rule(&[port(l)], peers(&l.from))));
+    let name = names::common(&desired.name);
+    ingress_policy(labels.meta(name, &desired.namespace, desired.owner.clone()), labels, rules)
+}
+
+/// Builds a policy that admits only the traffic of `rules` to an owner's pods.
+pub(crate) fn ingress_policy(
+    metadata: ObjectMeta,
+    labels: Labels<'_>,
+    rules: Vec<NetworkPolicyIngressRule>,
+) -> NetworkPolicy {
     NetworkPolicy {
-        metadata: labels.meta(
-            names::common(&desired.name),
-            &desired.namespace,
-            desired.owner.clone(),
-        ),
+        metadata,
         spec: Some(NetworkPolicySpec {
             pod_selector: labels.label_selector().into(),
             policy_types: Some(vec!["Ingress".to_owned()]),

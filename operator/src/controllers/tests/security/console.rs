@@ -22,8 +22,7 @@ impl Demo {
     }
 
     fn console_kinds(&self) -> Vec<String> {
-        let paths = self.api.objects().into_keys().filter(|path| path.contains("demo-console"));
-        paths.map(|path| path.rsplit('/').nth(1).unwrap().to_owned()).collect()
+        self.kinds_named("demo-console")
     }
 
     fn console_resources(&self) -> String {
@@ -34,14 +33,7 @@ impl Demo {
     }
 
     fn start_console(&self) {
-        let mut pod = self.console_template();
-        pod["metadata"]["name"] = json!("demo-console-0");
-        pod["status"] = self.core("pods/demo-0-0").unwrap()["status"].take();
-        self.api.put(POD, pod);
-        edit(&self.api, CONSOLE, |set| {
-            set["metadata"]["generation"] = json!(1);
-            set["status"] = self.api.get(SET).unwrap()["status"].take();
-        });
+        self.start_first_pod(CONSOLE);
     }
 }
 
@@ -99,6 +91,26 @@ async fn secured_console_has_no_credentials_and_admits_only_broker_clients() {
     assert_eq!(demo.console_kinds(), [""; 0]);
 }
 
+/// Any difference, even in order, would restart existing consoles when the operator is upgraded.
+#[tokio::test]
+async fn console_keeps_the_arguments_of_release_0_3() {
+    let console = json!({"readOnly": true, "publicUrl": "https://example.com"});
+    let demo = Demo::new(json!({"console": console, "sql": {}})).await;
+    demo.run(3).await;
+    let args = json!([
+        "console",
+        "--resources=/etc/vltava",
+        "--bootstrap=demo-kafka.shop.svc:9093",
+        "--listen=0.0.0.0:8080",
+        "--command-config=/etc/vltava-tls/client.properties",
+        "--tls-cert=/etc/vltava-tls/tls.crt",
+        "--tls-key=/etc/vltava-tls/tls.key",
+        "--read-only",
+        "--public-url=https://example.com",
+    ]);
+    assert_eq!(demo.console_template()["spec"]["containers"][0]["args"], args);
+}
+
 #[tokio::test]
 async fn console_uses_the_image_pull_secrets_of_the_brokers() {
     let secrets = json!([{"name": "registry"}]);
@@ -147,7 +159,7 @@ async fn console_resources_are_bounded_and_omit_secrets_and_other_clusters() {
         "https://demo-connect.shop.svc:8083",
         "http://app-streams-1.app-streams.shop.svc:9644",
         "https://app-query.shop.svc:7070",
-        "bad [hidden]\u{fffd}",
+        r"bad [hidden]\u007f",
         "app-v2",
     ] {
         assert!(text.contains(expected), "{text}");

@@ -10,6 +10,7 @@ mod modes;
 mod open_listeners;
 mod policy;
 mod rest_proxy;
+mod sql_endpoint;
 
 use k8s_openapi::api::core::v1::Secret;
 
@@ -59,6 +60,25 @@ impl Demo {
 
     fn core(&self, name: &str) -> Option<Value> {
         self.api.get(&format!("{CORE}/{name}"))
+    }
+
+    /// Returns the resource types of the objects whose names contain `name`.
+    fn kinds_named(&self, name: &str) -> Vec<String> {
+        let paths = self.api.objects().into_keys().filter(|path| path.contains(name));
+        paths.map(|path| path.rsplit('/').nth(1).unwrap().to_owned()).collect()
+    }
+
+    /// Makes the first pod of the StatefulSet at `path` as ready as the broker.
+    fn start_first_pod(&self, path: &str) {
+        let name = format!("{}-0", path.rsplit('/').next().unwrap());
+        let mut pod = self.api.get(path).unwrap()["spec"]["template"].take();
+        pod["metadata"]["name"] = json!(name);
+        pod["status"] = self.core("pods/demo-0-0").unwrap()["status"].take();
+        self.api.put(&format!("{CORE}/pods/{name}"), pod);
+        edit(&self.api, path, |set| {
+            set["metadata"]["generation"] = json!(1);
+            set["status"] = self.api.get(SET).unwrap()["status"].take();
+        });
     }
 
     fn secret(&self, name: &str, key: &str) -> String {

@@ -1,81 +1,86 @@
-//! The certificate and client settings of a console whose users log in.
+//! The certificate and client settings of a gateway whose users log in.
 
 use crds::Reason;
-use crds::cluster::resource::{Cluster, ClusterStatus};
+use crds::cluster::resource::ClusterStatus;
 use crds::cluster::security::SecurityMode;
 use k8s_openapi::ByteString;
-use k8s_openapi::api::core::v1::Secret;
+use k8s_openapi::api::core::v1::{Secret, SecretVolumeSource, Volume};
 use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
 
-use super::build;
+use super::Gateway;
 use crate::clients::access::verified_authority;
 use crate::cluster_info::token_listener::TokenListener;
 use crate::controllers::user::SCRAM_LISTENER;
-use crate::kubernetes::ownership::Owner;
 use crate::kubernetes::{Health, KubeError, api};
-use crate::names::console as names;
 use crate::pki::authority::{
     Authority, CERTIFICATE_KEY, IssueError, Issued, PRIVATE_KEY, Subject, TRUSTED_KEY,
     holder_labels, secret_text,
 };
-use crate::reconciler::Context;
-use crate::workload::hash;
+use crate::workload::{self, PodPlan, hash};
 
 /// Mount path of the Secret.
-pub(super) const DIR: &str = "/etc/vltava-tls";
-pub(super) const PROPERTIES_KEY: &str = "client.properties";
-/// Settings for single sign-on. A separate file keeps the old pod working if its update is held.
-pub(super) const TOKEN_PROPERTIES_KEY: &str = "token.properties";
+const DIR: &str = "/etc/vltava-tls";
+const PROPERTIES_KEY: &str = "client.properties";
+/// Settings for tokens. A separate file keeps the old pod working if its update is held.
+const TOKEN_PROPERTIES_KEY: &str = "token.properties";
 
-pub(super) struct Login {
+pub(crate) struct Login {
     /// Address of the listener that verifies passwords or tokens.
-    pub(super) bootstrap: String,
+    bootstrap: String,
+    uses_tokens: bool,
     pub(super) secret: Secret,
-    /// Hash of the certificates, so that a renewal restarts the pod.
+    /// Hash of the certificates, so that a renewal restarts the pods.
     pub(super) hash: String,
 }
 
 /// Returns `None` unless the brokers require authentication. The inner error is a reason to wait.
 pub(super) async fn prepare(
-    ctx: &Context,
-    cluster: &Cluster,
-    owner: &Owner,
+    gateway: &Gateway<'_>,
     status: &ClusterStatus,
+    token_listener: Option<TokenListener<'_>>,
 ) -> Result<Result<Option<Login>, Health>, KubeError> {
     let Some(security) = status.security.as_ref().filter(|it| it.mode == SecurityMode::Required)
     else {
         return Ok(Ok(None));
     };
-    let name = cluster.name_any();
-    let namespace = cluster.namespace().unwrap_or_default();
-    let listener_name = TokenListener::find(&cluster.spec).map_or(SCRAM_LISTENER, |it| it.name);
+    let client = &gateway.ctx.client;
+    let namespace = gateway.namespace();
+    let listener_name = token_listener.map_or(SCRAM_LISTENER, |it| it.name);
     let listener = security.listeners.iter().find(|listener| listener.name == listener_name);
-    let authority = verified_authority(&ctx.client, &namespace, &name).await?;
+    let authority = verified_authority(client, &namespace, gateway.labels.owner).await?;
     let wait = |text: &str| Health::reconciling(Reason::ClusterNotReady, text);
     let (Some(listener), Some(authority)) = (listener, authority) else {
         return Ok(Err(wait(&format!(
             "waiting for the cluster's CA and its {listener_name} listener"
         ))));
     };
-    let live = api::get_owned(&ctx.client, owner, &namespace, &names::secret(&name)).await?;
-    let login = Login::new(cluster, &listener.bootstrap, &authority, live.as_ref());
+    let live = api::get_owned(client, &gateway.owner(), &namespace, &gateway.secret_name()).await?;
+    let uses_tokens = token_listener.is_some();
+    let login = Login::new(gateway, &listener.bootstrap, uses_tokens, &authority, live.as_ref());
     Ok(login.map(Some).map_err(|error| wait(&error.to_string())))
+}
+
+/// Returns the host names of a Service and of `kubectl port-forward`.
+fn server_names(service: &str, namespace: &str) -> Vec<String> {
+    let qualified =
+        ["", ".svc", ".svc.cluster.local"].map(|suffix| format!("{service}.{namespace}{suffix}"));
+    [qualified, [service, "localhost", "127.0.0.1"].map(str::to_owned)].concat()
 }
 
 impl Login {
     /// Keeps the certificate in `live` until it is due for renewal.
     fn new(
-        cluster: &Cluster,
+        gateway: &Gateway<'_>,
         bootstrap: &str,
+        uses_tokens: bool,
         authority: &Authority,
         live: Option<&Secret>,
     ) -> Result<Self, IssueError> {
-        let name = cluster.name_any();
-        let namespace = cluster.namespace().unwrap_or_default();
+        let namespace = gateway.namespace();
         let subject = Subject {
-            common_name: names::common(&name),
-            server_names: names::hosts(&name, &namespace),
+            common_name: gateway.name.clone(),
+            server_names: server_names(&gateway.name, &namespace),
         };
         let stored = |key| Some(secret_text(live?, key)?.to_owned());
         let now = Timestamp::now();
@@ -102,11 +107,30 @@ impl Login {
             (TOKEN_PROPERTIES_KEY, properties("OAUTHBEARER")),
         ];
         let mut secret = Secret {
-            metadata: build::metadata(cluster, names::secret),
+            metadata: gateway.metadata(gateway.secret_name()),
             data: Some(files.map(|(key, text)| (key.to_owned(), ByteString(text.into()))).into()),
             ..Default::default()
         };
-        secret.labels_mut().extend(holder_labels(&namespace, &name));
-        Ok(Self { bootstrap: bootstrap.to_owned(), secret, hash })
+        secret.labels_mut().extend(holder_labels(&namespace, gateway.labels.owner));
+        Ok(Self { bootstrap: bootstrap.to_owned(), uses_tokens, secret, hash })
+    }
+
+    /// Mounts the Secret, and makes the pod serve TLS on `port` of every interface.
+    pub(super) fn add_to(&self, pod: &mut PodPlan<'_>, port: i32) {
+        let properties = if self.uses_tokens { TOKEN_PROPERTIES_KEY } else { PROPERTIES_KEY };
+        pod.args.extend([
+            format!("--bootstrap={}", self.bootstrap),
+            format!("--listen=0.0.0.0:{port}"),
+            format!("--command-config={DIR}/{properties}"),
+            format!("--tls-cert={DIR}/{CERTIFICATE_KEY}"),
+            format!("--tls-key={DIR}/{PRIVATE_KEY}"),
+        ]);
+        let secret = Some(SecretVolumeSource {
+            secret_name: Some(self.secret.name_any()),
+            default_mode: Some(0o440),
+            ..Default::default()
+        });
+        pod.volumes.push(Volume { name: "tls".to_owned(), secret, ..Default::default() });
+        pod.mounts.push(workload::mount("tls", DIR, true));
     }
 }

@@ -1,0 +1,97 @@
+//! The content of a gateway's ConfigMap. No I/O.
+
+use std::fmt::Write as _;
+
+use serde_json::Value;
+
+/// A ConfigMap holds at most 1 MiB.
+const MAX_BYTES: usize = 900 << 10;
+
+/// A YAML stream of resources.
+#[derive(Default)]
+pub(crate) struct Documents {
+    text: String,
+    omitted: usize,
+}
+
+impl Documents {
+    /// Appends a resource's documents if they fit.
+    pub(crate) fn push(&mut self, documents: &str) {
+        self.push_within(documents, self.free_bytes());
+    }
+
+    /// Appends each tenant's documents. The tenants share the free space equally, so that one
+    /// cannot displace the resources of another.
+    pub(super) fn push_shared(&mut self, tenants: &[Vec<String>]) {
+        let mut tenants: Vec<_> = tenants.iter().collect();
+        // Space that a small tenant leaves goes to the larger ones.
+        tenants.sort_by_cached_key(|documents| documents.iter().map(String::len).sum::<usize>());
+        for (index, documents) in tenants.iter().enumerate() {
+            let end = self.text.len() + self.free_bytes() / (tenants.len() - index);
+            for document in *documents {
+                self.push_within(document, end - self.text.len());
+            }
+        }
+    }
+
+    fn free_bytes(&self) -> usize {
+        MAX_BYTES - self.text.len()
+    }
+
+    fn push_within(&mut self, documents: &str, max_bytes: usize) {
+        if documents.len() <= max_bytes {
+            self.text.push_str(documents);
+        } else {
+            self.omitted += 1;
+        }
+    }
+
+    /// Returns the number of resources that did not fit.
+    pub(crate) fn omitted(&self) -> usize {
+        self.omitted
+    }
+
+    pub(super) fn into_text(self) -> String {
+        self.text
+    }
+}
+
+/// Formats a YAML document, escaping the unprintable characters that only JSON allows.
+pub(crate) fn document(manifest: &Value) -> String {
+    let mut text = String::from("---\n");
+    for c in manifest.to_string().chars() {
+        if c.is_control() || matches!(c, '\u{fffe}' | '\u{ffff}') {
+            // Writing to a string cannot fail.
+            let _ = write!(text, "\\u{:04x}", u32::from(c));
+        } else {
+            text.push(c);
+        }
+    }
+    text + "\n"
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn large_tenant_does_not_displace_others() {
+        let large = vec!["a".repeat(MAX_BYTES / 4); 4];
+        let small = vec!["b".repeat(MAX_BYTES / 3)];
+        let mut documents = Documents::default();
+        documents.push_shared(&[large, small.clone()]);
+        assert_eq!(documents.omitted(), 2);
+        assert!(documents.into_text().contains(&small[0]));
+    }
+
+    #[test]
+    fn unprintable_characters_are_escaped_without_changing_the_value() {
+        let manifest = json!({"sql": "SELECT\n'\u{7f}\u{85}\u{ffff}é'"});
+        let text = document(&manifest);
+        let line = text.strip_prefix("---\n").unwrap().trim_end();
+        assert!(!line.contains(['\n', '\u{7f}', '\u{85}', '\u{ffff}']), "{line:?}");
+        assert_eq!(serde_json::from_str::<Value>(line).unwrap(), manifest);
+    }
+}
