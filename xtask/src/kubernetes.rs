@@ -40,7 +40,7 @@ pub(crate) enum Set {
 }
 
 /// Modules containing the load tests and the tests exclusive to the long set.
-const SCENARIOS: [&str; 13] = [
+const SCENARIOS: [&str; 14] = [
     "archive::",
     "event_time::",
     "java::",
@@ -52,6 +52,7 @@ const SCENARIOS: [&str; 13] = [
     "scenarios::",
     "schema_registry::",
     "security::",
+    "sql_endpoint::",
     "streams::",
     "three_brokers::",
 ];
@@ -59,6 +60,7 @@ const SCENARIOS: [&str; 13] = [
 pub(crate) fn tools() -> Vec<Tool> {
     let mut tools = cluster::tools();
     tools.push(Tool::debian("pg_ctlcluster", "postgresql", "the databases of examples/orders"));
+    tools.push(Tool::debian("psql", "postgresql-client", "the SQL endpoint"));
     tools.push(Tool::debian("haproxy", "haproxy", "the gateway of clients outside Kubernetes"));
     tools.push(Tool::debian("lua5.1", "lua5.1", "the health rules for Argo CD"));
     tools.push(Tool::debian("kcat", "kcat", "clients outside Kubernetes"));

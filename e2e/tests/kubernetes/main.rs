@@ -30,6 +30,8 @@ mod schema_registry;
 mod security;
 mod sql;
 #[cfg(feature = "kubernetes-long")]
+mod sql_endpoint;
+#[cfg(feature = "kubernetes-long")]
 mod streams;
 mod tenants;
 mod three_brokers;
