@@ -60,7 +60,7 @@ impl Documents {
 pub(crate) fn document(manifest: &Value) -> String {
     let mut text = String::from("---\n");
     for c in manifest.to_string().chars() {
-        if c.is_control() || matches!(c, '\u{fffe}' | '\u{ffff}') {
+        if c.is_control() || matches!(c, '\u{feff}' | '\u{fffe}' | '\u{ffff}') {
             // Writing to a string cannot fail.
             let _ = write!(text, "\\u{:04x}", u32::from(c));
         } else {

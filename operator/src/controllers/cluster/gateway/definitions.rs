@@ -22,6 +22,11 @@ use crate::kubernetes::{KubeError, api};
 use crate::names::streams_app as names;
 use crate::reconciler::Context;
 
+/// The limits in the schema of a StreamsApp. A ConfigMap that a tenant has edited could otherwise
+/// exceed those of a gateway's YAML parser.
+const MAX_FUNCTIONS: usize = 64;
+const MAX_PARAMETERS: usize = 64;
+
 /// The definitions of one reconcile. They are read once, and only if a gateway needs them.
 pub(crate) struct Definitions<'a> {
     ctx: &'a Context,
@@ -96,7 +101,10 @@ impl<'a> Definitions<'a> {
             let text = map.data.as_ref()?.get(names::APP_FILE)?;
             let app: StreamsApp = serde_json::from_str(text).ok()?;
             let is_current = map.name_any() == names::common(app.metadata.name.as_ref()?);
-            (is_current && app.spec.sql.is_some()).then_some(app)
+            let functions = &app.spec.functions;
+            let is_valid = functions.len() <= MAX_FUNCTIONS
+                && functions.iter().all(|function| function.params.len() <= MAX_PARAMETERS);
+            (is_current && is_valid && app.spec.sql.is_some()).then_some(app)
         };
         Ok(maps.iter().filter_map(parse).collect())
     }

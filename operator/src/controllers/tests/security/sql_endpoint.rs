@@ -257,6 +257,11 @@ async fn tenant_definitions_are_confined_to_the_prefix_and_guests_have_none() {
         demo.api.put(&path, object("RemoteCluster", name, spec));
         demo.deploy_app(namespace, name, sql_app(name, namespace));
     }
+    let mut oversized = sql_app("kafka", "edited ConfigMap");
+    let params = vec![json!({"name": "a", "type": "int"}); 65];
+    oversized["functions"] =
+        json!([{"name": "f", "params": params, "returns": "int", "body": "."}]);
+    demo.deploy_app("billing", "oversized", oversized);
     demo.deploy_app("shop", "revenue", sql_app("demo", "shop"));
     demo.run(3).await;
     let summary = |it: &Value| json!([it["spec"]["sql"], it["spec"]["topicPrefix"]]);
