@@ -5,8 +5,13 @@ use std::fmt;
 use sql_types::text::catalog::{parse_oid, unnamed_object};
 use sql_types::{Datum, Error, ObjectKind, Result, SqlState};
 
+use crate::quote;
+
 /// The name of the only database.
 pub const DATABASE: &str = "vltava";
+
+/// The only encoding, and PostgreSQL's number for it.
+pub const ENCODING: (&str, i32) = ("UTF8", 6);
 
 /// The schema of all topics and views.
 pub const PUBLIC_SCHEMA: &str = "public";
@@ -58,6 +63,26 @@ pub struct PrimaryKey {
     pub name: String,
     pub relation: String,
     pub columns: Vec<String>,
+}
+
+impl PrimaryKey {
+    pub(crate) fn constraint_definition(&self) -> String {
+        format!("PRIMARY KEY ({})", self.column_list())
+    }
+
+    /// Returns the statement that would create the index in PostgreSQL.
+    pub fn index_definition(&self, has_schema: bool) -> String {
+        let name = quote::identifier(&self.name);
+        let schema = if has_schema { format!("{PUBLIC_SCHEMA}.") } else { String::new() };
+        let relation = quote::identifier(&self.relation);
+        let columns = self.column_list();
+        format!("CREATE UNIQUE INDEX {name} ON {schema}{relation} USING btree ({columns})")
+    }
+
+    fn column_list(&self) -> String {
+        let names: Vec<_> = self.columns.iter().map(|name| quote::identifier(name)).collect();
+        names.join(", ")
+    }
 }
 
 /// The parameters and the result of a function, as SQL text.

@@ -5,7 +5,6 @@ use std::iter;
 use sql_types::{Datum, ObjectKind, Result, Type};
 
 use super::{OID, flag, null};
-use crate::environment::{PUBLIC_SCHEMA, PrimaryKey};
 use crate::functions::{BOOL, INT4, TEXT};
 use crate::table::Category;
 use crate::{Args, Param, quote};
@@ -68,7 +67,7 @@ fn register_absent(category: &mut Category) {
 
 fn constraint(args: Args<'_>) -> Result<Datum> {
     let key = args.environment()?.primary_key(args[0].as_oid()?)?;
-    Ok(key.map(|key| format!("PRIMARY KEY ({})", column_list(&key))).into())
+    Ok(key.map(|key| key.constraint_definition()).into())
 }
 
 fn index(args: Args<'_>) -> Result<Datum> {
@@ -81,14 +80,5 @@ fn index(args: Args<'_>) -> Result<Datum> {
         return Ok(column.map_or_default(|name| quote::identifier(name)).into());
     }
     let is_pretty = flag(args, 2)?;
-    let schema = if is_pretty { String::new() } else { format!("{PUBLIC_SCHEMA}.") };
-    let name = quote::identifier(&key.name);
-    let relation = quote::identifier(&key.relation);
-    let columns = column_list(&key);
-    Ok(format!("CREATE UNIQUE INDEX {name} ON {schema}{relation} USING btree ({columns})").into())
-}
-
-fn column_list(key: &PrimaryKey) -> String {
-    let names: Vec<_> = key.columns.iter().map(|name| quote::identifier(name)).collect();
-    names.join(", ")
+    Ok(key.index_definition(!is_pretty).into())
 }

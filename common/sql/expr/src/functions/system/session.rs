@@ -3,13 +3,10 @@
 use sql_types::{Datum, Error, Result, SqlState, Type};
 
 use super::{NAME, flag};
-use crate::environment::{CATALOG_SCHEMA, DATABASE, PUBLIC_SCHEMA};
+use crate::environment::{CATALOG_SCHEMA, DATABASE, ENCODING, PUBLIC_SCHEMA};
 use crate::functions::{BOOL, INT4, TEXT, array_of};
 use crate::table::Category;
 use crate::{Args, Param, Rows, quote};
-
-/// The only encoding, and PostgreSQL's number for it.
-const ENCODING: (&str, i32) = ("UTF8", 6);
 
 pub(super) fn register(category: &mut Category) {
     category
