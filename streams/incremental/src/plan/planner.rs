@@ -152,7 +152,7 @@ impl Planner {
             | logical::Node::WorkTable { .. }
             | logical::Node::Limit { .. }
             | logical::Node::Materialize { .. } => {
-                Err(sql_types::Error::internal("a view has an operator of ad-hoc queries"))
+                Err(Error::internal("a view has an operator of ad-hoc queries"))
             }
         }
     }
