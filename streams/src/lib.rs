@@ -174,8 +174,6 @@ mod window;
 pub use datum::Datum;
 pub use driver::{DriverError, TestDriver};
 pub use dsl::{KGroupedStream, KGroupedTable, KStream, KTable, StreamsBuilder};
-#[doc(hidden)]
-pub use format::csv::{CsvError, Dialect as CsvDialect};
 pub use format::{Codec, Fetch, Format, FormatError, Purpose};
 pub use health::data_problem::{DataProblem, DataProblems};
 pub use operators::{

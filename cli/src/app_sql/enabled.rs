@@ -7,8 +7,7 @@ use std::time::Duration;
 use sql::Catalog as _;
 use sql::program::TopicUsage;
 use streams::app::{Environment, SqlCompiler};
-use streams_sql::Sql;
-use streams_sql::codec::{Registry, RegistryCatalog};
+use streams_sql::{Registry, RegistryCatalog, Sql};
 
 use super::{LoadError, Topics};
 

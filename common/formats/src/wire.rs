@@ -83,7 +83,9 @@ pub fn header_name(role: Role) -> &'static str {
     }
 }
 
-fn read_id(bytes: &[u8]) -> Result<(SchemaId, usize), WireError> {
+/// Returns the schema ID that `bytes` begin with, and its length.
+#[doc(hidden)]
+pub fn read_id(bytes: &[u8]) -> Result<(SchemaId, usize), WireError> {
     let read = match bytes {
         [] => None,
         [0, rest @ ..] => rest.first_chunk().map(|id| (SchemaId::Id(i32::from_be_bytes(*id)), 5)),

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use sql_expr::Expr;
 use sql_expr::user::UserFunction;
-use sql_types::{Field, Interval, Location, Result};
+use sql_types::{Field, Interval, Location, Result, Type};
 
 use crate::Plan;
 
@@ -96,10 +96,16 @@ pub struct Inferred {
 pub enum Origin {
     /// The field with the column's name, in the record's value or else in its key.
     Field,
+    /// A field that only the record's key has, at this position. Only a view's topic has one.
+    KeyField(usize),
     /// The whole key of the record.
     Key,
     /// The whole value of the record.
     Value,
+    /// A query's column `_key`. As text, it shows other bytes as a `bytea` does.
+    RecordKey,
+    /// A query's column `_value`. Unlike [`Origin::Value`], it does not make the fields optional.
+    RecordValue,
     Partition,
     Offset,
     Timestamp,
@@ -179,6 +185,15 @@ impl Format {
             Self::Avro => "avro",
             Self::Protobuf => "protobuf",
             Self::JsonSchema => "json_schema",
+        }
+    }
+
+    /// Returns the default type of a column that holds a whole key or value.
+    pub fn whole_type(self) -> Type {
+        match self {
+            Self::Text | Self::Csv => Type::Text,
+            Self::Bytes => Type::Bytea,
+            Self::Json | Self::JsonSchema | Self::Avro | Self::Protobuf => Type::Jsonb,
         }
     }
 }

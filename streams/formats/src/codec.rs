@@ -5,14 +5,14 @@ use std::sync::{Arc, OnceLock};
 use bytes::Bytes;
 use connect_api::Role;
 use connect_formats::format::{Decoder, Definition, FormatError as SchemaError};
-use connect_formats::registry::{RegistryClient, RegistryError};
+use connect_formats::registry::{RegistryClient, RegistryError, SchemaCache};
 use connect_formats::wire::{self, SchemaId, WireError};
 use streams::{Codec, Fetch, Format, FormatError, Purpose, Serde, Type, Value};
 
+use crate::Language;
 use crate::from_connect::decode;
 use crate::logical::{Form, typed_json};
 use crate::writer::SchemaWriter;
-use crate::{Language, SchemaCache};
 
 /// Location of the writer schema.
 #[derive(Debug)]

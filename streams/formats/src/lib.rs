@@ -23,7 +23,6 @@ mod language;
 mod logical;
 mod registry;
 mod scalars;
-mod schema_cache;
 mod to_connect;
 mod writer;
 
@@ -32,5 +31,3 @@ pub use declared::AppFormats;
 pub use from_datum::from_datum;
 pub use language::Language;
 pub use registry::SchemaRegistry;
-#[doc(hidden)]
-pub use schema_cache::SchemaCache;

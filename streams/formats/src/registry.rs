@@ -1,25 +1,15 @@
 //! Factory for registry-backed formats.
 
-use std::time::Duration;
-
 use connect_formats::format::Definition;
-use connect_formats::registry::{Endpoint, Patience, RegistryClient, RegistryError, TrustStore};
+use connect_formats::registry::{
+    DEFAULT_CACHE_SIZE, Endpoint, Patience, RegistryClient, RegistryError, SchemaCache, TrustStore,
+};
 use streams::Format;
 
+use crate::Language;
 use crate::codec::{RegistryCodec, Subject};
 use crate::logical::Form;
 use crate::writer::SchemaWriter;
-use crate::{Language, SchemaCache};
-
-/// One attempt per instance. The worker reports the failure and retries.
-const TIMEOUT: Patience = Patience {
-    connect_timeout: Duration::from_secs(5),
-    read_timeout: Duration::from_secs(25),
-    retries: 0,
-    wait: Duration::ZERO,
-    max_wait: Duration::ZERO,
-};
-const DEFAULT_CACHE_SIZE: usize = 1_000;
 
 /// Creates formats backed by one schema registry, which is not contacted until a worker runs.
 ///
@@ -45,11 +35,7 @@ impl SchemaRegistry {
     /// Creates a factory from comma-separated instance URLs. Credentials in a URL never appear in
     /// errors.
     pub fn new(urls: &str) -> Result<SchemaRegistry, RegistryError> {
-        let urls = urls.split(',').map(str::trim).filter(|url| !url.is_empty());
-        let endpoints: Vec<_> = urls.map(Endpoint::parse).collect::<Result<_, _>>()?;
-        if endpoints.is_empty() {
-            return Err(RegistryError::Unusable("at least one URL is needed".to_owned()));
-        }
+        let endpoints = Endpoint::parse_list(urls)?;
         Ok(SchemaRegistry { endpoints, cache_size: DEFAULT_CACHE_SIZE, form: Form::Raw })
     }
 
@@ -85,24 +71,18 @@ impl SchemaRegistry {
         self.format(language, Some(Subject { name: subject.to_owned(), schema }))
     }
 
-    /// Returns a client with the timeouts of a worker.
-    #[doc(hidden)]
-    pub fn client(&self, schema_type: &'static str) -> Result<RegistryClient, RegistryError> {
-        RegistryClient::new(self.endpoints.clone(), TrustStore::default(), TIMEOUT, schema_type)
-    }
-
-    /// Returns an empty cache.
-    #[doc(hidden)]
-    pub fn cache<T: Clone + Send>(&self) -> SchemaCache<T> {
-        SchemaCache::new(self.cache_size)
-    }
-
     fn format(
         &self,
         language: Language,
         subject: Option<Subject>,
     ) -> Result<Format, RegistryError> {
-        let client = self.client(language.format().schema_type())?;
-        Ok(Format::new(RegistryCodec::new(language, self.form, client, subject, self.cache())))
+        let client = RegistryClient::new(
+            self.endpoints.clone(),
+            TrustStore::default(),
+            Patience::ONE_ATTEMPT,
+            language.format().schema_type(),
+        )?;
+        let cache = SchemaCache::new(self.cache_size);
+        Ok(Format::new(RegistryCodec::new(language, self.form, client, subject, cache)))
     }
 }

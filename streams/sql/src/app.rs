@@ -2,11 +2,10 @@
 
 use sql::Relation;
 use sql::relation::{Definition, Source};
-use sql_incremental::{Dataflow, ExchangeId, Node, Parallelism, Role};
+use sql_codec::{Schemas, SinkEncoder, SourceDecoder};
+use sql_incremental::{Dataflow, ExchangeId, Node, Parallelism, Role, Sink};
 use sql_types::{Error, Result};
 use streams::batch::StepId;
-
-use crate::codec::{Schemas, SinkEncoder, SourceDecoder};
 
 #[derive(Debug)]
 pub(crate) struct App {
@@ -25,8 +24,12 @@ impl App {
     /// Creates the codecs, which rejects the formats and options that they do not support.
     pub(crate) fn new(dataflow: Dataflow, schemas: &Schemas) -> Result<Self> {
         let zone = &dataflow.zone;
-        let decoders = dataflow.sources.iter().map(|it| SourceDecoder::new(it, zone, schemas));
-        let encoders = dataflow.sinks.iter().map(|it| SinkEncoder::new(it, zone, schemas));
+        let decoders = dataflow
+            .sources
+            .iter()
+            .map(|it| SourceDecoder::new(&it.relation, &it.columns, zone, schemas));
+        let encoders =
+            dataflow.sinks.iter().map(|it| SinkEncoder::new(&codec_sink(it), zone, schemas));
         let decoders = decoders.collect::<Result<_>>()?;
         let encoders = encoders.collect::<Result<_>>()?;
         let roles = roles(&dataflow);
@@ -57,6 +60,11 @@ pub(crate) fn source_of(relation: &Relation) -> Result<&Source> {
             Err(Error::internal("a relation without a topic is planned as a source"))
         }
     }
+}
+
+pub(crate) fn codec_sink(sink: &Sink) -> sql_codec::Sink {
+    let Sink { definition, columns, key, is_append_only, .. } = sink.clone();
+    sql_codec::Sink { definition, columns, key, is_append_only }
 }
 
 fn roles(dataflow: &Dataflow) -> Vec<Role> {

@@ -4,6 +4,7 @@ use std::fmt::Debug;
 use std::sync::Arc;
 
 use sql::{Catalog, Program, Relation};
+use sql_codec::{Registry, RegistryCatalog, Schemas};
 use sql_expr::user::UserFunction;
 use sql_incremental::{Dataflow, Options};
 use sql_types::{Error, Result, SqlState};
@@ -11,8 +12,7 @@ use streams::app::{Diagnostic, SqlApp, SqlCompiler, SqlFunction};
 use streams::batch::BatchGraph;
 
 use crate::app::App;
-use crate::codec::{Registry, RegistryCatalog, Schemas};
-use crate::graph;
+use crate::{AppRelations, graph};
 
 /// The compiler for apps that declare the columns of all their sources.
 #[derive(Clone, Copy, Debug)]
@@ -20,35 +20,50 @@ pub struct Sql;
 
 impl Sql {
     /// Returns a compiler that also knows the topics of `catalog`.
-    ///
-    /// A [`RegistryCatalog`] is itself such a compiler, so the callback of
-    /// [`RegistryCatalog::load`] can compile the app with its argument.
     pub fn with_catalog(catalog: RegistryCatalog) -> impl SqlCompiler + Clone + Debug {
-        catalog
+        Compiler(catalog)
     }
 }
+
+#[derive(Clone, Debug)]
+struct Compiler(RegistryCatalog);
 
 impl SqlCompiler for Sql {
     fn compile(&self, app: SqlApp<'_>) -> Result<BatchGraph, Diagnostic> {
-        RegistryCatalog::default().compile(app)
+        Compiler(RegistryCatalog::default()).compile(app)
     }
 }
 
-impl SqlCompiler for RegistryCatalog {
+impl SqlCompiler for Compiler {
     fn compile(&self, app: SqlApp<'_>) -> Result<BatchGraph, Diagnostic> {
-        let schemas = match app.registry_url {
-            None => Schemas::None,
-            Some(_) if app.for_tests => Schemas::Test,
-            Some(url) => {
-                let registry = Registry::new(url);
-                Schemas::Registry(registry.map_err(|it| diagnostic("schemaRegistry.url", &it))?)
-            }
-        };
-        plan(app, self, &schemas).map_err(|error| diagnostic("sql", &error))
+        compile(app, &self.0).map(|(graph, _)| graph)
     }
 }
 
-fn plan(app: SqlApp<'_>, topics: &RegistryCatalog, schemas: &Schemas) -> Result<BatchGraph> {
+pub(crate) fn compile(
+    app: SqlApp<'_>,
+    topics: &RegistryCatalog,
+) -> Result<(BatchGraph, AppRelations), Diagnostic> {
+    let schemas = schemas(&app)?;
+    plan(app, topics, &schemas).map_err(|error| diagnostic("sql", &error))
+}
+
+fn schemas(app: &SqlApp<'_>) -> Result<Schemas, Diagnostic> {
+    Ok(match app.registry_url {
+        None => Schemas::None,
+        Some(_) if app.for_tests => Schemas::Test,
+        Some(url) => {
+            let registry = Registry::new(url);
+            Schemas::Registry(registry.map_err(|it| diagnostic("schemaRegistry.url", &it))?)
+        }
+    })
+}
+
+fn plan(
+    app: SqlApp<'_>,
+    topics: &RegistryCatalog,
+    schemas: &Schemas,
+) -> Result<(BatchGraph, AppRelations)> {
     let function = |SqlFunction { name, signature, body, code }| {
         Arc::new(UserFunction::new(name, signature, body, code))
     };
@@ -59,7 +74,9 @@ fn plan(app: SqlApp<'_>, topics: &RegistryCatalog, schemas: &Schemas) -> Result<
         return Err(error.with_hint("add CREATE MATERIALIZED VIEW or CREATE SINK"));
     }
     let dataflow = Dataflow::plan(&program, Options { is_single_task: app.is_single_task })?;
-    graph::describe(App::new(dataflow, schemas)?, app.registry_url.is_some())
+    let relations = AppRelations::new(&program, &dataflow, schemas);
+    let graph = graph::describe(App::new(dataflow, schemas)?, app.registry_url.is_some())?;
+    Ok((graph, relations))
 }
 
 /// The values in an error of planning are literals of the spec, so they can be shown.

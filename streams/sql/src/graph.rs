@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use sql::relation::{Envelope, Format, Topic};
+use sql_codec::Requests;
 use sql_incremental::{ExchangeId, Node, Parallelism, Role, SinkId, SourceId};
 use sql_types::{Error, Result};
 use streams::Serde;
@@ -10,7 +11,7 @@ use streams::batch::{BatchGraph, Exchange, ExternalTopic, Step, StepId, StepKind
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::app::{App, source_of};
-use crate::codec::Formats;
+use crate::formats::formats;
 use crate::processor::Supplier;
 
 /// `has_registry` determines the format of a sink that names none.
@@ -67,7 +68,7 @@ fn describe_source(app: &App, id: SourceId) -> Result<StepKind> {
     let source = source_of(relation)?;
     Ok(StepKind::Source {
         declared_name: relation.name.clone(),
-        topic: describe_topic(&source.topic, app.decoders[id.0].formats()),
+        topic: describe_topic(&source.topic, app.decoders[id.0].requests()),
         // A table with a watermark provides its earlier versions to temporal joins.
         needs_history: source.primary_key.is_none() || source.watermark.is_some(),
     })
@@ -105,21 +106,21 @@ fn describe_sink(app: &App, id: SinkId, has_registry: bool) -> StepKind {
         columns,
     ]);
     StepKind::Sink {
-        topic: describe_topic(topic, app.encoders[id.0].formats()),
+        topic: describe_topic(topic, app.encoders[id.0].requests()),
         fingerprint: xxh3_64(text.to_string().as_bytes()),
         is_table: !sink.is_append_only,
         has_key: sink.key.is_some(),
     }
 }
 
-fn describe_topic(topic: &Topic, Formats { key, value }: Formats) -> ExternalTopic {
+fn describe_topic(topic: &Topic, requests: Requests) -> ExternalTopic {
     let key_format = topic.key_format.or(match topic.value_format {
         Some(Format::Bytes) => Some(Format::Text),
         format => format,
     });
     ExternalTopic {
         name: topic.name.clone(),
-        formats: (key, value),
+        formats: formats(requests),
         test_formats: (test_format(key_format), test_format(topic.value_format)),
     }
 }

@@ -65,8 +65,9 @@ impl IdleTimeout {
 mod tests {
     use sql::Program;
 
+    use sql_codec::RegistryCatalog;
+
     use super::*;
-    use crate::codec::RegistryCatalog;
 
     fn at(seconds: i64) -> Timestamp {
         Timestamp(seconds * 1_000_000)

@@ -12,7 +12,8 @@
 //! * `processor`: runs the fragments of one task; `storage`, `outputs`: their access to the
 //!   runtime; `failed_row`: the value of a dead letter.
 //! * `idle`: advances the watermark of an idle source; `stalls`: warns about one that stays behind.
-//! * [`codec`]: converts between records and rows.
+//! * `formats`: makes the runtime fetch the schemas that `sql-codec` needs.
+//! * [`relations()`]: describes the topics of an app to queries.
 //!
 //! # Invariants
 //!
@@ -24,14 +25,17 @@
 #![doc(hidden)]
 
 mod app;
-pub mod codec;
 mod compile;
 mod failed_row;
+mod formats;
 mod graph;
 mod idle;
 mod outputs;
 mod processor;
+mod relations;
 mod stalls;
 mod storage;
 
 pub use compile::Sql;
+pub use relations::{AppRelations, relations};
+pub use sql_codec::{Registry, RegistryCatalog};

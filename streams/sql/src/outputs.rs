@@ -1,12 +1,12 @@
 //! Turns the rows and failures that leave a task into records and dead letters.
 
+use sql_codec::{Encoded, SinkEncoder};
 use sql_incremental::{Batch, Cause, ExchangeId, Failure, NodeId, Outputs, Role, Row, SinkId};
 use sql_types::Error;
 use streams::ProcessError;
 use streams::batch::{FailureKind, RawRecord, StepId, Subject, Writer};
 
 use crate::app::App;
-use crate::codec::{Encoded, SinkEncoder};
 use crate::failed_row;
 
 /// The number of copies that [`Sinks::write_copies`] writes in one call.

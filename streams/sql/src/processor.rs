@@ -2,8 +2,9 @@
 
 use std::sync::Arc;
 
+use sql_codec::{Decoded, Record, RowBuffer, Slice, SourceDecoder};
 use sql_incremental::{Batch, FragmentId, Instance, Limits, Parallelism, Role, SourceId, Task};
-use sql_types::{Error, Result, Timestamp};
+use sql_types::{Datum, Error, Result, Timestamp};
 use streams::batch::{
     BatchContext, BatchProcessor, BatchSupplier, FailureKind, Problem, Progress, StepId, Subject,
     TaskSettings, Writer,
@@ -11,7 +12,6 @@ use streams::batch::{
 use streams::{DropReason, Input, ProcessError};
 
 use crate::app::{App, source_of};
-use crate::codec::{Decoded, SourceDecoder};
 use crate::idle::IdleTimeout;
 use crate::outputs::{Sinks, TaskOutputs, describe, fatal};
 use crate::stalls::Stalls;
@@ -264,7 +264,7 @@ impl SourceReader {
     fn decode(&mut self, records: &[Input], writer: &mut Writer<'_>) -> Result<()> {
         for (index, record) in (0..).zip(records) {
             self.rows.set_origin(Some(index));
-            match self.decoder.decode(record, &mut self.rows) {
+            match self.decoder.decode(&borrow(record), &mut Rows(&mut self.rows)) {
                 Ok(Decoded::Rows) => {}
                 Ok(Decoded::Tombstone) => writer.count_drop(self.step, DropReason::NullValue),
                 Ok(Decoded::Skipped) => writer.count_drop(self.step, DropReason::Filtered),
@@ -282,6 +282,27 @@ impl SourceReader {
             writer.report(Problem::MissingColumn, column);
         }
         Ok(())
+    }
+}
+
+struct Rows<'a>(&'a mut Batch);
+
+impl RowBuffer for Rows<'_> {
+    #[inline]
+    fn push(&mut self, values: impl Iterator<Item = Datum>, weight: i64) {
+        self.0.push(values, weight);
+    }
+}
+
+#[inline]
+fn borrow(input: &Input) -> Record<'_> {
+    Record {
+        partition: input.partition,
+        offset: input.offset,
+        timestamp_ms: input.timestamp_ms,
+        key: input.key.as_ref().map(Slice::from),
+        value: input.value.as_ref().map(Slice::from),
+        headers: input.headers.as_slice().into(),
     }
 }
 

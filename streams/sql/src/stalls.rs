@@ -85,8 +85,9 @@ mod tests {
     use sql::Program;
     use sql_incremental::Options;
 
+    use sql_codec::RegistryCatalog;
+
     use super::*;
-    use crate::codec::RegistryCatalog;
 
     const TEMPORAL_JOIN: &str =
         "SELECT a.k FROM a JOIN rates FOR SYSTEM_TIME AS OF a.ts ON a.k = rates.k";

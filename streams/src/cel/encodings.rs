@@ -4,9 +4,10 @@ use super::builtins::{Args, bytes_arg, check_length, list, text, type_error};
 use super::op::{EvalError, Result};
 use super::pattern::Pattern;
 use crate::Value;
-use crate::format::csv::Dialect;
+use crate::format::csv::join;
 use base64::Engine;
 use base64::engine::general_purpose::{STANDARD, STANDARD_NO_PAD};
+use csv_line::Dialect;
 use md5::{Digest, Md5};
 use ring::{digest, hmac};
 
@@ -37,7 +38,7 @@ pub(super) fn parse_csv(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value
 }
 
 pub(super) fn to_csv(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {
-    dialect(args.get(1).copied())?.join(list(args, 0)?).map(Value::from).map_err(invalid)
+    join(dialect(args.get(1).copied())?, list(args, 0)?).map(Value::from).map_err(invalid)
 }
 
 pub(super) fn md5(args: Args<'_, '_>, _: Option<&Pattern>) -> Result<Value> {

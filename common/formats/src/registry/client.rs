@@ -5,6 +5,7 @@ use http_client::rest::registry::{self as requests, Reference, Schema};
 use serde::Deserialize;
 use serde_json::{Value as Json, json};
 
+use super::http::Http;
 use super::transport::Transport;
 use super::{Endpoint, Patience, RegistryError, TrustStore};
 use crate::format::Definition;
@@ -53,7 +54,20 @@ impl RegistryClient {
         timeouts: Patience,
         schema_type: &'static str,
     ) -> Result<RegistryClient, RegistryError> {
-        Ok(RegistryClient { transport: Transport::new(endpoints, trust, timeouts)?, schema_type })
+        let http = Http::new(trust, timeouts)?;
+        Ok(RegistryClient { transport: Transport::new(endpoints, http, timeouts)?, schema_type })
+    }
+
+    /// Creates a client that reads all schema types with `http`, which must not follow redirects.
+    /// It never falls back to the certificate of this process.
+    #[doc(hidden)]
+    pub fn with_http_client(
+        endpoints: Vec<Endpoint>,
+        http: reqwest::Client,
+        timeouts: Patience,
+    ) -> Result<RegistryClient, RegistryError> {
+        let transport = Transport::new(endpoints, Http::with_client(http, timeouts), timeouts)?;
+        Ok(RegistryClient { transport, schema_type: ANY_TYPE })
     }
 
     /// Registers a schema under the subject unless it is already there, and returns its ID.

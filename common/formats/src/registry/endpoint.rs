@@ -72,6 +72,17 @@ impl Endpoint {
         Ok(Endpoint { url: url.as_str().trim_end_matches('/').to_owned(), credentials })
     }
 
+    /// Parses the comma-separated URLs of at least one instance.
+    #[doc(hidden)]
+    pub fn parse_list(urls: &str) -> Result<Vec<Endpoint>, RegistryError> {
+        let urls = urls.split(',').map(str::trim).filter(|url| !url.is_empty());
+        let endpoints: Vec<_> = urls.map(Endpoint::parse).collect::<Result<_, _>>()?;
+        if endpoints.is_empty() {
+            return Err(RegistryError::Unusable("at least one URL is needed".to_owned()));
+        }
+        Ok(endpoints)
+    }
+
     pub fn is_https(&self) -> bool {
         self.url.starts_with("https:")
     }

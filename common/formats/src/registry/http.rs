@@ -20,7 +20,8 @@ pub(super) struct Http {
     client: reqwest::Client,
     /// Timeout for connecting and reading the whole response.
     timeout: Duration,
-    upgraded: Upgraded,
+    /// `None` if requests must not fall back to the identity of this process.
+    upgraded: Option<Upgraded>,
 }
 
 impl Http {
@@ -30,8 +31,12 @@ impl Http {
         let builder = ::transport::http::plain().tls_backend_preconfigured(tls);
         let builder = builder.redirect(Policy::none()).connect_timeout(timeouts.connect_timeout);
         let client = builder.build().map_err(|error| unusable(&error))?;
+        Ok(Http { upgraded: Some(upgraded), ..Http::with_client(client, timeouts) })
+    }
+
+    pub(super) fn with_client(client: reqwest::Client, timeouts: Patience) -> Http {
         let timeout = timeouts.connect_timeout.saturating_add(timeouts.read_timeout);
-        Ok(Http { client, timeout, upgraded })
+        Http { client, timeout, upgraded: None }
     }
 
     pub(super) async fn send(
@@ -51,7 +56,12 @@ impl Http {
             plain = plain.header(AUTHORIZATION, header);
         }
         let unavailable = |why| RegistryError::Unavailable { url: url.clone(), why };
-        let exchange = self.upgraded.exchange(endpoint, &request, plain);
+        let exchange = async {
+            match &self.upgraded {
+                Some(upgraded) => upgraded.exchange(endpoint, &request, plain).await,
+                None => rest::send(plain, MAX_ANSWER_BYTES).await,
+            }
+        };
         match tokio::time::timeout(self.timeout, exchange).await {
             Ok(Ok(response)) => Ok(response),
             Ok(Err(rest::Error::TooLarge(limit))) => Err(RegistryError::Unusable(format!(

@@ -1,8 +1,9 @@
-//! A client for the schema registry REST API. Caching is left to callers.
+//! A client for the schema registry REST API. The client does not cache responses.
 
 mod client;
 mod endpoint;
 mod http;
+mod schema_cache;
 mod transport;
 mod trust;
 mod upgrade;
@@ -10,6 +11,8 @@ mod upgrade;
 pub use client::{ANY_TYPE, MAX_REFERENCES, Registered, RegistryClient};
 pub use endpoint::{Credentials, Endpoint};
 pub use http::MAX_ANSWER_BYTES;
+#[doc(hidden)]
+pub use schema_cache::{DEFAULT_CACHE_SIZE, Fetch, SchemaCache};
 pub use transport::Patience;
 pub use trust::{TrustStore, TrustStoreError};
 

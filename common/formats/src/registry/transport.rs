@@ -10,7 +10,7 @@ use serde::de::DeserializeOwned;
 use serde_json::Value as Json;
 
 use super::http::Http;
-use super::{Endpoint, RegistryError, TrustStore};
+use super::{Endpoint, RegistryError};
 
 const MAX_MESSAGE_CHARS: usize = 2000;
 
@@ -27,6 +27,18 @@ pub struct Patience {
     pub max_wait: Duration,
 }
 
+impl Patience {
+    /// One attempt per instance, for a caller that reports a failure or retries.
+    #[doc(hidden)]
+    pub const ONE_ATTEMPT: Patience = Patience {
+        connect_timeout: Duration::from_secs(5),
+        read_timeout: Duration::from_secs(25),
+        retries: 0,
+        wait: Duration::ZERO,
+        max_wait: Duration::ZERO,
+    };
+}
+
 #[derive(Debug)]
 pub(super) struct Transport {
     http: Http,
@@ -39,13 +51,12 @@ pub(super) struct Transport {
 impl Transport {
     pub(super) fn new(
         endpoints: Vec<Endpoint>,
-        trust: TrustStore,
+        http: Http,
         timeouts: Patience,
     ) -> Result<Transport, RegistryError> {
         if endpoints.is_empty() {
             return Err(RegistryError::Unusable("at least one URL is needed".to_owned()));
         }
-        let http = Http::new(trust, timeouts)?;
         Ok(Transport { http, endpoints, preferred: AtomicUsize::new(0), timeouts })
     }
 

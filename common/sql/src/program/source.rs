@@ -274,10 +274,14 @@ impl Draft {
         let Include { part, alias, location } = include;
         let topic = &self.source.topic;
         let (origin, default_name, ty) = match part {
-            Included::Key => (Origin::Key, "_key", whole_type(topic.key_format, Type::Bytea)),
-            Included::Value => {
-                (Origin::Value, "_value", whole_type(topic.value_format, Type::Jsonb))
+            Included::Key => {
+                (Origin::Key, "_key", topic.key_format.map_or(Type::Bytea, Format::whole_type))
             }
+            Included::Value => (
+                Origin::Value,
+                "_value",
+                topic.value_format.map_or(Type::Jsonb, Format::whole_type),
+            ),
             Included::Partition => (Origin::Partition, "_partition", Type::Int4),
             Included::Offset => (Origin::Offset, "_offset", Type::Int8),
             Included::Timestamp => (Origin::Timestamp, "_timestamp", Type::TimestampTz),
@@ -345,15 +349,5 @@ impl Draft {
             _ => Err(invalid_definition("the formats 'text' and 'bytes' have only one column")
                 .with_hint("derive the others as generated columns")),
         }
-    }
-}
-
-/// Returns the default type of a column that holds a whole key or value.
-fn whole_type(format: Option<Format>, default: Type) -> Type {
-    match format {
-        Some(Format::Text | Format::Csv) => Type::Text,
-        Some(Format::Bytes) => Type::Bytea,
-        Some(Format::Json | Format::JsonSchema | Format::Avro | Format::Protobuf) => Type::Jsonb,
-        None => default,
     }
 }

@@ -5,23 +5,22 @@
 
 mod line;
 
-pub use line::Dialect;
+pub(crate) use line::join;
 
 use super::{Codec, FormatError};
 use crate::value::{MapTemplate, map};
 use crate::{SerdeError, Type, Value};
 use app_spec::CsvOptions;
 use bytes::Bytes;
-use line::{MAX_CELLS, MAX_LINE_BYTES};
+use csv_line::{Dialect, LineError};
+use line::MAX_LINE_BYTES;
 use protocol::Str;
 use std::borrow::Cow;
 
 #[derive(Debug, thiserror::Error)]
-pub enum CsvError {
-    #[error(
-        "a CSV separator is one character other than a quote or a line break, such as \";\" or \"\\t\""
-    )]
-    Separator,
+pub(crate) enum CsvError {
+    #[error(transparent)]
+    Line(#[from] LineError),
     #[error("the column `{0}` is listed twice: rename one")]
     DuplicateColumn(String),
     #[error("a header is recognized by its names: list them in csv.columns")]
@@ -30,19 +29,11 @@ pub enum CsvError {
         "the CSV header differs from csv.columns in column {0}: list the columns as the header does"
     )]
     Header(usize),
-    #[error("cell {0} has no closing quote: a row with a line break must be a single record")]
-    OpenQuote(usize),
-    #[error(
-        "cell {0} continues after its closing quote: double the quotes in it, or set a separator other than {1:?}"
-    )]
-    AfterQuote(usize, char),
-    #[error("the record has several CSV rows: write one row per record")]
-    MultipleRows,
     #[error(
         "expected {columns} cells separated by {separator:?}, found {cells}: check csv.columns and csv.separator"
     )]
     Width { cells: usize, columns: usize, separator: char },
-    #[error("the row exceeds {MAX_CELLS} cells or {MAX_LINE_BYTES} bytes")]
+    #[error("the row exceeds {MAX_LINE_BYTES} bytes")]
     TooLarge,
     #[error("cell {0} is {1}: convert it with string(…)")]
     NotScalar(usize, Type),
@@ -133,7 +124,7 @@ impl Codec for Csv {
 
     fn read(&self, bytes: &Bytes) -> Result<Value, FormatError> {
         let line = str::from_utf8(bytes).map_err(|error| SerdeError::Utf8(error.to_string()))?;
-        let cells = self.dialect.split(line)?;
+        let cells = self.dialect.split(line).map_err(CsvError::from)?;
         if self.is_file && (are_empty(&cells) || self.is_header(&cells)) {
             return Ok(Value::text(line));
         }
@@ -150,12 +141,12 @@ impl Codec for Csv {
 
     fn write(&self, value: &Value) -> Result<Bytes, FormatError> {
         let line = match value {
-            Value::List(cells) if self.columns.is_empty() => self.dialect.join(cells.iter()),
+            Value::List(cells) if self.columns.is_empty() => join(self.dialect, cells.iter()),
             Value::Map(fields) if !self.columns.is_empty() => {
                 let cell = |name: &Str| {
                     map::get(fields, name).ok_or_else(|| CsvError::MissingField(name.clone()))
                 };
-                self.dialect.join(self.columns.iter().map(cell).collect::<Result<Vec<_>, _>>()?)
+                join(self.dialect, self.columns.iter().map(cell).collect::<Result<Vec<_>, _>>()?)
             }
             other => return Err(FormatError::wrong_type(other, self)),
         };

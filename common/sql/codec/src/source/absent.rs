@@ -1,0 +1,233 @@
+//! Warns about columns that no record has a field for, which are probably misspelt.
+//!
+//! Such a row cannot fail, because a valid record can omit `address2` and have `address1`.
+//!
+//! Also warns about a column that the schema of the records no longer has. In change events, that
+//! is a data problem. Other topics can have several producers with different schemas.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use connect_api::Schema;
+use sql_types::{Datum, Field};
+
+use super::payload::Payload;
+use crate::connect::fields;
+
+/// The number of rows after which a column is reported even if no field has a similar name.
+const MAX_ROWS: usize = 1024;
+
+/// The columns that have had no field so far. Each task has a clone.
+#[derive(Clone, Debug)]
+pub(super) struct AbsentColumns {
+    relation: String,
+    columns: Vec<AbsentColumn>,
+    rows: usize,
+    /// The columns that are read. Each is settled by a warning that it has left the schema.
+    watched: Vec<AbsentColumn>,
+    /// The schema of the last record that had one, by partition.
+    schemas: BTreeMap<i32, Schema>,
+    has_events: bool,
+    /// The columns that have left the schema of change events, until they are reported.
+    removed: Vec<String>,
+}
+
+#[derive(Clone, Debug)]
+struct AbsentColumn {
+    name: String,
+    slot: usize,
+    /// Whether any task has found the field or has logged the warning.
+    is_settled: Arc<AtomicBool>,
+}
+
+impl AbsentColumns {
+    pub(super) fn new<'a>(
+        relation: &str,
+        read: impl Iterator<Item = (&'a Field, usize)>,
+        has_events: bool,
+    ) -> Self {
+        let columns = read.map(|(column, slot)| AbsentColumn {
+            name: column.name.clone(),
+            slot,
+            is_settled: Arc::default(),
+        });
+        let columns: Vec<_> = columns.collect();
+        let watched = (columns.iter())
+            .map(|column| AbsentColumn { is_settled: Arc::default(), ..column.clone() })
+            .collect();
+        Self {
+            relation: relation.to_owned(),
+            columns,
+            rows: 0,
+            watched,
+            schemas: BTreeMap::new(),
+            has_events,
+            removed: Vec::new(),
+        }
+    }
+
+    pub(super) fn take_removed(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.removed)
+    }
+
+    /// Takes note of a row that was read from `payload`. `declared` has all columns with a field.
+    #[inline]
+    pub(super) fn observe(
+        &mut self,
+        partition: i32,
+        payload: &Payload<'_>,
+        declared: &[Field],
+        row: &[Option<Datum>],
+    ) {
+        if !self.columns.is_empty() {
+            log(self.update(payload, declared, row));
+        }
+        if let Payload::Json(_, Some(schema)) | Payload::Connect(_, Some(schema)) = payload
+            && self.schemas.get(&partition) != Some(schema)
+        {
+            log(self.change_schema(partition, schema, row));
+        }
+    }
+
+    /// Returns a warning for each column that only the previous schema has a field for.
+    #[cold]
+    fn change_schema(
+        &mut self,
+        partition: i32,
+        schema: &Schema,
+        row: &[Option<Datum>],
+    ) -> Vec<String> {
+        let Some(previous) = self.schemas.insert(partition, schema.clone()) else {
+            return Vec::new();
+        };
+        let mut warnings = Vec::new();
+        for AbsentColumn { name, slot, is_settled } in &self.watched {
+            let is_in = |schema: &Schema| {
+                fields(schema).any(|(_, field)| field.name.eq_ignore_ascii_case(name))
+            };
+            let is_removed = row[*slot].is_none() && is_in(&previous) && !is_in(schema);
+            if is_removed && self.has_events {
+                self.removed.push(format!("{}.{name}", self.relation));
+            } else if is_removed && !is_settled.swap(true, Ordering::Relaxed) {
+                warnings.push(format!(
+                    "column \"{name}\" of \"{}\" is null, because the schema of the records no \
+                     longer has such a field; if it was renamed or dropped, edit the SQL",
+                    self.relation
+                ));
+            }
+        }
+        warnings
+    }
+
+    /// Returns the warnings that are due after this row.
+    #[cold]
+    fn update(
+        &mut self,
+        payload: &Payload<'_>,
+        declared: &[Field],
+        row: &[Option<Datum>],
+    ) -> Vec<String> {
+        self.rows += 1;
+        self.columns.retain(|column| {
+            if row[column.slot].is_some() {
+                column.is_settled.store(true, Ordering::Relaxed);
+            }
+            !column.is_settled.load(Ordering::Relaxed)
+        });
+        // Comparing names is slow, so only a sample of the rows is searched.
+        if self.columns.is_empty() || !self.rows.is_power_of_two() {
+            return Vec::new();
+        }
+        let mut unread = payload.field_names();
+        unread.retain(|name| !declared.iter().any(|it| it.name.eq_ignore_ascii_case(name)));
+        self.report(&unread, self.rows >= MAX_ROWS)
+    }
+
+    /// Returns a warning for each column that resembles an `unread` field, or finally for all.
+    fn report(&mut self, unread: &[String], is_final: bool) -> Vec<String> {
+        let relation = &self.relation;
+        let mut warnings = Vec::new();
+        self.columns.retain(|AbsentColumn { name, is_settled, .. }| {
+            let hint = match protocol::suggest::nearest(name, unread.iter().map(String::as_str)) {
+                Some(field) => format!("did you mean {field:?}?"),
+                None if is_final => "check its name, unless the field is optional".to_owned(),
+                None => return true,
+            };
+            if !is_settled.swap(true, Ordering::Relaxed) {
+                warnings.push(format!(
+                    "column \"{name}\" of \"{relation}\" is null, because no record has had \
+                     such a field so far; {hint}"
+                ));
+            }
+            false
+        });
+        warnings
+    }
+}
+
+/// Reports the columns of an input that has fewer than [`MAX_ROWS`] rows when its task closes.
+impl Drop for AbsentColumns {
+    fn drop(&mut self) {
+        if self.rows > 0 {
+            log(self.report(&[], true));
+        }
+    }
+}
+
+fn log(warnings: Vec<String>) {
+    for warning in warnings {
+        tracing::warn!("{warning}");
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use connect_api::{SchemaBuilder, Type as Physical};
+    use sql_types::Type;
+
+    use super::*;
+
+    #[test]
+    fn warns_once_about_each_column_without_a_field() {
+        let declared = ["line1", "line2", "amont"].map(|name| Field::new(name, Type::Int4));
+        let mut absent = AbsentColumns::new("orders", declared.iter().zip(0..), false);
+        let mut other_task = absent.clone();
+        let payload = Payload::Json(r#"{"line1":null,"amount":1}"#, None);
+        let row = [Some(Datum::Null), None, None];
+
+        let warnings = absent.update(&payload, &declared, &row);
+        assert_eq!(warnings.len(), 1);
+        assert!(warnings[0].ends_with("did you mean \"amount\"?"), "{warnings:?}");
+        assert!(other_task.update(&payload, &declared, &row).is_empty());
+
+        let later = (1..MAX_ROWS).flat_map(|_| absent.update(&payload, &declared, &row));
+        let warnings: Vec<_> = later.collect();
+        assert_eq!(warnings.len(), 1);
+        assert!(warnings[0].starts_with("column \"line2\" of \"orders\""), "{warnings:?}");
+        assert!(absent.columns.is_empty());
+    }
+
+    #[test]
+    fn reports_a_column_that_leaves_the_schema() {
+        let [old, new] = ["amount", "price"].map(|name| {
+            let field = SchemaBuilder::new(Physical::Int32).build();
+            SchemaBuilder::structure().field(name, field).build()
+        });
+        let declared = [Field::new("amount", Type::Int4)];
+        let mut absent = AbsentColumns::new("orders", declared.iter().zip(0..), false);
+        assert!(absent.change_schema(0, &new, &[None]).is_empty());
+        for expected in [1, 0] {
+            assert!(absent.change_schema(0, &old, &[Some(Datum::Null)]).is_empty());
+            assert_eq!(absent.change_schema(0, &new, &[None]).len(), expected);
+        }
+        assert!(absent.take_removed().is_empty());
+
+        let mut absent = AbsentColumns::new("orders", declared.iter().zip(0..), true);
+        absent.change_schema(0, &old, &[Some(Datum::Null)]);
+        absent.change_schema(1, &new, &[None]);
+        assert!(absent.take_removed().is_empty());
+        absent.change_schema(0, &new, &[None]);
+        assert_eq!(absent.take_removed(), ["orders.amount"]);
+    }
+}

@@ -1,0 +1,265 @@
+//! Checks the schema of a record against the one from which columns were inferred.
+//!
+//! | The record's schema | Lacks a column | Has a type that the column may not hold |
+//! |---|---|---|
+//! | Has a higher id | The task stops | The task stops |
+//! | Is any other | The column is null | The record fails if its value would change |
+//!
+//! A restart compiles the app with the subject's latest schema. The record that stopped it is then
+//! in the second row, unless that schema has a lower id, as after a deleted version. A declared
+//! column is never checked. Each schema is compared once. Only the last case adds work per record.
+
+use connect_api::Schema;
+use connect_formats::wire::{self, SchemaId};
+use sql::relation::Inferred;
+use sql_expr::cast;
+use sql_types::{Datum, Error, Field, Modifier, Result, SqlState, Type, Zone};
+
+use super::change::Change;
+use super::columns::WholeReader;
+use super::payload::{Parser, Payload};
+use crate::catalog::changed_row;
+use crate::connect::column_of;
+use crate::recent::Recent;
+use crate::scalar::Settings;
+use crate::{Slice, in_column, invalid_data};
+
+/// Checks either the keys or the values of a topic.
+#[derive(Clone, Debug)]
+pub(super) struct SchemaCheck {
+    /// The id of the schema with which the app was compiled.
+    compiled_id: i32,
+    /// The inferred columns that views read.
+    columns: Vec<Field>,
+    /// Whether they are fields. Otherwise, the only one holds the whole key or value.
+    has_fields: bool,
+    parser: Parser,
+    outcomes: Recent<SchemaId, Outcome>,
+}
+
+#[derive(Clone, Debug)]
+enum Outcome {
+    Readable,
+    Stop(Error),
+    /// The values of these columns must be checked.
+    Narrowed {
+        columns: Vec<Narrowing>,
+        is_event: bool,
+    },
+}
+
+/// A column of an older schema, and the type to which it is converted.
+#[derive(Clone, Debug)]
+struct Narrowing {
+    written: Field,
+    inferred: Field,
+}
+
+impl SchemaCheck {
+    /// Returns `None` if no inferred column is read.
+    pub(super) fn new(
+        inferred: &Inferred,
+        is_read: impl Fn(&Field) -> bool,
+        has_fields: bool,
+        parser: &Parser,
+    ) -> Option<Self> {
+        let columns: Vec<_> = inferred.columns.iter().filter(|it| is_read(it)).cloned().collect();
+        (!columns.is_empty()).then(|| Self {
+            compiled_id: inferred.schema_id,
+            columns,
+            has_fields,
+            parser: parser.clone(),
+            outcomes: Recent::default(),
+        })
+    }
+
+    /// Returns the reason to stop before this key or value, if there is one.
+    ///
+    /// # Errors
+    ///
+    /// If its schema is older, and a column cannot hold one of its values exactly.
+    #[inline]
+    pub(super) fn check(&mut self, bytes: Slice<'_>, settings: &Settings) -> Result<Option<Error>> {
+        if bytes.starts_with(&wire::prefix(self.compiled_id)) {
+            return Ok(None);
+        }
+        self.check_other_schema(bytes, settings)
+    }
+
+    fn check_other_schema(
+        &mut self,
+        bytes: Slice<'_>,
+        settings: &Settings,
+    ) -> Result<Option<Error>> {
+        let Self { compiled_id, columns, has_fields, parser, outcomes } = self;
+        // The readers report a missing id or schema, if they need it.
+        let (Some(registry), Ok((id, _))) = (parser.registry(), wire::read_id(&bytes)) else {
+            return Ok(None);
+        };
+        let create = || -> Result<_> {
+            let is_newer = matches!(id, SchemaId::Id(number) if number > *compiled_id);
+            let writer = registry.schema(id)?;
+            let outcome = match &writer.schema {
+                Ok(schema) => compare(schema, is_newer, columns, *has_fields),
+                // A recursive schema has no column types.
+                Err(_) => Outcome::Readable,
+            };
+            Ok((id, outcome))
+        };
+        let (narrowed, is_event) = match outcomes.get_or_insert(|other| *other == id, create) {
+            Ok((_, Outcome::Readable)) | Err(_) => return Ok(None),
+            Ok((_, Outcome::Stop(error))) => return Ok(Some(error.clone())),
+            Ok((_, Outcome::Narrowed { columns, is_event })) => (columns, *is_event),
+        };
+        let payload = parser.parse(bytes)?;
+        let check = |row: &Payload<'_>| {
+            narrowed.iter().try_for_each(|column| column.check(row, *has_fields, &bytes, settings))
+        };
+        if !is_event {
+            check(&payload)?;
+        } else if let Change::Upsert { after, .. } = Change::parse(&payload)? {
+            check(&after)?;
+        }
+        Ok(None)
+    }
+}
+
+fn compare(schema: &Schema, is_newer: bool, columns: &[Field], has_fields: bool) -> Outcome {
+    let row = changed_row(schema);
+    let whole = column_of("", row.unwrap_or(schema));
+    let mut narrowed = Vec::new();
+    for inferred in columns {
+        let written = match &whole.ty {
+            _ if !has_fields => Some(&whole),
+            Type::Record(fields) => position(fields, &inferred.name).map(|index| &fields[index]),
+            _ => None,
+        };
+        match written {
+            Some(written) if holds(inferred, written, is_newer) => {}
+            Some(_) if is_newer => return Outcome::Stop(changed_type(inferred)),
+            Some(written) => {
+                narrowed.push(Narrowing { written: written.clone(), inferred: inferred.clone() });
+            }
+            None if is_newer => return Outcome::Stop(removed(inferred)),
+            None => {}
+        }
+    }
+    if narrowed.is_empty() {
+        return Outcome::Readable;
+    }
+    Outcome::Narrowed { columns: narrowed, is_event: row.is_some() }
+}
+
+/// Finds a field as the readers do.
+fn position(fields: &[Field], name: &str) -> Option<usize> {
+    let similar = || fields.iter().position(|field| field.name.eq_ignore_ascii_case(name));
+    fields.iter().position(|field| field.name == name).or_else(similar)
+}
+
+/// Returns whether `column` can hold every value of `written` exactly.
+fn holds(column: &Field, written: &Field, needs_all_fields: bool) -> bool {
+    let has_digits = match (column.modifier, written.modifier) {
+        (None, _) => true,
+        (
+            Some(Modifier::Decimal { precision, scale }),
+            Some(Modifier::Decimal { precision: written_precision, scale: written_scale }),
+        ) => {
+            let integer_digits = i32::from(precision) - i32::from(scale);
+            scale >= written_scale
+                && integer_digits >= i32::from(written_precision) - i32::from(written_scale)
+        }
+        (Some(_), _) => false,
+    };
+    has_digits && type_holds(&column.ty, &written.ty, needs_all_fields)
+}
+
+fn type_holds(ty: &Type, written: &Type, needs_all_fields: bool) -> bool {
+    match (ty, written) {
+        (Type::Record(columns), Type::Record(fields)) => columns.iter().all(|column| {
+            position(fields, &column.name)
+                .map_or(!needs_all_fields, |index| holds(column, &fields[index], needs_all_fields))
+        }),
+        (Type::Array(element), Type::Array(item)) => type_holds(element, item, needs_all_fields),
+        (Type::Int4 | Type::Int8 | Type::Numeric, Type::Int2)
+        | (Type::Int8 | Type::Numeric, Type::Int4)
+        | (Type::Numeric, Type::Int8)
+        | (Type::Float8, Type::Float4)
+        | (Type::Text | Type::Varchar, Type::Text | Type::Varchar) => true,
+        _ => ty == written,
+    }
+}
+
+impl Narrowing {
+    /// Reads the column with both types, and compares the results.
+    fn check(
+        &self,
+        row: &Payload<'_>,
+        has_fields: bool,
+        bytes: &[u8],
+        settings: &Settings,
+    ) -> Result<()> {
+        let whole = |column: &Field| {
+            if has_fields {
+                Field::new("", Type::Record([column.clone()].into()))
+            } else {
+                column.clone()
+            }
+        };
+        let from = whole(&self.written);
+        let to = whole(&self.inferred);
+        let read = |column: &Field| WholeReader::new(column, 0).read(row, bytes, settings);
+        if let (Ok(written), Ok(converted)) = (read(&from), read(&to))
+            && is_unchanged((&written, &from.ty), (&converted, &to.ty), &settings.zone)
+        {
+            return Ok(());
+        }
+        let error =
+            invalid_data("its type in the latest schema cannot hold this record's value exactly");
+        let hint = "declare the column with the type to read it as, as in CREATE TABLE name (*, column type)";
+        Err(in_column(&self.inferred.name, error.with_hint(hint)))
+    }
+}
+
+/// Returns whether a converted value equals the written one when it is cast back.
+fn is_unchanged(written: (&Datum, &Type), converted: (&Datum, &Type), zone: &Zone) -> bool {
+    match (written, converted) {
+        (
+            (Datum::Record(old), Type::Record(fields)),
+            (Datum::Record(new), Type::Record(columns)),
+        ) => new.iter().zip(columns.iter()).all(|(value, column)| {
+            position(fields, &column.name).is_none_or(|index| {
+                is_unchanged((&old[index], &fields[index].ty), (value, &column.ty), zone)
+            })
+        }),
+        ((Datum::Array(old), Type::Array(from)), (Datum::Array(new), Type::Array(to))) => {
+            let mut items = old.iter().zip(new.iter());
+            items.all(|(old, new)| is_unchanged((old, &**from), (new, &**to), zone))
+        }
+        // Parsed text has no single spelling to compare with.
+        ((Datum::Null, _) | (_, Type::Text | Type::Jsonb), _)
+        | (_, (_, Type::Text | Type::Jsonb)) => true,
+        ((old, from), (new, to)) if from == to => old.sql_cmp(new).is_eq(),
+        ((old, from), (new, to)) => {
+            cast::context(to, from).is_none()
+                || cast::apply(new, to, from, None, true, zone)
+                    .is_ok_and(|restored| restored.sql_cmp(old).is_eq())
+        }
+    }
+}
+
+#[cold]
+fn changed_type(column: &Field) -> Error {
+    let message = format!("a new schema has changed the type of column \"{}\"", column.name);
+    Error::new(SqlState::DatatypeMismatch, message).with_hint(
+        "restart the app, which compiles it with the latest schema, or declare the column next to *",
+    )
+}
+
+#[cold]
+fn removed(column: &Field) -> Error {
+    let message = format!("a new schema has no column \"{}\"", column.name);
+    Error::new(SqlState::UndefinedColumn, message).with_hint(
+        "remove or rename the column in the SQL, and restart the app, which compiles it with the \
+         latest schema; or declare the column next to *",
+    )
+}
