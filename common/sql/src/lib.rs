@@ -17,6 +17,7 @@
 #![doc(hidden)]
 
 mod bind;
+pub mod changes;
 mod decorrelate;
 pub mod execute;
 mod optimize;

@@ -64,7 +64,6 @@ impl IdleTimeout {
 #[cfg(test)]
 mod tests {
     use sql::Program;
-
     use sql_codec::RegistryCatalog;
 
     use super::*;

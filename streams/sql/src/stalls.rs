@@ -83,9 +83,8 @@ fn warning(dataflow: &Dataflow, wait: &Wait) -> String {
 #[cfg(test)]
 mod tests {
     use sql::Program;
-    use sql_incremental::Options;
-
     use sql_codec::RegistryCatalog;
+    use sql_incremental::Options;
 
     use super::*;
 

@@ -7,6 +7,7 @@
 //! other partition can be arbitrarily far behind.
 
 use sql::Plan;
+use sql::changes::Stamp;
 use sql_types::{Datum, Error, Result};
 
 use crate::encoding::{read_integer, set_key, write_integer};
@@ -35,23 +36,13 @@ struct Upsert {
     key: Vec<u8>,
 }
 
-/// Orders the changes of different partitions. At equal times, the partition that was added later
-/// wins.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-struct Stamp {
-    time: i64,
-    partition: i64,
-}
-
-impl Stamp {
-    /// Returns `None` for a record without a timestamp, which applies when it arrives.
-    #[inline]
-    fn new(partition: &Datum, time: &Datum) -> Result<Option<Self>> {
-        if time.is_null() {
-            return Ok(None);
-        }
-        Ok(Some(Self { time: time.as_timestamp()?.0, partition: partition.as_integer()? }))
+/// Returns `None` for a record without a timestamp.
+#[inline]
+fn stamp(partition: &Datum, time: &Datum) -> Result<Option<Stamp>> {
+    if time.is_null() {
+        return Ok(None);
     }
+    Ok(Some(Stamp { time: time.as_timestamp()?.0, partition: partition.as_integer()? }))
 }
 
 #[derive(Debug, Default)]
@@ -95,13 +86,10 @@ impl Operator for Upsert {
                 cx.failures.row(row, error);
                 continue;
             }
-            let stamp = Stamp::new(partition, time)?;
+            let stamp = stamp(partition, time)?;
             let slot = self.rows.slot(&self.key, cx.storage)?;
             let current = self.rows.get(slot);
-            if let Some((stamp, highest)) = stamp.zip(current.stamp)
-                && stamp.partition != highest.partition
-                && stamp < highest
-            {
+            if Stamp::is_outdated(stamp, current.stamp) {
                 continue;
             }
             let new = (row.weight > 0).then_some(values);
