@@ -1,3 +1,48 @@
-//! Reads the rows of topics for a query.
+//! Reads topics for ad-hoc queries, with the client of the user who runs them.
+//!
+//! A [`Reader`] creates the [`Scans`] of each query, which supply the executor with rows:
+//!
+//! ```text
+//! filter ─ pushdown ─► offsets ─ feed ─► records ─ rows ─┬─► rows of a source
+//!                                                        └─ table ─► current rows of a table
+//! ```
+//!
+//! * `topic`: requests for metadata and offsets; `snapshot`: the offsets that one query sees.
+//! * `feed`: fetches ranges of offsets; `tail`: follows the end of a topic.
+//! * `index`: answers lookups by primary key from memory.
+//! * `interrupt`: lets the query's thread wait; `progress`: its counters.
+//!
+//! # Invariants
+//!
+//! - A scan returns all committed records up to its snapshot, or fails. It creates no topic.
+//! - A query has one snapshot of each topic, however often it scans it.
+//! - A predicate is pushed down only if that cannot change the result. Timestamps need not ascend
+//!   within a partition, unless the user sets [`Options::max_disorder`].
+//! - The memory of a scan is constant, except for the rows of a table, which its budget limits.
+//!
+//! # Caveats
+//!
+//! - The partitions of a topic have no common point in time, so a snapshot can have a committed
+//!   transaction's records in one partition and not yet in another.
+//! - Compaction can remove a row that is replaced during the scan, before the scan reaches it. The
+//!   topic's `min.compaction.lag.ms` prevents that for scans that take less time.
 
 #![doc(hidden)]
+
+mod feed;
+mod index;
+mod interrupt;
+mod progress;
+mod pushdown;
+mod reader;
+mod rows;
+mod scans;
+mod snapshot;
+mod table;
+mod tail;
+mod topic;
+
+pub use index::KeyIndexes;
+pub use progress::Progress;
+pub use reader::{Mask, Reader};
+pub use scans::{Change, Options, Scans};

@@ -1,0 +1,170 @@
+//! Answers lookups by primary key from memory.
+//!
+//! An index has the current record of each key of one table, for one user. The first lookup starts
+//! a task that loads it with that user's client, and then follows the topic. A lookup decodes only
+//! the records that it finds, so one index serves all projections.
+//!
+//! # Guarantees
+//!
+//! - An index answers only if, within [`MAX_STALENESS`], a broker has confirmed the topic and the
+//!   user's permission, and the index has reached the offsets that all leaders then reported.
+//! - An index is dropped when it is idle, when a request fails, or when retention deletes records.
+//! - If a table exceeds the memory limit, or there are too many indexes, a lookup scans instead.
+
+mod record;
+mod task;
+
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
+use std::time::{Duration, Instant};
+
+use parking_lot::Mutex;
+use sql::Relation;
+use sql::execute::Scan;
+use sql_types::{Error, Result, SqlState, Zone};
+use tokio::sync::watch;
+
+use self::record::IndexedRecord;
+use crate::interrupt::Interrupt;
+use crate::progress::Position;
+use crate::reader::Access;
+use crate::snapshot::Snapshot;
+use crate::table::Table;
+
+/// The age of the last confirmation at which a lookup waits for the next one.
+const MAX_STALENESS: Duration = Duration::from_secs(1);
+/// Each index has a connection to each leader.
+const MAX_INDEXES: usize = 256;
+const MAX_INDEXES_PER_USER: usize = 32;
+
+/// The key indexes of all users. Clones share them, and dropping the last one stops their tasks.
+#[derive(Clone, Debug)]
+pub struct KeyIndexes {
+    indexes: Arc<Mutex<Vec<Index>>>,
+    memory: Arc<Memory>,
+}
+
+#[derive(Debug)]
+struct Memory {
+    limit: usize,
+    used: AtomicUsize,
+}
+
+#[derive(Debug)]
+struct Index {
+    user: Arc<str>,
+    is_masked: bool,
+    relation: Relation,
+    /// A key can be a time without an offset.
+    zone: Zone,
+    /// It is closed when the task has ended.
+    state: watch::Receiver<State>,
+    /// The task resets it, to find out whether the index is idle.
+    is_used: Arc<AtomicBool>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    table: Table<Arc<IndexedRecord>>,
+    /// The offsets that the table reflects, and the time of the last confirmation.
+    confirmed: Option<(Arc<Snapshot>, Instant)>,
+    /// The number of records whose key cannot be decoded, and the first of them.
+    skipped: Option<(u64, Position)>,
+    failure: Option<Error>,
+}
+
+/// The result of a lookup.
+#[derive(Debug)]
+pub(crate) struct Found {
+    pub records: Vec<Arc<IndexedRecord>>,
+    pub snapshot: Arc<Snapshot>,
+    pub skipped: Option<(u64, Position)>,
+}
+
+impl KeyIndexes {
+    /// Creates indexes that together keep about `memory_bytes` at most. Zero disables them.
+    pub fn new(memory_bytes: usize) -> Self {
+        let memory = Arc::new(Memory { limit: memory_bytes, used: AtomicUsize::new(0) });
+        Self { indexes: Arc::default(), memory }
+    }
+
+    /// Returns the memory that the indexes use.
+    pub fn memory_bytes(&self) -> usize {
+        self.memory.used.load(Ordering::Relaxed)
+    }
+
+    /// Returns the records of these encoded keys, or `None` if the table has no usable index.
+    pub(crate) fn look_up(
+        &self,
+        access: &Access,
+        interrupt: &Interrupt,
+        scan: &Scan<'_>,
+        keys: &[Vec<u8>],
+    ) -> Result<Option<Found>> {
+        let Some(mut receiver) = self.open(access, scan) else { return Ok(None) };
+        let requested_at = Instant::now();
+        let is_ready = |state: &State| {
+            let is_fresh = |(_, at): &(_, Instant)| *at + MAX_STALENESS >= requested_at;
+            state.failure.is_some() || state.confirmed.as_ref().is_some_and(is_fresh)
+        };
+        let state = receiver.borrow();
+        if is_ready(&state) {
+            return state.look_up(keys);
+        }
+        drop(state);
+        interrupt.wait(async {
+            receiver.wait_for(is_ready).await.map_or(Ok(None), |state| state.look_up(keys))
+        })
+    }
+
+    /// Finds or starts the user's index of the relation.
+    fn open(&self, access: &Access, scan: &Scan<'_>) -> Option<watch::Receiver<State>> {
+        let zone = scan.context.zone();
+        let is_masked = access.mask.is_some();
+        let is_running = |index: &Index| index.state.has_changed().is_ok();
+        let mut indexes = self.indexes.lock();
+        let existing = indexes.iter().find(|index| {
+            index.user == access.user
+                && index.is_masked == is_masked
+                && index.relation == *scan.relation
+                && index.zone.name() == zone.name()
+                && is_running(index)
+        });
+        if let Some(index) = existing {
+            index.is_used.store(true, Ordering::Relaxed);
+            return Some(index.state.clone());
+        }
+        indexes.retain(is_running);
+        let own = indexes.iter().filter(|index| index.user == access.user).count();
+        if self.memory.limit == 0 || indexes.len() >= MAX_INDEXES || own >= MAX_INDEXES_PER_USER {
+            return None;
+        }
+        let is_used = Arc::new(AtomicBool::new(true));
+        let state = task::start(access, scan, self.memory.clone(), is_used.clone()).ok()?;
+        indexes.push(Index {
+            user: access.user.clone(),
+            is_masked,
+            relation: scan.relation.clone(),
+            zone: zone.clone(),
+            state: state.clone(),
+            is_used,
+        });
+        Some(state)
+    }
+}
+
+impl State {
+    fn look_up(&self, keys: &[Vec<u8>]) -> Result<Option<Found>> {
+        // A scan would wait for the same brokers again. It reports or overcomes any other failure.
+        if let Some(error) = &self.failure
+            && error.state() == SqlState::ConnectionFailure
+        {
+            return Err(error.clone());
+        }
+        Ok(self.confirmed.as_ref().map(|(snapshot, _)| Found {
+            records: keys.iter().filter_map(|key| self.table.get(key)).cloned().collect(),
+            snapshot: snapshot.clone(),
+            skipped: self.skipped.clone(),
+        }))
+    }
+}

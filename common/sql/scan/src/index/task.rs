@@ -1,0 +1,178 @@
+//! The task that loads an index and keeps it current.
+
+use std::convert::Infallible;
+use std::mem;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use client::{Client, EncodedPartition};
+use sql::changes::Stamp;
+use sql::execute::Scan;
+use sql_expr::Context;
+use sql_types::{Error, Result, SqlState};
+use tokio::sync::watch;
+use tokio::time::sleep;
+use tokio_util::sync::CancellationToken;
+
+use super::record::IndexedRecord;
+use super::{Memory, State};
+use crate::Progress;
+use crate::interrupt::Interrupt;
+use crate::pushdown::Bounds;
+use crate::reader::Access;
+use crate::rows::{RowDecoder, for_each_record, source_of};
+use crate::snapshot::Snapshot;
+use crate::table::{encode_key, stamp};
+use crate::tail::Tail;
+
+/// An index is dropped after a whole interval without a lookup.
+const IDLE_INTERVAL: Duration = Duration::from_secs(60);
+/// The time until a table that was too large is indexed again.
+const RETRY_DELAY: Duration = Duration::from_secs(300);
+
+/// Spawns the task of a table.
+pub(super) fn start(
+    access: &Access,
+    scan: &Scan<'_>,
+    memory: Arc<Memory>,
+    is_used: Arc<AtomicBool>,
+) -> Result<watch::Receiver<State>> {
+    let source = source_of(scan.relation)?;
+    let key = source.primary_key.as_deref().unwrap_or_default();
+    let zone = scan.context.zone();
+    let cancel = CancellationToken::new();
+    let interrupt =
+        Interrupt { runtime: access.runtime.clone(), cancel: cancel.clone(), deadline: None };
+    let progress = Arc::<Progress>::default();
+    let mut decoder = RowDecoder::new(access, &interrupt, scan.relation, key, zone)?;
+    decoder.skip_undecodable(progress.clone());
+    let keys = KeyDecoder { decoder, context: Context::new(zone.clone()), progress };
+
+    let (state, receiver) = watch::channel(State::default());
+    let client = access.client.clone();
+    let topic = source.topic.name.clone();
+    let stop_decoding = cancel.drop_guard();
+    access.runtime.spawn(async move {
+        let _stop_decoding = stop_decoding;
+        let failure = tokio::select! {
+            Err(error) = maintain(&client, &topic, keys, &state, &memory) => Some(error),
+            () = become_idle(&is_used, &state) => None,
+            () = state.closed() => None,
+        };
+        let is_too_large = failure.as_ref().is_some_and(|it| it.state() == SqlState::OutOfMemory);
+        drop(state.send_replace(State { failure, ..State::default() }));
+        if is_too_large {
+            tokio::select! {
+                () = sleep(RETRY_DELAY) => {}
+                () = state.closed() => {}
+            }
+        }
+    });
+    Ok(receiver)
+}
+
+/// Each waiting lookup has a receiver, in addition to that of the list of indexes.
+async fn become_idle(is_used: &AtomicBool, state: &watch::Sender<State>) {
+    while is_used.swap(false, Ordering::Relaxed) || state.receiver_count() > 1 {
+        sleep(IDLE_INTERVAL).await;
+    }
+}
+
+async fn maintain(
+    client: &Client,
+    topic: &str,
+    mut keys: KeyDecoder,
+    state: &watch::Sender<State>,
+    memory: &Memory,
+) -> Result<Infallible> {
+    let mut origin = Snapshot::open(client, topic).await?;
+    origin.select(&Bounds::default()).await?;
+    for range in origin.extent.values_mut() {
+        range.end = range.start;
+    }
+    let mut tail = Tail::start(origin, Bounds::default(), true)?;
+    let mut reservation = Reservation { memory, bytes: 0 };
+    loop {
+        let polled = tail.next().await?;
+        let mut changes = Vec::new();
+        if !polled.is_empty() {
+            // The mask and the requests for schemas block.
+            let decoding = tokio::task::spawn_blocking(move || Ok((keys.decode(&polled)?, keys)));
+            let decoded: Result<_> = decoding.await.map_err(Error::internal)?;
+            (changes, keys) = decoded?;
+        }
+        let confirmed = tail.caught_up_at().map(|time| (Arc::new(tail.snapshot()), time));
+        let mut bytes = 0;
+        state.send_modify(|state| {
+            for KeyChange { key, stamp, record } in changes {
+                state.table.apply(&key, stamp, record);
+            }
+            state.confirmed = confirmed;
+            state.skipped = keys.progress.first_skipped().map(|it| (keys.progress.skipped(), it));
+            bytes = state.table.memory_bytes();
+        });
+        reservation.resize(bytes)?;
+    }
+}
+
+/// Decodes the primary keys of records.
+struct KeyDecoder {
+    decoder: RowDecoder,
+    context: Context,
+    progress: Arc<Progress>,
+}
+
+struct KeyChange {
+    key: Vec<u8>,
+    stamp: Option<Stamp>,
+    /// `None` for a deletion.
+    record: Option<Arc<IndexedRecord>>,
+}
+
+impl KeyDecoder {
+    fn decode(&mut self, polled: &[EncodedPartition]) -> Result<Vec<KeyChange>> {
+        let mut changes = Vec::new();
+        for partition in polled {
+            for_each_record(partition, &self.progress, |record| {
+                self.decoder.read(record, &self.context, |row| {
+                    let mut key = Vec::new();
+                    encode_key(row.values, &mut key);
+                    let copy = row.is_insertion.then(|| Arc::new(IndexedRecord::new(row.record)));
+                    changes.push(KeyChange { key, stamp: stamp(record), record: copy });
+                    Ok(())
+                })
+            })?;
+        }
+        Ok(changes)
+    }
+}
+
+/// The part of the shared memory that one index uses.
+struct Reservation<'a> {
+    memory: &'a Memory,
+    bytes: usize,
+}
+
+impl Reservation<'_> {
+    /// Fails if the index has grown and all indexes together exceed the limit.
+    fn resize(&mut self, bytes: usize) -> Result<()> {
+        let Memory { limit, used } = self.memory;
+        let previous = mem::replace(&mut self.bytes, bytes);
+        if bytes <= previous {
+            used.fetch_sub(previous - bytes, Ordering::Relaxed);
+            return Ok(());
+        }
+        let growth = bytes - previous;
+        if used.fetch_add(growth, Ordering::Relaxed) + growth > *limit {
+            return Err(Error::new(SqlState::OutOfMemory, "the key indexes are full"));
+        }
+        Ok(())
+    }
+}
+
+impl Drop for Reservation<'_> {
+    fn drop(&mut self) {
+        self.memory.used.fetch_sub(self.bytes, Ordering::Relaxed);
+    }
+}

@@ -1,0 +1,227 @@
+//! Turns fetched records into the rows that a scan asks for.
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use bytes::Bytes;
+use client::EncodedPartition;
+use sql::Relation;
+use sql::changes::Completion;
+use sql::relation::{Definition, Origin, Source};
+use sql_codec::{Decoded, Record, RowBuffer, Slice, SourceDecoder};
+use sql_expr::Context;
+use sql_types::{Datum, Error, Result, SqlState, Zone};
+
+use crate::interrupt::Interrupt;
+use crate::progress::Position;
+use crate::reader::Access;
+use crate::{Mask, Progress};
+
+const UNDECODABLE_HINT: &str = "to skip such records, run SET skip_undecodable = on; to read them, \
+    declare the topic's columns or format with CREATE SOURCE or CREATE TABLE";
+
+/// Returns the definition of a relation that a topic provides.
+pub(crate) fn source_of(relation: &Relation) -> Result<&Source> {
+    match &relation.definition {
+        Definition::Source(source) => Ok(source),
+        _ => Err(Error::internal("a scanned relation has no topic")),
+    }
+}
+
+/// Passes each record of one partition to `visit`, and counts it.
+#[inline]
+pub(crate) fn for_each_record(
+    polled: &EncodedPartition,
+    progress: &Progress,
+    mut visit: impl FnMut(&Record<'_>) -> Result<()>,
+) -> Result<()> {
+    let partition = polled.partition.partition;
+    let mut records = 0;
+    let mut bytes = 0;
+    let visited = polled.batches.iter().try_for_each(|batch| {
+        batch.iter().try_for_each(|encoded| {
+            let decoded = encoded.decode();
+            let record = Record::decoded(partition, &decoded);
+            records += 1;
+            bytes += record.key.map_or(0, |it| it.len()) + record.value.map_or(0, |it| it.len());
+            visit(&record)
+        })
+    });
+    progress.add_records(records, bytes as u64);
+    visited
+}
+
+/// A row that a record inserts, or the primary key of a row that it deletes.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Row<'a> {
+    pub values: &'a [Datum],
+    pub is_insertion: bool,
+    /// The record, after masking.
+    pub record: &'a Record<'a>,
+}
+
+pub(crate) struct RowDecoder {
+    decoder: SourceDecoder,
+    completion: Completion,
+    /// The position of each requested column in a completed row.
+    positions: Vec<usize>,
+    /// Whether a completed row begins with the requested columns, so that none must be copied.
+    is_prefix: bool,
+    decoded: DecodedRows,
+    projected: Vec<Datum>,
+    topic: String,
+    mask: Option<Mask>,
+    interrupt: Interrupt,
+    /// Counts the records that cannot be decoded. Without it, such a record is an error.
+    skipped: Option<Arc<Progress>>,
+}
+
+/// The rows of one record. The vectors keep their memory for the next record.
+#[derive(Debug, Default)]
+struct DecodedRows {
+    rows: Vec<(Vec<Datum>, bool)>,
+    count: usize,
+}
+
+impl RowBuffer for DecodedRows {
+    #[inline]
+    fn push(&mut self, values: impl Iterator<Item = Datum>, weight: i64) {
+        if self.count == self.rows.len() {
+            self.rows.push(Default::default());
+        }
+        let (row, is_insertion) = &mut self.rows[self.count];
+        row.clear();
+        row.extend(values);
+        *is_insertion = weight > 0;
+        self.count += 1;
+    }
+}
+
+impl RowDecoder {
+    /// Creates a decoder for `columns` of the relation. For a table, they must include its key.
+    pub(crate) fn new(
+        access: &Access,
+        interrupt: &Interrupt,
+        relation: &Relation,
+        columns: &[usize],
+        zone: &Zone,
+    ) -> Result<Self> {
+        let source = source_of(relation)?;
+        let mut inputs = BTreeSet::new();
+        let mut generated = BTreeSet::new();
+        for &column in columns.iter().chain(&source.not_null) {
+            if let Origin::Generated(expr) = &source.origins[column] {
+                inputs.extend(expr.columns());
+                generated.insert(column);
+            } else {
+                inputs.insert(column);
+            }
+        }
+        let mut layout = Vec::from_iter(inputs);
+        let decoder = SourceDecoder::new(relation, &layout, zone, &access.schemas)?;
+        layout.extend(generated);
+        let position = |column: &usize| layout.iter().position(|other| other == column);
+        Ok(Self {
+            decoder: decoder.without_warnings(),
+            completion: Completion::new(relation, source, &layout)?,
+            positions: columns.iter().filter_map(position).collect(),
+            is_prefix: layout.starts_with(columns),
+            decoded: DecodedRows::default(),
+            projected: Vec::new(),
+            topic: source.topic.name.clone(),
+            mask: access.mask.clone(),
+            interrupt: interrupt.clone(),
+            skipped: None,
+        })
+    }
+
+    /// Skips the records that cannot be decoded, and counts them in `progress`.
+    pub(crate) fn skip_undecodable(&mut self, progress: Arc<Progress>) {
+        self.skipped = Some(progress);
+    }
+
+    /// Passes the rows of a record to `visit`.
+    #[inline]
+    pub(crate) fn read(
+        &mut self,
+        record: &Record<'_>,
+        context: &Context,
+        visit: impl FnMut(Row<'_>) -> Result<()>,
+    ) -> Result<()> {
+        let masked = match (&self.mask, record.value) {
+            (Some(mask), Some(value)) => mask(record.key.as_deref(), &value).map(Bytes::from),
+            _ => None,
+        };
+        let value = masked.as_ref().map(Slice::from).or(record.value);
+        self.read_masked(&Record { value, ..*record }, context, visit)
+    }
+
+    /// Like [`RowDecoder::read`], for a record to which the mask has been applied.
+    #[inline]
+    pub(crate) fn read_masked(
+        &mut self,
+        record: &Record<'_>,
+        context: &Context,
+        mut visit: impl FnMut(Row<'_>) -> Result<()>,
+    ) -> Result<()> {
+        for request in self.decoder.missing_schemas(record).into_iter().flatten() {
+            self.interrupt.wait(async {
+                request.await.map_err(|reason| unavailable_schema(&self.topic, &reason))
+            })?;
+        }
+        self.decoded.count = 0;
+        match self.decoder.decode(record, &mut self.decoded) {
+            Ok(Decoded::Rows | Decoded::Tombstone | Decoded::Skipped) => {}
+            Ok(Decoded::Stop(error)) => return Err(stopped(&self.position(record), &error)),
+            Err(error) => return self.reject(record, &error),
+        }
+        let mut failure = None;
+        for (row, is_insertion) in &mut self.decoded.rows[..self.decoded.count] {
+            if let Err(error) = self.completion.apply(row, 0, *is_insertion, context) {
+                failure = Some(error);
+                continue;
+            }
+            let values = if self.is_prefix {
+                &row[..self.positions.len()]
+            } else {
+                self.projected.clear();
+                self.projected.extend(self.positions.iter().map(|it| row[*it].clone()));
+                &self.projected[..]
+            };
+            visit(Row { values, is_insertion: *is_insertion, record })?;
+        }
+        failure.map_or(Ok(()), |error| self.reject(record, &error))
+    }
+
+    #[cold]
+    fn reject(&self, record: &Record<'_>, cause: &Error) -> Result<()> {
+        let position = self.position(record);
+        if let Some(progress) = &self.skipped {
+            progress.add_skipped(1, position);
+            return Ok(());
+        }
+        let message = format!("cannot decode the record at {position}: {}", cause.message());
+        let advice = cause.hint().map_or_default(|hint| format!("{hint}; "));
+        let error = Error::new(SqlState::DataCorrupted, message);
+        let error = error.with_hint(format!("{advice}{UNDECODABLE_HINT}"));
+        Err(match cause.value() {
+            Some(value) => error.with_value(value),
+            None => error,
+        })
+    }
+
+    fn position(&self, record: &Record<'_>) -> Position {
+        Position { topic: self.topic.clone(), partition: record.partition, offset: record.offset }
+    }
+}
+
+/// Skipping such a record would give wrong rows for the records that follow it.
+#[cold]
+fn stopped(position: &Position, cause: &Error) -> Error {
+    Error::new(cause.state(), format!("cannot read past {position}: {cause}"))
+}
+
+#[cold]
+fn unavailable_schema(topic: &str, reason: &str) -> Error {
+    Error::new(SqlState::IoError, format!("cannot fetch a schema of topic \"{topic}\": {reason}"))
+}

@@ -1,0 +1,346 @@
+//! The scans of one query.
+
+use std::collections::HashMap;
+use std::sync::Arc;
+use std::time::{Duration, Instant};
+
+use client::EncodedPartition;
+use parking_lot::Mutex;
+use sql::Relation;
+use sql::execute::{Reservation, Scan, Sources};
+use sql_codec::Record;
+use sql_types::{Datum, Result};
+use tokio::time::timeout;
+use tokio_util::sync::CancellationToken;
+
+use crate::feed::{Feed, POSITION_INTERVAL, count_offsets};
+use crate::interrupt::Interrupt;
+use crate::pushdown::{Bounds, KeyFilter};
+use crate::reader::Access;
+use crate::rows::{RowDecoder, for_each_record, source_of};
+use crate::snapshot::{Extent, Snapshot};
+use crate::table::{Table, encode_key, stamp};
+use crate::tail::Tail;
+use crate::{KeyIndexes, Progress};
+
+/// An estimate is optional, so it does not wait for an unavailable partition.
+const ESTIMATE_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The settings of one query.
+#[derive(Clone, Debug, Default)]
+pub struct Options {
+    /// Whether a record that cannot be decoded is counted and skipped, instead of failing.
+    pub skips_undecodable: bool,
+    /// The user's assertion that no record is older than an earlier record of its partition by more
+    /// than this. A scan with an upper bound on the timestamp can then stop early.
+    ///
+    /// Brokers cannot provide this bound. They index only the highest timestamps, and a topic's
+    /// current settings say nothing about the records that it already has.
+    pub max_disorder: Option<Duration>,
+    pub progress: Arc<Progress>,
+    pub cancel: CancellationToken,
+    pub deadline: Option<Instant>,
+}
+
+/// An event of [`Scans::follow`].
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Change<'a> {
+    /// An insertion, whose weight is 1, or a deletion, whose weight is -1.
+    Row { values: &'a [Datum], weight: i64 },
+    /// The rows so far should be delivered, because the next one can take any time to arrive.
+    CaughtUp,
+}
+
+/// The sources of one query. Its methods block, so they must not run in an asynchronous task.
+#[derive(Debug)]
+pub struct Scans {
+    access: Access,
+    indexes: KeyIndexes,
+    interrupt: Interrupt,
+    options: Options,
+    /// By the name of the topic.
+    snapshots: Mutex<HashMap<String, Arc<Snapshot>>>,
+    estimates: Mutex<HashMap<String, Option<u64>>>,
+}
+
+/// The state of a scan of a table.
+struct TableScan<'a> {
+    scan: &'a Scan<'a>,
+    /// Decodes the columns of the scan, and then the primary key.
+    decoder: RowDecoder,
+    filter: KeyFilter,
+    table: Table<Box<[Datum]>>,
+    memory: Reservation<'a>,
+    key: Vec<u8>,
+}
+
+impl Sources for Scans {
+    fn scan(&self, scan: &Scan<'_>, sink: &mut dyn FnMut(&[Datum]) -> Result<()>) -> Result<()> {
+        let source = source_of(scan.relation)?;
+        let Some(key) = &source.primary_key else {
+            let bounds = Bounds::new(scan, source, self.options.max_disorder);
+            let mut decoder = self.decoder(scan, scan.columns)?;
+            let (snapshot, extent) = self.select(scan, &bounds)?;
+            return self.read(&snapshot, extent, &bounds, |record| {
+                decoder.read(record, scan.context, |row| sink(row.values))
+            });
+        };
+        let filter = KeyFilter::new(scan, key);
+        if let Some(keys) = filter.keys()
+            && let Some(rows) = self.look_up(scan, &keys)?
+        {
+            return rows.iter().try_for_each(|row| sink(row));
+        }
+        let (_, table) = self.load(scan, key, filter)?;
+        table.table.rows().try_for_each(|row| sink(row))
+    }
+
+    /// Counts offsets. It does not fix the query's snapshot, which would rule out a key index.
+    fn estimate_rows(&self, relation: &Relation) -> Option<u64> {
+        let name = &source_of(relation).ok()?.topic.name;
+        let count = async {
+            let mut snapshot = Snapshot::open(&self.access.client, name).await.ok()?;
+            Some(count_offsets(&snapshot.select(&Bounds::default()).await.ok()?))
+        };
+        let request = async { Ok(timeout(ESTIMATE_TIMEOUT, count).await.ok().flatten()) };
+        let mut estimates = self.estimates.lock();
+        *estimates.entry(name.clone()).or_insert_with(|| self.interrupt.wait(request).ok()?)
+    }
+
+    fn check_interrupt(&self) -> Result<()> {
+        self.interrupt.check()
+    }
+}
+
+impl Scans {
+    pub(crate) fn new(access: Access, indexes: KeyIndexes, options: Options) -> Self {
+        let interrupt = Interrupt {
+            runtime: access.runtime.clone(),
+            cancel: options.cancel.clone(),
+            deadline: options.deadline,
+        };
+        Self {
+            access,
+            indexes,
+            interrupt,
+            options,
+            snapshots: Mutex::default(),
+            estimates: Mutex::default(),
+        }
+    }
+
+    /// Passes the changes of a relation to `sink`, until that fails or the query is interrupted.
+    ///
+    /// With `has_snapshot`, the current rows come first. Each change after the first
+    /// [`Change::CaughtUp`] is new. An update of a table is a deletion and then an insertion.
+    pub fn follow(
+        &self,
+        scan: &Scan<'_>,
+        has_snapshot: bool,
+        sink: &mut dyn FnMut(Change<'_>) -> Result<()>,
+    ) -> Result<()> {
+        let source = source_of(scan.relation)?;
+        let Some(key) = &source.primary_key else {
+            let bounds = Bounds::new(scan, source, self.options.max_disorder);
+            let mut decoder = self.decoder(scan, scan.columns)?;
+            let mut insert = |record: &Record<'_>, sink: &mut ChangeSink<'_>| {
+                decoder.read(record, scan.context, |row| {
+                    sink(Change::Row { values: row.values, weight: 1 })
+                })
+            };
+            let (snapshot, extent) = self.select(scan, &bounds)?;
+            if has_snapshot {
+                self.read(&snapshot, extent, &bounds, |record| insert(record, sink))?;
+            }
+            return self.tail(snapshot, &bounds, sink, insert);
+        };
+        // The deletion of a row has its values, so the table is loaded even without a snapshot.
+        let (snapshot, mut table) = self.load(scan, key, KeyFilter::new(scan, key))?;
+        if has_snapshot {
+            table.table.rows().try_for_each(|values| sink(Change::Row { values, weight: 1 }))?;
+        }
+        self.tail(snapshot, &Bounds::default(), sink, |record, sink| table.apply(record, sink))
+    }
+
+    fn decoder(&self, scan: &Scan<'_>, columns: &[usize]) -> Result<RowDecoder> {
+        let zone = scan.context.zone();
+        let mut decoder =
+            RowDecoder::new(&self.access, &self.interrupt, scan.relation, columns, zone)?;
+        if self.options.skips_undecodable {
+            decoder.skip_undecodable(Arc::clone(&self.options.progress));
+        }
+        Ok(decoder)
+    }
+
+    /// Returns the query's snapshot of the topic, and the offsets to read from it.
+    fn select(&self, scan: &Scan<'_>, bounds: &Bounds) -> Result<(Snapshot, Extent)> {
+        let name = &source_of(scan.relation)?.topic.name;
+        let known = self.snapshots.lock().get(name).map(|snapshot| Snapshot::clone(snapshot));
+        let mut snapshot = match known {
+            Some(snapshot) => snapshot,
+            None => self.interrupt.wait(Snapshot::open(&self.access.client, name))?,
+        };
+        let extent = self.interrupt.wait(snapshot.select(bounds))?;
+        self.snapshots.lock().insert(name.clone(), Arc::new(snapshot.clone()));
+        Ok((snapshot, extent))
+    }
+
+    /// Passes the records of `extent` that are within `bounds` to `visit`.
+    fn read(
+        &self,
+        snapshot: &Snapshot,
+        mut extent: Extent,
+        bounds: &Bounds,
+        mut visit: impl FnMut(&Record<'_>) -> Result<()>,
+    ) -> Result<()> {
+        extent.retain(|_, range| !range.is_empty());
+        let mut offsets = count_offsets(&extent);
+        if offsets == 0 {
+            return Ok(());
+        }
+        let progress = &self.options.progress;
+        progress.add_offsets(offsets);
+        let start = async { Feed::start(snapshot.topic.clone(), extent, POSITION_INTERVAL) };
+        let mut feed = self.interrupt.wait(start)?;
+        while offsets > 0 {
+            for polled in self.interrupt.wait(feed.next())? {
+                if self.filter(&polled, bounds, &mut visit)? {
+                    feed.finish(polled.partition.partition);
+                }
+            }
+            let remaining = count_offsets(feed.remaining());
+            progress.pass_offsets(offsets.saturating_sub(remaining));
+            offsets = remaining;
+        }
+        Ok(())
+    }
+
+    /// Visits the records within `bounds`, and returns whether the partition has no more of them.
+    #[inline]
+    fn filter(
+        &self,
+        polled: &EncodedPartition,
+        bounds: &Bounds,
+        mut visit: impl FnMut(&Record<'_>) -> Result<()>,
+    ) -> Result<bool> {
+        let mut is_finished = false;
+        for_each_record(polled, &self.options.progress, |record| {
+            is_finished |= bounds.ends_before(record);
+            if bounds.contains(record) { visit(record) } else { Ok(()) }
+        })?;
+        Ok(is_finished)
+    }
+
+    /// Passes the records after `snapshot` to `visit`.
+    fn tail(
+        &self,
+        snapshot: Snapshot,
+        bounds: &Bounds,
+        sink: &mut ChangeSink<'_>,
+        mut visit: impl FnMut(&Record<'_>, &mut ChangeSink<'_>) -> Result<()>,
+    ) -> Result<()> {
+        sink(Change::CaughtUp)?;
+        let mut tail =
+            self.interrupt.wait(async { Tail::start(snapshot, bounds.clone(), false) })?;
+        loop {
+            let polled = self.interrupt.wait(tail.next())?;
+            for partition in &polled {
+                self.filter(partition, bounds, |record| visit(record, sink))?;
+            }
+            if !polled.is_empty() {
+                sink(Change::CaughtUp)?;
+            }
+        }
+    }
+
+    /// Reads the current rows of a table. Any record can replace any row, so all are read.
+    fn load<'a>(
+        &self,
+        scan: &'a Scan<'a>,
+        key: &[usize],
+        filter: KeyFilter,
+    ) -> Result<(Snapshot, TableScan<'a>)> {
+        let mut table = TableScan {
+            scan,
+            decoder: self.decoder(scan, &[scan.columns, key].concat())?,
+            filter,
+            table: Table::default(),
+            memory: scan.budget.reservation(),
+            key: Vec::new(),
+        };
+        let bounds = Bounds::default();
+        let (snapshot, extent) = self.select(scan, &bounds)?;
+        self.read(&snapshot, extent, &bounds, |record| table.apply(record, &mut |_| Ok(())))?;
+        Ok((snapshot, table))
+    }
+
+    /// Returns the rows with these keys, or `None` if only a scan can give the exact result.
+    fn look_up(&self, scan: &Scan<'_>, keys: &[Vec<u8>]) -> Result<Option<Vec<Vec<Datum>>>> {
+        let source = source_of(scan.relation)?;
+        let zone = scan.context.zone();
+        let key = source.primary_key.as_deref().unwrap_or_default();
+        let columns = [scan.columns, key].concat();
+        let mut decoder =
+            RowDecoder::new(&self.access, &self.interrupt, scan.relation, &columns, zone)?;
+        let found = self.indexes.look_up(&self.access, &self.interrupt, scan, keys)?;
+        let Some(found) = found else { return Ok(None) };
+        if found.skipped.is_some() && !self.options.skips_undecodable {
+            return Ok(None);
+        }
+        let mut memory = scan.budget.reservation();
+        let mut rows = Vec::new();
+        for record in &found.records {
+            let decoded = decoder.read_masked(&record.as_record(), scan.context, |row| {
+                if row.is_insertion {
+                    memory.add_row(row.values)?;
+                    rows.push(row.values[..scan.columns.len()].to_vec());
+                }
+                Ok(())
+            });
+            // A scan reports the record, or skips it and finds the previous row.
+            if decoded.is_err() {
+                return Ok(None);
+            }
+        }
+        let mut snapshots = self.snapshots.lock();
+        let snapshot = snapshots.entry(source.topic.name.clone());
+        if !snapshot.or_insert_with(|| found.snapshot.clone()).has_same_offsets(&found.snapshot) {
+            return Ok(None);
+        }
+        let progress = &self.options.progress;
+        progress.add_records(rows.len() as u64, found.records.iter().map(|it| it.bytes()).sum());
+        if let Some((count, first)) = found.skipped {
+            progress.add_skipped(count, first);
+        }
+        Ok(Some(rows))
+    }
+}
+
+type ChangeSink<'a> = dyn FnMut(Change<'_>) -> Result<()> + 'a;
+
+impl TableScan<'_> {
+    /// Applies a record, and passes the resulting changes to `sink`.
+    fn apply(&mut self, record: &Record<'_>, sink: &mut ChangeSink<'_>) -> Result<()> {
+        let Self { scan, decoder, filter, table, memory, key } = self;
+        decoder.read(record, scan.context, |row| {
+            let (values, key_values) = row.values.split_at(scan.columns.len());
+            if !filter.matches(key_values, key) {
+                return Ok(());
+            }
+            key.clear();
+            encode_key(key_values, key);
+            let new = row.is_insertion.then(|| values.into());
+            if let Some((old, new)) = table.apply(key, stamp(record), new)
+                && old.as_ref() != new
+            {
+                if let Some(values) = &old {
+                    sink(Change::Row { values, weight: -1 })?;
+                }
+                if let Some(values) = new {
+                    sink(Change::Row { values, weight: 1 })?;
+                }
+            }
+            memory.resize(table.memory_bytes())
+        })
+    }
+}
