@@ -36,6 +36,7 @@ pub struct Acceptor {
     config: Arc<Reloading<LoadedConfig>>,
     rules: Arc<MappingRules>,
     allows_plaintext: bool,
+    application_protocol: Option<&'static str>,
 }
 
 struct LoadedConfig {
@@ -76,7 +77,14 @@ impl Acceptor {
             config: Arc::new(Reloading::new(properties, server_config)?),
             rules: Arc::new(rules.map_err(|error| SettingsError::new(RULES, error))?),
             allows_plaintext: flag(properties, "ssl.allow.plaintext")?,
+            application_protocol: None,
         })
+    }
+
+    /// Selects `protocol` with ALPN, and rejects the clients that offer only other protocols.
+    #[must_use]
+    pub fn with_application_protocol(self, protocol: &'static str) -> Self {
+        Self { application_protocol: Some(protocol), ..self }
     }
 
     /// Returns whether plaintext connections are also accepted.
@@ -105,7 +113,10 @@ impl Acceptor {
     }
 
     async fn handshake(&self, socket: ReadAhead) -> Result<Accepted, HandshakeError> {
-        let config = Arc::clone(&self.config.get().server);
+        let mut config = Arc::clone(&self.config.get().server);
+        if let Some(protocol) = self.application_protocol {
+            Arc::make_mut(&mut config).alpn_protocols = vec![protocol.into()];
+        }
         let accepting = TlsAcceptor::from(config).accept(socket).into_fallible();
         let stream = match accepting.await {
             Ok(stream) => stream,
