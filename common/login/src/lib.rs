@@ -10,10 +10,12 @@
 //!
 //! * While the ACLs are unreadable, only super users are authorized.
 //! * Passwords and tokens are sent only to the configured brokers, and kept only in the result of
-//!   [`Access::login_of`].
+//!   [`Access::login_of`] and in a `delegation::Identity`.
 //! * With `rest.authentication=cluster`, [`PeerClient`] sends requests only to super users.
 
 mod acl_cache;
+#[doc(hidden)]
+pub mod delegation;
 mod peers;
 mod settings;
 #[cfg(test)]

@@ -2,19 +2,17 @@
 
 use std::io;
 use std::sync::atomic::{AtomicUsize, Ordering};
-use std::time::{Duration, SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime};
 
-use base64::Engine as _;
-use base64::prelude::BASE64_URL_SAFE_NO_PAD;
 use http_server::login::{Credentials, Denied, LIFETIME};
 use protocol::ErrorCode;
 use security::Principal;
 use security::sasl::Mechanism;
-use serde_json::Value;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 use transport::{ClientSecurity, ConnectError};
 
+use crate::delegation::Claims;
 use crate::settings::Settings;
 
 /// Per-broker timeout, short enough to try others.
@@ -57,8 +55,7 @@ impl SaslVerifier {
         for mechanism in &self.settings.mechanisms {
             let (login, identity) = match (&credentials, mechanism) {
                 (Credentials::Bearer { token }, Mechanism::OauthBearer) => {
-                    let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-                    let claimed = claims(token, &self.settings.subject_claim, now);
+                    let claimed = claims(token, &self.settings.subject_claim, SystemTime::now());
                     (self.security.with_token(token), claimed.ok_or(Denied::WrongLogin)?)
                 }
                 (_, Mechanism::OauthBearer) => continue,
@@ -115,17 +112,16 @@ async fn authenticate(login: &ClientSecurity, server: &str) -> Result<(), Connec
 
 /// Returns a token's subject and remaining lifetime. Trust them only after a broker has verified
 /// its signature.
-fn claims(token: &str, subject_claim: &str, now: Duration) -> Option<(Principal, Duration)> {
-    let payload = BASE64_URL_SAFE_NO_PAD.decode(token.split('.').nth(1)?).ok()?;
-    let claims: Value = serde_json::from_slice(&payload).ok()?;
-    // Brokers may trim the name, which would then not match this one.
-    let subject = claims.get(subject_claim)?.as_str().filter(|name| name.trim() == *name)?;
-    let end = Duration::try_from_secs_f64(claims.get("exp")?.as_f64()?).ok()?;
-    Some((Principal::user(subject), end.saturating_sub(now)))
+fn claims(token: &str, subject_claim: &str, now: SystemTime) -> Option<(Principal, Duration)> {
+    let claims = Claims::of(token);
+    Some((Principal::user(claims.user(subject_claim)?), claims.time_left(now)?))
 }
 
 #[cfg(test)]
 mod tests {
+    use base64::Engine as _;
+    use base64::prelude::BASE64_URL_SAFE_NO_PAD;
+
     use super::*;
 
     #[test]
@@ -143,7 +139,7 @@ mod tests {
     fn extracts_subject_and_expiry_from_token() {
         let read = |payload: &str| {
             let token = format!("e30.{}.c2ln", BASE64_URL_SAFE_NO_PAD.encode(payload));
-            claims(&token, "name", Duration::from_secs(100))
+            claims(&token, "name", SystemTime::UNIX_EPOCH + Duration::from_secs(100))
         };
         let ann = |seconds| Some((Principal::user("ann"), Duration::from_secs(seconds)));
         assert_eq!(read(r#"{"sub":"bob","name":"ann","exp":107}"#), ann(7));

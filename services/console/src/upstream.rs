@@ -18,17 +18,12 @@ const READ_TIMEOUT: Duration = Duration::from_secs(5);
 const CHANGE_TIMEOUT: Duration = Duration::from_secs(30);
 const MAX_RESPONSE_BYTES: usize = 16 << 20;
 
-/// Creates the client for all APIs. If users log in, it presents no certificate, because an API
-/// would then apply the console's permissions instead of the user's.
+/// Creates the client for all APIs.
 pub(crate) fn http_client(
     properties: &Properties,
     has_login: bool,
 ) -> Result<reqwest::Client, StartError> {
-    let mut keys = properties.clone();
-    if has_login {
-        keys.retain(|key, _| !key.starts_with("ssl.key") && !key.starts_with("ssl.certificate"));
-    }
-    let builder = transport::http::client(&keys)?.redirect(reqwest::redirect::Policy::none());
+    let builder = http_login::delegation::http_client(properties, has_login)?;
     Ok(builder.connect_timeout(CONNECT_TIMEOUT).build()?)
 }
 

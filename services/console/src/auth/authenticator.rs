@@ -6,6 +6,7 @@ use std::time::{Duration, Instant, SystemTime};
 
 use axum::http::HeaderMap;
 use client::{Client, ClientConfig, ClientSecurity, SecurityProtocol};
+use http_login::delegation::{Claims, Identity, Verifier, VerifyError};
 use http_server::login::Credentials;
 use parking_lot::Mutex;
 use security::sasl::Mechanism;
@@ -13,11 +14,9 @@ use serde::Serialize;
 use subtle::ConstantTimeEq as _;
 use tokio::sync::Semaphore;
 
-use super::claims::Claims;
 use super::oidc::{Grant, RelyingParty};
 use super::proxy::Proxy;
-use super::session::{Entry, Identity, Session, Sessions, random_token};
-use super::verifier::Verifier;
+use super::session::{Entry, Session, Sessions, random_token};
 use super::{LoginError, SingleSignOn};
 use crate::audit::LoginLog;
 use crate::sender::Sender;
@@ -223,18 +222,18 @@ impl Authenticator {
         {
             if current.as_bytes().ct_eq(token.as_bytes()).into() {
                 let session = self.session(id, address, Instant::now()).await;
-                return session.ok_or(LoginError::RejectedToken);
+                return session.ok_or(VerifyError::RejectedToken.into());
             }
             if claims.is_same_user(&Claims::of(&current), &self.user_claim) {
                 let brokers = session.identity().brokers;
                 let identity = match verifier.verify(credentials.clone(), brokers.clone()).await {
                     // The session survives an outage. Each server still validates the token.
-                    Err(LoginError::ClusterUnavailable(_)) => {
+                    Err(VerifyError::ClusterUnavailable(_)) => {
                         verifier.identity(credentials, brokers)
                     }
                     result => result,
                 };
-                session.set_identity(identity.inspect_err(log_failure)?);
+                session.set_identity(identity.map_err(LoginError::from).inspect_err(log_failure)?);
                 return Ok(session);
             }
             self.end(&session, address, Some("the proxy forwarded another token"));
@@ -273,8 +272,8 @@ impl Authenticator {
                     session.set_identity(Identity { brokers, ..session.identity() });
                 }
                 // An outage must not log out the users who are investigating it.
-                Err(LoginError::ClusterUnavailable(_)) => {}
-                Err(error) => return Err(error),
+                Err(VerifyError::ClusterUnavailable(_)) => {}
+                Err(error) => return Err(error.into()),
             }
             *checked_at = now;
         }
@@ -285,7 +284,7 @@ impl Authenticator {
         match (&self.mode, credentials) {
             (Mode::Login(verifier, _), credentials) => {
                 let _permit = self.logins.acquire().await;
-                verifier.verify(credentials, Vec::new()).await
+                Ok(verifier.verify(credentials, Vec::new()).await?)
             }
             (Mode::Token(expected, identity), Credentials::Bearer { token })
                 if token.trim().as_bytes().ct_eq(expected.as_bytes()).into() =>

@@ -1,7 +1,6 @@
 //! Login with Kafka credentials, single sign-on or an access token, and sessions.
 
 mod authenticator;
-mod claims;
 mod config;
 mod cookie;
 mod error;
@@ -12,7 +11,6 @@ mod proxy;
 mod session;
 #[cfg(test)]
 mod test_tokens;
-mod verifier;
 
 use axum::Router;
 use axum::routing::{get, post};
@@ -21,8 +19,9 @@ pub(crate) use authenticator::{Authenticator, LoginMethod};
 pub use config::{OidcConfig, ProxyConfig, SingleSignOn};
 pub(crate) use cookie::Cookie;
 pub(crate) use error::LoginError;
+pub(crate) use http_login::delegation::Identity;
 pub(crate) use pages::{login_failed, require_login};
-pub(crate) use session::{Identity, Session, random_token};
+pub(crate) use session::{Session, random_token};
 
 use crate::{Section, files};
 

@@ -3,6 +3,7 @@
 //! Headers that only name a user are ignored: the brokers could not apply that user's ACLs.
 
 use axum::http::{HeaderMap, HeaderName};
+use http_login::delegation::VerifyError;
 
 use super::{LoginError, ProxyConfig};
 use crate::sender::Sender;
@@ -35,10 +36,10 @@ impl Proxy {
         let (Some(value), None) = (values.next(), values.next()) else {
             return Err(LoginError::NoForwardedToken(self.header.to_string()));
         };
-        let value = value.to_str().map_err(|_| LoginError::Malformed)?;
+        let value = value.to_str().map_err(|_| VerifyError::Malformed)?;
         match value.split_once(' ') {
             Some((scheme, token)) if scheme.eq_ignore_ascii_case("bearer") => Ok(token.trim()),
-            Some(_) => Err(LoginError::Malformed),
+            Some(_) => Err(VerifyError::Malformed.into()),
             None => Ok(value),
         }
     }

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use axum::http::Extensions;
 use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
 use client::Client;
+use http_login::delegation::Identity;
 use http_server::login::Credentials;
 use parking_lot::Mutex;
 use subtle::ConstantTimeEq as _;
@@ -19,15 +20,6 @@ const MAX_AGE: Duration = Duration::from_hours(12);
 const MAX_SESSIONS: usize = 4096;
 /// The number of most recently used sessions that keep their connections and cached data.
 const MAX_CONNECTED_SESSIONS: usize = 128;
-
-/// A Kafka client, and the user's credentials unless the identity is shared.
-#[derive(Clone)]
-pub(crate) struct Identity {
-    pub(crate) client: Client,
-    pub(crate) credentials: Option<Credentials>,
-    /// The addresses of the brokers at the last credential check.
-    pub(super) brokers: Vec<String>,
-}
 
 /// One user's connections and cached data.
 pub(crate) struct Session {

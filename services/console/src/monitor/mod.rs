@@ -23,7 +23,6 @@ use protocol::messages::ApiVersionsRequest;
 use tokio::sync::Mutex;
 
 pub(crate) use self::observation::Observation;
-pub(crate) use self::probe::broker_address;
 use self::probe::{Probe, Replies};
 use crate::{Context, Result};
 

@@ -7,6 +7,7 @@ use client::{CallError, Client, Connection, ConnectionConfig};
 use health::cluster::{Quorum, Voter};
 use health::node::{Cause, Finding, is_almost_full};
 use health::report::{STATUS_KEY, Status};
+use http_login::delegation::broker_address;
 use protocol::ErrorCode;
 use protocol::messages::describe_quorum_request::{PartitionData, TopicData};
 use protocol::messages::metadata_response::MetadataResponseBroker;
@@ -40,10 +41,6 @@ pub(crate) struct Node {
     pub(crate) id: i32,
     pub(crate) address: String,
     pub(crate) rack: Option<String>,
-}
-
-pub(crate) fn broker_address(host: &str, port: i32) -> String {
-    if host.contains(':') { format!("[{host}]:{port}") } else { format!("{host}:{port}") }
 }
 
 impl From<&MetadataResponseBroker> for Node {

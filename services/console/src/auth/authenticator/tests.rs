@@ -157,12 +157,18 @@ async fn a_proxy_session_needs_a_valid_token_of_its_user_on_each_request() {
     let bob = request(&ann.id, true, &[&signer.sign(&claims("bob"))]).await.unwrap();
     assert_eq!(bob.user(), Some("bob"));
     assert_ne!(bob.id, ann.id);
-    assert!(matches!(request(&bob.id, true, &["bob"]).await, Err(LoginError::RejectedToken)));
+    assert!(matches!(
+        request(&bob.id, true, &["bob"]).await,
+        Err(LoginError::Verify(VerifyError::RejectedToken))
+    ));
 
     // An outage prevents logins, but a session continues with its user's next token.
     let ann = request("", true, &[&token]).await.unwrap();
     cluster.broker.stop().await;
     assert_eq!(request(&ann.id, true, &[&signer.sign(&claims("ann"))]).await.unwrap().id, ann.id);
     assert_eq!(ann.identity().brokers.len(), 1);
-    assert!(matches!(request("", true, &[&token]).await, Err(LoginError::ClusterUnavailable(_))));
+    assert!(matches!(
+        request("", true, &[&token]).await,
+        Err(LoginError::Verify(VerifyError::ClusterUnavailable(_)))
+    ));
 }

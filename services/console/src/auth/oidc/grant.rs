@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
+use http_login::delegation::Claims;
 use http_server::login::Credentials;
 use tokio::sync::Mutex;
 
@@ -10,7 +11,6 @@ use super::provider::Metadata;
 use super::tokens::Tokens;
 use super::{OidcError, RelyingParty};
 use crate::auth::LoginError;
-use crate::auth::claims::Claims;
 
 /// The lifetime of a token that states none.
 const DEFAULT_LIFETIME: Duration = Duration::from_mins(5);

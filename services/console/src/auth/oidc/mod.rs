@@ -21,6 +21,7 @@ mod tokens;
 use std::sync::Arc;
 use std::time::Instant;
 
+use http_login::delegation::Claims;
 use http_server::login::Credentials;
 use jiff::Timestamp;
 use security::sasl::oauth::{Expected, KeySet, TokenError};
@@ -30,7 +31,6 @@ pub(super) use grant::Grant;
 use pending::{PendingLogin, PendingLogins};
 use provider::Provider;
 
-use super::claims::Claims;
 use super::{LoginError, OidcConfig};
 use crate::{ConsoleConfig, Params, StartError};
 

@@ -2,12 +2,11 @@
 
 use std::time::{Duration, SystemTime};
 
+use http_login::delegation::Claims;
 use oauth2::basic::BasicTokenType;
 use oauth2::{AccessToken, RefreshToken, Scope, TokenResponse as _};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-
-use crate::auth::claims::Claims;
 
 pub(super) struct Tokens {
     pub(super) access: String,
