@@ -4,6 +4,7 @@
 
 use super::Executor;
 use crate::Plan;
+use crate::optimize::scalar;
 use crate::plan::{JoinKind, Node, TopN};
 
 /// The rows of a relation whose source has no estimate.
@@ -23,6 +24,7 @@ impl Executor<'_> {
             }
             Node::Values(rows) => rows.len() as f64,
             Node::WorkTable { .. } => 1.0,
+            Node::Filter { condition, .. } if scalar::is_never_true(condition) => 0.0,
             Node::Filter { input, .. } => self.estimate(input) * FILTER_FRACTION,
             Node::Expand(expand) => self.estimate(&expand.input) * EXPANSION_FACTOR,
             Node::Recursive(recursive) => self.estimate(&recursive.initial) * EXPANSION_FACTOR,

@@ -49,6 +49,7 @@ pub use self::expand::Expansion;
 pub use self::order::{compare_peers, compare_rows};
 pub use self::source::{Scan, Sources};
 pub use self::windows::{FixedWindows, window_micros};
+use crate::optimize::scalar;
 use crate::plan::{Expand, Node, TimeWindow, WindowShape};
 use crate::relation::Definition;
 use crate::{Plan, Relation};
@@ -244,7 +245,7 @@ impl<'a> Executor<'a> {
             return self.run(&view.plan, &mut |row| accept(pick(row, columns, &mut output)));
         }
         // A source that evaluated a volatile filter too would apply it twice to each row.
-        let filter = filter.filter(|filter| !crate::optimize::scalar::is_volatile(filter));
+        let filter = filter.filter(|filter| !scalar::is_volatile(filter));
         let scan = Scan { relation, columns, filter, context: self.context, budget: self.budget };
         self.sources.scan(&scan, &mut accept)
     }
@@ -268,6 +269,10 @@ impl<'a> Executor<'a> {
     }
 
     fn filter(&self, input: &Plan, condition: &Expr, sink: Sink<'_>) -> Result<()> {
+        // Clients add `WHERE 1 = 0` to a query to find out its columns.
+        if scalar::is_never_true(condition) {
+            return Ok(());
+        }
         if let Node::Scan { relation, columns } = &input.node {
             return self.scan(relation, columns, Some(condition), sink);
         }

@@ -46,7 +46,8 @@ use crate::plan::Node;
 /// # Errors
 ///
 /// Fails as [`run`] does.
-pub(crate) fn query(plan: Plan, context: &Context) -> Result<Plan> {
+pub(crate) fn query(mut plan: Plan, context: &Context) -> Result<Plan> {
+    once::fix_clock(&mut plan, context);
     let mut plan = run(crate::decorrelate::where_possible(plan)?, context)?;
     once::run(&mut plan);
     Ok(plan)

@@ -1,14 +1,30 @@
 //! The rewrites for a query that runs once, which a view cannot use.
-//!
-//! They run last, so no other rule sees their operators `Limit` and `Materialize`.
 
 use sql_expr::aggregate::AggregateKind;
-use sql_expr::{Body, Comparison, Expr, ExprKind, SortKey};
+use sql_expr::{Body, Comparison, Context, Expr, ExprKind, SortKey, Volatility};
 use sql_types::{Location, Order, Type};
 
 use crate::Plan;
 use crate::plan::{Aggregate, Join, JoinMode, Node, Ranking, Recursive, TopN};
 
+/// Replaces calls such as `now()` by their results, so that the other rules treat them as constants.
+pub(super) fn fix_clock(plan: &mut Plan, context: &Context) {
+    plan.rewrite(&mut |operator| {
+        for expr in operator.exprs_mut() {
+            expr.rewrite(&mut |part| {
+                if let ExprKind::Call { function, args } = &part.kind
+                    && function.volatility == Volatility::Clock
+                    && args.is_empty()
+                    && let Ok(value) = part.eval(&[], context)
+                {
+                    part.kind = ExprKind::Literal(value);
+                }
+            });
+        }
+    });
+}
+
+/// Adds `Limit` and `Materialize`. This runs last, so no other rule sees these operators.
 pub(super) fn run(plan: &mut Plan) {
     stop_early(plan);
     materialize_invariants(plan, false, &mut 0);

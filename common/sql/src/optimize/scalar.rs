@@ -135,6 +135,11 @@ pub(crate) fn is_constant(expr: &Expr) -> bool {
     expr.columns().is_empty() && is_immutable(expr)
 }
 
+/// Returns whether a conjunct is the literal false or null.
+pub(crate) fn is_never_true(condition: &Expr) -> bool {
+    conjuncts(condition).into_iter().any(|part| part.as_literal().is_some() && !is_true(part))
+}
+
 pub(crate) fn is_true(expr: &Expr) -> bool {
     expr.as_literal() == Some(&Datum::Bool(true))
 }

@@ -2,7 +2,7 @@ use std::sync::Arc;
 
 use sql_expr::Context;
 use sql_expr::user::UserFunction;
-use sql_types::{Datum, Field, Location, Result, Type, Zone, text};
+use sql_types::{Datum, Field, Location, Result, Timestamp, Type, Zone, text};
 
 use super::{Program, Query};
 use crate::execute::{self, Limits, Row, Scan, Sources};
@@ -135,6 +135,15 @@ fn time_windows_assign_rows() {
         (&count("TUMBLE(clicks, at, INTERVAL '0')"), "error 22023"),
         (&count("TUMBLE(t, id, INTERVAL '1 day')"), "error 42804"),
     ]);
+}
+
+#[test]
+fn current_time_is_a_constant_of_a_query() {
+    let mut context = Context::default();
+    context.set_now(Timestamp(3_600_000_000));
+    let sql = "SELECT * FROM clicks WHERE at > now()::timestamp - INTERVAL '10 minutes'";
+    let plan = Query::plan(sql, &Topics, &context, &[]).unwrap().plan.to_string();
+    assert!(plan.starts_with("Filter #0 > '1970-01-01 00:50:00'"), "{plan}");
 }
 
 #[test]

@@ -125,6 +125,8 @@ fn stops_a_scan_that_has_returned_enough_rows() {
     for (sql, expected) in [
         ("SELECT n FROM large WHERE digit = 1 LIMIT 2 OFFSET 1", "11, 21"),
         ("SELECT n FROM large LIMIT 0", ""),
+        ("SELECT * FROM large a JOIN large b USING (n) WHERE 1 = 0", ""),
+        ("SELECT n FROM large WHERE 1 / n > 0 GROUP BY n HAVING NULL < count(*)", ""),
         ("SELECT n FROM (SELECT n FROM large LIMIT 9) l LIMIT 2", "0, 1"),
         ("(SELECT n FROM large LIMIT 1) UNION ALL (SELECT n FROM large LIMIT 1)", "0, 0"),
         ("SELECT large.n FROM large JOIN small USING (digit) LIMIT 1", "0"),
