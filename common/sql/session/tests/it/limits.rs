@@ -1,0 +1,54 @@
+use std::time::Duration;
+
+use sql_session::Limits;
+use sql_types::SqlState;
+
+use crate::support::{Cluster, run, start, take};
+
+const ENDLESS: &str = "SELECT count(*) FROM generate_series(1, 1000000) a, \
+                       generate_series(1, 1000) b, generate_series(1, 1000) c";
+
+#[tokio::test]
+async fn each_error_names_the_limit_that_the_query_exceeds() {
+    let limits = Limits { memory_bytes: 1 << 20, result_bytes: Some(4 << 20), ..Limits::default() };
+    let cluster = Cluster::start(limits).await;
+    for (text, limit) in [
+        ("SELECT * FROM generate_series(1, 1000000) n ORDER BY -n", "1 MiB"),
+        ("SELECT * FROM generate_series(1, 1000000)", "size limit of 4194304 bytes"),
+        (&format!("SET statement_timeout = 50; {ENDLESS}"), "statement_timeout of 50ms"),
+    ] {
+        let error = run(&mut cluster.session("ann"), text).await.unwrap_err();
+        assert!(error.message().contains(limit), "{error}");
+    }
+}
+
+#[tokio::test]
+async fn a_session_cannot_raise_the_time_limit() {
+    let timeout = Some(Duration::from_millis(100));
+    let cluster = Cluster::start(Limits { timeout, ..Limits::default() }).await;
+    let text = format!("SET statement_timeout = '1h'; {ENDLESS}");
+    let error = run(&mut cluster.session("ann"), &text).await.unwrap_err();
+    assert!(error.message().contains("time limit of 100ms"), "{error}");
+}
+
+#[tokio::test]
+async fn a_user_at_the_limit_does_not_block_another() {
+    let cluster = Cluster::start(Limits { queries_per_user: 1, ..Limits::default() }).await;
+    let subscription = start(&mut cluster.session("ann"), "SUBSCRIBE orders").await.unwrap();
+    let error = run(&mut cluster.session("ann"), "SELECT 1").await.unwrap_err();
+    assert!(error.message().contains("1 concurrent queries per user"), "{error}");
+    assert_eq!(run(&mut cluster.session("bob"), "SELECT 1").await.unwrap(), ["1"]);
+
+    drop(subscription);
+    assert_eq!(run(&mut cluster.session("ann"), "SELECT 1").await.unwrap(), ["1"]);
+}
+
+#[tokio::test]
+async fn cancelling_ends_only_the_running_statement() {
+    let cluster = Cluster::start(Limits { queries: 1, ..Limits::default() }).await;
+    let session = &mut cluster.session("ann");
+    let mut rows = start(session, ENDLESS).await.unwrap().unwrap();
+    session.canceller().cancel();
+    assert_eq!(take(&mut rows, 1).await.unwrap_err().state(), SqlState::QueryCanceled);
+    assert_eq!(run(session, "SELECT 1").await.unwrap(), ["1"]);
+}
