@@ -7,7 +7,8 @@ use sql_expr::{Body, Entry, Function, Table, Volatility};
 const INTRODUCTION: &str = "\
 # SQL functions
 
-Generated from the function table. These are the functions and operators of [SQL apps](sql.md).
+Generated from the function table. These are the functions and operators of [SQL apps](sql.md)
+and [ad-hoc queries](sql-queries.md).
 Results are shown in PostgreSQL's text format, and the rows of a set are separated by commas.";
 
 /// Writes a section for each category.

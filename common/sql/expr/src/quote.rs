@@ -80,3 +80,35 @@ fn split_identifier(text: &str) -> Option<(String, &str)> {
     let name = pieces.join("\"");
     (!name.is_empty()).then_some((name, rest))
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn random_text(rng: &mut fastrand::Rng) -> String {
+        let pieces = ["a", "B", "é", "1", "$", "_", ".", "\"", " ", "(", "select"];
+        (0..rng.u8(1..6)).map(|_| rng.choice(pieces).unwrap()).collect()
+    }
+
+    #[test]
+    fn parses_the_names_that_it_quotes() {
+        let mut rng = fastrand::Rng::with_seed(1);
+        for _ in 0..2000 {
+            let parts: Vec<_> = (0..rng.u8(1..4)).map(|_| random_text(&mut rng)).collect();
+            let quoted: Vec<_> = parts.iter().map(|part| identifier(part)).collect();
+            assert_eq!(parse_name(&quoted.join(" . "), true), Ok(parts));
+        }
+    }
+
+    #[test]
+    fn any_text_has_parts_or_is_invalid() {
+        let mut rng = fastrand::Rng::with_seed(2);
+        for _ in 0..2000 {
+            let text = random_text(&mut rng);
+            match parse_name(&text, rng.bool()) {
+                Ok(parts) => assert!(parts.iter().all(|part| !part.is_empty()), "{text}"),
+                Err(error) => assert_eq!(error.state(), SqlState::InvalidParameterValue),
+            }
+        }
+    }
+}

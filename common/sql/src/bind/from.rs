@@ -212,13 +212,25 @@ impl Binder<'_> {
     /// Returns the name of a relation without the database, unless a topic's name starts with that.
     fn resolve_name(&mut self, name: &ast::ObjectName) -> Result<String> {
         let text = relation_name(name);
-        if let [database, _, _] = syntax::fold_parts(name).as_slice()
-            && database == DATABASE
-            && self.relations.resolve(&text)?.is_none()
-        {
-            return Ok(relation_name(&ast::ObjectName(name.0[1..].to_vec())));
+        match syntax::fold_parts(name).as_slice() {
+            [database, _, _]
+                if database == DATABASE && self.relations.resolve(&text)?.is_none() =>
+            {
+                self.resolve_name(&ast::ObjectName(name.0[1..].to_vec()))
+            }
+            [schema, _] if schema == PUBLIC_SCHEMA && self.is_system_table(&text)? => {
+                let message = format!("relation \"{schema}.{text}\" does not exist");
+                let hint =
+                    "a topic with the name of a system table needs CREATE SOURCE with another name";
+                Err(Error::new(SqlState::UndefinedTable, message).with_hint(hint))
+            }
+            _ => Ok(text),
         }
-        Ok(text)
+    }
+
+    fn is_system_table(&mut self, name: &str) -> Result<bool> {
+        let declared = self.relations.resolve(name)?;
+        Ok(matches!(declared, Some(Declared::Topic(it)) if it.definition == Definition::System))
     }
 
     /// Reads a declared relation or a topic.

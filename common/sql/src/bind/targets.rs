@@ -187,7 +187,10 @@ impl Binder<'_> {
     pub(super) fn sort_target(&mut self, targets: &mut Targets, item: &ast::Expr) -> Result<usize> {
         let index = match self.output_reference(targets, item)? {
             Some(index) => index,
-            None => targets.find_or_add(expr::bind_value(self, item)?, syntax::location(item))?,
+            None => {
+                let value = expr::bind_value(self, expr::without_same_order(item))?;
+                targets.find_or_add(value, syntax::location(item))?
+            }
         };
         targets.resolve_unknown(index);
         Ok(index)

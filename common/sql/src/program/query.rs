@@ -1,5 +1,8 @@
 //! Plans and describes the queries of a session, which can have parameters.
 
+#[cfg(test)]
+mod tests;
+
 use std::cell::RefCell;
 
 use sql_expr::Context;

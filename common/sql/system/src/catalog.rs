@@ -5,7 +5,7 @@ use std::sync::Arc;
 use sql::Relation;
 use sql::relation::Definition;
 use sql_expr::Context;
-use sql_types::{Datum, Error, Result, Zone};
+use sql_types::{Datum, Error, Field, Result, Type, Zone};
 
 use crate::Server;
 use crate::snapshot::Snapshot;
@@ -23,13 +23,15 @@ impl SystemCatalog {
     }
 
     /// Returns the system table with a name such as `pg_class`, `pg_catalog.pg_class` or
-    /// `information_schema.tables`.
+    /// `information_schema.tables`. Its hidden column `tableoid` has its own OID.
     pub fn relation(name: &str) -> Option<Relation> {
         let table = Table::find(name)?;
+        let mut columns = table.fields();
+        columns.push(Field::new("tableoid", Type::Oid));
         Some(Relation {
             name: format!("{}.{}", table.schema, table.name),
-            columns: table.fields(),
-            hidden_columns: 0,
+            columns,
+            hidden_columns: 1,
             definition: Definition::System,
             location: None,
         })
@@ -44,7 +46,11 @@ impl SystemCatalog {
         let table = Table::find(&relation.name).ok_or_else(|| {
             Error::internal(format_args!("\"{}\" is not a system table", relation.name))
         })?;
-        (table.rows)(&self.snapshot)
+        let mut rows = (table.rows)(&self.snapshot)?;
+        for row in &mut rows {
+            row.push(Datum::oid(table.oid));
+        }
+        Ok(rows)
     }
 
     /// Returns a context in which expressions can read the session and this catalog.

@@ -14,6 +14,19 @@ use crate::syntax;
 /// The names of the only collation. `"C"` has the same order, but other rules for case.
 const COLLATIONS: [&str; 3] = ["default", "C.UTF-8", "C.utf8"];
 
+/// The collations that also order text by code point.
+const SAME_ORDER: [&str; 3] = ["C", "POSIX", "ucs_basic"];
+
+/// Removes a `COLLATE` that changes nothing for a value that is only sorted or compared.
+pub(crate) fn without_same_order(value: &ast::Expr) -> &ast::Expr {
+    if let ast::Expr::Collate { expr, collation } = syntax::unnested(value)
+        && syntax::fold_parts(collation).pop().is_some_and(|it| SAME_ORDER.contains(&it.as_str()))
+    {
+        return expr;
+    }
+    value
+}
+
 impl ExprBinder<'_> {
     pub(super) fn cast(&mut self, value: &ast::Expr, target: &ast::DataType) -> Result<Expr> {
         let (ty, modifier) = cast_target(target, self.context())?;

@@ -36,6 +36,7 @@ use sqlparser::ast;
 pub(crate) use self::access::expand_wildcard;
 pub(crate) use self::aggregate::{resolve_aggregate, sort_order};
 pub(crate) use self::call::{TableCall, bind_table_call, call};
+pub(crate) use self::cast::without_same_order;
 pub(crate) use self::coercion::{coerce, coerce_to_field, common_type, resolve_unknown, unify};
 pub(crate) use self::comparison::compare_rows;
 pub(crate) use self::context::{Context, Inference, Parameters};

@@ -6,6 +6,7 @@ use sql_expr::{Comparison, Expr, Param};
 use sql_types::{Error, Result, SqlState, Type};
 use sqlparser::ast;
 
+use super::cast::without_same_order;
 use super::coercion::{coerce_implicitly, is_implicit};
 use super::comparison::Operand;
 use super::overload::{Request, Resolved};
@@ -172,8 +173,8 @@ impl ExprBinder<'_> {
     ) -> Result<Expr> {
         let symbol = op.to_string();
         if comparison(&symbol).is_some() {
-            let left = self.operand(left)?;
-            let right = self.operand_against(&left, right)?;
+            let left = self.operand(without_same_order(left))?;
+            let right = self.operand_against(&left, without_same_order(right))?;
             return Operand::compare(&symbol, left, right, self.context());
         }
         let left = self.bind(left)?;

@@ -125,8 +125,8 @@ impl Request<'_> {
         }
     }
 
-    /// Returns whether untyped literals also fit an overload that PostgreSQL has for a type that we
-    /// lack, such as `json`. The call is ambiguous, so adding that type cannot change a statement.
+    /// Returns whether untyped literals also fit an overload that PostgreSQL has and we lack,
+    /// such as one for `json`. The call is ambiguous, so adding it cannot change a statement.
     fn fits_unsupported_type(self) -> bool {
         use Type::{Int2, Unknown};
         matches!(
@@ -213,12 +213,17 @@ impl Request<'_> {
             [operand] if self.is_operator => format!("operator {problem}: {name} {operand}"),
             _ => format!("function {name}({}) {problem}", args.join(", ")),
         };
-        Error::new(state, message).with_hint("add explicit type casts")
+        let is_json = self.args.contains(&Type::Json);
+        let hint = if is_json { "use jsonb instead of json" } else { "add explicit type casts" };
+        Error::new(state, message).with_hint(hint)
     }
 
     fn with_overloads(self, error: Error, overloads: &[&Function]) -> Error {
         const MAX_LISTED: usize = 6;
-        if self.is_operator || !(1..=MAX_LISTED).contains(&overloads.len()) {
+        if self.is_operator
+            || self.args.contains(&Type::Json)
+            || !(1..=MAX_LISTED).contains(&overloads.len())
+        {
             return error;
         }
         let signatures: Vec<_> = overloads.iter().map(ToString::to_string).collect();

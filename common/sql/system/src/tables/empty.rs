@@ -127,6 +127,13 @@ tables! {
         rngcanonical: regproc, rngsubdiff: regproc,
     }
 
+    pg_catalog.pg_replication_slots = 12257 {
+        slot_name: name, plugin: name, slot_type: text, datoid: oid, database: name,
+        temporary: bool, active: bool, active_pid: int4, xmin: oid, catalog_xmin: oid,
+        restart_lsn: text, confirmed_flush_lsn: text, wal_status: text, safe_wal_size: int8,
+        two_phase: bool,
+    }
+
     pg_catalog.pg_rewrite = 2618 {
         oid: oid, rulename: name, ev_class: oid, ev_type: char, ev_enabled: char, is_instead: bool,
         ev_qual: text, ev_action: text,

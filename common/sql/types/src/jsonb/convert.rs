@@ -11,6 +11,7 @@ impl Jsonb {
         match (value, ty) {
             (Datum::Null, _) => Ok(Self::null()),
             (Datum::Bool(value), _) => Ok(Self::boolean(*value)),
+            (_, Type::Oid) => scalar_text(value, zone).map(Self::string),
             (Datum::Int2(_) | Datum::Int4(_) | Datum::Int8(_), _) => {
                 Ok(Self::number(value.as_integer()?.into()))
             }

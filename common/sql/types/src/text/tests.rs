@@ -93,3 +93,23 @@ fn parses_what_it_writes() {
         }
     }
 }
+
+#[test]
+fn parses_types_of_the_system_catalog() {
+    check(
+        Type::Oid,
+        &[(" 7 ", "7"), ("-1", "4294967295"), ("4294967296", "22003"), ("x", "22P02")],
+    );
+    check(Type::InternalChar, &[("abc", "a"), ("", ""), ("é", "0A000")]);
+    check(Type::Json, &[("{\"b\":1, \"a\":2}", "{\"b\":1, \"a\":2}"), ("{", "22P02")]);
+    check(Type::Int2Vector, &[(" 1  -2", "1 -2"), ("", ""), ("1,2", "22P02"), ("40000", "22003")]);
+}
+
+#[test]
+fn limits_the_size_of_the_elements_of_an_array() {
+    // Each digit and its comma become a value of at least 24 bytes.
+    let element = format!("\"[{}]\"", ["0"; 100_000].join(","));
+    let text = format!("{{{}}}", vec![element; 30].join(","));
+    let error = parse(&text, &Type::Jsonb.array(), Zone::utc()).err();
+    assert_eq!(error.map(|error| error.state()), Some(SqlState::ProgramLimitExceeded));
+}

@@ -4,7 +4,7 @@ use std::iter;
 
 use sql_types::{Datum, ObjectKind, Result, Type};
 
-use super::{OID, flag, null};
+use super::{NAME, OID, flag, null};
 use crate::functions::{BOOL, INT4, TEXT};
 use crate::table::Category;
 use crate::{Args, Param, quote};
@@ -63,6 +63,10 @@ fn register_absent(category: &mut Category) {
         .add("pg_partition_ancestors", "Returns no rows, because no relation is a partition.")
         .set(&[relation()], relation(), |_| Ok(Box::new(iter::empty())))
         .columns(&[("relid", relation())]);
+    category
+        .add("pg_available_extensions", "Returns no rows, because there are no extensions.")
+        .set(&[], Param::Any, |_| Ok(Box::new(iter::empty())))
+        .columns(&[("name", NAME), ("default_version", TEXT), ("comment", TEXT)]);
 }
 
 fn constraint(args: Args<'_>) -> Result<Datum> {

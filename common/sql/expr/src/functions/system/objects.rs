@@ -3,16 +3,20 @@
 use sql_types::{Datum, Error, ObjectKind, Result, Type};
 
 use super::{NAME, OID, null};
+use crate::aggregate::AggregateKind;
 use crate::environment::object;
 use crate::functions::{BOOL, INT4, INT8, TEXT};
 use crate::table::Category;
-use crate::{Args, Param, ScalarFn, quote};
+use crate::{Args, Body, Param, ScalarFn, quote};
 
 pub(super) fn register(category: &mut Category) {
     register_names(category);
     register_visibility(category);
     register_comments(category);
     register_sizes(category);
+    for (name, kind) in [("min", AggregateKind::Min), ("max", AggregateKind::Max)] {
+        category.add(name, "Compares OIDs.").overload(&[OID], OID, Body::Aggregate(kind));
+    }
 }
 
 fn register_names(category: &mut Category) {
@@ -50,13 +54,28 @@ fn register_visibility(category: &mut Category) {
     for (name, body) in functions {
         category.add(name, "Returns whether a name needs no schema.").scalar(&[OID], BOOL, body);
     }
-    for name in ["pg_collation_is_visible", "pg_opclass_is_visible", "pg_operator_is_visible"] {
+    for name in [
+        "pg_collation_is_visible",
+        "pg_opclass_is_visible",
+        "pg_operator_is_visible",
+        "pg_opfamily_is_visible",
+        "pg_conversion_is_visible",
+        "pg_statistics_obj_is_visible",
+    ] {
         category.add(name, "Returns true, because all such objects are in `pg_catalog`.").scalar(
             &[OID],
             BOOL,
             |_| Ok(true.into()),
         );
     }
+    category
+        .add("pg_is_other_temp_schema", "Returns false, because no schema is temporary.")
+        .scalar(&[OID], BOOL, |_| Ok(false.into()));
+    category.add("pg_my_temp_schema", "Returns 0, because no schema is temporary.").scalar(
+        &[],
+        OID,
+        |_| Ok(Datum::oid(0)),
+    );
 }
 
 fn register_comments(category: &mut Category) {

@@ -44,7 +44,7 @@ pub(super) fn register(category: &mut Category) {
         ("has_schema_privilege", |args| on_object(args, ObjectKind::Schema, &SCHEMA)),
         ("has_function_privilege", |args| on_object(args, ObjectKind::Function, &FUNCTION)),
         ("has_type_privilege", |args| on_object(args, ObjectKind::Type, &TYPE)),
-        ("pg_has_role", |args| on_object(args, ObjectKind::Role, &ROLE)),
+        ("pg_has_role", on_role),
         ("has_database_privilege", on_database),
     ];
     for (name, body) in functions {
@@ -69,6 +69,14 @@ fn on_object(args: Args<'_>, kind: ObjectKind, privileges: &Privileges) -> Resul
     let [object, requested] = without_role(args)?;
     let exists = resolve(object, kind, args.environment()?)?.is_some();
     Ok(exists.then_some(privileges.include(requested)?).into())
+}
+
+fn on_role(args: Args<'_>) -> Result<Datum> {
+    match without_role(args)? {
+        // The user has none of PostgreSQL's predefined roles, such as `pg_read_all_stats`.
+        [Datum::Text(name), _] if name.starts_with("pg_") => Ok(false.into()),
+        _ => on_object(args, ObjectKind::Role, &ROLE),
+    }
 }
 
 fn on_database(args: Args<'_>) -> Result<Datum> {

@@ -44,6 +44,9 @@ pub(super) fn register(category: &mut Category) {
         .add("set_config", "Confirms the value of a setting. Only `SET` can change it.")
         .scalar(&[TEXT, TEXT, BOOL], TEXT, set_config);
     category
+        .add("pg_backend_pid", "Returns the ID of the process, which all its sessions share.")
+        .scalar(&[], INT4, |_| Ok(std::process::id().cast_signed().into()));
+    category
         .add("pg_is_in_recovery", "Returns false, because the server is not a standby.")
         .scalar(&[], BOOL, |_| Ok(false.into()));
     for name in ["getdatabaseencoding", "pg_client_encoding"] {
