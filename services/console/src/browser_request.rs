@@ -36,6 +36,7 @@ struct RequestView<'a> {
     cluster: Option<&'a str>,
     user: Option<&'a str>,
     has_logout: bool,
+    has_sql: bool,
     read_only: bool,
     csrf_token: &'a str,
 }
@@ -64,6 +65,10 @@ impl BrowserRequest {
     }
 
     pub(crate) fn render(&self, template: &str, view: Value) -> Result<Response> {
+        Ok(Html(self.render_html(template, view)?).into_response())
+    }
+
+    pub(crate) fn render_html(&self, template: &str, view: Value) -> Result<String> {
         let config = &self.shared.config;
         let request = Value::from(Serde(RequestView {
             path: self.uri.path(),
@@ -72,11 +77,12 @@ impl BrowserRequest {
             cluster: self.session.as_ref().map(|_| config.bootstrap.as_str()),
             user: self.session.as_ref().and_then(|session| session.user()),
             has_logout: self.shared.auth.has_logout(),
+            has_sql: crate::sql::is_enabled(config),
             read_only: config.read_only,
             csrf_token: self.csrf_token(),
         }));
         let variables = merge_maps([view, context! { request }]);
-        Ok(Html(self.shared.templates.render(template, variables)?).into_response())
+        self.shared.templates.render(template, variables)
     }
 
     pub(crate) fn render_error(&self, error: &Error) -> Response {

@@ -48,6 +48,9 @@ pub struct ConsoleConfig {
     pub resources: Resources,
     /// Compiler for the CEL filters of a record search.
     pub compile_filter: Option<CompileFilter>,
+    /// Engine for the queries of the SQL page. Without one, the console has no such page.
+    #[cfg(feature = "sql")]
+    pub sql: Option<sql_session::Engine>,
 }
 
 impl ConsoleConfig {
@@ -72,6 +75,8 @@ impl ConsoleConfig {
             apps: Vec::new(),
             resources: Resources::default(),
             compile_filter: None,
+            #[cfg(feature = "sql")]
+            sql: None,
         }
     }
 

@@ -125,6 +125,28 @@ impl Context {
     }
 }
 
+#[cfg(feature = "sql")]
+impl Context {
+    pub(crate) fn sql(&self) -> Option<&sql_session::Engine> {
+        self.browser.shared.config.sql.as_ref()
+    }
+
+    /// Returns the user's name, or `None` if the identity is shared.
+    pub(crate) fn user(&self) -> Option<&str> {
+        self.session.user()
+    }
+
+    /// Returns the token that must end any work that outlives its handler.
+    pub(crate) fn shutdown(&self) -> &tokio_util::sync::CancellationToken {
+        &self.browser.shared.shutdown
+    }
+
+    /// Renders HTML for a part of a response, like [`Self::render`].
+    pub(crate) fn render_fragment(&self, template: &str, view: &impl Serialize) -> Result<String> {
+        self.browser.render_html(template, Value::from(Serde(view)))
+    }
+}
+
 impl FromRequestParts<()> for Context {
     type Rejection = Error;
 

@@ -21,6 +21,8 @@ use crate::server::Shared;
 use crate::{Error, Params, Result, audit};
 
 pub(crate) const HEALTH_PATH: &str = "/healthz";
+/// The routes that use POST to carry a SQL query, and change nothing.
+pub(crate) const QUERY_PATHS: [&str; 3] = ["/sql/run", "/sql/export", "/sql/app"];
 
 const DEFAULT_HEADERS: [(&str, &str); 7] = [
     (
@@ -96,7 +98,7 @@ async fn authorize(
     if parts.method.is_safe() {
         return run(browser, parts, body, next).await;
     }
-    if is_login || parts.uri.path() == LOGOUT_PATH {
+    if is_login || parts.uri.path() == LOGOUT_PATH || QUERY_PATHS.contains(&parts.uri.path()) {
         return match check_csrf_token(browser, &parts) {
             Ok(()) => run(browser, parts, body, next).await,
             Err(error) => browser.render_error(&error),

@@ -12,13 +12,15 @@
 //! * Upstream requests use the credentials of the user's session, and only that session caches
 //!   their results.
 //! * Upstream addresses come from configuration, never from a request.
-//! * GET changes nothing. Other methods need the CSRF token and are rejected in read-only mode.
+//! * GET changes nothing. Other methods need the CSRF token. They are rejected in read-only mode,
+//!   except for SQL queries, which change nothing either.
 //! * A handler that made a change returns `Context::redirect_with_notice`, for the audit log.
 //! * Paths in handlers and templates omit the sub-path of the [`PublicUrl`].
 //! * Templates escape every value, and pages contain no inline script or style.
 //! * The console contacts the cluster only to serve a request.
 //! * A page trusts metadata only after `monitor` has probed each broker.
-//! * A record's secrets are masked before it is decoded, measured or searched.
+//! * A record's secrets are masked before it is decoded, measured, searched or queried.
+//! * The text of a SQL query is never logged, and never part of a request's URL.
 //! * With single sign-on, the brokers validate each user's token. The console has no identity, and
 //!   stores nothing for a login in progress.
 //! * Only a verified login adds or evicts a session.
@@ -45,6 +47,8 @@ mod resources;
 mod schemas;
 mod sender;
 mod server;
+#[cfg_attr(not(feature = "sql"), path = "no_sql.rs")]
+mod sql;
 mod topics;
 mod ui;
 mod upstream;
@@ -71,12 +75,13 @@ struct Section {
     files: &'static [File],
 }
 
-static SECTIONS: [Section; 12] = [
+static SECTIONS: [Section; 13] = [
     ui::SECTION,
     auth::SECTION,
     pipeline::SECTION,
     topics::SECTION,
     records::SECTION,
+    sql::SECTION,
     groups::SECTION,
     connectors::SECTION,
     apps::SECTION,

@@ -114,6 +114,30 @@ impl Upstream {
     }
 }
 
+#[cfg(feature = "sql")]
+impl Upstream {
+    /// Returns the configured URL, without any account in it.
+    pub(crate) fn url_without_account(&self) -> String {
+        self.origin() + self.base.path().trim_end_matches('/')
+    }
+
+    /// Returns a client of this registry for SQL queries, with the same credentials.
+    pub(crate) fn into_sql_registry(self) -> Result<sql_session::Registry> {
+        use base64::prelude::{BASE64_STANDARD, Engine as _};
+
+        let authorization = match &self.credentials {
+            Some(Credentials::Basic { user, password }) => {
+                Some(format!("Basic {}", BASE64_STANDARD.encode(format!("{user}:{password}"))))
+            }
+            Some(Credentials::Bearer { token }) => Some(format!("Bearer {token}")),
+            _ => None,
+        };
+        let url = self.base.as_str();
+        sql_session::Registry::with_authorization(url, self.http, authorization.as_deref())
+            .map_err(Error::unavailable)
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

@@ -3,6 +3,7 @@ use broker_testing::{TestBroker, routes};
 use reqwest::{Method, RequestBuilder, Response};
 use transport::Properties;
 
+use super::QUERY_PATHS;
 use crate::{Console, ConsoleConfig};
 
 /// A console, and a client that keeps the cookie and the CSRF token as a browser does.
@@ -55,12 +56,35 @@ async fn every_change_needs_the_token_and_a_writable_console() {
     let mut browser = Browser::new(config, &Properties::new()).await;
     let mut changes = routes::documented("Console");
     changes.retain(|route| route.method == "POST" && route.permission == "Delegated");
+    changes.retain(|route| !QUERY_PATHS.contains(&route.path.as_str()));
     assert!(!changes.is_empty());
     for reason in ["CSRF token", "read-only"] {
         for route in &changes {
             assert_forbidden(browser.post(&route.path, "").await, reason).await;
         }
         browser.open("/").await;
+    }
+}
+
+#[tokio::test]
+async fn a_query_needs_the_token_and_an_engine_but_no_writable_console() {
+    let broker = TestBroker::start(&[]).await;
+    let config = ConsoleConfig { read_only: true, ..ConsoleConfig::new(&broker.bootstrap()) };
+    let mut browser = Browser::new(config, &Properties::new()).await;
+    for path in QUERY_PATHS {
+        assert_forbidden(browser.post(path, "").await, "CSRF token").await;
+    }
+    browser.open("/").await;
+    let mut responses = vec![browser.request(Method::GET, "/sql").send().await.unwrap()];
+    for path in QUERY_PATHS {
+        responses.push(browser.post(path, "query=SELECT+1&name=one").await);
+    }
+    let reason = if cfg!(feature = "sql") { "without a SQL engine" } else { "--features sql" };
+    for response in responses {
+        assert_eq!(response.status(), 404, "{}", response.url());
+        let page = response.text().await.unwrap();
+        assert!(page.contains(reason), "{page}");
+        assert!(page.contains("Topics</a>") && !page.contains("SQL</a>"), "{page}");
     }
 }
 

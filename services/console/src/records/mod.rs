@@ -22,12 +22,17 @@ mod secrets;
 mod selection;
 #[cfg(test)]
 mod tests;
+#[cfg(feature = "sql")]
+mod value_mask;
 
 use axum::Router;
 use axum::body::Body;
 use axum::http::header::{CONTENT_DISPOSITION, CONTENT_TYPE};
 use axum::response::{IntoResponse, Response};
 use axum::routing::get;
+
+#[cfg(feature = "sql")]
+pub(crate) use value_mask::value_mask;
 
 use crate::{Section, files};
 

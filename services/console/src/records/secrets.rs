@@ -136,7 +136,7 @@ fn config_of(record: &Record) -> Option<serde_json::Result<Value>> {
     is_config(record.key.as_deref(), value).then(|| serde_json::from_slice(value))
 }
 
-fn is_config(key: Option<&[u8]>, value: &[u8]) -> bool {
+pub(super) fn is_config(key: Option<&[u8]>, value: &[u8]) -> bool {
     let contains = |text| String::from_utf8_lossy(value).contains(text);
     let has_class = || contains(CLASS) || contains("task.class");
     let starts_with_properties = value.starts_with(br#"{"properties":"#);

@@ -49,7 +49,7 @@ function ticksUpTo(max, size) {
 /** @param {number} seconds */
 const clock = (seconds) => new Date(seconds * 1000).toLocaleTimeString("en-GB");
 
-class Chart extends HTMLElement {
+export class Chart extends HTMLElement {
   static observedAttributes = ["data-chart"];
 
   /** @type {uPlot | undefined} */
@@ -75,7 +75,7 @@ class Chart extends HTMLElement {
    * Resolves a design token, since a canvas cannot use CSS variables.
    * @param {string} token
    */
-  #color(token, percent = 100) {
+  color(token, percent = 100) {
     this.style.color = `color-mix(in srgb, var(${token}) ${percent}%, transparent)`;
     return getComputedStyle(this).color;
   }
@@ -83,12 +83,22 @@ class Chart extends HTMLElement {
   #draw = () => {
     if (!this.isConnected) return;
     /** @type {Data} */
-    const { times, series, unit } = JSON.parse(this.dataset.chart ?? "");
+    const data = JSON.parse(this.dataset.chart ?? "");
+    const axis = { stroke: this.color("--muted"), font: `11px ${getComputedStyle(this).fontFamily}`, ticks: { show: false } };
+    this.#plot?.destroy();
+    this.#plot = new uPlot(this.options(data, axis), [data.times, ...data.series.map(([, values]) => values)], this);
+    this.#plot.root.dataset.drawn = "";
+  };
+
+  /**
+   * @param {Data} data
+   * @param {uPlot.Axis} axis The style of both axes.
+   * @returns {uPlot.Options}
+   */
+  options({ times, series, unit }, axis) {
     const peak = Math.max(0, ...series.flatMap(([, values]) => values.map((value) => value ?? 0))) || 1;
     const scale = multiple(unit, peak);
-    const axis = { stroke: this.#color("--muted"), font: `11px ${getComputedStyle(this).fontFamily}`, ticks: { show: false } };
-    /** @type {uPlot.Options} */
-    const options = {
+    return {
       width: this.clientWidth,
       height: HEIGHT,
       cursor: { y: false, drag: { x: false } },
@@ -102,7 +112,7 @@ class Chart extends HTMLElement {
           ...axis,
           ...(scale && { splits: ticksUpTo(peak * 1.1, scale[1]) }),
           size: 72,
-          grid: { stroke: this.#color("--border"), width: 1 },
+          grid: { stroke: this.color("--border"), width: 1 },
           values: (_, ticks) => ticks.map((tick) => format(tick, unit, scale)),
         },
       ],
@@ -111,17 +121,14 @@ class Chart extends HTMLElement {
         ...series.map(/** @returns {uPlot.Series} */ ([label, values], index) => ({
           label,
           width: 2,
-          stroke: this.#color(COLORS[index % COLORS.length]),
-          fill: this.#color(COLORS[index % COLORS.length], 10),
+          stroke: this.color(COLORS[index % COLORS.length]),
+          fill: this.color(COLORS[index % COLORS.length], 10),
           points: { show: times.length === 1 || values.includes(null) },
           value: (_, __, ___, hovered) => format(values.at(hovered ?? -1), unit),
         })),
       ],
     };
-    this.#plot?.destroy();
-    this.#plot = new uPlot(options, [times, ...series.map(([, values]) => values)], this);
-    this.#plot.root.dataset.drawn = "";
-  };
+  }
 }
 
 customElements.define("vl-chart", Chart);

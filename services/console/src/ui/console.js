@@ -35,10 +35,12 @@ function reload() {
  * Fetches a page for a script. Opens the login if the console's or a proxy's session has ended.
  * @param {string} url
  * @param {AbortSignal} [signal]
+ * @param {URLSearchParams} [form] Makes the request a POST.
  * @throws If the response is not a page of the console.
  */
-export async function fetchPage(url, signal) {
-  const response = await fetch(url, { signal, redirect: "manual", headers: { "HX-Request": "true" } });
+export async function fetchPage(url, signal, form) {
+  const headers = { "HX-Request": "true", ...(form && { "X-CSRF-Token": document.body.dataset.csrfToken }) };
+  const response = await fetch(url, { method: form ? "POST" : "GET", body: form, signal, redirect: "manual", headers });
   const isFromProxy = !response.headers.has(CONSOLE_HEADER);
   const isProxyLogin = isFromProxy && (response.type === "opaqueredirect" || PROXY_LOGIN_STATUSES.includes(response.status));
   if (isProxyLogin || response.headers.has("HX-Refresh")) reload();

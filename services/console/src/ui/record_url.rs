@@ -1,10 +1,12 @@
-//! Finds the record that an error of a connector or an app names.
+//! Finds the record that an error of a connector, an app or a query names.
 
 use crate::topics;
 
 /// Returns the address of the record's page. It is also a template filter.
 pub(crate) fn record_url(message: &str) -> Option<String> {
-    let (topic, partition, offset) = in_connect(message).or_else(|| in_streams(message))?;
+    let (topic, partition, offset) = in_connect(message)
+        .or_else(|| in_words(message, " of the topic `", '`'))
+        .or_else(|| in_words(message, " of topic \"", '"'))?;
     let partition = partition.parse::<u32>().ok()?;
     let offset = offset.parse::<u64>().ok()?;
     (!topic.is_empty()).then(|| format!("{}/records/{partition}/{offset}", topics::url(topic)))
@@ -17,10 +19,11 @@ fn in_connect(message: &str) -> Option<(&str, &str, &str)> {
     Some((topic, partition, offset))
 }
 
-fn in_streams(message: &str) -> Option<(&str, &str, &str)> {
-    let (before, after) = message.split_once(" of the topic `")?;
+/// Parses "offset 7 of partition 2", followed by the topic between `start` and `end`.
+fn in_words<'a>(message: &'a str, start: &str, end: char) -> Option<(&'a str, &'a str, &'a str)> {
+    let (before, after) = message.split_once(start)?;
     let (offset, partition) = before.rsplit_once("offset ")?.1.split_once(" of partition ")?;
-    Some((after.split_once('`')?.0, partition, offset))
+    Some((after.split_once(end)?.0, partition, offset))
 }
 
 #[cfg(test)]
@@ -28,10 +31,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn finds_the_record_in_both_formats() {
+    fn finds_the_record_in_each_format() {
         for message in [
             "VALUE_CONVERTER (record eu-1-2 at offset 7): invalid (JSON)",
             "the record at offset 7 of partition 2 of the topic `eu-1` fails in the step `in`",
+            "cannot decode the record at offset 7 of partition 2 of topic \"eu-1\": invalid JSON",
         ] {
             assert_eq!(record_url(message).unwrap(), "/topics/eu-1/records/2/7");
         }
