@@ -7,9 +7,10 @@ pub mod examples;
 pub mod protected;
 pub mod routes;
 mod sasl;
+pub mod tokens;
 mod watchdog;
 
-use std::net::SocketAddr;
+use std::net::{Ipv4Addr, SocketAddr};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -43,8 +44,18 @@ pub struct TestBroker {
 impl TestBroker {
     /// Starts a broker with `configs` in addition to the test defaults.
     pub async fn start(configs: &[(&str, &str)]) -> Self {
+        Self::launch(configs, None).await
+    }
+
+    /// Like [`Self::start`], and also serves the broker's metrics.
+    pub async fn start_with_admin_port(configs: &[(&str, &str)]) -> Self {
+        Self::launch(configs, Some((Ipv4Addr::LOCALHOST, 0).into())).await
+    }
+
+    async fn launch(configs: &[(&str, &str)], admin_listen: Option<SocketAddr>) -> Self {
         let data = TempDir::new().expect("create a temporary directory");
-        let local = BrokerConfig::local(data.path());
+        let mut local = BrokerConfig::local(data.path());
+        local.admin_listen = admin_listen;
         let mut config = QUICK.iter().chain(configs).fold(local, |all, (k, v)| all.with(k, v));
         let handle = Broker::start(config.clone()).await.expect("the broker starts");
         config.listen = handle.addr();
@@ -60,6 +71,11 @@ impl TestBroker {
     pub fn listener_addr(&self, name: &str) -> SocketAddr {
         let handle = self.handle.as_ref().expect("the broker runs");
         handle.listener_addr(name).expect("the broker has the listener")
+    }
+
+    /// Returns the address of `/metrics`, while it runs.
+    pub fn admin_addr(&self) -> SocketAddr {
+        self.handle.as_ref().and_then(BrokerHandle::admin_addr).expect("an admin port")
     }
 
     /// The value of `bootstrap.servers`.

@@ -9,8 +9,6 @@ mod oidc;
 mod pages;
 mod proxy;
 mod session;
-#[cfg(test)]
-mod test_tokens;
 
 use axum::Router;
 use axum::routing::{get, post};

@@ -2,11 +2,11 @@ use std::net::Ipv4Addr;
 
 use broker_testing::certificates::{Authority, properties};
 use broker_testing::protected::ProtectedBroker;
+use broker_testing::tokens::Signer;
 use security::sasl::scram::Hash;
 use serde_json::json;
 
 use super::*;
-use crate::auth::test_tokens::Signer;
 use crate::{Error, ProxyConfig};
 
 const ADDRESS: IpAddr = IpAddr::V4(Ipv4Addr::LOCALHOST);
@@ -110,7 +110,7 @@ fn single_sign_on_never_uses_a_shared_identity() {
 
 #[tokio::test]
 async fn a_proxy_session_needs_a_valid_token_of_its_user_on_each_request() {
-    let signer = Signer::new();
+    let signer = Signer::generate();
     let keys = tempfile::NamedTempFile::new().unwrap();
     std::fs::write(keys.path(), signer.key_set()).unwrap();
     let mut cluster = ProtectedBroker::start(&[
@@ -138,7 +138,7 @@ async fn a_proxy_session_needs_a_valid_token_of_its_user_on_each_request() {
     large["groups"] = vec!["a group with a long name"; 1500].into();
     request("", true, &[&signer.sign(&large)]).await.unwrap();
 
-    let forged = Signer::new().sign(&claims("ann"));
+    let forged = Signer::generate().sign(&claims("ann"));
     let expired = signer.sign(&json!({ "sub": "ann", "iat": 1, "exp": 2 }));
     for (is_trusted, tokens, cause) in [
         (false, vec![token.as_str()], "not from a trusted proxy"),

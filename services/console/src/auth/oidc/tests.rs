@@ -6,12 +6,12 @@ use std::time::Duration;
 use axum::http::{StatusCode, Uri};
 use axum::{Json, Router};
 use broker_testing::certificates::properties;
+use broker_testing::tokens::Signer;
 use futures_util::FutureExt as _;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 
 use super::*;
-use crate::auth::test_tokens::Signer;
 use crate::{Console, SingleSignOn};
 
 const DISCOVERY: &str = "/.well-known/openid-configuration";
@@ -74,7 +74,7 @@ impl Fixture {
         let mut config = OidcConfig::new(issuer.clone(), "console".to_owned());
         config.scopes = scopes.iter().map(ToString::to_string).collect();
         let party = relying_party(&config).unwrap();
-        let fixture = Self { issuer, signer: Signer::new(), script, party };
+        let fixture = Self { issuer, signer: Signer::generate(), script, party };
         fixture.respond(DISCOVERY, 200, metadata);
         fixture.publish_keys();
         fixture
@@ -176,7 +176,7 @@ async fn rejects_unsafe_metadata() {
 async fn accepts_a_new_key_once_it_is_published() {
     let mut fixture = Fixture::start().await;
     fixture.log_in(&[]).await.unwrap();
-    fixture.signer = Signer::new();
+    fixture.signer = Signer::generate();
     assert_fails(fixture.log_in(&[]).await, "signature");
     fixture.publish_keys();
     fixture.log_in(&[]).await.unwrap();
