@@ -8,7 +8,8 @@ use crate::packages::Tool;
 use crate::process::{command, run};
 use crate::workspace;
 
-pub(crate) const TOOL: Tool = Tool::manual("go", "franz-go, kafka-go and sarama; 1.27 or later");
+pub(crate) const TOOL: Tool =
+    Tool::manual("go", "franz-go, kafka-go, sarama and pgx; 1.27 or later");
 
 /// Builds the program that drives these clients, and returns its path. Go caches the build.
 pub(crate) fn install() -> Result<PathBuf> {

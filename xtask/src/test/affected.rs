@@ -62,7 +62,9 @@ fn subjects(stage: Stage) -> &'static [&'static str] {
             "common/security/",
             "connect/connectors/mirror/src/migrate/",
         ],
-        Stage::Connect => &["common/sql/", "connect/", "services/registry/", "streams/"],
+        Stage::Connect => {
+            &["common/sql/", "connect/", "services/registry/", "services/sql/", "streams/"]
+        }
         Stage::Connectors => {
             &["common/object-stores/", "connect/connectors/", "services/rest-proxy/"]
         }

@@ -31,7 +31,8 @@ pub(super) enum Stage {
     Faults,
     /// Kafka's Java clients and tools, librdkafka, and clients for Python, Go and Node.js
     Clients,
-    /// Connect, Streams, SQL and the schema registry, with real databases and Kafka's own classes
+    /// Connect, Streams, SQL and the schema registry, with real databases, their clients and Kafka's
+    /// own classes
     Connect,
     /// Connectors and the REST proxy against real servers, with faults
     Connectors,
@@ -127,7 +128,8 @@ impl Stage {
                 [faults::TOOLS, &[Tool::debian("kcat", "kcat", "reading results")]].concat()
             }
             Self::Clients => [peers::TOOLS, &[peers::go::TOOL, MICROMAMBA]].concat(),
-            Self::Connect | Self::Connectors => connectors::TOOLS.to_vec(),
+            Self::Connect => [connectors::TOOLS, &[peers::go::TOOL]].concat(),
+            Self::Connectors => connectors::TOOLS.to_vec(),
             Self::Smoke => cluster::tools(),
             Self::Kubernetes | Self::Archive | Self::Security | Self::Rollouts => {
                 kubernetes::tools()

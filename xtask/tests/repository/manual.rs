@@ -116,6 +116,7 @@ fn reference_lists_every_metric() -> Result<()> {
         ("vltava_connect_", "connect/connectors/mirror/src/source/partition/status.rs"),
         ("", "streams/src/runtime/metrics.rs"),
         ("vltava_canary_", "services/canary/src/metrics.rs"),
+        ("vltava_sql_", "services/sql/src/metrics.rs"),
         ("vltava_migrate_", "cli/src/commands/migrate/metrics.rs"),
         ("vltava_operator_", "operator/src/metrics.rs"),
         ("schema_registry_", "services/registry/src/rest/health.rs"),
