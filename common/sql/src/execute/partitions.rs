@@ -3,10 +3,11 @@
 use std::cmp::Ordering;
 use std::mem;
 
-use sql_expr::{SortKey, window};
+use sql_expr::SortKey;
+use sql_expr::window::{self, WindowCall};
 use sql_types::{Datum, Order, Result};
 
-use super::budget;
+use super::budget::{self, Reservation};
 use super::windows::{bound, shift};
 use super::{Executor, Row, Sink, compare_peers, compare_rows, concat};
 use crate::Plan;
@@ -30,13 +31,7 @@ impl Executor<'_> {
             let mut memory = self.budget.reservation();
             let mut results = Vec::new();
             for call in &over.calls {
-                let working_bytes = rows.len() * WINDOW_BYTES_PER_ROW;
-                memory.grow(working_bytes)?;
-                let values = window::compute(call, rows, &over.order, self.context)?;
-                memory.replace(working_bytes, budget::value_bytes(&values))?;
-                if rows.len() > MAX_RUN {
-                    self.sources.check_interrupt()?;
-                }
+                let values = self.window_results(call, rows, &over.order, &mut memory)?;
                 results.push(values.into_iter());
             }
             for row in rows {
@@ -47,6 +42,30 @@ impl Executor<'_> {
             }
             Ok(())
         })
+    }
+
+    fn window_results(
+        &self,
+        call: &WindowCall,
+        rows: &[&[Datum]],
+        order: &[SortKey],
+        memory: &mut Reservation<'_>,
+    ) -> Result<Vec<Datum>> {
+        let working_bytes = rows.len() * WINDOW_BYTES_PER_ROW;
+        memory.grow(working_bytes)?;
+        let mut is_metered = false;
+        let values = window::compute_metered(call, rows, order, self.context, &mut |bytes| {
+            is_metered = true;
+            memory.grow(bytes)?;
+            self.sources.check_interrupt()
+        })?;
+        // Rows with the same frame share a metered result, so its heap must not count for each.
+        let bytes = if is_metered { size_of_val(&*values) } else { budget::value_bytes(&values) };
+        memory.replace(working_bytes, bytes)?;
+        if rows.len() > MAX_RUN {
+            self.sources.check_interrupt()?;
+        }
+        Ok(values)
     }
 
     /// As in Flink, a row exactly `gap` microseconds after the previous one extends its session.

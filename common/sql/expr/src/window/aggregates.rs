@@ -12,7 +12,11 @@ use crate::aggregate::{Accumulator, AggregateCall, Strategy, compare_first};
 /// The limit of one call's results for a partition. Those of `array_agg` can grow quadratically.
 const MAX_RESULT_BYTES: usize = 4 * MAX_VALUE_BYTES;
 
-pub(super) fn compute(call: &AggregateCall, partition: &Partition<'_>) -> Result<Vec<Datum>> {
+pub(super) fn compute(
+    call: &AggregateCall,
+    partition: &Partition<'_>,
+    meter: &mut dyn FnMut(usize) -> Result<()>,
+) -> Result<Vec<Datum>> {
     let inputs = Inputs::new(call, partition)?;
     match call.strategy() {
         Strategy::Additive => {
@@ -34,7 +38,9 @@ pub(super) fn compute(call: &AggregateCall, partition: &Partition<'_>) -> Result
             let mut result_bytes = 0;
             for_each_frame(partition, &mut |frame| {
                 let result = inputs.collect(call, frame, partition.context)?;
-                result_bytes += result.heap_size();
+                let bytes = result.heap_size();
+                meter(bytes)?;
+                result_bytes += bytes;
                 if result_bytes > MAX_RESULT_BYTES {
                     return Err(too_large(call));
                 }

@@ -217,9 +217,21 @@ pub fn compute(
     order: &[SortKey],
     context: &Context,
 ) -> Result<Vec<Datum>> {
+    compute_metered(call, sorted_partition, order, context, &mut |_| Ok(()))
+}
+
+/// Does the same as [`compute`], but lets the caller limit aggregates such as `array_agg`, whose
+/// time and results can be quadratic. `meter` receives the heap size of each of their results.
+pub fn compute_metered(
+    call: &WindowCall,
+    sorted_partition: &[&[Datum]],
+    order: &[SortKey],
+    context: &Context,
+    meter: &mut dyn FnMut(usize) -> Result<()>,
+) -> Result<Vec<Datum>> {
     let partition = Partition::new(sorted_partition, order, &call.frame, context);
     match &call.function {
-        WindowFunction::Aggregate(call) => aggregates::compute(call, &partition),
+        WindowFunction::Aggregate(call) => aggregates::compute(call, &partition, meter),
         WindowFunction::Builtin { function, args } => match function.body {
             Body::Window(kind) => builtins::compute(kind, args, &partition),
             _ => Err(Error::internal(format_args!("{function} is not a window function"))),

@@ -91,6 +91,7 @@ fn holds_only_groups_top_rows_and_the_small_input_of_a_join() {
              FROM large) r WHERE rank = 1",
             "299945",
         ),
+        ("SELECT count(a) FROM (SELECT array_agg(n) OVER () a FROM large WHERE n < 300) w", "300"),
         ("SELECT count(*) FROM large JOIN small USING (digit)", "15000"),
         ("SELECT count(*) FROM small JOIN large USING (digit)", "15000"),
         ("SELECT count(*) FROM small FULL JOIN large USING (n)", "30000"),
@@ -111,6 +112,7 @@ fn names_the_memory_limit_that_an_operator_exceeds() {
         "SELECT array_agg(n) FROM large",
         "SELECT max(repeat('x', 300000) || n) FROM small GROUP BY digit",
         "SELECT sum(n) OVER (ORDER BY n) FROM large",
+        "SELECT array_agg(n) OVER (ORDER BY n) FROM large WHERE n < 1000",
         "SELECT count(*) FROM large a JOIN large b USING (n)",
         "WITH RECURSIVE r AS (SELECT 1 AS n UNION SELECT n + 1 FROM r) SELECT count(*) FROM r",
     ] {
