@@ -1,6 +1,7 @@
 //! SQL apps, from their specs to their topics.
 
 mod apps;
+mod relations;
 mod workers;
 
 use serde_json::{Value, json};

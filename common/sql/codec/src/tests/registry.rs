@@ -1,17 +1,19 @@
 use std::sync::Arc;
 
 use axum::extract::{Path, State};
-use axum::http::StatusCode;
+use axum::http::header::AUTHORIZATION;
+use axum::http::{HeaderMap, HeaderValue, StatusCode};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use sql::relation::{Definition, Envelope};
 use sql::{Catalog, Program, Relation};
+use sql_types::SqlState;
 use tokio::net::TcpListener;
 
 use super::{ALL_TYPES, ALL_VALUES, Input, NULL_VALUES, Reader, encoder, record, row, sink};
-use crate::{Encoded, Registry, RegistryCatalog, Requests, Schemas};
+use crate::{Encoded, Registry, RegistryCatalog, Requests, Schemas, with_record_columns};
 
 /// The subjects and the requests that registered them. An id is an index.
 type Versions = Arc<Mutex<Vec<(String, Value)>>>;
@@ -55,10 +57,14 @@ pub(super) async fn start(subjects: &[(&str, Value)]) -> Registry {
         .route("/subjects/{subject}/versions/latest", get(latest))
         .route("/schemas/ids/{id}", get(by_id))
         .with_state(versions);
+    Registry::new(&serve(router).await).unwrap()
+}
+
+async fn serve(router: Router) -> String {
     let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let url = format!("http://{}", listener.local_addr().unwrap());
     tokio::spawn(async move { axum::serve(listener, router).await });
-    Registry::new(&url).unwrap()
+    url
 }
 
 async fn relation(registry: &Registry, topic: &str) -> Arc<Relation> {
@@ -99,6 +105,52 @@ async fn updating_view_is_read_back_as_a_table() {
         }
         let Encoded { key, value } = encoder.encode(&row(&sink, ALL_VALUES), true).unwrap();
         assert!(read(&mut reader, &record(key, value)).await.starts_with("-1|NULL"), "{format}");
+    }
+}
+
+#[tokio::test]
+async fn relation_of_a_sink_reads_null_keys_and_record_columns() {
+    for format in ["avro", "protobuf", "json_schema"] {
+        let schemas = Schemas::Registry(start(&[]).await);
+        let sink = sink("k int, n int", &format!("WITH (format = '{format}')"), &[0]);
+        let mut encoder = encoder(&sink, &schemas).unwrap();
+        let Requests { key, value } = encoder.requests();
+        for request in [key.unwrap(), value.unwrap()] {
+            request.register().unwrap().await.unwrap();
+        }
+        let relation = Arc::new(with_record_columns(sink.relation(&schemas)));
+        let mut reader = Reader::of(relation, &schemas).unwrap();
+        for (values, is_delete, expected) in [
+            ("1|2", false, r#"+1|2|{"k": 1}|{"k": 1, "n": 2}|"#),
+            ("NULL|2", false, "+NULL|2|"),
+            ("NULL|2", true, "-NULL|NULL|"),
+        ] {
+            let Encoded { key, value } = encoder.encode(&row(&sink, values), is_delete).unwrap();
+            let found = read(&mut reader, &record(key, value)).await;
+            assert!(found.starts_with(expected), "{format}: {found}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn lookup_sends_the_users_authorization_and_classifies_errors() {
+    let respond = async |headers: HeaderMap| {
+        let status = match headers.get(AUTHORIZATION).map(HeaderValue::as_bytes) {
+            Some(b"Bearer ann") => StatusCode::NOT_FOUND,
+            Some(b"Bearer bob") => StatusCode::FORBIDDEN,
+            _ => StatusCode::SERVICE_UNAVAILABLE,
+        };
+        (status, Json(json!({"error_code": status.as_u16() * 100 + 1, "message": "no"})))
+    };
+    let url = serve(Router::new().fallback(respond)).await;
+    for (authorization, expected) in [
+        (Some("Bearer ann"), Ok(None)),
+        (Some("Bearer bob"), Err(SqlState::InsufficientPrivilege)),
+        (None, Err(SqlState::ConnectionFailure)),
+    ] {
+        let http = transport::http::plain().build().unwrap();
+        let registry = Registry::with_authorization(&url, http, authorization).unwrap();
+        assert_eq!(registry.relation("t").await.map_err(|error| error.state()), expected);
     }
 }
 
