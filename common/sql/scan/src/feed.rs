@@ -143,6 +143,11 @@ impl Feed {
         Ok(())
     }
 
+    /// Returns whether all records up to the last stable offset of the latest fetch were returned.
+    pub(crate) fn is_drained(&self, index: i32) -> bool {
+        self.consumer.current_lag(&self.topic.partition(index)).is_none_or(|lag| lag == 0)
+    }
+
     fn has_position(&self, index: i32) -> bool {
         !self.remaining.contains_key(&index)
             || self.consumer.position(&self.topic.partition(index)).is_some()

@@ -16,6 +16,8 @@
 //!
 //! - A scan returns all committed records up to its snapshot, or fails. It creates no topic.
 //! - A query has one snapshot of each topic, however often it scans it.
+//! - Compaction never hides a row. If it may have removed one in favour of a record after the
+//!   snapshot, the first scan of a table extends the snapshot to that record, and a later one fails.
 //! - A predicate is pushed down only if that cannot change the result. Timestamps need not ascend
 //!   within a partition, unless the user sets [`Options::max_disorder`].
 //! - The memory of a scan is constant, except for the rows of a table, which its budget limits.
@@ -24,8 +26,8 @@
 //!
 //! - The partitions of a topic have no common point in time, so a snapshot can have a committed
 //!   transaction's records in one partition and not yet in another.
-//! - Compaction can remove a row that is replaced during the scan, before the scan reaches it. The
-//!   topic's `min.compaction.lag.ms` prevents that for scans that take less time.
+//! - If a query reads a topic by key or as a source before it scans it as a table, that scan can
+//!   extend the snapshot, and so see later records.
 
 #![doc(hidden)]
 

@@ -1,5 +1,6 @@
 //! The scans of one query.
 
+use std::cell::Cell;
 use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
@@ -25,6 +26,8 @@ use crate::{KeyIndexes, Progress};
 
 /// An estimate is optional, so it does not wait for an unavailable partition.
 const ESTIMATE_TIMEOUT: Duration = Duration::from_secs(1);
+/// A table may take this much longer to catch up with its topic than to read its snapshot.
+const CATCH_UP_GRACE: Duration = Duration::from_secs(60);
 
 /// The settings of one query.
 #[derive(Clone, Debug, Default)]
@@ -269,9 +272,51 @@ impl Scans {
             key: Vec::new(),
         };
         let bounds = Bounds::default();
-        let (snapshot, extent) = self.select(scan, &bounds)?;
-        self.read(&snapshot, extent, &bounds, |record| table.apply(record, &mut |_| Ok(())))?;
+        let (mut snapshot, extent) = self.select(scan, &bounds)?;
+        let offsets = count_offsets(&extent);
+        let records = Cell::new(0);
+        let mut apply = |record: &Record<'_>| {
+            records.update(|count| count + 1);
+            table.apply(record, &mut |_| Ok(()))
+        };
+        let started_at = Instant::now();
+        self.read(&snapshot, extent, &bounds, &mut apply)?;
+
+        // Compaction may have removed a row in favour of a record after the snapshot. That is ruled
+        // out if no offset lacks a record, or if an earlier scan found as many records.
+        let is_complete = records.get() == snapshot.table_records.unwrap_or(offsets);
+        if !is_complete && self.interrupt.wait(snapshot.is_superseded())? {
+            if snapshot.table_records.is_some() {
+                return Err(snapshot.topic.changed("it was compacted between two scans"));
+            }
+            snapshot = self.catch_up(snapshot, started_at.elapsed() + CATCH_UP_GRACE, apply)?;
+        }
+        snapshot.table_records = Some(records.get());
+        self.snapshots.lock().insert(snapshot.topic.name.to_string(), Arc::new(snapshot.clone()));
         Ok((snapshot, table))
+    }
+
+    /// Passes the records after `snapshot` to `visit` until there are no more, and returns the
+    /// snapshot that includes them.
+    fn catch_up(
+        &self,
+        snapshot: Snapshot,
+        limit: Duration,
+        mut visit: impl FnMut(&Record<'_>) -> Result<()>,
+    ) -> Result<Snapshot> {
+        let started_at = Instant::now();
+        let topic = snapshot.topic.clone();
+        let mut tail =
+            self.interrupt.wait(async { Tail::start(snapshot, Bounds::default(), false) })?;
+        while tail.caught_up_at().is_none() {
+            if started_at.elapsed() > limit {
+                return Err(topic.changed("it grew faster than it could be read"));
+            }
+            for polled in self.interrupt.wait(tail.next())? {
+                for_each_record(&polled, &self.options.progress, &mut visit)?;
+            }
+        }
+        Ok(tail.snapshot())
     }
 
     /// Returns the rows with these keys, or `None` if only a scan can give the exact result.

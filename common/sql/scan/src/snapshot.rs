@@ -21,13 +21,20 @@ pub(crate) struct Snapshot {
     pub topic: Topic,
     pub partition_count: i32,
     pub extent: Extent,
+    /// The number of records that the query's first scan of a table found.
+    pub table_records: Option<u64>,
 }
 
 impl Snapshot {
     pub(crate) async fn open(client: &Client, name: &str) -> Result<Self> {
         let (topic, partitions) = Topic::open(client, name).await?;
         topic.refresh().await?;
-        Ok(Self { topic, partition_count: partitions.count, extent: Extent::new() })
+        Ok(Self {
+            topic,
+            partition_count: partitions.count,
+            extent: Extent::new(),
+            table_records: None,
+        })
     }
 
     /// Returns the offsets that can have records within `bounds`. An empty range is at the end of
@@ -57,6 +64,12 @@ impl Snapshot {
         let range = |((index, start), end): ((i32, i64), i64)| (index, start..end.max(start));
         self.extent.extend(starts.into_iter().zip(ends.into_values()).map(range));
         Ok(())
+    }
+
+    /// Returns whether a partition now has stable records after its end.
+    pub(crate) async fn is_superseded(&self) -> Result<bool> {
+        let ends = self.topic.ends(&Vec::from_iter(self.extent.keys().copied())).await?;
+        Ok(ends.values().zip(self.extent.values()).any(|(end, range)| *end > range.end))
     }
 
     pub(crate) fn has_same_offsets(&self, other: &Self) -> bool {

@@ -24,7 +24,7 @@ pub(crate) struct Tail {
     /// Whether the deletion of records that have been returned is an error.
     needs_history: bool,
     next_check: Instant,
-    /// The leaders' last stable offsets at some time, until the feed reaches them.
+    /// A time, and those last stable offsets of that time that the feed has yet to reach.
     target: Option<(Instant, Offsets)>,
     caught_up_at: Option<Instant>,
 }
@@ -53,17 +53,26 @@ impl Tail {
             timeout = POSITION_INTERVAL;
         }
         let polled = self.feed.poll(timeout).await?;
-        let positions = self.feed.remaining();
-        let is_reached = |(index, end): (&i32, &i64)| {
-            positions.get(index).is_some_and(|range| range.start >= *end)
-        };
-        if let Some((time, _)) = self.target.take_if(|(_, ends)| ends.iter().all(is_reached)) {
-            self.caught_up_at = Some(time);
+        if let Some((time, ends)) = &mut self.target {
+            self.feed.update_positions()?;
+            ends.retain(|index, end| {
+                let is_reached =
+                    self.feed.remaining().get(index).is_some_and(|it| it.start >= *end);
+                !(is_reached && self.feed.is_drained(*index))
+            });
+            if ends.is_empty() {
+                self.caught_up_at = Some(*time);
+                self.target = None;
+            }
         }
         Ok(polled)
     }
 
-    /// Returns a time such that all records that were readable then have been returned.
+    /// Returns a time such that all records that were readable then have been returned, or else
+    /// the later records with their keys.
+    ///
+    /// Compaction can remove a record before it is fetched, but only in favour of a later stable
+    /// one. So a partition counts only once a fetch has reached its own last stable offset.
     pub(crate) fn caught_up_at(&self) -> Option<Instant> {
         self.caught_up_at
     }
@@ -92,7 +101,6 @@ impl Tail {
                 return Err(topic.changed("its oldest records were deleted"));
             }
         }
-        self.feed.update_positions()?;
         // Under load, the feed would never reach a target that keeps moving.
         self.target.get_or_insert((started_at, ends));
         self.next_check = Instant::now() + CHECK_INTERVAL;

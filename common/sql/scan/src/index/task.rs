@@ -103,16 +103,16 @@ async fn maintain(
             (changes, keys) = decoded?;
         }
         let confirmed = tail.caught_up_at().map(|time| (Arc::new(tail.snapshot()), time));
-        let mut bytes = 0;
+        let mut reserved = Ok(());
         state.send_modify(|state| {
             for KeyChange { key, stamp, record } in changes {
                 state.table.apply(&key, stamp, record);
             }
             state.confirmed = confirmed;
             state.skipped = keys.progress.first_skipped().map(|it| (keys.progress.skipped(), it));
-            bytes = state.table.memory_bytes();
+            reserved = reservation.resize(state.table.memory_bytes());
         });
-        reservation.resize(bytes)?;
+        reserved?;
     }
 }
 

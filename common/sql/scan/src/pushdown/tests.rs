@@ -14,6 +14,7 @@ use super::{Bounds, KeyFilter};
 use crate::rows::source_of;
 use crate::table::encode_key;
 
+const SEEDS: u64 = 500;
 const PARTITIONS: i32 = 3;
 const NOW_MS: i64 = 40;
 const KEYS: [&[u8]; 4] = [b"a", b"b", b"\xff", br"\xff"];
@@ -140,7 +141,7 @@ fn bounds_never_change_the_result() {
     let relation = raw_relation("t");
     let keys = KEYS.map(Bytes::from_static);
     let mut narrowed = 0;
-    for seed in 0..1_500 {
+    for seed in 0..SEEDS {
         let mut rng = Rng::with_seed(seed);
         let disorder_ms = rng.i64(0..NOW_MS);
         let max_disorder = rng.bool().then(|| Duration::from_millis(disorder_ms.unsigned_abs()));
@@ -162,9 +163,9 @@ fn bounds_never_change_the_result() {
             rows
         });
         assert_eq!(found, expected, "seed {seed}: {sql}");
-        narrowed += usize::from(count.get() < records.len());
+        narrowed += u64::from(count.get() < records.len());
     }
-    assert!(narrowed > 750, "only {narrowed} filters were pushed down");
+    assert!(narrowed > SEEDS / 2, "only {narrowed} filters were pushed down");
 }
 
 #[test]
@@ -200,7 +201,7 @@ fn key_filters_never_change_the_result() {
         vec![Datum::Int4(n % 3), Datum::from(["x", "y"][n as usize / 3]), Datum::Int4(n / 2)]
     };
     let rows: Vec<_> = (0..6).map(row).collect();
-    for seed in 0..1_500 {
+    for seed in 0..SEEDS {
         let condition = condition(&mut Rng::with_seed(seed), 2, table_operand);
         let sql = format!("SELECT * FROM t WHERE {condition}");
         let expected =

@@ -1,5 +1,7 @@
 //! Scans of tables.
 
+use std::sync::{Arc, Once};
+
 use client::NewTopic;
 use sql_scan::Options;
 
@@ -60,15 +62,41 @@ fn change_event_can_move_a_row_and_truncate_is_never_skipped() {
 }
 
 #[test]
-fn scan_ends_at_an_offset_that_compaction_has_removed() {
-    let cluster = Cluster::with_configs(&[("log.cleaner.backoff.ms", "50")]);
+fn compaction_during_a_scan_hides_no_row() {
+    let cluster = Arc::new(Cluster::with_configs(&[("log.cleaner.backoff.ms", "50")]));
     let topic = NewTopic::new("t").with_partitions(1).with_config("cleanup.policy", "compact");
     cluster
         .create(topic.with_config("segment.ms", "1").with_config("min.cleanable.dirty.ratio", "0"));
-    cluster.write([item(0, 1, Some(1)), item(0, 2, Some(2))]);
-    eventually("compaction", || {
-        cluster.write([item(0, 2, Some(3))]);
-        cluster.query("SELECT _offset FROM t WHERE _offset <= 1").unwrap() == "0"
-    });
-    assert_eq!(cluster.query("SELECT * FROM items").unwrap(), "1|1 2|3");
+    // The rows exceed the consumer's buffer.
+    let value = format!(r#"{{"n":0,"padding":"{}"}}"#, "x".repeat(100_000));
+    cluster.write((0..100).map(|id| text(&value).with_key(id.to_string())));
+
+    let compacted = Once::new();
+    let writer = Arc::clone(&cluster);
+    let compact_at_first_record = move |_: Option<&[u8]>, _: &[u8]| {
+        compacted.call_once(|| {
+            writer.write((1..100).map(|id| item(0, id, Some(1))));
+            // This scan ends at an offset that compaction removes.
+            eventually("compaction", || {
+                writer.write([item(0, 1, Some(1))]);
+                writer.query("SELECT count(*) FROM t WHERE _offset BETWEEN 98 AND 99").unwrap()
+                    == "0"
+            });
+        });
+        None
+    };
+    let reader = cluster.reader.clone().with_mask(Arc::new(compact_at_first_record));
+    let scans = reader.scans(Options::default());
+    assert_eq!(query(&scans, "SELECT count(*), sum(n) FROM items").unwrap(), "100|99");
+}
+
+#[test]
+fn later_scan_of_a_transactional_table_keeps_the_snapshot() {
+    let cluster = Cluster::start(1);
+    cluster.runtime.block_on(cluster.begin("a", item(0, 1, Some(1))).commit_transaction()).unwrap();
+    cluster.await_result("TABLE items", "1|1");
+    let scans = cluster.reader.scans(Options::default());
+    assert_eq!(query(&scans, "TABLE items").unwrap(), "1|1");
+    cluster.write([item(0, 1, Some(2))]);
+    assert_eq!(query(&scans, "TABLE items").unwrap(), "1|1");
 }
