@@ -10,7 +10,7 @@ use sql::execute::Limits;
 use sql_scan::Options;
 use sql_types::SqlState;
 
-use crate::support::{Cluster, at, event, eventually, item, query, stream, text};
+use crate::support::{Cluster, FLUSH, at, event, eventually, item, query, stream, text};
 
 /// Retention keeps the records that tests write with old timestamps.
 fn unlimited(partitions: i32) -> NewTopic {
@@ -137,6 +137,7 @@ fn reads_across_the_tier_boundary() {
     const EARLIEST_LOCAL: i64 = -4;
     let archive = tempfile::tempdir().unwrap();
     let cluster = Cluster::with_configs(&[
+        FLUSH,
         ("archive.url", archive.path().to_str().unwrap()),
         ("archive.interval.ms", "200"),
         ("log.retention.check.interval.ms", "100"),

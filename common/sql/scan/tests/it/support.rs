@@ -18,6 +18,8 @@ use sql_types::{Datum, Result, Zone, text};
 use tokio::runtime::Runtime;
 
 const TIMEOUT: Duration = Duration::from_secs(120);
+/// The broker compacts and archives only flushed records.
+pub(crate) const FLUSH: (&str, &str) = ("log.flush.before.ack", "true");
 pub(crate) const INDEX_BYTES: usize = 1 << 20;
 
 /// These relations read the topic `t`. Any other name is a topic without a schema.

@@ -5,7 +5,7 @@ use std::sync::{Arc, Once};
 use client::NewTopic;
 use sql_scan::Options;
 
-use crate::support::{Cluster, at, eventually, item, query, text};
+use crate::support::{Cluster, FLUSH, at, eventually, item, query, text};
 
 #[test]
 fn table_has_the_last_row_of_each_key() {
@@ -63,7 +63,7 @@ fn change_event_can_move_a_row_and_truncate_is_never_skipped() {
 
 #[test]
 fn compaction_during_a_scan_hides_no_row() {
-    let cluster = Arc::new(Cluster::with_configs(&[("log.cleaner.backoff.ms", "50")]));
+    let cluster = Arc::new(Cluster::with_configs(&[FLUSH, ("log.cleaner.backoff.ms", "50")]));
     let topic = NewTopic::new("t").with_partitions(1).with_config("cleanup.policy", "compact");
     cluster
         .create(topic.with_config("segment.ms", "1").with_config("min.cleanable.dirty.ratio", "0"));
