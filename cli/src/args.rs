@@ -8,7 +8,7 @@ use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 use crate::commands::{
     app, backup, broker, canary, completions, connect, connect_distributed, connect_standalone,
     console, consume, convert, dismiss, file, group, http, init, kubectl, man, operator, plan,
-    produce, registry, repair, rest, streams, topic, up, verify,
+    produce, registry, repair, rest, sql_endpoint, streams, topic, up, verify,
 };
 
 const VERSION: &str = concat!(
@@ -88,6 +88,7 @@ pub(crate) enum Command {
     ConnectJava(Box<crate::commands::connect_java::ConnectJavaArgs>),
     Registry(registry::RegistryArgs),
     Rest(rest::RestArgs),
+    SqlEndpoint(Box<sql_endpoint::SqlEndpointArgs>),
     Canary(canary::CanaryArgs),
     Streams(streams::StreamsArgs),
     Operator(operator::OperatorArgs),
@@ -115,6 +116,7 @@ impl Command {
             | Self::Console(_)
             | Self::Registry(_)
             | Self::Rest(_)
+            | Self::SqlEndpoint(_)
             | Self::Streams(_)
             | Self::Operator(_) => "info",
             Self::Up(_) | Self::Verify(_) | Self::Migrate(_) => "warn",

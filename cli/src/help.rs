@@ -18,6 +18,7 @@ const GROUPS: [(&str, &[&str]); 5] = [
             "streams",
             "registry",
             "rest",
+            "sql-endpoint",
             "canary",
             "operator",
         ],

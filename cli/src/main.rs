@@ -28,6 +28,9 @@ mod plugins;
 mod properties;
 mod rack;
 mod record_filter;
+#[cfg(feature = "sql")]
+mod sql_definitions;
+mod sql_limits;
 #[cfg(feature = "jdbc")]
 mod sql_lookup;
 #[cfg(feature = "sql")]

@@ -6,8 +6,9 @@ use std::time::Duration;
 
 use sql::Catalog as _;
 use sql::program::TopicUsage;
+use streams::app::spec::AppSpec;
 use streams::app::{Environment, SqlCompiler};
-use streams_sql::{Registry, RegistryCatalog, Sql};
+use streams_sql::{AppRelations, Registry, RegistryCatalog, Sql};
 
 use super::{LoadError, Topics};
 
@@ -16,11 +17,14 @@ const LOAD_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// A compiler that knows the registered schemas of some topics. The default knows none.
 #[derive(Clone)]
-pub(crate) struct Schemas(Arc<dyn SqlCompiler + Send + Sync>);
+pub(crate) struct Schemas {
+    catalog: RegistryCatalog,
+    compiler: Arc<dyn SqlCompiler + Send + Sync>,
+}
 
 impl Default for Schemas {
     fn default() -> Self {
-        Self(Arc::new(Sql))
+        Self { catalog: RegistryCatalog::default(), compiler: Arc::new(Sql) }
     }
 }
 
@@ -29,7 +33,14 @@ impl Schemas {
     pub(crate) async fn load(urls: &str, topics: &BTreeSet<String>) -> Result<Self, LoadError> {
         let registry =
             Registry::new(urls).map_err(|error| LoadError::Rejected(error.to_string()))?;
-        let load = RegistryCatalog::load(&registry, |catalog: &RegistryCatalog| {
+        Self::load_from(&registry, topics).await
+    }
+
+    pub(crate) async fn load_from(
+        registry: &Registry,
+        topics: &BTreeSet<String>,
+    ) -> Result<Self, LoadError> {
+        let load = RegistryCatalog::load(registry, |catalog: &RegistryCatalog| {
             for topic in topics {
                 // The lookup requests the schema. The compiler reports one that it cannot use.
                 let _ = catalog.topic(topic);
@@ -45,12 +56,20 @@ impl Schemas {
         };
         match topics.iter().find(|topic| matches!(catalog.topic(topic), Ok(None))) {
             Some(topic) => Err(LoadError::Unregistered(topic.clone())),
-            None => Ok(Self(Arc::new(Sql::with_catalog(catalog)))),
+            None => Ok(Self { compiler: Arc::new(Sql::with_catalog(catalog.clone())), catalog }),
         }
     }
 
     pub(crate) fn add_compiler<'a>(&'a self, environment: Environment<'a>) -> Environment<'a> {
-        environment.with_sql(&*self.0)
+        environment.with_sql(&*self.compiler)
+    }
+
+    /// Returns the relations with which queries read the topics of an app.
+    pub(crate) fn relations(&self, spec: &AppSpec) -> anyhow::Result<AppRelations> {
+        streams_sql::relations(spec, &self.catalog).map_err(|diagnostics| {
+            let messages = Vec::from_iter(diagnostics.iter().map(ToString::to_string));
+            anyhow::Error::msg(messages.join("; "))
+        })
     }
 }
 

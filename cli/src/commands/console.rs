@@ -14,6 +14,7 @@ use vltava_console::{
 
 use super::cluster::ClusterArgs;
 use crate::properties::parse_pair;
+use crate::sql_limits::LimitArgs;
 use crate::up::files::Files;
 use crate::up::web_console::{configured_token, manifests};
 
@@ -29,7 +30,9 @@ Examples:
       --public-url https://ops.example.com/kafka \\
       --oidc-issuer https://login.example.com --oidc-client-id vltava-console
 
-If --command-config selects PLAIN, SCRAM or OAUTHBEARER, each user logs in with their own Kafka credentials. Otherwise the console listens only on loopback, unless VLTAVA_CONSOLE_TOKEN has an access token for users to enter.";
+If --command-config selects PLAIN, SCRAM or OAUTHBEARER, each user logs in with their own Kafka credentials. Otherwise the console listens only on loopback, unless VLTAVA_CONSOLE_TOKEN has an access token for users to enter.
+
+By default, the SQL page runs 4 queries concurrently, 2 of them for one user. Each may use 64Mi and 300 seconds, and return 1Gi. The indexes share 32Mi.";
 
 /// Run the web console for a Kafka cluster
 #[derive(Debug, Args)]
@@ -70,11 +73,13 @@ pub(crate) struct ConsoleArgs {
     #[arg(long, value_name = "NAME=URL", value_parser = parse_named_url)]
     app: Vec<(String, Url)>,
     /// Manifests of managed resources. The console shows changes to them as YAML instead of
-    /// applying them
+    /// applying them, and takes the columns of views from their SQL
     #[arg(long, value_name = "DIR")]
     resources: Option<PathBuf>,
     #[command(flatten)]
     single_sign_on: SingleSignOnArgs,
+    #[command(flatten)]
+    limits: LimitArgs,
 }
 
 #[derive(Debug, Args)]
@@ -143,6 +148,8 @@ pub(crate) async fn run(args: ConsoleArgs) -> anyhow::Result<ExitCode> {
     config.registry = args.registry;
     config.apps = args.app;
     config.compile_filter = Some(crate::record_filter::compile);
+    #[cfg(feature = "sql")]
+    enable_sql(&mut config, &args.limits, args.resources.clone())?;
 
     let resources = config.resources.clone();
     let mut files = Files::new(Vec::from_iter(args.resources));
@@ -156,6 +163,32 @@ pub(crate) async fn run(args: ConsoleArgs) -> anyhow::Result<ExitCode> {
     }
     console.shutdown().await;
     Ok(ExitCode::SUCCESS)
+}
+
+/// Gives the console an engine, and keeps its definitions current until the process exits.
+#[cfg(feature = "sql")]
+fn enable_sql(
+    config: &mut ConsoleConfig,
+    flags: &LimitArgs,
+    resources: Option<PathBuf>,
+) -> anyhow::Result<()> {
+    use sql_session::{Engine, Limits, Registry};
+
+    // These fit into the default memory limit of a Cluster's console, next to its other pages.
+    let defaults = Limits {
+        memory_bytes: 64 << 20,
+        queries: 4,
+        queries_per_user: 2,
+        index_memory_bytes: 32 << 20,
+        ..Limits::default()
+    };
+    let registry = config.registry.as_ref().map(|url| Registry::new(url.as_str()));
+    let registry = registry.transpose().context("--registry")?;
+    let loader = crate::sql_definitions::Loader::new(Vec::from_iter(resources), registry);
+    let engine = Engine::new(flags.apply_to(defaults), loader.definitions());
+    config.sql = Some(engine.context("cannot start the SQL engine")?);
+    tokio::spawn(loader.follow());
+    Ok(())
 }
 
 fn reload(files: &mut Files, resources: &Resources) -> anyhow::Result<()> {

@@ -28,6 +28,7 @@ pub(crate) mod produce;
 pub(crate) mod registry;
 pub(crate) mod repair;
 pub(crate) mod rest;
+pub(crate) mod sql_endpoint;
 pub(crate) mod streams;
 pub(crate) mod topic;
 pub(crate) mod up;
@@ -66,6 +67,7 @@ pub(crate) async fn run(command: Command, terminal: &Terminal) -> anyhow::Result
         Command::ConnectJava(args) => connect_java::run(*args).await,
         Command::Registry(args) => registry::run(args).await,
         Command::Rest(args) => rest::run(args).await,
+        Command::SqlEndpoint(args) => sql_endpoint::run(*args).await,
         Command::Canary(args) => canary::run(args).await,
         Command::Streams(args) => streams::run(args).await,
         Command::Operator(args) => operator::run(args).await,
