@@ -76,6 +76,14 @@ pub(crate) struct UpArgs {
     /// in use
     #[arg(long, value_name = "PORT", conflicts_with_all = ["once", "no_console"], help_heading = "Addresses")]
     console_port: Option<u16>,
+    /// Address of the PostgreSQL endpoint. On any but loopback, users must enter a password: the
+    /// value of VLTAVA_SQL_PASSWORD, or else a random one that is printed. Defaults to 127.0.0.1
+    #[arg(long, value_name = "IP", conflicts_with = "once", help_heading = "Addresses")]
+    sql_bind: Option<IpAddr>,
+    /// Port of the PostgreSQL endpoint; 0 picks a free port. Defaults to the first free port from
+    /// 5433 if the build includes SQL
+    #[arg(long, value_name = "PORT", conflicts_with = "once", help_heading = "Addresses")]
+    sql_port: Option<u16>,
     /// Port of the Connect REST API; 0 picks a free port
     #[arg(long, value_name = "PORT", default_value_t = 8083, help_heading = "Addresses")]
     connect_port: u16,
@@ -108,6 +116,8 @@ pub(crate) async fn run(args: UpArgs, terminal: &Terminal) -> anyhow::Result<Exi
         advertised: args.advertise,
         console_bind: args.console_bind,
         console_port: args.console_port,
+        sql_bind: args.sql_bind,
+        sql_port: args.sql_port,
         connect_port: args.connect_port,
         registry_port: args.registry_port,
         rest_port: args.rest_port,

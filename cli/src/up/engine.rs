@@ -19,6 +19,7 @@ use super::plan::{Plan, plan};
 use super::platform::{Platform, PlatformError, stop_with_timeout};
 use super::reconcile::schema_registry::RegistryState;
 use super::settings::Config;
+use super::sql::SqlServer;
 use super::start::{self, Candidates, Fallback};
 use super::state_file::StateFileError;
 use super::status::{Status, stall_dependents};
@@ -66,6 +67,7 @@ pub(crate) struct Engine {
     /// `None` only while it is being restarted.
     pub(super) platform: Option<Platform>,
     pub(super) web_console: Option<WebConsole>,
+    pub(super) sql: Option<SqlServer>,
     /// Whether a later run can continue this one, and so must detect edited input.
     pub(super) records_inputs: bool,
     data_dir: PathBuf,
@@ -90,6 +92,7 @@ impl Engine {
             idle_ticks: 0,
             platform: Some(platform),
             web_console: None,
+            sql: None,
             records_inputs: false,
             data_dir,
         }
@@ -171,6 +174,9 @@ impl Engine {
         if let Some(web_console) = self.web_console.take() {
             stop_with_timeout("console", web_console.server.shutdown()).await;
         }
+        if let Some(sql) = self.sql.take() {
+            sql.stop().await;
+        }
         match self.platform.take() {
             Some(platform) if must_archive => return platform.archive_and_stop().await,
             Some(platform) => drop(platform.stop().await),
@@ -209,6 +215,9 @@ impl Engine {
         self.persist(&plan)?;
         if let (Some(web_console), Some(platform)) = (&mut self.web_console, &self.platform) {
             web_console.publish(&self.files, &self.desired, platform, &plan.statuses);
+        }
+        if let (Some(sql), Some(platform)) = (&mut self.sql, &self.platform) {
+            plan.notes.extend(sql.publish(&self.desired, platform));
         }
         for note in &plan.notes {
             self.display.note(note);

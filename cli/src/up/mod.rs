@@ -6,8 +6,8 @@
 //! [`status`]. [`engine`] runs the loop. [`platform`] owns the running components, including
 //! [`brokers`], [`registry`] and [`rest`]. [`registry_url`] points converters at that registry,
 //! [`once`] detects a drained pipeline, and [`preview`] compares manifests with a remote cluster.
-//! [`web_console`] shows the pipeline in a browser, and [`addresses`] plans the brokers' listeners.
-//! [`archive`] handles backups, restores and the recovery of a cluster.
+//! [`web_console`] shows the pipeline in a browser, and [`sql`] serves queries. [`addresses`] plans
+//! the brokers' listeners. [`archive`] handles backups, restores and the recovery of a cluster.
 //!
 //! Several modules protect data: [`inventory`] and [`lock`] (the data directory), [`missing`]
 //! (topics of missing objects), [`settings`] (last working settings), [`bootstrap`] and [`voters`]
@@ -67,6 +67,8 @@ mod reset;
 mod rest;
 mod rules;
 mod settings;
+#[cfg_attr(not(feature = "sql"), path = "no_sql.rs")]
+mod sql;
 mod start;
 mod state_file;
 mod status;
@@ -98,6 +100,7 @@ use self::files::Files;
 use self::inventory::Inventory;
 use self::lock::Lock;
 use self::platform::{Environment, PlatformError};
+use self::sql::SqlServer;
 use self::start::StartError;
 use self::status::State;
 use self::web_console::WebConsole;
@@ -120,6 +123,8 @@ pub(crate) struct UpConfig {
     pub(crate) has_console: bool,
     pub(crate) console_bind: IpAddr,
     pub(crate) console_port: Option<u16>,
+    pub(crate) sql_bind: Option<IpAddr>,
+    pub(crate) sql_port: Option<u16>,
     pub(crate) connect_port: u16,
     pub(crate) registry_port: u16,
     pub(crate) rest_port: Option<u16>,
@@ -217,10 +222,12 @@ pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result
         }
         let bootstrap = &platform.running.broker_address;
         let rest = proxy.start(&config, bootstrap).await?;
-        let web = config.has_console.then(|| WebConsole::start(&config, bootstrap));
-        anyhow::Ok((rest, OptionFuture::from(web).await.transpose()?))
+        let sql = SqlServer::start(&config, bootstrap, &desired).await?;
+        let web = config.has_console.then(|| WebConsole::start(&config, bootstrap, sql.as_ref()));
+        let web_console = OptionFuture::from(web).await.transpose()?;
+        anyhow::Ok((rest, sql, web_console))
     };
-    let (rest, web_console) = match services.await {
+    let (rest, sql, web_console) = match services.await {
         Ok(started) => started,
         Err(error) => {
             proxy.stop().await;
@@ -237,12 +244,16 @@ pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result
     if let Some(web_console) = &web_console {
         display.note(&web_console.note());
     }
+    if let Some(sql) = &sql {
+        display.note(&sql.note());
+    }
     let settings = settings::notes(&desired, &inventory.settings, &platform.running);
     for note in rest.iter().chain(&desired.notes).chain(&settings) {
         display.note(note);
     }
     let mut engine = Engine::new(files, desired, inventory, display, platform, data_dir);
     engine.web_console = web_console;
+    engine.sql = sql;
     engine.records_inputs = temporary.is_none();
     let end = engine.run(config.once, &stop).await;
     let warnings = warnings(&engine, repetitions.similar, temporary.is_some());
@@ -299,7 +310,7 @@ fn command_line(flag: Option<&str>) -> String {
 }
 
 fn quote(word: &str) -> String {
-    let is_plain = |c: char| c.is_alphanumeric() || "-_./:=,".contains(c);
+    let is_plain = |c: char| c.is_alphanumeric() || "-_./:=,@".contains(c);
     if !word.is_empty() && word.chars().all(is_plain) {
         return word.to_owned();
     }

@@ -15,6 +15,7 @@ use super::object::{Kind, ObjectKey};
 use super::platform::Platform;
 use super::reconcile::schema_registry::RegistryState;
 use super::settings::Component;
+use super::sql::SqlServer;
 use super::status::{State, Status};
 use crate::objects::objects;
 use crate::yaml::{documents, from_node};
@@ -84,8 +85,15 @@ impl WebConsole {
     ///
     /// # Errors
     /// If a port was requested and is in use.
-    pub(super) async fn start(up: &UpConfig, bootstrap: &str) -> Result<Self, StartError> {
+    pub(super) async fn start(
+        up: &UpConfig,
+        bootstrap: &str,
+        sql: Option<&SqlServer>,
+    ) -> Result<Self, StartError> {
         let mut config = ConsoleConfig::new(bootstrap);
+        if let Some(sql) = sql {
+            sql.share_engine(&mut config);
+        }
         config.compile_filter = Some(crate::record_filter::compile);
         config.listen.set_ip(up.console_bind);
         let chosen_token = configured_token();
@@ -188,11 +196,16 @@ fn runtime(
 }
 
 /// Returns the URL at which this machine reaches a listener.
-fn url(mut address: SocketAddr) -> String {
+fn url(address: SocketAddr) -> String {
+    format!("http://{}", local_address(address))
+}
+
+/// Replaces the wildcard address of a listener with loopback.
+pub(super) fn local_address(mut address: SocketAddr) -> SocketAddr {
     match &mut address {
         SocketAddr::V4(it) if it.ip().is_unspecified() => it.set_ip(Ipv4Addr::LOCALHOST),
         SocketAddr::V6(it) if it.ip().is_unspecified() => it.set_ip(Ipv6Addr::LOCALHOST),
         _ => {}
     }
-    format!("http://{address}")
+    address
 }

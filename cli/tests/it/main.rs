@@ -32,4 +32,5 @@ mod reset;
 mod restarts;
 mod settings;
 mod sql;
+mod sql_endpoint;
 mod tools;

@@ -31,7 +31,7 @@ pub(crate) struct DesiredApp {
     pub(crate) spec: Arc<AppSpec>,
     pub(crate) topology: Arc<streams::Topology>,
     /// The registered schemas with which the topology was compiled.
-    schemas: Schemas,
+    pub(crate) schemas: Schemas,
     /// Hash of the spec.
     pub(crate) fingerprint: u64,
 }
