@@ -94,7 +94,7 @@ def vltava(binary: Path) -> Iterator[tuple[str, int]]:
     sql_port = free_port()
     with tempfile.TemporaryDirectory() as directory:
         command = [
-            str(binary),
+            str(binary.resolve()),
             "up",
             f"--data-dir={directory}",
             f"--kafka-port={kafka_port}",
