@@ -47,6 +47,7 @@ pub fn context(from: &Type, to: &Type) -> Option<CastContext> {
         | (Type::InternalChar, Type::Text) => Some(Implicit),
         (Type::Oid | Type::Reg(_), Type::Int4 | Type::Int8)
         | (Type::Text | Type::Varchar | Type::Char, Type::InternalChar)
+        | (Type::Name, Type::Varchar | Type::Char)
         | (Type::Json, Type::Jsonb)
         | (Type::Jsonb, Type::Json) => Some(Assignment),
         (Type::Int2Vector | Type::OidVector, Type::Array(to)) => {

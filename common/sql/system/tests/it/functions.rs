@@ -25,6 +25,8 @@ fn reads_the_session() {
         ("SELECT set_config('jit', 'off', false)", "off"),
         // PostgreSQL would change the setting.
         ("SELECT set_config('jit', 'on', false)", "0A000"),
+        ("SELECT pg_advisory_unlock_all(), pg_backend_pid() > 0", "|t"),
+        ("SELECT pg_typeof(coalesce('a'::varchar, user)), user = 'alice'::varchar", "name|t"),
         ("SELECT pg_get_userbyid(10), pg_get_userbyid(99)", "alice|unknown (OID=99)"),
     ]);
 }

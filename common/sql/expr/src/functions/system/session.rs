@@ -46,6 +46,10 @@ pub(super) fn register(category: &mut Category) {
     category
         .add("pg_backend_pid", "Returns the ID of the process, which all its sessions share.")
         .scalar(&[], INT4, |_| Ok(std::process::id().cast_signed().into()));
+    // Connection pools call it. PostgreSQL returns `void`, whose text is empty.
+    category
+        .add("pg_advisory_unlock_all", "Does nothing, because a session holds no locks.")
+        .scalar(&[], TEXT, |_| Ok("".into()));
     category
         .add("pg_is_in_recovery", "Returns false, because the server is not a standby.")
         .scalar(&[], BOOL, |_| Ok(false.into()));
