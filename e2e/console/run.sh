@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Type-checks the console's scripts and runs its browser tests. Arguments go to `playwright test`.
 #
-#   VLTAVA                 the binary, built with the features `oidc`, `registry` and `tools`
+#   VLTAVA                 the binary, built with the features `oidc`, `registry`, `sql` and `tools`
 #   CONNECT_CLASSPATH      the jars of Apache Kafka, for its Connect worker
 #   CHROMIUM               the browser; defaults to /usr/bin/chromium
 #   NGINX_BINARY           nginx; defaults to the one in PATH

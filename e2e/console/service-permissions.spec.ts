@@ -6,6 +6,7 @@ import { startSecured } from "./support/clusters.ts";
 import { expect, test } from "./support/index.ts";
 import { app, confirm, press } from "./support/processing.ts";
 import { freeAddress } from "./support/servers.ts";
+import { cells, run } from "./support/sql.ts";
 
 test("calls each service with the permissions of the user", async ({ page, servers }) => {
   test.slow();
@@ -52,6 +53,11 @@ test("calls each service with the permissions of the user", async ({ page, serve
   await page.getByLabel("Additional properties").fill("name=export\ntopics=payroll\nfile=out.txt");
   await press(page, "Create connector");
   await expect(page.getByRole("status")).toHaveText("Saved export.");
+  // The query fails unless the registry accepts the lookup of the topic's schema.
+  await shows("/schemas", "No schemas");
+  await page.goto(`${url}/sql`);
+  await run(page, "SELECT count(*) FROM payroll");
+  await expect(cells(page)).toHaveText(["2"]);
 
   await logIn(page, "guest", url);
   for (const path of ["/connectors", connector, "/apps/taxes", letters]) await shows(path, "Permission denied");

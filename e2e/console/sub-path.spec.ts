@@ -4,9 +4,10 @@ import { readFileSync } from "node:fs";
 import type { Page } from "@playwright/test";
 import { startPipeline } from "./support/clusters.ts";
 import { expect, test } from "./support/index.ts";
-import { app } from "./support/processing.ts";
+import { app, press } from "./support/processing.ts";
 import { createCertificate, startNginx } from "./support/proxies.ts";
 import { type Servers, freeAddress } from "./support/servers.ts";
+import { cells, run } from "./support/sql.ts";
 
 test.use({ ignoreHTTPSErrors: true });
 
@@ -43,7 +44,7 @@ const urlsOf = (page: Page) =>
 async function crawl(page: Page, url: string, paths: string[]) {
   const check = (href: string) => expect.soft(href.slice(0, url.length + 1), `${href} on ${page.url()}`).toBe(`${url}/`);
   const isOutside = (href: string) => !href.startsWith(`${url}/`);
-  page.on("request", (request) => isOutside(request.url()) && !request.url().startsWith("data:") && check(request.url()));
+  page.on("request", (request) => isOutside(request.url()) && !/^(data|blob):/.test(request.url()) && check(request.url()));
   const visited: (string | undefined)[] = [];
   const queue = new Set(paths.map((path) => url + path));
   for (const next of queue) {
@@ -78,7 +79,7 @@ test("every page keeps its links, forms and requests under the sub-path", async 
   for (const [path, text] of [[letters, "1 dead letter"], ["/schemas", "large-orders-value"]]) {
     await expect.poll(async () => (await page.request.get(url + path)).text(), { timeout: 90_000 }).toContain(text);
   }
-  const visited = await crawl(page, url, ["/", letters, "/topics/links/records", "/groups/billing"]);
+  const visited = await crawl(page, url, ["/", letters, "/topics/links/records", "/groups/billing", "/sql/schema"]);
   expect(ROUTES.filter((route) => !route.startsWith("/users") && !visited.includes(route))).toEqual([]);
 
   await page.goto(`${url}/topics/links/records?start=live`);
@@ -86,6 +87,13 @@ test("every page keeps its links, forms and requests under the sub-path", async 
     vltava(["produce", "links"], `${record} live\n`);
     await expect(page.locator("#scan-rows")).toContainText(`${record} live`, { timeout: 5000 });
   }).toPass();
+
+  await page.goto(`${url}/sql`);
+  await expect(page.getByRole("region", { name: "Schema" })).toContainText("large-orders");
+  await run(page, "SELECT count(*) > 0 FROM links");
+  await expect(cells(page)).toHaveText(["true"]);
+  await expect(page).toHaveURL((it) => it.pathname === `${BASE_PATH}/sql`);
+  await Promise.all([page.waitForEvent("download"), press(page, "CSV")]);
 });
 
 test("the login and the users' pages work behind a proxy that removes the sub-path", async ({ page, secured, servers }) => {
