@@ -227,7 +227,7 @@ pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result
         let web_console = OptionFuture::from(web).await.transpose()?;
         anyhow::Ok((rest, sql, web_console))
     };
-    let (rest, sql, web_console) = match services.await {
+    let (rest, mut sql, web_console) = match services.await {
         Ok(started) => started,
         Err(error) => {
             proxy.stop().await;
@@ -244,8 +244,13 @@ pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result
     if let Some(web_console) = &web_console {
         display.note(&web_console.note());
     }
-    if let Some(sql) = &sql {
+    if let Some(sql) = &mut sql {
+        // The topics of an earlier run have their columns as soon as the command is shown.
+        let notes = sql.publish(&desired, &platform);
         display.note(&sql.note());
+        for note in &notes {
+            display.note(note);
+        }
     }
     let settings = settings::notes(&desired, &inventory.settings, &platform.running);
     for note in rest.iter().chain(&desired.notes).chain(&settings) {
