@@ -74,6 +74,7 @@ pub(crate) enum Command {
     Topic(topic::TopicArgs),
     Produce(produce::ProduceArgs),
     Consume(consume::ConsumeArgs),
+    Sql(Box<crate::commands::sql::SqlArgs>),
     Group(group::GroupArgs),
     Backup(backup::BackupArgs),
     Repair(repair::RepairArgs),

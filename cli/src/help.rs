@@ -5,7 +5,7 @@ use clap::Command;
 /// Each heading with its commands. Kafka's tools share one line after them.
 const GROUPS: [(&str, &[&str]); 5] = [
     ("Pipelines", &["init", "up", "app", "plan", "console"]),
-    ("Topics and records", &["topic", "produce", "consume", "group"]),
+    ("Topics and records", &["topic", "produce", "consume", "sql", "group"]),
     ("Operations", &["backup", "repair", "verify", "dismiss", "migrate", "convert", "kubectl"]),
     (
         "Servers",

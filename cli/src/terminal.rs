@@ -52,6 +52,11 @@ impl Terminal {
         self.write(&format!("{label} {}", escape::lines(text)));
     }
 
+    /// Prints `warning: …`.
+    pub(crate) fn warning(&self, text: &str) {
+        self.line(&format!("warning: {text}"));
+    }
+
     /// Replaces the live area, on a terminal only. Untrusted text in `lines` must already be
     /// escaped.
     pub(crate) fn show(&self, lines: Vec<String>) {

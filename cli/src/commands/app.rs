@@ -83,7 +83,7 @@ enum AppCommand {
 pub(crate) async fn run(args: AppArgs, terminal: &Terminal) -> anyhow::Result<ExitCode> {
     // Most apps are checked without a connection, and do not need the certificate.
     if let Err(error) = use_certificate(&args.config) {
-        terminal.line(&format!("warning: {error:#}"));
+        terminal.warning(&format!("{error:#}"));
     }
     let lookup = SchemaLookup::Once { url: args.registry.as_deref() };
     let (files, with_tests) = match args.command {

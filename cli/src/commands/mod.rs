@@ -28,6 +28,7 @@ pub(crate) mod produce;
 pub(crate) mod registry;
 pub(crate) mod repair;
 pub(crate) mod rest;
+pub(crate) mod sql;
 pub(crate) mod sql_endpoint;
 pub(crate) mod streams;
 pub(crate) mod topic;
@@ -53,6 +54,7 @@ pub(crate) async fn run(command: Command, terminal: &Terminal) -> anyhow::Result
         Command::Topic(args) => topic::run(args).await,
         Command::Produce(args) => produce::run(args).await,
         Command::Consume(args) => consume::run(args).await,
+        Command::Sql(args) => sql::run(*args, terminal).await,
         Command::Group(args) => group::run(args).await,
         Command::Backup(args) => backup::run(args, terminal).await,
         Command::Repair(args) => repair::run(args).await,

@@ -33,4 +33,6 @@ mod restarts;
 mod settings;
 mod sql;
 mod sql_endpoint;
+#[cfg(feature = "sql")]
+mod sql_queries;
 mod tools;

@@ -9,11 +9,35 @@ fn errors(args: &[&str]) -> String {
     String::from_utf8_lossy(&output.stderr).into_owned()
 }
 
+/// Returns the SQL example with a registry. Each order is an Avro record with the field `line`.
+#[cfg(all(feature = "sql", feature = "registry"))]
+pub(crate) fn example_with_avro_orders() -> Example {
+    const REGISTRY: &str = "---
+apiVersion: vltava.dev/v1alpha1
+kind: SchemaRegistry
+metadata: {name: demo}
+spec: {clusterRef: {name: demo}}
+";
+    const AVRO: &str = "value.converter: io.confluent.connect.avro.AvroConverter
+    value.converter.schema.registry.url: http://demo-registry:8081
+    transforms: row
+    transforms.row.type: org.apache.kafka.connect.transforms.HoistField$Value
+    transforms.row.field: line";
+    let example = Example::copy("sql");
+    let text = "value.converter: org.apache.kafka.connect.storage.StringConverter";
+    example.write("source.yaml", &example.read("source.yaml").replacen(text, AVRO, 1));
+    example.append("cluster.yaml", REGISTRY);
+    example
+}
+
 #[cfg(not(feature = "sql"))]
 #[test]
 fn error_names_the_missing_feature() {
-    let errors = errors(&["app", "check", Example::copy("sql").dir()]);
-    assert!(errors.contains("this build has no SQL engine") && errors.contains("sql`"), "{errors}");
+    for args in [["app", "check", Example::copy("sql").dir()], ["sql", "-c", "SELECT 1"]] {
+        let errors = errors(&args);
+        assert!(errors.contains("this build has no SQL engine"), "{errors}");
+        assert!(errors.contains("sql`"), "{errors}");
+    }
 }
 
 #[cfg(feature = "sql")]
@@ -66,12 +90,6 @@ spec:
     #[cfg(feature = "registry")]
     #[test]
     fn up_takes_columns_from_the_schema_that_a_connector_registers() {
-        const REGISTRY: &str = "---
-apiVersion: vltava.dev/v1alpha1
-kind: SchemaRegistry
-metadata: {name: demo}
-spec: {clusterRef: {name: demo}}
-";
         const APP: &str = "apiVersion: vltava.dev/v1alpha1
 kind: StreamsApp
 metadata: {name: revenue}
@@ -80,16 +98,8 @@ spec:
   schemaRegistry: {url: 'http://demo-registry:8081'}
   sql: CREATE MATERIALIZED VIEW revenue WITH (format = 'csv') AS SELECT count(line) FROM orders
 ";
-        const AVRO: &str = "value.converter: io.confluent.connect.avro.AvroConverter
-    value.converter.schema.registry.url: http://demo-registry:8081
-    transforms: row
-    transforms.row.type: org.apache.kafka.connect.transforms.HoistField$Value
-    transforms.row.field: line";
-        let example = Example::copy("sql");
-        let text = "value.converter: org.apache.kafka.connect.storage.StringConverter";
-        example.write("source.yaml", &example.read("source.yaml").replacen(text, AVRO, 1));
+        let example = example_with_avro_orders();
         example.write("app.yaml", APP);
-        example.append("cluster.yaml", REGISTRY);
         let args = ["-f", example.dir(), "--ephemeral", "--once", "--registry-port", "0"];
         let (status, log) = crate::process::Process::up(args).wait();
         assert!(status.success(), "{log}");

@@ -110,7 +110,7 @@ pub(super) async fn run(
         );
     }
     if let Some(caveat) = &restore.message {
-        terminal.line(&format!("warning: {}", escape::line(caveat)));
+        terminal.warning(&escape::line(caveat));
     }
     let point = restore.point.map(Into::into);
     Ok(Restored { name, point, copied_bytes: restore.copied_bytes, warning: restore.message }
