@@ -17,6 +17,7 @@ mod migrate;
 mod queues;
 mod security;
 mod shared_group;
+mod sql_queries;
 mod streams;
 mod three_brokers;
 mod tiering;
