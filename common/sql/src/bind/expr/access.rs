@@ -104,6 +104,11 @@ impl ExprBinder<'_> {
     }
 
     fn subscript(&mut self, value: Expr, subscript: &Subscript) -> Result<Expr> {
+        // In PostgreSQL, such an array keeps the first index 0, which our arrays cannot have.
+        let is_vector = |operand: &&Expr| operand.ty.vector_element().is_some();
+        if matches!(value.kind, ExprKind::Cast { .. }) && value.operands().iter().any(is_vector) {
+            return Err(Error::unsupported("a subscript of this cast", "remove the cast"));
+        }
         let (function, args) = match (&value.ty, subscript) {
             (Type::Array(_) | Type::Int2Vector | Type::OidVector, Subscript::Index { index }) => {
                 ("array_subscript", vec![value, self.array_index(index)?])
