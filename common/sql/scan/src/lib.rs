@@ -43,6 +43,7 @@ mod snapshot;
 mod table;
 mod tail;
 mod topic;
+mod undecodable;
 
 pub use index::KeyIndexes;
 pub use progress::Progress;

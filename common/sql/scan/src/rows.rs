@@ -15,6 +15,7 @@ use sql_types::{Datum, Error, Result, SqlState, Zone};
 use crate::interrupt::Interrupt;
 use crate::progress::Position;
 use crate::reader::Access;
+use crate::undecodable::{Failure, Undecodable};
 use crate::{Mask, Progress};
 
 const UNDECODABLE_HINT: &str = "to skip such records, run SET skip_undecodable = on; to read them, \
@@ -74,6 +75,8 @@ pub(crate) struct RowDecoder {
     interrupt: Interrupt,
     /// Counts the records that cannot be decoded. Without it, such a record is an error.
     skipped: Option<Arc<Progress>>,
+    /// While it is set, such a record is held until a later one replaces it.
+    deferred: Option<Undecodable>,
 }
 
 /// The rows of one record. The vectors keep their memory for the next record.
@@ -132,12 +135,39 @@ impl RowDecoder {
             mask: access.mask.clone(),
             interrupt: interrupt.clone(),
             skipped: None,
+            deferred: None,
         })
     }
 
     /// Skips the records that cannot be decoded, and counts them in `progress`.
     pub(crate) fn skip_undecodable(&mut self, progress: Arc<Progress>) {
         self.skipped = Some(progress);
+    }
+
+    /// Holds back the errors of a table's records until [`RowDecoder::settle`].
+    pub(crate) fn defer_errors(&mut self) {
+        self.deferred = self.decoder.is_keyed_by_row().then(Undecodable::default);
+    }
+
+    /// Returns the number of records whose errors are held back, and the first of them.
+    pub(crate) fn deferred_errors(&self) -> Option<(u64, Position)> {
+        let (count, first) = self.deferred.as_ref()?.remaining()?;
+        Some((count, self.position(first.partition, first.offset)))
+    }
+
+    /// Rejects the undecodable records that no other has replaced, and later ones immediately.
+    pub(crate) fn settle(&mut self) -> Result<()> {
+        let deferred = self.deferred.take().unwrap_or_default();
+        let Some((count, Failure { partition, offset, cause })) = deferred.remaining() else {
+            return Ok(());
+        };
+        let unknown = || Error::new(SqlState::DataException, "it does not fit the columns");
+        let cause = cause.clone().unwrap_or_else(unknown);
+        self.reject(count, self.position(*partition, *offset), &cause)
+    }
+
+    pub(crate) fn memory_bytes(&self) -> usize {
+        self.deferred.as_ref().map_or(0, Undecodable::memory_bytes)
     }
 
     /// Passes the rows of a record to `visit`.
@@ -172,8 +202,15 @@ impl RowDecoder {
         self.decoded.count = 0;
         match self.decoder.decode(record, &mut self.decoded) {
             Ok(Decoded::Rows | Decoded::Tombstone | Decoded::Skipped) => {}
-            Ok(Decoded::Stop(error)) => return Err(stopped(&self.position(record), &error)),
-            Err(error) => return self.reject(record, &error),
+            Ok(Decoded::Stop(error)) => {
+                return Err(stopped(&self.position(record.partition, record.offset), &error));
+            }
+            Err(error) => return self.fail(record, &error),
+        }
+        if let Some(deferred) = &mut self.deferred
+            && self.decoded.count > 0
+        {
+            deferred.remove(record);
         }
         let mut failure = None;
         for (row, is_insertion) in &mut self.decoded.rows[..self.decoded.count] {
@@ -190,14 +227,21 @@ impl RowDecoder {
             };
             visit(Row { values, is_insertion: *is_insertion, record })?;
         }
-        failure.map_or(Ok(()), |error| self.reject(record, &error))
+        failure.map_or(Ok(()), |error| self.fail(record, &error))
     }
 
     #[cold]
-    fn reject(&self, record: &Record<'_>, cause: &Error) -> Result<()> {
-        let position = self.position(record);
+    fn fail(&mut self, record: &Record<'_>, cause: &Error) -> Result<()> {
+        if self.deferred.as_mut().is_some_and(|deferred| deferred.add(record, cause)) {
+            return Ok(());
+        }
+        self.reject(1, self.position(record.partition, record.offset), cause)
+    }
+
+    /// Skips `count` records, or reports the first of them.
+    fn reject(&self, count: u64, position: Position, cause: &Error) -> Result<()> {
         if let Some(progress) = &self.skipped {
-            progress.add_skipped(1, position);
+            progress.add_skipped(count, position);
             return Ok(());
         }
         let message = format!("cannot decode the record at {position}: {}", cause.message());
@@ -210,8 +254,8 @@ impl RowDecoder {
         })
     }
 
-    fn position(&self, record: &Record<'_>) -> Position {
-        Position { topic: self.topic.clone(), partition: record.partition, offset: record.offset }
+    fn position(&self, partition: i32, offset: i64) -> Position {
+        Position { topic: self.topic.clone(), partition, offset }
     }
 }
 

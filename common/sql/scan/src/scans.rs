@@ -271,6 +271,7 @@ impl Scans {
             memory: scan.budget.reservation(),
             key: Vec::new(),
         };
+        table.decoder.defer_errors();
         let bounds = Bounds::default();
         let (mut snapshot, extent) = self.select(scan, &bounds)?;
         let offsets = count_offsets(&extent);
@@ -291,6 +292,7 @@ impl Scans {
             }
             snapshot = self.catch_up(snapshot, started_at.elapsed() + CATCH_UP_GRACE, apply)?;
         }
+        table.decoder.settle()?;
         snapshot.table_records = Some(records.get());
         self.snapshots.lock().insert(snapshot.topic.name.to_string(), Arc::new(snapshot.clone()));
         Ok((snapshot, table))
@@ -385,7 +387,8 @@ impl TableScan<'_> {
                     sink(Change::Row { values, weight: 1 })?;
                 }
             }
-            memory.resize(table.memory_bytes())
-        })
+            Ok(())
+        })?;
+        memory.resize(table.memory_bytes() + decoder.memory_bytes())
     }
 }

@@ -126,6 +126,11 @@ impl SourceDecoder {
         result.map_err(change::explain)
     }
 
+    /// Returns whether a record replaces the row of an earlier record with the same key.
+    pub fn is_keyed_by_row(&self) -> bool {
+        self.rows.is_table && !self.rows.key.is_unrelated
+    }
+
     /// Returns the name of the relation if it is a table, whose rows outlive a failed change.
     pub fn table_name(&self) -> Option<&str> {
         self.rows.is_table.then_some(&self.relation)

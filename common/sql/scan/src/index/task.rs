@@ -19,6 +19,7 @@ use super::record::IndexedRecord;
 use super::{Memory, State};
 use crate::Progress;
 use crate::interrupt::Interrupt;
+use crate::progress::Position;
 use crate::pushdown::Bounds;
 use crate::reader::Access;
 use crate::rows::{RowDecoder, for_each_record, source_of};
@@ -47,6 +48,7 @@ pub(super) fn start(
     let progress = Arc::<Progress>::default();
     let mut decoder = RowDecoder::new(access, &interrupt, scan.relation, key, zone)?;
     decoder.skip_undecodable(progress.clone());
+    decoder.defer_errors();
     let keys = KeyDecoder { decoder, context: Context::new(zone.clone()), progress };
 
     let (state, receiver) = watch::channel(State::default());
@@ -109,8 +111,8 @@ async fn maintain(
                 state.table.apply(&key, stamp, record);
             }
             state.confirmed = confirmed;
-            state.skipped = keys.progress.first_skipped().map(|it| (keys.progress.skipped(), it));
-            reserved = reservation.resize(state.table.memory_bytes());
+            state.skipped = keys.skipped();
+            reserved = reservation.resize(state.table.memory_bytes() + keys.decoder.memory_bytes());
         });
         reserved?;
     }
@@ -131,6 +133,13 @@ struct KeyChange {
 }
 
 impl KeyDecoder {
+    /// Returns the number of records whose key cannot be decoded, and one of the first.
+    fn skipped(&self) -> Option<(u64, Position)> {
+        let keyless = self.progress.first_skipped().map(|first| (self.progress.skipped(), first));
+        let all = keyless.into_iter().chain(self.decoder.deferred_errors());
+        all.reduce(|(count, first), (more, _)| (count + more, first))
+    }
+
     fn decode(&mut self, polled: &[EncodedPartition]) -> Result<Vec<KeyChange>> {
         let mut changes = Vec::new();
         for partition in polled {

@@ -2,7 +2,7 @@
 
 use std::sync::{Arc, Once};
 
-use client::NewTopic;
+use client::{NewTopic, ProducerRecord};
 use sql_scan::Options;
 
 use crate::support::{Cluster, FLUSH, at, eventually, item, query, text};
@@ -99,4 +99,19 @@ fn later_scan_of_a_transactional_table_keeps_the_snapshot() {
     assert_eq!(query(&scans, "TABLE items").unwrap(), "1|1");
     cluster.write([item(0, 1, Some(2))]);
     assert_eq!(query(&scans, "TABLE items").unwrap(), "1|1");
+}
+
+#[test]
+fn undecodable_record_matters_only_until_its_key_is_replaced() {
+    const SUM: &str = "SELECT sum(n) FROM items";
+    let cluster = Cluster::start(1);
+    let undecodable = |id| ProducerRecord { value: Some("{".into()), ..item(0, id, None) };
+    cluster.write([undecodable(1), undecodable(2), undecodable(3), item(0, 1, Some(5))]);
+    let error = cluster.query(SUM).unwrap_err();
+    assert!(error.message().contains("offset 1 "), "{error}");
+
+    cluster.write([item(0, 2, Some(6)), item(0, 3, None)]);
+    assert_eq!(cluster.query(SUM).unwrap(), "11");
+    let lookup = cluster.measure("SELECT n FROM items WHERE id = 2", Options::default());
+    assert_eq!(lookup, ("6".to_owned(), 1));
 }
