@@ -62,7 +62,8 @@ class ResultChart extends Chart {
           value: (_, value) => (value == null ? "–" : exact.format(value)),
         })),
       ],
-      legend: { markers: { dash: (_, index) => (index > COLORS.length ? "dashed" : "solid") } },
+      // The time has the index 0. A marker is too small for dashes.
+      legend: { markers: { dash: (_, index) => (index > COLORS.length ? "dotted" : "solid") } },
     };
   }
 }
