@@ -104,7 +104,7 @@ export class Servers {
   /** Starts `vltava up`. Its resources may not be ready yet. */
   async up(...args: string[]) {
     const registry = await freeAddress();
-    const ports = ["kafka", "connect", "console", "query"].map((name) => `--${name}-port=0`);
+    const ports = ["kafka", "connect", "console", "query", "sql"].map((name) => `--${name}-port=0`);
     const data = `--data-dir=data-${this.#started.length}`;
     const server = this.start("up", data, ...ports, `--registry-port=${registry.split(":")[1]}`, ...args);
     const url = await server.logged(/^Console (\S+)\n/m);
