@@ -48,6 +48,11 @@ impl Context {
         Arc::clone(self.session.state.lock().get_or_insert_default::<Arc<T>>())
     }
 
+    #[cfg(feature = "sql")]
+    pub(crate) fn credentials(&self) -> Option<&http_server::login::Credentials> {
+        self.identity.credentials.as_ref()
+    }
+
     pub(crate) fn has_login(&self) -> bool {
         self.identity.credentials.is_some()
     }

@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use bytes::BytesMut;
 use http_server::audit::FailedLogin;
+use http_server::login::Credentials;
 use pgwire::messages::startup::{Authentication, BackendKeyData, SecretKey};
 use sql_session::{DATABASE, Login};
 use sql_types::{Error, SqlState};
@@ -137,6 +138,9 @@ impl Handshake<'_> {
             client: account.identity.client.clone(),
             registry: registries.client(account.identity.credentials.as_ref())?,
         });
+        if let Some(Credentials::Bearer { token }) = &account.identity.credentials {
+            session = session.with_token(token);
+        }
         for (name, value) in &startup.settings {
             session.set(name, value)?;
         }
@@ -150,15 +154,18 @@ impl Handshake<'_> {
     async fn verify_user(
         &self,
         socket: &mut Socket<Stream>,
-        users: &Users,
+        users: &Arc<Users>,
         user: &str,
     ) -> Result<Arc<Account>, End> {
         let body = self.prompt(socket, Authentication::CleartextPassword).await?;
-        let result = match body.strip_suffix(b"\0").map(utf8) {
-            Some(Ok(password)) => users.log_in(user, password).await,
-            _ => Err(Rejection::Invalid("the password message is malformed".to_owned())),
+        let attempt = self.attempt(user, users.mechanism().name());
+        let Some(Ok(password)) = body.strip_suffix(b"\0").map(utf8) else {
+            return Err(attempt.reject("the password message is malformed"));
         };
-        result.map_err(|rejection| self.reject(user, users.mechanism().name(), &rejection))
+        let audited = attempt.clone();
+        let audit = move |rejection: &Rejection| audited.audit(rejection);
+        let result = users.log_in(user.to_owned(), password.to_owned(), audit).await;
+        result.map_err(|rejection| attempt.error(&rejection))
     }
 
     async fn verify_access_password(
@@ -167,16 +174,15 @@ impl Handshake<'_> {
         password: &AccessPassword,
         user: &str,
     ) -> Result<(), End> {
-        let reject = |cause: &str| {
-            self.reject(user, "access-password", &Rejection::Invalid(cause.to_owned()))
-        };
+        let attempt = self.attempt(user, "access-password");
         let mechanisms = vec![AccessPassword::MECHANISM.to_owned()];
         let body = self.prompt(socket, Authentication::SASL(mechanisms)).await?;
         let challenge = password.challenge(&body);
-        let challenge = challenge.ok_or_else(|| reject("the SCRAM message is malformed"))?;
+        let challenge =
+            challenge.ok_or_else(|| attempt.reject("the SCRAM message is malformed"))?;
         let request = Authentication::SASLContinue(challenge.server_first.clone().into());
         let signature = challenge.verify(&self.prompt(socket, request).await?);
-        let signature = signature.ok_or_else(|| reject("the access password is wrong"))?;
+        let signature = signature.ok_or_else(|| attempt.reject("the access password is wrong"))?;
         socket.out.send(Authentication::SASLFinal(signature.into()));
         Ok(())
     }
@@ -197,15 +203,39 @@ impl Handshake<'_> {
         }
     }
 
-    /// Logs the cause of a failed login. The client's error does not reveal it.
-    fn reject(&self, user: &str, mechanism: &str, rejection: &Rejection) -> End {
+    fn attempt(&self, user: &str, mechanism: &'static str) -> Attempt {
+        Attempt { user: user.to_owned(), address: self.address, mechanism }
+    }
+}
+
+/// A login, as the audit log describes it.
+#[derive(Clone)]
+struct Attempt {
+    /// The name that the client claims.
+    user: String,
+    address: IpAddr,
+    mechanism: &'static str,
+}
+
+impl Attempt {
+    fn reject(&self, cause: &str) -> End {
+        let rejection = Rejection::Invalid(cause.to_owned());
+        self.audit(&rejection);
+        self.error(&rejection)
+    }
+
+    fn audit(&self, rejection: &Rejection) {
         let (Rejection::Invalid(cause) | Rejection::Unavailable(cause)) = rejection;
-        let address = self.address;
+        let Self { ref user, address, mechanism } = *self;
         FailedLogin { interface: INTERFACE, user, address, connection: None, mechanism, cause }
             .log();
+    }
+
+    /// Returns the error for the client, which does not reveal the cause.
+    fn error(&self, rejection: &Rejection) -> End {
         End::Fatal(match rejection {
             Rejection::Invalid(_) => {
-                let message = format!("password authentication failed for user \"{user}\"");
+                let message = format!("password authentication failed for user \"{}\"", self.user);
                 Error::new(SqlState::InvalidPassword, message)
             }
             Rejection::Unavailable(_) => {

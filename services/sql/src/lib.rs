@@ -10,7 +10,8 @@
 //! # Invariants
 //!
 //! - A session reads with the credentials of its user, and the engine knows it by a name that the
-//!   brokers verified. A name that the client only claimed is used for nothing but the audit log.
+//!   brokers verified. A token's name is only signed, so rows are shared only under the same token.
+//!   A name that the client only claimed is used for nothing but the audit log.
 //! - A password never crosses a network without TLS.
 //! - A connection's buffers, prepared statements and portals are bounded. Rows are produced only as
 //!   fast as the client reads them.

@@ -4,6 +4,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use client::Client;
+use ring::digest::{SHA256, digest};
 use sql::Relation;
 use sql_codec::{Registry, Schemas, SourceDecoder};
 use sql_types::{Result, Zone};
@@ -25,6 +26,8 @@ pub struct Reader {
 #[derive(Clone)]
 pub(crate) struct Access {
     pub user: Arc<str>,
+    /// The digest of the token, if the client authenticates with one.
+    pub token: Option<Arc<[u8]>>,
     pub client: Client,
     pub schemas: Schemas,
     pub mask: Option<Mask>,
@@ -33,7 +36,8 @@ pub(crate) struct Access {
 
 impl Reader {
     /// Creates a reader without I/O. Readers with the same `user` share key indexes, so their
-    /// clients must have the same principal. `runtime` must be multi-threaded.
+    /// clients must have the same principal, or else use [`Self::with_token`]. `runtime` must be
+    /// multi-threaded.
     pub fn new(
         user: &str,
         client: Client,
@@ -42,7 +46,17 @@ impl Reader {
         runtime: Handle,
     ) -> Self {
         let schemas = registry.map_or_default(Schemas::Registry);
-        Self { access: Access { user: user.into(), client, schemas, mask: None, runtime }, indexes }
+        let access =
+            Access { user: user.into(), token: None, client, schemas, mask: None, runtime };
+        Self { access, indexes }
+    }
+
+    /// Shares key indexes only with the readers that have the same OAuth token. The brokers may take
+    /// the principal from another claim than the one that gave the user's name.
+    #[must_use]
+    pub fn with_token(mut self, token: &str) -> Self {
+        self.access.token = Some(digest(&SHA256, token.as_bytes()).as_ref().into());
+        self
     }
 
     /// Applies `mask` to each value before it is decoded or indexed. It may block. All readers of

@@ -86,6 +86,13 @@ impl Session {
         }
     }
 
+    /// Names the OAuth token of the user's client. The name in a token need not be its principal, so
+    /// only sessions with the same token then share the rows that were read for key lookups.
+    #[must_use]
+    pub fn with_token(self, token: &str) -> Self {
+        Self { reader: self.reader.with_token(token), ..self }
+    }
+
     /// Replaces the values of records before they are decoded.
     #[must_use]
     pub fn with_mask(self, mask: Mask) -> Self {

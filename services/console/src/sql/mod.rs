@@ -17,6 +17,7 @@ mod table;
 use axum::Router;
 use axum::response::Response;
 use axum::routing::{get, post};
+use http_server::login::Credentials;
 use serde_json::json;
 use sql_session::{Engine, Login, Session, quote};
 
@@ -76,5 +77,9 @@ fn session(cx: &Context) -> Result<Session> {
         client: cx.client().clone(),
         registry: cx.registry().map(Upstream::into_sql_registry).transpose()?,
     };
-    Ok(engine(cx)?.session(login).with_mask(value_mask(cx.connects())))
+    let session = engine(cx)?.session(login).with_mask(value_mask(cx.connects()));
+    Ok(match cx.credentials() {
+        Some(Credentials::Bearer { token }) => session.with_token(token),
+        _ => session,
+    })
 }

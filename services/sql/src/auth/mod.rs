@@ -28,7 +28,7 @@ pub(crate) enum Authenticator {
     /// Users who know the password read with the configured identity.
     AccessPassword(AccessPassword, Arc<Account>),
     /// Each user reads with their own credentials.
-    Users(Users),
+    Users(Arc<Users>),
 }
 
 impl Authenticator {
@@ -43,7 +43,7 @@ impl Authenticator {
         };
         client.validate()?;
         let authenticator = match Verifier::new(&config.properties, &client)? {
-            Some(verifier) => Self::Users(Users::new(verifier, config)),
+            Some(verifier) => Self::Users(Arc::new(Users::new(verifier, config))),
             None => Self::shared(client, config)?,
         };
         authenticator.check_exposure(config)?;

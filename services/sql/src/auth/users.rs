@@ -31,7 +31,7 @@ pub(crate) struct Users {
     verifier: Arc<Verifier>,
     user_claim: String,
     recheck_interval: Duration,
-    verifications: Semaphore,
+    verifications: Arc<Semaphore>,
     /// The accounts of the open sessions.
     accounts: Mutex<Vec<Weak<Account>>>,
 }
@@ -42,7 +42,7 @@ impl Users {
             verifier: Arc::new(verifier),
             user_claim: config.user_claim.clone(),
             recheck_interval: config.recheck_interval,
-            verifications: Semaphore::new(MAX_VERIFICATIONS),
+            verifications: Arc::new(Semaphore::new(MAX_VERIFICATIONS)),
             accounts: Mutex::default(),
         }
     }
@@ -52,7 +52,25 @@ impl Users {
     }
 
     /// Returns the account for a password, or for a token, which names its user itself.
-    pub(crate) async fn log_in(&self, user: &str, secret: &str) -> Result<Arc<Account>, Rejection> {
+    ///
+    /// A client can tell from the first delay that its guess is wrong. An attempt therefore keeps
+    /// its permit and calls `on_rejection` even if this future is dropped.
+    pub(crate) async fn log_in(
+        self: &Arc<Self>,
+        user: String,
+        secret: String,
+        on_rejection: impl FnOnce(&Rejection) + Send + 'static,
+    ) -> Result<Arc<Account>, Rejection> {
+        let permit = Arc::clone(&self.verifications).acquire_owned().await;
+        let users = Arc::clone(self);
+        let attempt = tokio::spawn(async move {
+            let _permit = permit;
+            users.authenticate(&user, &secret).await.inspect_err(on_rejection)
+        });
+        attempt.await.map_err(|error| Rejection::Unavailable(error.to_string()))?
+    }
+
+    async fn authenticate(&self, user: &str, secret: &str) -> Result<Arc<Account>, Rejection> {
         let (user, credentials, time_left) = if self.mechanism() == Mechanism::OauthBearer {
             let (user, time_left) = self.read_token(secret)?;
             (user, Credentials::Bearer { token: secret.to_owned() }, Some(time_left))
@@ -63,16 +81,10 @@ impl Users {
         if let Some(account) = self.find(&user, secret) {
             return Ok(account);
         }
-        let read_at = Instant::now();
-        let _permit = self.verifications.acquire().await;
-        // Another connection of the same pool may have had the permit.
-        if let Some(account) = self.find(&user, secret) {
-            return Ok(account);
-        }
 
         let verified_at = Instant::now();
         let identity = verify(&self.verifier, credentials, Vec::new()).await?;
-        let time_left = time_left.map(|left| left.saturating_sub(read_at.elapsed()));
+        let time_left = time_left.map(|left| left.saturating_sub(verified_at.elapsed()));
         let validity = Validity { verified_at, recheck_interval: self.recheck_interval, time_left };
         let account = Account::revocable(user, identity, Arc::clone(&self.verifier), validity);
         let mut accounts = self.accounts.lock();
@@ -122,4 +134,27 @@ pub(super) async fn verify(
         VerifyError::ClusterUnavailable(_) => Rejection::Unavailable(error.to_string()),
         _ => Rejection::Invalid(error.to_string()),
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use broker_testing::protected::ProtectedBroker;
+    use client::ClientConfig;
+    use futures_util::FutureExt as _;
+    use tokio::sync::oneshot;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn an_abandoned_guess_keeps_its_permit_and_is_reported() {
+        let cluster = ProtectedBroker::start(&[]).await;
+        let client = ClientConfig::new(&cluster.sasl_address());
+        let verifier = Verifier::new(&cluster.sasl_configs("PLAIN", "", ""), &client).unwrap();
+        let users = Arc::new(Users::new(verifier.unwrap(), &EndpointConfig::new("")));
+        let (sender, reported) = oneshot::channel();
+        let report = |rejection: &Rejection| sender.send(format!("{rejection:?}")).unwrap();
+        assert!(users.log_in("pat".into(), "guessed".into(), report).now_or_never().is_none());
+        assert_eq!(users.verifications.available_permits(), MAX_VERIFICATIONS - 1);
+        assert!(reported.await.unwrap().contains("the user name or password is wrong"));
+    }
 }

@@ -6,11 +6,13 @@ use std::time::Duration;
 
 use axum::Router;
 use axum::http::{HeaderMap, StatusCode, header};
+use broker_testing::tokens::Signer;
 use futures_util::TryStreamExt as _;
 use http_server::Https;
 use http_server::login::Credentials;
 use parking_lot::Mutex;
 use security::acl::{AclFilter, Operation};
+use serde_json::json;
 use tokio::net::TcpListener;
 use tokio_postgres::Client;
 use tokio_util::sync::CancellationToken;
@@ -23,7 +25,10 @@ const DENIED: &str = "42501";
 
 /// Starts a cluster with the view `salaries`, which `ann` may read, and a topic `raw`.
 async fn cluster() -> Cluster {
-    let cluster = Cluster::secured("SCRAM-SHA-256", &[], |_| {}).await;
+    populate(Cluster::secured("SCRAM-SHA-256", &[], |_| {}).await).await
+}
+
+async fn populate(cluster: Cluster) -> Cluster {
     let record = format!(r#"{{"id": 1, "name": "{SECRET}"}}"#);
     cluster.create("salaries", &[("1", &record)]).await;
     cluster.create("raw", &[(SECRET, SECRET)]).await;
@@ -80,6 +85,23 @@ async fn a_user_without_read_learns_nothing_of_the_records() {
             assert_eq!(code::<()>(Err(error)), DENIED, "{user}: {query}");
         }
     }
+}
+
+#[tokio::test]
+async fn tokens_with_the_same_name_and_different_principals_share_no_rows() {
+    let signer = Signer::generate();
+    let cluster = Cluster::with_tokens(&signer, |config| config.user_claim = "name".into()).await;
+    let cluster = populate(cluster).await;
+    cluster.allow(&[topic_acl("eve", Operation::Describe, "salaries")]).await;
+    let log_in = async |principal: &str| {
+        let claims =
+            json!({ "sub": principal, "name": "Ann", "iat": 1, "exp": 99_999_999_999_u64 });
+        cluster.log_in("any", &signer.sign(&claims)).await.unwrap()
+    };
+    let ann = log_in("ann").await;
+    let eve = log_in("eve").await;
+    assert_eq!(lines(&ann, LOOKUP).await.unwrap(), [SECRET]);
+    assert_eq!(code(lines(&eve, LOOKUP).await), DENIED);
 }
 
 #[tokio::test]

@@ -103,14 +103,8 @@ async fn sessions_end_while_no_broker_can_verify_them() {
 #[tokio::test]
 async fn a_token_names_its_user_and_ends_the_session_when_it_expires() {
     let signer = Signer::generate();
-    let keys = tempfile::NamedTempFile::new().unwrap();
-    std::fs::write(keys.path(), signer.key_set()).unwrap();
-    let configs = [
-        ("sasl.enabled.mechanisms", "OAUTHBEARER,PLAIN"),
-        ("sasl.oauthbearer.jwks.endpoint.url", &format!("file:{}", keys.path().display())),
-    ];
     let never = Duration::from_hours(1);
-    let cluster = Cluster::secured("OAUTHBEARER", &configs, |it| it.recheck_interval = never).await;
+    let cluster = Cluster::with_tokens(&signer, |config| config.recheck_interval = never).await;
     let claims = |seconds: i64| {
         let now = SystemTime::UNIX_EPOCH.elapsed().unwrap().as_secs().cast_signed();
         json!({ "sub": "ann", "iat": 1, "exp": now + seconds })

@@ -8,6 +8,7 @@ use std::time::Duration;
 use broker_testing::TestBroker;
 use broker_testing::certificates::{Authority, Certified, with};
 use broker_testing::protected::ProtectedBroker;
+use broker_testing::tokens::Signer;
 use client::{
     Client, ClientConfig, ClientSecurity, NewTopic, Producer, ProducerConfig, ProducerRecord,
 };
@@ -18,7 +19,7 @@ use sql::{Catalog, Program, Relation};
 use sql_endpoint::{Endpoint, EndpointConfig};
 use sql_expr::user::UserFunction;
 use sql_session::{Definitions, Engine, Limits};
-use tempfile::TempDir;
+use tempfile::{NamedTempFile, TempDir};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio_postgres::config::SslMode;
@@ -36,6 +37,7 @@ pub(crate) struct Cluster {
     /// Signs the certificates of a secured cluster.
     pub(crate) authority: Authority,
     files: TempDir,
+    _keys: Option<NamedTempFile>,
 }
 
 impl Cluster {
@@ -70,6 +72,21 @@ impl Cluster {
         Self::serve(config, kafka, cluster.broker, cluster.authority, files).await
     }
 
+    /// Starts a secured cluster whose users log in with the tokens of `signer`.
+    pub(crate) async fn with_tokens(
+        signer: &Signer,
+        configure: impl FnOnce(&mut EndpointConfig),
+    ) -> Self {
+        let keys = NamedTempFile::new().unwrap();
+        std::fs::write(&keys, signer.key_set()).unwrap();
+        let configs = [
+            ("sasl.enabled.mechanisms", "OAUTHBEARER,PLAIN"),
+            ("sasl.oauthbearer.jwks.endpoint.url", &format!("file:{}", keys.path().display())),
+        ];
+        let cluster = Self::secured("OAUTHBEARER", &configs, configure).await;
+        Self { _keys: Some(keys), ..cluster }
+    }
+
     async fn serve(
         mut config: EndpointConfig,
         kafka: Client,
@@ -82,7 +99,7 @@ impl Cluster {
         let definitions = Definitions::default();
         let engine = Engine::new(Limits::default(), definitions.clone()).unwrap();
         let endpoint = Endpoint::start(config, engine).await.unwrap();
-        Self { endpoint, definitions, kafka, broker, authority, files }
+        Self { endpoint, definitions, kafka, broker, authority, files, _keys: None }
     }
 
     pub(crate) fn replace_certificate(&self, certified: &Certified) {

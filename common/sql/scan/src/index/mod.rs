@@ -53,6 +53,7 @@ struct Memory {
 #[derive(Debug)]
 struct Index {
     user: Arc<str>,
+    token: Option<Arc<[u8]>>,
     is_masked: bool,
     relation: Relation,
     /// A key can be a time without an offset.
@@ -125,6 +126,7 @@ impl KeyIndexes {
         let mut indexes = self.indexes.lock();
         let existing = indexes.iter().find(|index| {
             index.user == access.user
+                && index.token == access.token
                 && index.is_masked == is_masked
                 && index.relation == *scan.relation
                 && index.zone.name() == zone.name()
@@ -143,6 +145,7 @@ impl KeyIndexes {
         let state = task::start(access, scan, self.memory.clone(), is_used.clone()).ok()?;
         indexes.push(Index {
             user: access.user.clone(),
+            token: access.token.clone(),
             is_masked,
             relation: scan.relation.clone(),
             zone: zone.clone(),
