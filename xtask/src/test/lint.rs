@@ -29,6 +29,7 @@ pub(super) fn run() -> Result<()> {
     process::run(command(conda("mypy", "2.3.0")?.join("mypy")).args([
         "--strict",
         "--config-file=testing/sql-suites/mypy.ini",
+        "services/sql/tests/peers",
         "testing/sql-suites",
     ]))?;
     // The licence check reads the packages of every platform. Advisories need the internet, so the

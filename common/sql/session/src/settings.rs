@@ -63,6 +63,7 @@ const CONSTANTS: &[Constant] = &[
         value: "ISO, MDY",
         accepts: |value| value.split(',').all(|part| matches!(part.trim(), "iso" | "mdy" | "us")),
     },
+    constant("default_table_access_method", "heap"),
     isolation("default_transaction_isolation"),
     irrelevant("default_transaction_read_only", "on"),
     Constant { name: "extra_float_digits", value: "1", accepts: |it| matches!(it, "2" | "3") },

@@ -6,6 +6,7 @@ The argument names the client, and libpq's environment variables name the server
 import asyncio
 import sys
 import threading
+from collections.abc import Callable
 
 import asyncpg
 import pandas
@@ -106,7 +107,7 @@ def read_with_pandas() -> None:
         print(frame.dtypes.to_dict(), frame.sort_values("id").to_dict("records"), sep="\n")
 
 
-CLIENTS = {
+CLIENTS: dict[str, Callable[[], None]] = {
     "psycopg": read_with_psycopg,
     "asyncpg": lambda: asyncio.run(read_with_asyncpg()),
     "sqlalchemy": reflect_with_sqlalchemy,

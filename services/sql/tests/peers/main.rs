@@ -18,6 +18,10 @@ const PYTHON_PACKAGES: [&str; 4] =
     ["psycopg[binary]==3.3.9", "asyncpg==0.32.0", "SQLAlchemy==2.1.9", "pandas==3.1.1"];
 const PGJDBC: &str = "org.postgresql:postgresql:42.7.15";
 const TABLE: &str = include_str!("table.sql");
+const LIKE_ENDPOINT: &str =
+    "ALTER SCHEMA public OWNER TO ann; ALTER DATABASE vltava SET timezone = 'UTC'";
+/// The endpoint describes a relation by its kind.
+const COMMENT: &str = "COMMENT ON TABLE everything IS 'table'";
 /// Selects the key and the value of a record for each row.
 const RECORDS: &str =
     "SELECT id, to_jsonb(t) || jsonb_build_object('bytes', encode(bytes, 'base64'))
@@ -31,7 +35,8 @@ fn start_postgres() -> (Postgres, String) {
     let role = format!("CREATE ROLE ann LOGIN PASSWORD '{PASSWORD}'");
     postgres.run("postgres", &format!("{role}; CREATE DATABASE vltava OWNER ann")).unwrap();
     let rows = include_str!("rows.sql");
-    let records = postgres.run("vltava", &format!("SET ROLE ann; {TABLE}; {rows} {RECORDS}"));
+    let setup = format!("{LIKE_ENDPOINT}; SET ROLE ann; {TABLE}; {COMMENT}; {rows}");
+    let records = postgres.run("vltava", &format!("{setup} {RECORDS}"));
     (postgres, records.unwrap())
 }
 
