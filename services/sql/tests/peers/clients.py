@@ -102,8 +102,9 @@ def reflect_with_sqlalchemy() -> None:
 
 def read_with_pandas() -> None:
     engine = sqlalchemy.create_engine("postgresql+psycopg://")
-    for source in ("everything", ALL):
-        frame = pandas.read_sql(source, engine, dtype_backend="numpy_nullable", coerce_float=False)
+    # With the row of nulls, pandas converts integers to floats.
+    for source in ("everything", "SELECT * FROM everything WHERE flag IS NOT NULL"):
+        frame = pandas.read_sql(source, engine, coerce_float=False)
         print(frame.dtypes.to_dict(), frame.sort_values("id").to_dict("records"), sep="\n")
 
 
