@@ -19,7 +19,7 @@ use crate::undecodable::{Failure, Undecodable};
 use crate::{Mask, Progress};
 
 const UNDECODABLE_HINT: &str = "to skip such records, run SET skip_undecodable = on; to read them, \
-    declare the topic's columns or format with CREATE SOURCE or CREATE TABLE";
+    declare their columns or format, as in CREATE SOURCE name (line text) WITH (format = 'text')";
 
 /// Returns the definition of a relation that a topic provides.
 pub(crate) fn source_of(relation: &Relation) -> Result<&Source> {

@@ -87,6 +87,9 @@ impl StatementCatalog {
                 )),
                 None => error,
             },
+            SqlState::SyntaxError if error.message().ends_with("found \"-\"") => {
+                error.with_hint("quote a name that has a hyphen, as in \"page-views\"")
+            }
             _ => error,
         }
     }

@@ -36,6 +36,8 @@ async fn reads_a_topic_without_a_schema_as_jsonb() {
     assert!(error.hint().unwrap().contains("_value->>"), "{error}");
     let error = run(session, "SELECT * FROM order_s").await.unwrap_err();
     assert!(error.hint().unwrap().contains("\"orders\""), "{error}");
+    let error = run(session, "SELECT * FROM page-views").await.unwrap_err();
+    assert!(error.hint().unwrap().contains("quote"), "{error}");
 }
 
 #[tokio::test]
