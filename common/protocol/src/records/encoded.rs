@@ -3,7 +3,7 @@
 use bytes::Bytes;
 
 use super::header::{CODEC_MASK, TRANSACTIONAL};
-use super::record::header;
+use super::record::{header, nullable};
 use super::varint::Cursor;
 use super::{Batch, Record};
 
@@ -94,6 +94,22 @@ impl<'a> EncodedRecord<'a> {
     /// Returns the record's [`super::BatchBuilder::record_bound`].
     pub fn size_bound(self) -> usize {
         self.entry.bound
+    }
+
+    /// Returns the key and the value without sharing or copying them.
+    #[inline]
+    pub fn key_and_value(self) -> (Option<&'a [u8]>, Option<&'a [u8]>) {
+        let fields = &self.body[self.entry.start..self.entry.headers_at];
+        let mut c = Cursor::new(fields, 0);
+        let key = nullable(&mut c).flatten();
+        let value = nullable(&mut c).flatten();
+        (key.map(|key| &fields[key]), value.map(|value| &fields[value]))
+    }
+
+    /// Returns the buffer that holds the key, the value and the headers, for [`Bytes::slice_ref`].
+    #[inline]
+    pub fn buffer(self) -> &'a Bytes {
+        self.body
     }
 
     /// Iterates over the names and values of the headers.

@@ -144,7 +144,7 @@ impl Iterator for RecordIter {
 }
 
 /// Position of a nullable field in a batch's body.
-type Span = Option<Range<usize>>;
+pub(super) type Span = Option<Range<usize>>;
 
 /// Reads the key, the value and the number of headers.
 #[inline]
@@ -163,7 +163,7 @@ pub(super) fn header(c: &mut Cursor<'_>) -> Result<(Range<usize>, Span), &'stati
 }
 
 #[inline]
-fn nullable(c: &mut Cursor<'_>) -> Option<Span> {
+pub(super) fn nullable(c: &mut Cursor<'_>) -> Option<Span> {
     let Some(len) = c.nullable_length()? else { return Some(None) };
     let start = c.position();
     c.skip(len)?;

@@ -68,6 +68,9 @@ fn copied_and_forwarded_batches_equal_newly_built_ones() {
             let decoded = record.decode();
             let key = decoded.key.as_deref();
             let value = decoded.value.as_deref();
+            assert_eq!(record.key_and_value(), (key, value));
+            let shared = record.key_and_value().1.map(|value| record.buffer().slice_ref(value));
+            assert_eq!(shared, decoded.value);
             assert_eq!(
                 record.size_bound(),
                 BatchBuilder::record_bound(key, value, &decoded.headers)

@@ -3,7 +3,8 @@
 use std::ops::Deref;
 
 use bytes::Bytes;
-use protocol::{Str, records};
+use protocol::Str;
+use protocol::records::{self, EncodedRecord};
 
 /// The input of a [`SourceDecoder`](crate::SourceDecoder).
 #[derive(Clone, Copy, Debug, Default)]
@@ -18,6 +19,21 @@ pub struct Record<'a> {
 }
 
 impl<'a> Record<'a> {
+    /// Borrows a record of a fetched batch, without an allocation or a reference count.
+    #[inline]
+    pub fn encoded(partition: i32, record: EncodedRecord<'a>) -> Self {
+        let slice = |bytes| Slice { bytes, buffer: record.buffer() };
+        let (key, value) = record.key_and_value();
+        Self {
+            partition,
+            offset: record.offset(),
+            timestamp_ms: record.timestamp(),
+            key: key.map(slice),
+            value: value.map(slice),
+            headers: Headers { decoded: &[], encoded: Some(record) },
+        }
+    }
+
     pub fn decoded(partition: i32, record: &'a records::Record) -> Self {
         Self {
             partition,
@@ -65,21 +81,26 @@ impl Deref for Slice<'_> {
     }
 }
 
-/// The headers of a record.
+/// The headers of a record, in one of two forms.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Headers<'a>(&'a [(Str, Option<Bytes>)]);
+pub struct Headers<'a> {
+    decoded: &'a [(Str, Option<Bytes>)],
+    encoded: Option<EncodedRecord<'a>>,
+}
 
 impl<'a> Headers<'a> {
     /// Returns the names and values in order. Names can repeat.
     #[inline]
     pub fn iter(self) -> impl Iterator<Item = (&'a [u8], Option<&'a [u8]>)> {
-        self.0.iter().map(|(name, value)| (name.as_str().as_bytes(), value.as_deref()))
+        let decoded =
+            self.decoded.iter().map(|(name, value)| (name.as_str().as_bytes(), value.as_deref()));
+        decoded.chain(self.encoded.into_iter().flat_map(EncodedRecord::headers))
     }
 }
 
 impl<'a> From<&'a [(Str, Option<Bytes>)]> for Headers<'a> {
     #[inline]
     fn from(headers: &'a [(Str, Option<Bytes>)]) -> Self {
-        Self(headers)
+        Self { decoded: headers, encoded: None }
     }
 }

@@ -41,8 +41,7 @@ pub(crate) fn for_each_record(
     let mut bytes = 0;
     let visited = polled.batches.iter().try_for_each(|batch| {
         batch.iter().try_for_each(|encoded| {
-            let decoded = encoded.decode();
-            let record = Record::decoded(partition, &decoded);
+            let record = Record::encoded(partition, encoded);
             records += 1;
             bytes += record.key.map_or(0, |it| it.len()) + record.value.map_or(0, |it| it.len());
             visit(&record)
