@@ -145,7 +145,7 @@ impl RowDecoder {
 
     /// Holds back the errors of a table's records until [`RowDecoder::settle`].
     pub(crate) fn defer_errors(&mut self) {
-        self.deferred = self.decoder.is_keyed_by_row().then(Undecodable::default);
+        self.deferred = Some(Undecodable::default());
     }
 
     /// Returns the number of records whose errors are held back, and the first of them.
@@ -157,7 +157,7 @@ impl RowDecoder {
     /// Rejects the undecodable records that no other has replaced, and later ones immediately.
     pub(crate) fn settle(&mut self) -> Result<()> {
         let deferred = self.deferred.take().unwrap_or_default();
-        let Some((count, Failure { partition, offset, cause })) = deferred.remaining() else {
+        let Some((count, Failure { partition, offset, cause, .. })) = deferred.remaining() else {
             return Ok(());
         };
         let unknown = || Error::new(SqlState::DataException, "it does not fit the columns");
@@ -207,7 +207,7 @@ impl RowDecoder {
             Err(error) => return self.fail(record, &error),
         }
         if let Some(deferred) = &mut self.deferred
-            && self.decoded.count > 0
+            && self.decoder.was_keyed_by_row()
         {
             deferred.remove(record);
         }

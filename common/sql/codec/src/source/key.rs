@@ -63,28 +63,30 @@ impl KeyReader {
 
     /// Rejects a row if a tombstone with its record's key would delete another row.
     ///
-    /// A key that cannot be read as a primary key is accepted, because its tombstone fails.
+    /// A key that cannot be read as a primary key is accepted, because its tombstone fails. Returns
+    /// whether the key is that of the row.
     pub(super) fn check(
         &mut self,
         key: Option<Slice<'_>>,
         settings: &Settings,
         row: &[Option<Datum>],
-    ) -> Result<()> {
-        let Some(key) = key else { return Ok(()) };
+    ) -> Result<bool> {
+        let Some(key) = key else { return Ok(false) };
         if self.is_unrelated || self.identity.is_empty() {
-            return Ok(());
+            return Ok(false);
         }
         let mut deleted = mem::take(&mut self.deleted);
         deleted.fill(None);
-        let is_other_row = self.read_fields(key, settings, &mut deleted).is_ok()
-            && self.is_identified(&deleted)
+        let is_primary_key =
+            self.read_fields(key, settings, &mut deleted).is_ok() && self.is_identified(&deleted);
+        let is_other_row = is_primary_key
             && self.identity.iter().any(|slot| {
                 let values = deleted[*slot].as_ref().zip(row[*slot].as_ref());
                 values.is_some_and(|(in_key, in_row)| in_key.sql_cmp(in_row).is_ne())
             });
         self.deleted = deleted;
         if !is_other_row {
-            return Ok(());
+            return Ok(is_primary_key);
         }
         Err(invalid_data("the record's key differs from the row's primary key").with_hint(
             "declare the record's key as the PRIMARY KEY, or set WITH ('key.unrelated' = 'true') \

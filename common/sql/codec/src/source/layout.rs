@@ -103,6 +103,7 @@ pub(super) fn plan(
         has_events,
         is_raw,
         parses_keys,
+        was_keyed_by_row: false,
         rows,
         deleted: row.clone(),
         row,

@@ -69,6 +69,7 @@ pub struct SourceDecoder {
     is_raw: bool,
     /// Whether any key can be parsed.
     parses_keys: bool,
+    was_keyed_by_row: bool,
     rows: RowReader,
     /// The inserted row and the deleted row of the current record. `None` is a missing field.
     row: Vec<Option<Datum>>,
@@ -126,9 +127,10 @@ impl SourceDecoder {
         result.map_err(change::explain)
     }
 
-    /// Returns whether a record replaces the row of an earlier record with the same key.
-    pub fn is_keyed_by_row(&self) -> bool {
-        self.rows.is_table && !self.rows.key.is_unrelated
+    /// Returns whether the last record that had rows is known to replace the row of any earlier
+    /// record with the same key.
+    pub fn was_keyed_by_row(&self) -> bool {
+        self.was_keyed_by_row
     }
 
     /// Returns the name of the relation if it is a table, whose rows outlive a failed change.
@@ -174,7 +176,8 @@ impl SourceDecoder {
         if let Some(reason) = self.check_schemas(record)? {
             return Ok(Decoded::Stop(reason));
         }
-        let Self { parser, has_events, rows, row, deleted, .. } = self;
+        let Self { parser, has_events, was_keyed_by_row, rows, row, deleted, .. } = self;
+        *was_keyed_by_row = false;
         let payload = match record.value {
             Some(bytes) => Some(parser.parse(bytes)?),
             None => None,
@@ -187,6 +190,7 @@ impl SourceDecoder {
                 return if *has_events { Ok(Decoded::Skipped) } else { Err(unrelated_key()) };
             }
             if rows.read_deletion(record, None, deleted)? {
+                *was_keyed_by_row = true;
                 return Ok(push(deleted, -1, out));
             }
             // The event before it has deleted the row by the columns of its primary key.
@@ -203,7 +207,7 @@ impl SourceDecoder {
                 return Ok(push(deleted, -1, out));
             }
             rows.read_insertion(record, &payload, &payload, row)?;
-            rows.key.check(record.key, &rows.settings, row)?;
+            *was_keyed_by_row = rows.key.check(record.key, &rows.settings, row)?;
             return Ok(push(row, 1, out));
         }
         match Change::parse(&payload)? {
@@ -214,7 +218,7 @@ impl SourceDecoder {
                 {
                     push(deleted, -1, out);
                 } else {
-                    rows.key.check(record.key, &rows.settings, row)?;
+                    *was_keyed_by_row = rows.key.check(record.key, &rows.settings, row)?;
                 }
                 Ok(push(row, 1, out))
             }

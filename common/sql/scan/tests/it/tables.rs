@@ -115,3 +115,12 @@ fn undecodable_record_matters_only_until_its_key_is_replaced() {
     let lookup = cluster.measure("SELECT n FROM items WHERE id = 2", Options::default());
     assert_eq!(lookup, ("6".to_owned(), 1));
 }
+
+#[test]
+fn key_that_is_not_the_primary_key_replaces_no_undecodable_record() {
+    let cluster = Cluster::start(1);
+    let values = [r#"{"id":1,"n":1}"#, r#"{"id":1,"n":"x"}"#, r#"{"id":2,"n":2}"#];
+    cluster.write(values.map(|value| text(value).with_key("customer")));
+    let error = cluster.query("TABLE items").unwrap_err();
+    assert!(error.message().contains("offset 1 "), "{error}");
+}
