@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use sql_expr::Expr;
 use sql_expr::user::UserFunction;
-use sql_types::{Field, Interval, Location, Result, Type};
+use sql_types::{Field, Interval, Location, Result, Type, Zone};
 
 use crate::Plan;
 
@@ -81,6 +81,9 @@ pub struct Source {
     pub inferred_key: Option<Inferred>,
     /// The same for the schema of the value.
     pub inferred_value: Option<Inferred>,
+    /// The time zone in which a query decodes the records, if it is not that of the query. With it,
+    /// a query has the same rows as the app that declares the relation.
+    pub zone: Option<Zone>,
 }
 
 /// Columns with the types that a registered schema gives them.

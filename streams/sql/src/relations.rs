@@ -2,9 +2,10 @@
 
 use std::cell::RefCell;
 
-use sql::relation::Definition;
+use sql::relation::{Definition, Origin, Source};
 use sql::{Program, Relation};
 use sql_codec::{RegistryCatalog, Schemas};
+use sql_expr::ExprKind;
 use sql_incremental::Dataflow;
 use streams::app::spec::AppSpec;
 use streams::app::{Diagnostic, Environment, SqlApp, SqlCompiler, check_app_in};
@@ -18,7 +19,7 @@ use crate::compile::compile;
 pub struct AppRelations {
     /// One per sink, named after its topic. Its rows are those of the view.
     pub views: Vec<Relation>,
-    /// The app's sources and tables, with their declared names.
+    /// The app's sources and tables, with their declared names, unless they call its functions.
     pub sources: Vec<Relation>,
 }
 
@@ -26,9 +27,25 @@ impl AppRelations {
     pub(crate) fn new(program: &Program, dataflow: &Dataflow, schemas: &Schemas) -> Self {
         let views = dataflow.sinks.iter().map(|sink| codec_sink(sink).relation(schemas));
         let relations = program.relations.iter().map(|relation| &**relation);
-        let sources = relations.filter(|it| matches!(it.definition, Definition::Source(_)));
-        Self { views: views.collect(), sources: sources.cloned().collect() }
+        let sources = relations.filter(|it| it.source().is_some_and(|it| !calls_user_function(it)));
+        let in_zone = |mut relation: Relation| {
+            if let Definition::Source(source) = &mut relation.definition {
+                source.zone = Some(program.zone.clone());
+            }
+            relation
+        };
+        Self { views: views.map(in_zone).collect(), sources: sources.cloned().map(in_zone).collect() }
     }
+}
+
+/// A query cannot run the functions of an app, so it cannot compute such a generated column.
+fn calls_user_function(source: &Source) -> bool {
+    source.origins.iter().any(|origin| match origin {
+        Origin::Generated(value) => {
+            value.any(&mut |expr| matches!(expr.kind, ExprKind::UserCall { .. }))
+        }
+        _ => false,
+    })
 }
 
 /// Plans the `sql` of an app without I/O. An app without `sql` has no relations.

@@ -180,6 +180,7 @@ fn describe(name: &str, key: Option<&Latest>, value: &Latest) -> Relation {
         watermark: None,
         inferred_key,
         inferred_value,
+        zone: None,
     };
     let definition = Definition::Source(source);
     Relation { name: name.to_owned(), columns, hidden_columns: 0, definition, location: None }

@@ -23,7 +23,7 @@ impl Expr {
             ExprKind::Column(index) => column(row, *index).cloned(),
             ExprKind::Outer { .. } => Err(Error::internal("a correlated column was not resolved")),
             ExprKind::Literal(value) => Ok(value.clone()),
-            ExprKind::Call { function, args } => function.call(args, row, context),
+            ExprKind::Call { function, args } => context.count(function.call(args, row, context)?),
             ExprKind::UserCall { function, args } => {
                 with_values(args, row, context, |values| function.call(values, context.zone()))
             }
@@ -32,7 +32,8 @@ impl Expr {
                 if let Type::Reg(kind) = self.ty.element().unwrap_or(&self.ty) {
                     return cast::to_object(&input, &value.ty, &self.ty, *kind, context);
                 }
-                cast::apply(&input, &value.ty, &self.ty, *modifier, *is_explicit, context.zone())
+                let zone = context.zone();
+                context.count(cast::apply(&input, &value.ty, &self.ty, *modifier, *is_explicit, zone)?)
             }
             ExprKind::Compare { .. }
             | ExprKind::NotDistinct(..)

@@ -7,6 +7,7 @@ use bytes::Bytes;
 use client::EncodedPartition;
 use sql::Relation;
 use sql::changes::Completion;
+use sql::execute::Scan;
 use sql::relation::{Definition, Origin, Source};
 use sql_codec::{Decoded, Record, RowBuffer, Slice, SourceDecoder};
 use sql_expr::Context;
@@ -27,6 +28,12 @@ pub(crate) fn source_of(relation: &Relation) -> Result<&Source> {
         Definition::Source(source) => Ok(source),
         _ => Err(Error::internal("a scanned relation has no topic")),
     }
+}
+
+/// Returns the time zone in which the records of a scan are decoded.
+pub(crate) fn zone_of<'a>(scan: &Scan<'a>) -> &'a Zone {
+    let declared = scan.relation.source().and_then(|source| source.zone.as_ref());
+    declared.unwrap_or_else(|| scan.context.zone())
 }
 
 /// Passes each record of one partition to `visit`, and counts it.
@@ -63,6 +70,8 @@ pub(crate) struct Row<'a> {
 pub(crate) struct RowDecoder {
     decoder: SourceDecoder,
     completion: Completion,
+    /// Evaluates the generated columns.
+    context: Context,
     /// The position of each requested column in a completed row.
     positions: Vec<usize>,
     /// Whether a completed row begins with the requested columns, so that none must be copied.
@@ -104,11 +113,12 @@ impl RowDecoder {
     pub(crate) fn new(
         access: &Access,
         interrupt: &Interrupt,
-        relation: &Relation,
+        scan: &Scan<'_>,
         columns: &[usize],
-        zone: &Zone,
     ) -> Result<Self> {
+        let relation = scan.relation;
         let source = source_of(relation)?;
+        let zone = zone_of(scan);
         let mut inputs = BTreeSet::new();
         let mut generated = BTreeSet::new();
         for &column in columns.iter().chain(&source.not_null) {
@@ -126,6 +136,7 @@ impl RowDecoder {
         Ok(Self {
             decoder: decoder.without_warnings(),
             completion: Completion::new(relation, source, &layout)?,
+            context: scan.context.in_zone(zone.clone()),
             positions: columns.iter().filter_map(position).collect(),
             is_prefix: layout.starts_with(columns),
             decoded: DecodedRows::default(),
@@ -174,7 +185,6 @@ impl RowDecoder {
     pub(crate) fn read(
         &mut self,
         record: &Record<'_>,
-        context: &Context,
         visit: impl FnMut(Row<'_>) -> Result<()>,
     ) -> Result<()> {
         let masked = match (&self.mask, record.value) {
@@ -182,7 +192,7 @@ impl RowDecoder {
             _ => None,
         };
         let value = masked.as_ref().map(Slice::from).or(record.value);
-        self.read_masked(&Record { value, ..*record }, context, visit)
+        self.read_masked(&Record { value, ..*record }, visit)
     }
 
     /// Like [`RowDecoder::read`], for a record to which the mask has been applied.
@@ -190,7 +200,6 @@ impl RowDecoder {
     pub(crate) fn read_masked(
         &mut self,
         record: &Record<'_>,
-        context: &Context,
         mut visit: impl FnMut(Row<'_>) -> Result<()>,
     ) -> Result<()> {
         for request in self.decoder.missing_schemas(record).into_iter().flatten() {
@@ -211,9 +220,10 @@ impl RowDecoder {
         {
             deferred.remove(record);
         }
+        self.context.start_row();
         let mut failure = None;
         for (row, is_insertion) in &mut self.decoded.rows[..self.decoded.count] {
-            if let Err(error) = self.completion.apply(row, 0, *is_insertion, context) {
+            if let Err(error) = self.completion.apply(row, 0, *is_insertion, &self.context) {
                 failure = Some(error);
                 continue;
             }

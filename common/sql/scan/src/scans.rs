@@ -85,7 +85,7 @@ impl Sources for Scans {
             let mut decoder = self.decoder(scan, scan.columns)?;
             let (snapshot, extent) = self.select(scan, &bounds)?;
             return self.read(&snapshot, extent, &bounds, |record| {
-                decoder.read(record, scan.context, |row| sink(row.values))
+                decoder.read(record, |row| sink(row.values))
             });
         };
         let filter = KeyFilter::new(scan, key);
@@ -147,7 +147,7 @@ impl Scans {
             let bounds = Bounds::new(scan, source, self.options.max_disorder);
             let mut decoder = self.decoder(scan, scan.columns)?;
             let mut insert = |record: &Record<'_>, sink: &mut ChangeSink<'_>| {
-                decoder.read(record, scan.context, |row| {
+                decoder.read(record, |row| {
                     sink(Change::Row { values: row.values, weight: 1 })
                 })
             };
@@ -166,9 +166,8 @@ impl Scans {
     }
 
     fn decoder(&self, scan: &Scan<'_>, columns: &[usize]) -> Result<RowDecoder> {
-        let zone = scan.context.zone();
         let mut decoder =
-            RowDecoder::new(&self.access, &self.interrupt, scan.relation, columns, zone)?;
+            RowDecoder::new(&self.access, &self.interrupt, scan, columns)?;
         if self.options.skips_undecodable {
             decoder.skip_undecodable(Arc::clone(&self.options.progress));
         }
@@ -324,11 +323,10 @@ impl Scans {
     /// Returns the rows with these keys, or `None` if only a scan can give the exact result.
     fn look_up(&self, scan: &Scan<'_>, keys: &[Vec<u8>]) -> Result<Option<Vec<Vec<Datum>>>> {
         let source = source_of(scan.relation)?;
-        let zone = scan.context.zone();
         let key = source.primary_key.as_deref().unwrap_or_default();
         let columns = [scan.columns, key].concat();
         let mut decoder =
-            RowDecoder::new(&self.access, &self.interrupt, scan.relation, &columns, zone)?;
+            RowDecoder::new(&self.access, &self.interrupt, scan, &columns)?;
         let found = self.indexes.look_up(&self.access, &self.interrupt, scan, keys)?;
         let Some(found) = found else { return Ok(None) };
         if found.skipped.is_some() && !self.options.skips_undecodable {
@@ -337,7 +335,7 @@ impl Scans {
         let mut memory = scan.budget.reservation();
         let mut rows = Vec::new();
         for record in &found.records {
-            let decoded = decoder.read_masked(&record.as_record(), scan.context, |row| {
+            let decoded = decoder.read_masked(&record.as_record(), |row| {
                 if row.is_insertion {
                     memory.add_row(row.values)?;
                     rows.push(row.values[..scan.columns.len()].to_vec());
@@ -369,7 +367,7 @@ impl TableScan<'_> {
     /// Applies a record, and passes the resulting changes to `sink`.
     fn apply(&mut self, record: &Record<'_>, sink: &mut ChangeSink<'_>) -> Result<()> {
         let Self { scan, decoder, filter, table, memory, key } = self;
-        decoder.read(record, scan.context, |row| {
+        decoder.read(record, |row| {
             let (values, key_values) = row.values.split_at(scan.columns.len());
             if !filter.matches(key_values, key) {
                 return Ok(());

@@ -146,6 +146,7 @@ impl Job {
         let system = SystemCatalog::new(self.catalog.clone());
         let mut context = system.context(self.catalog.settings.zone.clone());
         let since_epoch = self.now.duration_since(UNIX_EPOCH).unwrap_or_default();
+        context.limit_row(self.limits.memory_bytes);
         context.set_now(Timestamp::from_micros(since_epoch.as_micros().cast_signed())?);
         Ok((system, context))
     }

@@ -144,6 +144,7 @@ impl<'a> Executor<'a> {
             return Err(too_many_steps(steps));
         }
         self.steps.set(steps + 1);
+        self.context.start_row();
         if steps.is_multiple_of(STEPS_PER_INTERRUPT_CHECK) {
             self.sources.check_interrupt()?;
         }

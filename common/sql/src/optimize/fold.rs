@@ -128,6 +128,7 @@ impl Folder<'_> {
         if is_strict && has_null {
             expr.kind = ExprKind::Literal(Datum::Null);
         } else if is_constant && scalar::is_immutable(expr) {
+            self.context.start_row();
             match expr.eval(&[], self.context) {
                 Ok(value) if value.heap_size() <= MAX_LITERAL_BYTES => {
                     expr.kind = ExprKind::Literal(value);

@@ -47,6 +47,7 @@ impl Compiler<'_> {
                 watermark: None,
                 inferred_key: None,
                 inferred_value: None,
+zone: None,
             },
         };
 
@@ -231,6 +232,7 @@ impl Draft {
             watermark,
             inferred_key,
             inferred_value,
+            zone: _,
         } = registered.source;
         self.source.inferred_key = inferred_key;
         self.source.inferred_value = inferred_value;

@@ -28,6 +28,7 @@ use self::record::IndexedRecord;
 use crate::interrupt::Interrupt;
 use crate::progress::Position;
 use crate::reader::Access;
+use crate::rows::zone_of;
 use crate::snapshot::Snapshot;
 use crate::table::Table;
 
@@ -120,7 +121,7 @@ impl KeyIndexes {
 
     /// Finds or starts the user's index of the relation.
     fn open(&self, access: &Access, scan: &Scan<'_>) -> Option<watch::Receiver<State>> {
-        let zone = scan.context.zone();
+        let zone = zone_of(scan);
         let is_masked = access.mask.is_some();
         let is_running = |index: &Index| index.state.has_changed().is_ok();
         let mut indexes = self.indexes.lock();
@@ -129,7 +130,7 @@ impl KeyIndexes {
                 && index.token == access.token
                 && index.is_masked == is_masked
                 && index.relation == *scan.relation
-                && index.zone.name() == zone.name()
+                && index.zone == *zone
                 && is_running(index)
         });
         if let Some(index) = existing {

@@ -9,7 +9,6 @@ use std::time::Duration;
 use client::{Client, EncodedPartition};
 use sql::changes::Stamp;
 use sql::execute::Scan;
-use sql_expr::Context;
 use sql_types::{Error, Result, SqlState};
 use tokio::sync::watch;
 use tokio::time::sleep;
@@ -41,15 +40,14 @@ pub(super) fn start(
 ) -> Result<watch::Receiver<State>> {
     let source = source_of(scan.relation)?;
     let key = source.primary_key.as_deref().unwrap_or_default();
-    let zone = scan.context.zone();
     let cancel = CancellationToken::new();
     let interrupt =
         Interrupt { runtime: access.runtime.clone(), cancel: cancel.clone(), deadline: None };
     let progress = Arc::<Progress>::default();
-    let mut decoder = RowDecoder::new(access, &interrupt, scan.relation, key, zone)?;
+    let mut decoder = RowDecoder::new(access, &interrupt, scan, key)?;
     decoder.skip_undecodable(progress.clone());
     decoder.defer_errors();
-    let keys = KeyDecoder { decoder, context: Context::new(zone.clone()), progress };
+    let keys = KeyDecoder { decoder, progress };
 
     let (state, receiver) = watch::channel(State::default());
     let client = access.client.clone();
@@ -121,7 +119,6 @@ async fn maintain(
 /// Decodes the primary keys of records.
 struct KeyDecoder {
     decoder: RowDecoder,
-    context: Context,
     progress: Arc<Progress>,
 }
 
@@ -144,7 +141,7 @@ impl KeyDecoder {
         let mut changes = Vec::new();
         for partition in polled {
             for_each_record(partition, &self.progress, |record| {
-                self.decoder.read(record, &self.context, |row| {
+                self.decoder.read(record, |row| {
                     let mut key = Vec::new();
                     encode_key(row.values, &mut key);
                     let copy = row.is_insertion.then(|| Arc::new(IndexedRecord::new(row.record)));

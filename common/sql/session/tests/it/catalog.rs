@@ -1,6 +1,7 @@
+use sql::relation::Definition;
 use sql::{Catalog, Program, Relation};
 use sql_session::{Limits, Transaction};
-use sql_types::{Location, SqlState};
+use sql_types::{Location, SqlState, Zone};
 
 use crate::support::{Cluster, ORDERS, run, start, take};
 
@@ -79,6 +80,18 @@ async fn definitions_apply_by_topic_unless_they_conflict() {
         ["orders", "unwritten"].map(|name| format!("CREATE TABLE {name} (id int PRIMARY KEY)"));
     definitions.replace(views.iter().map(|view| relation(view)).collect(), Vec::new());
     assert_eq!(run(&mut cluster.session("ann"), "SHOW TABLES").await.unwrap(), ["orders|view"]);
+}
+
+#[tokio::test]
+async fn the_source_of_an_app_is_decoded_in_the_time_zone_of_that_app() {
+    let cluster = Cluster::start(Limits::default()).await;
+    cluster.produce("orders", "4", r#"{"at": "2027-01-01 12:00"}"#).await;
+    let mut orders = relation("CREATE SOURCE orders (at timestamptz)");
+    let Definition::Source(source) = &mut orders.definition else { panic!("not a source") };
+    source.zone = Some(Zone::parse("Europe/Prague").unwrap());
+    cluster.engine.definitions().replace(Vec::new(), vec![orders]);
+    let text = "SET TIME ZONE 'Asia/Tokyo'; SELECT max(at) FROM orders";
+    assert_eq!(run(&mut cluster.session("ann"), text).await.unwrap(), ["2027-01-01 11:00:00+00"]);
 }
 
 #[tokio::test]

@@ -14,6 +14,7 @@ async fn each_error_names_the_limit_that_the_query_exceeds() {
     let cluster = Cluster::start(limits).await;
     for (text, limit) in [
         ("SELECT * FROM generate_series(1, 1000000) n ORDER BY -n", "1 MiB"),
+        ("SELECT repeat(_key, 600000), repeat(_key, 600001) FROM orders", "1048576 bytes"),
         ("SELECT * FROM generate_series(1, 1000000)", "size limit of 4194304 bytes"),
         (&format!("SET statement_timeout = 50; {ENDLESS}"), "statement_timeout of 50ms"),
     ] {

@@ -35,6 +35,16 @@ enum Rules {
     Varying(TimeZone),
 }
 
+/// The name determines the rules, except for a constant offset.
+impl PartialEq for Zone {
+    fn eq(&self, other: &Self) -> bool {
+        match (&self.rules, &other.rules) {
+            (Rules::Fixed(left), Rules::Fixed(right)) if left != right => false,
+            _ => self.name == other.name,
+        }
+    }
+}
+
 impl Default for Zone {
     fn default() -> Self {
         UTC.clone()
