@@ -8,6 +8,9 @@ use sql::changes::Stamp;
 use sql_codec::Record;
 use sql_types::{Datum, Order, key};
 
+/// The deleted keys that an empty table may keep, so that freeing them has a constant cost per key.
+const MAX_DELETED: usize = 1024;
+
 /// A row as a table keeps it.
 pub(crate) trait Stored {
     fn heap_size(&self) -> usize;
@@ -24,6 +27,7 @@ impl Stored for Box<[Datum]> {
 pub(crate) struct Table<R> {
     entries: IndexMap<Box<[u8]>, Entry<R>, RandomState>,
     heap_bytes: usize,
+    rows: usize,
 }
 
 /// A deleted key keeps its entry, so that an older row from another partition does not return.
@@ -35,7 +39,7 @@ struct Entry<R> {
 
 impl<R> Default for Table<R> {
     fn default() -> Self {
-        Self { entries: IndexMap::default(), heap_bytes: 0 }
+        Self { entries: IndexMap::default(), heap_bytes: 0, rows: 0 }
     }
 }
 
@@ -60,9 +64,24 @@ impl<R: Stored> Table<R> {
         }
         entry.highest = entry.highest.max(stamp);
         self.heap_bytes += row.as_ref().map_or(0, R::heap_size);
+        self.rows += usize::from(row.is_some());
         let old = mem::replace(&mut entry.row, row);
+        self.rows -= usize::from(old.is_some());
         self.heap_bytes -= old.as_ref().map_or(0, R::heap_size);
         Some((old, entry.row.as_ref()))
+    }
+
+    /// Frees the deleted keys once they outnumber the rows. No other partition may still have an
+    /// older record to deliver.
+    #[inline]
+    pub(crate) fn forget_deleted(&mut self) {
+        if self.entries.len() > 2 * self.rows + MAX_DELETED {
+            self.entries.retain(|key, entry| {
+                self.heap_bytes -= if entry.row.is_some() { 0 } else { key.len() };
+                entry.row.is_some()
+            });
+            self.entries.shrink_to_fit();
+        }
     }
 
     pub(crate) fn get(&self, key: &[u8]) -> Option<&R> {
@@ -87,5 +106,23 @@ pub(crate) fn stamp(record: &Record<'_>) -> Option<Stamp> {
 pub(crate) fn encode_key(values: &[Datum], out: &mut Vec<u8>) {
     for value in values {
         key::encode(value, Order::ASCENDING, out);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn memory_does_not_grow_with_deleted_keys() {
+        let mut table = Table::<Box<[Datum]>>::default();
+        table.apply(b"kept", None, Some([Datum::Int4(1)].into()));
+        for key in (0..100_000_u32).map(u32::to_be_bytes) {
+            table.apply(&key, None, Some([Datum::Null].into()));
+            table.apply(&key, None, None);
+            table.forget_deleted();
+            assert!(table.memory_bytes() < 1 << 20);
+        }
+        assert_eq!(table.rows().count(), 1);
     }
 }

@@ -108,6 +108,9 @@ async fn maintain(
             for KeyChange { key, stamp, record } in changes {
                 state.table.apply(&key, stamp, record);
             }
+            if confirmed.is_some() {
+                state.table.forget_deleted();
+            }
             state.confirmed = confirmed;
             state.skipped = keys.skipped();
             reserved = reservation.resize(state.table.memory_bytes() + keys.decoder.memory_bytes());
