@@ -23,6 +23,7 @@ use sql::Relation;
 use sql::execute::Scan;
 use sql_types::{Error, Result, SqlState, Zone};
 use tokio::sync::watch;
+use tokio::time::timeout;
 
 use self::record::IndexedRecord;
 use crate::interrupt::Interrupt;
@@ -34,6 +35,8 @@ use crate::table::Table;
 
 /// The age of the last confirmation at which a lookup waits for the next one.
 const MAX_STALENESS: Duration = Duration::from_secs(1);
+/// The time for which a lookup waits for an index that is behind, before it scans instead.
+const MAX_CATCH_UP: Duration = Duration::from_secs(5);
 /// Each index has a connection to each leader.
 const MAX_INDEXES: usize = 256;
 const MAX_INDEXES_PER_USER: usize = 32;
@@ -115,7 +118,14 @@ impl KeyIndexes {
         }
         drop(state);
         interrupt.wait(async {
-            receiver.wait_for(is_ready).await.map_or(Ok(None), |state| state.look_up(keys))
+            let is_loaded = |state: &State| state.failure.is_some() || state.confirmed.is_some();
+            if receiver.wait_for(is_loaded).await.is_err() {
+                return Ok(None);
+            }
+            match timeout(MAX_CATCH_UP, receiver.wait_for(is_ready)).await {
+                Ok(Ok(state)) => state.look_up(keys),
+                Ok(Err(_)) | Err(_) => Ok(None),
+            }
         })
     }
 

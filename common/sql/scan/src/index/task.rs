@@ -95,6 +95,10 @@ async fn maintain(
     let mut reservation = Reservation { memory, bytes: 0 };
     loop {
         let polled = tail.next().await?;
+        // A load runs only while a query waits for it, so that the limits on queries apply to it.
+        if state.borrow().confirmed.is_none() && state.receiver_count() <= 1 {
+            return Err(Error::new(SqlState::QueryCanceled, "no lookup waits for the index"));
+        }
         let mut changes = Vec::new();
         if !polled.is_empty() {
             // The mask and the requests for schemas block.
