@@ -40,6 +40,9 @@ pub struct Options {
     /// Brokers cannot provide this bound. They index only the highest timestamps, and a topic's
     /// current settings say nothing about the records that it already has.
     pub max_disorder: Option<Duration>,
+    /// Whether lookups scan the table too. A query that reads a topic twice must set it, because an
+    /// index cannot repeat its state.
+    pub disables_indexes: bool,
     pub progress: Arc<Progress>,
     pub cancel: CancellationToken,
     pub deadline: Option<Instant>,
@@ -89,7 +92,8 @@ impl Sources for Scans {
             });
         };
         let filter = KeyFilter::new(scan, key);
-        if let Some(keys) = filter.keys()
+        if !self.options.disables_indexes
+            && let Some(keys) = filter.keys()
             && let Some(rows) = self.look_up(scan, &keys)?
         {
             return rows.iter().try_for_each(|row| sink(row));
@@ -275,6 +279,7 @@ impl Scans {
         };
         table.decoder.defer_errors();
         let bounds = Bounds::default();
+        let is_fixed = self.snapshots.lock().contains_key(&source_of(scan.relation)?.topic.name);
         let (mut snapshot, extent) = self.select(scan, &bounds)?;
         let offsets = count_offsets(&extent);
         let records = Cell::new(0);
@@ -293,8 +298,9 @@ impl Scans {
         // out if no offset lacks a record, or if an earlier scan found as many records.
         let is_complete = records.get() == snapshot.table_records.unwrap_or(offsets);
         if !is_complete && self.interrupt.wait(snapshot.is_superseded())? {
-            if snapshot.table_records.is_some() {
-                return Err(snapshot.topic.changed("it was compacted between two scans"));
+            // Catching up would give this scan other rows than an earlier one.
+            if is_fixed {
+                return Err(snapshot.topic.changed("it may have been compacted between two scans"));
             }
             snapshot = self.catch_up(snapshot, started_at.elapsed() + CATCH_UP_GRACE, apply)?;
         }

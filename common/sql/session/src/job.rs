@@ -1,12 +1,14 @@
 //! Plans and runs one statement, on a thread of the engine. Everything here blocks.
 
 use std::cell::RefCell;
+use std::collections::HashSet;
 use std::sync::Arc;
 use std::time::{SystemTime, UNIX_EPOCH};
 
 use sql::execute::{self, Scan, Sources};
+use sql::plan::Node;
 use sql::relation::Definition;
-use sql::{Parameter, Program, Query, Relation};
+use sql::{Parameter, Plan, Program, Query, Relation};
 use sql_expr::Context;
 use sql_scan::{Options, Progress, Reader, Scans};
 use sql_system::{Server, SystemCatalog};
@@ -172,6 +174,7 @@ impl Job {
         let scans = self.reader.scans(Options {
             max_disorder: settings.max_disorder,
             skips_undecodable: settings.skips_undecodable,
+            disables_indexes: matches!(&prepared, Prepared::Query(it) if repeats_topic(&it.query.plan)),
             progress,
             cancel: interrupt.token().clone(),
             deadline: interrupt.deadline(),
@@ -207,6 +210,16 @@ impl Prepared {
             }
         }
     }
+}
+
+fn repeats_topic(plan: &Plan) -> bool {
+    let mut topics = HashSet::new();
+    plan.any(&mut |plan| match &plan.node {
+        Node::Scan { relation, .. } => {
+            relation.source().is_some_and(|source| !topics.insert(source.topic.name.clone()))
+        }
+        _ => false,
+    })
 }
 
 /// The topics and the system catalogs.
