@@ -34,7 +34,10 @@ impl AppRelations {
             }
             relation
         };
-        Self { views: views.map(in_zone).collect(), sources: sources.cloned().map(in_zone).collect() }
+        Self {
+            views: views.map(in_zone).collect(),
+            sources: sources.cloned().map(in_zone).collect(),
+        }
     }
 }
 

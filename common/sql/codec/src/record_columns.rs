@@ -37,7 +37,7 @@ pub fn raw_relation(name: &str) -> Relation {
         watermark: None,
         inferred_key: None,
         inferred_value: None,
-zone: None,
+        zone: None,
     };
     let definition = Definition::Source(source);
     Relation { name: name.to_owned(), columns, hidden_columns: 0, definition, location: None }

@@ -33,7 +33,14 @@ impl Expr {
                     return cast::to_object(&input, &value.ty, &self.ty, *kind, context);
                 }
                 let zone = context.zone();
-                context.count(cast::apply(&input, &value.ty, &self.ty, *modifier, *is_explicit, zone)?)
+                context.count(cast::apply(
+                    &input,
+                    &value.ty,
+                    &self.ty,
+                    *modifier,
+                    *is_explicit,
+                    zone,
+                )?)
             }
             ExprKind::Compare { .. }
             | ExprKind::NotDistinct(..)

@@ -151,9 +151,7 @@ impl Scans {
             let bounds = Bounds::new(scan, source, self.options.max_disorder);
             let mut decoder = self.decoder(scan, scan.columns)?;
             let mut insert = |record: &Record<'_>, sink: &mut ChangeSink<'_>| {
-                decoder.read(record, |row| {
-                    sink(Change::Row { values: row.values, weight: 1 })
-                })
+                decoder.read(record, |row| sink(Change::Row { values: row.values, weight: 1 }))
             };
             let (snapshot, extent) = self.select(scan, &bounds)?;
             if has_snapshot {
@@ -173,8 +171,7 @@ impl Scans {
     }
 
     fn decoder(&self, scan: &Scan<'_>, columns: &[usize]) -> Result<RowDecoder> {
-        let mut decoder =
-            RowDecoder::new(&self.access, &self.interrupt, scan, columns)?;
+        let mut decoder = RowDecoder::new(&self.access, &self.interrupt, scan, columns)?;
         if self.options.skips_undecodable {
             decoder.skip_undecodable(Arc::clone(&self.options.progress));
         }
@@ -338,8 +335,7 @@ impl Scans {
         let source = source_of(scan.relation)?;
         let key = source.primary_key.as_deref().unwrap_or_default();
         let columns = [scan.columns, key].concat();
-        let mut decoder =
-            RowDecoder::new(&self.access, &self.interrupt, scan, &columns)?;
+        let mut decoder = RowDecoder::new(&self.access, &self.interrupt, scan, &columns)?;
         let found = self.indexes.look_up(&self.access, &self.interrupt, scan, keys)?;
         let Some(found) = found else { return Ok(None) };
         if found.skipped.is_some() && !self.options.skips_undecodable {

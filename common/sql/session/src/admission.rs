@@ -16,6 +16,7 @@ const MAX_WAIT: Duration = Duration::from_secs(5);
 #[derive(Debug)]
 pub(crate) struct Admission {
     total: Slots,
+    subscriptions: Slots,
     queries_per_user: usize,
     /// The slots of the users that have a session or a running query.
     users: Mutex<HashMap<String, Weak<Semaphore>>>,
@@ -26,6 +27,7 @@ pub(crate) struct Admission {
 pub(crate) struct UserSlots {
     user: Slots,
     total: Slots,
+    subscriptions: Slots,
 }
 
 #[derive(Clone, Debug)]
@@ -38,11 +40,15 @@ struct Slots {
 #[derive(Debug)]
 pub(crate) struct Slot {
     _permits: [OwnedSemaphorePermit; 2],
+    _subscription: Option<OwnedSemaphorePermit>,
 }
 
 impl Admission {
     pub(crate) fn new(limits: &Limits) -> Self {
+        // A subscription never ends, so half of the slots are reserved for other queries.
+        let subscriptions = limits.queries.div_ceil(2);
         Self {
+            subscriptions: Slots { free: semaphore(subscriptions), limit: subscriptions },
             total: Slots { free: semaphore(limits.queries), limit: limits.queries },
             queries_per_user: limits.queries_per_user,
             users: Mutex::default(),
@@ -57,26 +63,34 @@ impl Admission {
             users.insert(user.to_owned(), Arc::downgrade(&free));
             free
         });
-        UserSlots { user: Slots { free, limit: self.queries_per_user }, total: self.total.clone() }
+        UserSlots {
+            user: Slots { free, limit: self.queries_per_user },
+            total: self.total.clone(),
+            subscriptions: self.subscriptions.clone(),
+        }
     }
 }
 
 impl UserSlots {
     /// Takes the user's slot first, so that a user at the limit does not delay the others.
-    pub(crate) async fn acquire(&self) -> Result<Slot> {
-        let user = self.user.acquire("per user").await?;
-        let total = self.total.acquire("of all users").await?;
-        Ok(Slot { _permits: [user, total] })
+    pub(crate) async fn acquire(&self, is_subscription: bool) -> Result<Slot> {
+        let user = self.user.acquire("queries per user").await?;
+        let mut subscription = None;
+        if is_subscription {
+            subscription = Some(self.subscriptions.acquire("subscriptions of all users").await?);
+        }
+        let total = self.total.acquire("queries of all users").await?;
+        Ok(Slot { _permits: [user, total], _subscription: subscription })
     }
 }
 
 impl Slots {
-    async fn acquire(&self, scope: &str) -> Result<OwnedSemaphorePermit> {
+    async fn acquire(&self, subject: &str) -> Result<OwnedSemaphorePermit> {
         let permit = tokio::time::timeout(MAX_WAIT, Arc::clone(&self.free).acquire_owned()).await;
         if let Ok(Ok(permit)) = permit {
             return Ok(permit);
         }
-        let message = format!("the limit of {} concurrent queries {scope} is reached", self.limit);
+        let message = format!("the limit of {} concurrent {subject} is reached", self.limit);
         Err(Error::new(SqlState::ConfigurationLimitExceeded, message)
             .with_hint("retry later, or end a subscription or a query whose result is not read"))
     }

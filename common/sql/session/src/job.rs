@@ -14,6 +14,7 @@ use sql_scan::{Options, Progress, Reader, Scans};
 use sql_system::{Server, SystemCatalog};
 use sql_types::{Datum, Error, Field, Result, SqlState, Timestamp, Type};
 
+use crate::admission::Slot;
 use crate::catalog::{Registered, StatementCatalog};
 use crate::command::{Command, Fragment};
 use crate::listing::Listing;
@@ -26,6 +27,7 @@ pub(crate) struct Job {
     pub(crate) catalog: Arc<StatementCatalog>,
     pub(crate) reader: Reader,
     pub(crate) limits: Limits,
+    pub(crate) slot: Arc<Slot>,
     /// The result of `now()`.
     pub(crate) now: SystemTime,
 }
@@ -116,7 +118,7 @@ impl Job {
         // Only the interrupt knows the name of the time limit.
         let is_interrupt = |error: &Error| error.state() == SqlState::QueryCanceled;
         let outcome = outcome.map_err(|it| if is_interrupt(&it) { interrupt.error() } else { it });
-        sender.into_inner().finish(outcome);
+        sender.into_inner().finish(outcome, &self.slot);
     }
 
     /// Compiles `CREATE SOURCE` or `CREATE TABLE`.

@@ -10,6 +10,7 @@ use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::DropGuard;
 
+use crate::admission::Slot;
 use crate::interrupt::Interrupt;
 
 /// A batch is sent when it has this size.
@@ -19,7 +20,18 @@ const BATCH_DELAY: Duration = Duration::from_millis(100);
 /// The batches by which a query can be ahead of its client.
 const QUEUED_BATCHES: usize = 4;
 
+/// A larger batch is sent only when the queue is empty.
+const MAX_QUEUED_BATCH_BYTES: usize = 1 << 20;
+/// A larger result keeps the slot of its query until the client has read it.
+const MAX_UNREAD_BYTES: u64 = 8 << 10;
+
 type Batch = Vec<Vec<Datum>>;
+
+#[derive(Debug)]
+struct End {
+    outcome: Result<()>,
+    _slot: Option<Arc<Slot>>,
+}
 
 /// The result of a running statement. Dropping it cancels the statement.
 #[derive(Debug)]
@@ -28,7 +40,7 @@ pub struct Rows {
     tag: &'static str,
     batches: mpsc::Receiver<Batch>,
     /// Is set before `batches` closes, unless the thread has panicked.
-    outcome: oneshot::Receiver<Result<()>>,
+    outcome: oneshot::Receiver<End>,
     end: Option<Result<()>>,
     progress: Arc<Progress>,
     interrupt: Interrupt,
@@ -63,7 +75,8 @@ impl Rows {
         {
             return Ok(Some(batch));
         }
-        let outcome = || self.outcome.try_recv().unwrap_or_else(|_| Err(thread_failed()));
+        let outcome =
+            || self.outcome.try_recv().map_or_else(|_| Err(thread_failed()), |end| end.outcome);
         self.end.get_or_insert_with(outcome).clone().map(|()| None)
     }
 
@@ -80,7 +93,7 @@ pub(crate) fn thread_failed() -> Error {
 /// The sending half of [`Rows`]. Its methods block.
 pub(crate) struct RowSender {
     batches: mpsc::Sender<Batch>,
-    outcome: oneshot::Sender<Result<()>>,
+    outcome: oneshot::Sender<End>,
     batch: Batch,
     batch_bytes: usize,
     batch_started: Instant,
@@ -156,15 +169,21 @@ impl RowSender {
         if self.batch.is_empty() {
             return Ok(());
         }
-        self.sent_bytes += mem::take(&mut self.batch_bytes) as u64;
-        let send = self.batches.send(mem::take(&mut self.batch));
-        self.runtime.block_on(self.interrupt.run(send))?.map_err(|_| self.interrupt.error())
+        let bytes = mem::take(&mut self.batch_bytes);
+        self.sent_bytes += bytes as u64;
+        let places = if bytes > MAX_QUEUED_BATCH_BYTES { QUEUED_BATCHES } else { 1 };
+        let places =
+            self.runtime.block_on(self.interrupt.run(self.batches.reserve_many(places)))?;
+        let place = places.ok().and_then(|mut places| places.next());
+        place.ok_or_else(|| self.interrupt.error())?.send(mem::take(&mut self.batch));
+        Ok(())
     }
 
     /// Ends the result.
-    pub(crate) fn finish(mut self, outcome: Result<()>) {
+    pub(crate) fn finish(mut self, outcome: Result<()>, slot: &Arc<Slot>) {
         let outcome = outcome.and_then(|()| self.flush());
+        let slot = (self.sent_bytes > MAX_UNREAD_BYTES).then(|| Arc::clone(slot));
         // The client is gone if it has dropped the rows.
-        let _ = self.outcome.send(outcome);
+        let _ = self.outcome.send(End { outcome, _slot: slot });
     }
 }

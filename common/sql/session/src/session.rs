@@ -279,9 +279,8 @@ impl Session {
     }
 
     async fn start(&self, statement: &Statement, parameters: Vec<Parameter>) -> Result<Rows> {
-        let timeout = if statement.is_subscription() { None } else { self.timeout() };
         let statement = statement.clone();
-        self.spawn(timeout, move |job, response| {
+        self.spawn(statement.is_subscription(), move |job, response| {
             // The caller is gone if it has dropped its future. Dropping the rows then ends the job.
             let respond = |result| drop(response.send(result));
             match statement.command().and_then(|command| job.prepare(command, &parameters)) {
@@ -296,19 +295,19 @@ impl Session {
         &self,
         work: impl FnOnce(&Job) -> Result<T> + Send + 'static,
     ) -> Result<T> {
-        self.spawn(self.timeout(), |job, response| drop(response.send(work(job)))).await
+        self.spawn(false, |job, response| drop(response.send(work(job)))).await
     }
 
     /// Runs `work` on a thread of the engine, and waits for its response. It can continue after
     /// that, and holds its slot until it ends.
     async fn spawn<T: Send + 'static>(
         &self,
-        timeout: Option<Timeout>,
+        is_subscription: bool,
         work: impl FnOnce(&Job, oneshot::Sender<Result<T>>) + Send + 'static,
     ) -> Result<T> {
-        let interrupt = self.canceller.start(timeout);
+        let interrupt = self.canceller.start(self.timeout(is_subscription));
         let cancel_on_drop = interrupt.token().clone().drop_guard();
-        let slot = interrupt.run(self.slots.acquire()).await??;
+        let slot = interrupt.run(self.slots.acquire(is_subscription)).await??;
         let catalog = StatementCatalog {
             user: Arc::clone(&self.user),
             settings: Arc::clone(self.state.settings()),
@@ -322,6 +321,7 @@ impl Session {
             catalog: Arc::new(catalog),
             reader: self.reader.clone(),
             limits: *self.engine.limits(),
+            slot: Arc::new(slot),
             now: self.state.start().unwrap_or_else(SystemTime::now),
         };
         let (sender, response) = oneshot::channel();
@@ -329,7 +329,7 @@ impl Session {
         let engine = self.engine.clone();
         self.engine.runtime().spawn_blocking(move || {
             work(&job, sender);
-            drop((job, slot, engine));
+            drop((job, engine));
         });
         let response = interrupt.run(response).await?.map_err(|_| thread_failed())?;
         cancel_on_drop.disarm();
@@ -337,9 +337,10 @@ impl Session {
     }
 
     /// Returns the shorter of the engine's time limit and the session's.
-    fn timeout(&self) -> Option<Timeout> {
+    fn timeout(&self, is_subscription: bool) -> Option<Timeout> {
+        let time_limit = if is_subscription { None } else { self.engine.limits().timeout };
         let limits = [
-            (self.engine.limits().timeout, "time limit"),
+            (time_limit, "time limit"),
             (self.state.settings().statement_timeout, "statement_timeout"),
         ];
         let limits =

@@ -9,7 +9,8 @@ use sqlparser::tokenizer::{self, Token, TokenWithSpan, Tokenizer};
 use crate::command::{self, Command, Fragment, Lexeme};
 
 /// The size of one text. Its tokens need about fifty times as much memory.
-const MAX_TEXT_BYTES: usize = 1 << 20;
+const MAX_TEXT_BYTES: usize = 512 << 10;
+const MAX_STATEMENTS: usize = 1_000;
 
 /// One statement of a text. A clone is cheap.
 #[derive(Clone, Debug)]
@@ -43,7 +44,7 @@ impl Statement {
 ///
 /// # Errors
 ///
-/// If the text is too long, or a quote or a comment is not closed.
+/// If the text is too long or has too many statements, or a quote or a comment is not closed.
 pub fn split(text: &str) -> Result<Vec<Statement>> {
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
     let lexemes = tokenize(text)?;
@@ -53,7 +54,12 @@ pub fn split(text: &str) -> Result<Vec<Statement>> {
         let command = command::parse(text, lexemes, &whole);
         Some(Statement(Arc::new(Parsed { whole, command })))
     });
-    Ok(statements.collect())
+    let statements: Vec<_> = statements.take(MAX_STATEMENTS + 1).collect();
+    if statements.len() > MAX_STATEMENTS {
+        let message = format!("SQL text has more than {MAX_STATEMENTS} statements");
+        return Err(Error::new(SqlState::ProgramLimitExceeded, message));
+    }
+    Ok(statements)
 }
 
 /// Returns whether a prompt can run the text, because it ends with a semicolon or is too long.

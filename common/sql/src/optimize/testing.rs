@@ -33,7 +33,7 @@ pub(crate) fn scan(name: &str) -> Plan {
         watermark: None,
         inferred_key: None,
         inferred_value: None,
-zone: None,
+        zone: None,
     };
     Plan::scan(Arc::new(Relation {
         name: name.to_owned(),

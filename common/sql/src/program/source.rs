@@ -47,7 +47,7 @@ impl Compiler<'_> {
                 watermark: None,
                 inferred_key: None,
                 inferred_value: None,
-zone: None,
+                zone: None,
             },
         };
 

@@ -37,7 +37,7 @@ impl Catalog for Topics {
             watermark: None,
             inferred_key: None,
             inferred_value: None,
-zone: None,
+            zone: None,
         };
         let definition = Definition::Source(source);
         Ok(Some(Relation {

@@ -49,7 +49,7 @@ impl Sink {
             watermark: None,
             inferred_key: None,
             inferred_value: None,
-zone: None,
+            zone: None,
         };
         let hidden_columns = columns.len() - self.definition.view.columns.len();
         let definition = Definition::Source(source);

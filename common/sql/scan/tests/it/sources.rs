@@ -126,7 +126,9 @@ fn mask_applies_to_scans_and_to_separate_key_indexes() {
     let cluster = Cluster::start(1);
     cluster.write([item(0, 1, Some(42))]);
     assert_eq!(cluster.query("SELECT n FROM items WHERE id = 1").unwrap(), "42");
-    let masked = cluster.reader.clone().with_mask(Arc::new(|_, _| Some(br#"{"n":0}"#.to_vec())));
+    let masked = cluster
+        .reader_of("admin", cluster.client.clone())
+        .with_mask(Arc::new(|_, _| Some(br#"{"n":0}"#.to_vec())));
     for sql in ["SELECT n FROM events", "SELECT n FROM items WHERE id = 1"] {
         assert_eq!(query(&masked.scans(Options::default()), sql).unwrap(), "0");
     }

@@ -45,6 +45,27 @@ async fn a_user_at_the_limit_does_not_block_another() {
 }
 
 #[tokio::test]
+async fn subscriptions_leave_slots_for_queries() {
+    let cluster = Cluster::start(Limits { queries: 2, ..Limits::default() }).await;
+    let _subscription = start(&mut cluster.session("ann"), "SUBSCRIBE orders").await.unwrap();
+    let error = start(&mut cluster.session("bob"), "SUBSCRIBE orders").await.unwrap_err();
+    assert!(error.message().contains("1 concurrent subscriptions"), "{error}");
+    assert_eq!(run(&mut cluster.session("bob"), "SELECT 1").await.unwrap(), ["1"]);
+}
+
+#[tokio::test]
+async fn a_large_result_keeps_its_slot_until_it_is_read() {
+    let cluster = Cluster::start(Limits { queries: 1, ..Limits::default() }).await;
+    let session = &mut cluster.session("ann");
+    let mut rows = start(session, "SELECT repeat('x', 2000000)").await.unwrap().unwrap();
+    take(&mut rows, 1).await.unwrap();
+    let error = run(session, "SELECT 1").await.unwrap_err();
+    assert_eq!(error.state(), SqlState::ConfigurationLimitExceeded);
+    take(&mut rows, 1).await.unwrap();
+    assert_eq!(run(session, "SELECT 1").await.unwrap(), ["1"]);
+}
+
+#[tokio::test]
 async fn cancelling_ends_only_the_running_statement() {
     let cluster = Cluster::start(Limits { queries: 1, ..Limits::default() }).await;
     let session = &mut cluster.session("ann");
