@@ -157,4 +157,22 @@ mod tests {
         assert_eq!(users.verifications.available_permits(), MAX_VERIFICATIONS - 1);
         assert!(reported.await.unwrap().contains("the user name or password is wrong"));
     }
+
+    #[tokio::test]
+    async fn the_password_of_an_open_session_waits_for_a_permit_like_a_guess() {
+        let cluster = ProtectedBroker::start(&[]).await;
+        let client = ClientConfig::new(&cluster.sasl_address());
+        let verifier = Verifier::new(&cluster.sasl_configs("PLAIN", "", ""), &client).unwrap();
+        let users = Arc::new(Users::new(verifier.unwrap(), &EndpointConfig::new("")));
+        let log_in = || users.log_in("pat".into(), "p\"a:t".into(), |_| {});
+        let open = log_in().await.unwrap();
+
+        let permits = users.verifications.acquire_many(MAX_VERIFICATIONS as u32).await.unwrap();
+        let mut second = std::pin::pin!(log_in());
+        assert!(second.as_mut().now_or_never().is_none());
+        tokio::task::yield_now().await;
+        assert!(second.as_mut().now_or_never().is_none());
+        drop(permits);
+        assert!(Arc::ptr_eq(&second.await.unwrap(), &open));
+    }
 }
