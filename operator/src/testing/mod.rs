@@ -242,14 +242,17 @@ fn list(api: &FakeApi, uri: &Uri) -> Value {
     };
     let objects = api.objects.lock().unwrap();
     let prefix = format!("{}/", uri.path());
-    let items: Vec<_> = objects
+    let after = query.remove("continue").unwrap_or_default();
+    let limit = query.get("limit").map_or(usize::MAX, |limit| limit.parse().unwrap());
+    let mut selected = objects
         .iter()
-        .filter(|(key, _)| key.starts_with(&prefix))
+        .filter(|(key, _)| key.starts_with(&prefix) && **key > after)
         .filter(|(_, o)| label.is_none_or(|(key, value)| o["metadata"]["labels"][key] == value))
-        .filter(|(_, o)| is_selected(o))
-        .map(|(_, o)| o.clone())
-        .collect();
-    json!({"apiVersion": "v1", "kind": "List", "metadata": {"resourceVersion": "1"}, "items": items})
+        .filter(|(_, o)| is_selected(o));
+    let (keys, items): (Vec<_>, Vec<_>) = selected.by_ref().take(limit).unzip();
+    let token = selected.next().and(keys.last());
+    let metadata = json!({"resourceVersion": "1", "continue": token});
+    json!({"apiVersion": "v1", "kind": "List", "metadata": metadata, "items": items})
 }
 
 fn conflict() -> Value {

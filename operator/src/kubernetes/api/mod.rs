@@ -23,6 +23,8 @@ use crate::kubernetes::ownership::Owner;
 
 const LIST_LIMIT: u32 = 1000;
 const PAGE_SIZE: u32 = 500;
+/// A ConfigMap holds up to 1 MiB, and several times that as JSON.
+const CONFIG_MAP_PAGE_SIZE: u32 = 4;
 
 pub(crate) trait Namespaced:
     Resource<DynamicType = (), Scope = NamespaceResourceScope> + Clone + Debug + DeserializeOwned
@@ -173,10 +175,29 @@ pub(crate) async fn get_dynamic<K: Namespaced>(
 pub(crate) async fn for_each<K: Namespaced>(
     client: &Client,
     namespace: &str,
+    visit: impl FnMut(&DynamicObject),
+) -> Result<(), KubeError> {
+    visit_pages::<K>(client, namespace, ListParams::default().limit(PAGE_SIZE), visit).await
+}
+
+/// Visits the ConfigMaps that have `labels`, with only a few of them in memory at a time.
+pub(crate) async fn for_each_config_map(
+    client: &Client,
+    namespace: &str,
+    labels: &str,
+    visit: impl FnMut(&DynamicObject),
+) -> Result<(), KubeError> {
+    let page = ListParams::default().labels(labels).limit(CONFIG_MAP_PAGE_SIZE);
+    visit_pages::<ConfigMap>(client, namespace, page, visit).await
+}
+
+async fn visit_pages<K: Namespaced>(
+    client: &Client,
+    namespace: &str,
+    mut page: ListParams,
     mut visit: impl FnMut(&DynamicObject),
 ) -> Result<(), KubeError> {
     let all = dynamic_api::<K>(client, namespace);
-    let mut page = ListParams::default().limit(PAGE_SIZE);
     loop {
         let list = all.list(&page).await;
         let list = list.map_err(|e| KubeError::new(format!("list {}", K::plural(&())), e))?;

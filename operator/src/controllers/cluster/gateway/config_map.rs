@@ -7,6 +7,25 @@ use serde_json::Value;
 /// A ConfigMap holds at most 1 MiB.
 const MAX_BYTES: usize = 900 << 10;
 
+/// The documents of one namespace that compete for space. Keeps no more than could fit.
+#[derive(Default)]
+pub(super) struct Candidates {
+    documents: Vec<String>,
+    bytes: usize,
+    omitted: usize,
+}
+
+impl Candidates {
+    pub(super) fn push(&mut self, document: String) {
+        if self.bytes + document.len() <= MAX_BYTES {
+            self.bytes += document.len();
+            self.documents.push(document);
+        } else {
+            self.omitted += 1;
+        }
+    }
+}
+
 /// A YAML stream of resources.
 #[derive(Default)]
 pub(crate) struct Documents {
@@ -22,15 +41,16 @@ impl Documents {
 
     /// Appends each tenant's documents. The tenants share the free space equally, so that one
     /// cannot displace the resources of another.
-    pub(super) fn push_shared(&mut self, tenants: &[Vec<String>]) {
+    pub(super) fn push_shared(&mut self, tenants: &[Candidates]) {
         let mut tenants: Vec<_> = tenants.iter().collect();
         // Space that a small tenant leaves goes to the larger ones.
-        tenants.sort_by_cached_key(|documents| documents.iter().map(String::len).sum::<usize>());
-        for (index, documents) in tenants.iter().enumerate() {
+        tenants.sort_by_key(|tenant| tenant.bytes);
+        for (index, tenant) in tenants.iter().enumerate() {
             let end = self.text.len() + self.free_bytes() / (tenants.len() - index);
-            for document in *documents {
+            for document in &tenant.documents {
                 self.push_within(document, end - self.text.len());
             }
+            self.omitted += tenant.omitted;
         }
     }
 
@@ -76,14 +96,23 @@ mod tests {
 
     use super::*;
 
+    fn candidates(document: &str, count: usize) -> Candidates {
+        let mut candidates = Candidates::default();
+        for _ in 0..count {
+            candidates.push(document.to_owned());
+        }
+        candidates
+    }
+
     #[test]
-    fn large_tenant_does_not_displace_others() {
-        let large = vec!["a".repeat(MAX_BYTES / 4); 4];
-        let small = vec!["b".repeat(MAX_BYTES / 3)];
+    fn large_tenant_is_bounded_and_does_not_displace_others() {
+        let large = candidates(&"a".repeat(MAX_BYTES / 4), 10);
+        assert_eq!(large.documents.len(), 4);
+        let small = "b".repeat(MAX_BYTES / 3);
         let mut documents = Documents::default();
-        documents.push_shared(&[large, small.clone()]);
-        assert_eq!(documents.omitted(), 2);
-        assert!(documents.into_text().contains(&small[0]));
+        documents.push_shared(&[large, candidates(&small, 1)]);
+        assert_eq!(documents.omitted(), 8);
+        assert!(documents.into_text().contains(&small));
     }
 
     #[test]

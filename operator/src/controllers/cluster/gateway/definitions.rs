@@ -11,11 +11,12 @@ use crds::cluster::resource::Cluster;
 use crds::cluster::sql_endpoint::DEFINITIONS_KIND;
 use crds::cluster::tenant::Tenant;
 use crds::streams_app::resource::StreamsApp;
-use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt as _;
+use kube::api::DynamicObject;
 use serde_json::{Value, json};
 use tokio::sync::OnceCell;
 
+use super::config_map::Candidates;
 use super::{Documents, document};
 use crate::kubernetes::labels::COMPONENT;
 use crate::kubernetes::{KubeError, api};
@@ -36,8 +37,8 @@ pub(crate) struct Definitions<'a> {
 
 /// One document for each SQL app.
 struct Apps {
-    own: Vec<String>,
-    by_tenant: Vec<Vec<String>>,
+    own: Candidates,
+    by_tenant: Vec<Candidates>,
 }
 
 impl<'a> Definitions<'a> {
@@ -48,19 +49,14 @@ impl<'a> Definitions<'a> {
     /// Appends the definitions. Those of the Cluster's namespace have the first claim on space.
     pub(crate) async fn append_to(&self, documents: &mut Documents) -> Result<(), KubeError> {
         let apps = self.apps.get_or_try_init(|| Box::pin(self.read())).await?;
-        for app in &apps.own {
-            documents.push(app);
-        }
+        documents.push_shared(std::slice::from_ref(&apps.own));
         documents.push_shared(&apps.by_tenant);
         Ok(())
     }
 
     async fn read(&self) -> Result<Apps, KubeError> {
-        let name = self.cluster.name_any();
         let namespace = self.cluster.namespace().unwrap_or_default();
-        let mut own = self.sql_apps(&namespace).await?;
-        own.retain(|app| app.spec.cluster_ref.name == name);
-        let own = own.iter().map(|app| definition(app, &namespace, "")).collect();
+        let own = self.read_apps(&namespace, &[self.cluster.name_any()], "").await?;
 
         let mut by_tenant = Vec::new();
         for tenant in self.cluster.spec.security.iter().flat_map(|security| &security.tenants) {
@@ -76,11 +72,7 @@ impl<'a> Definitions<'a> {
         Ok(Apps { own, by_tenant })
     }
 
-    async fn read_tenant(&self, tenant: &Tenant) -> Result<Vec<String>, KubeError> {
-        let mut apps = self.sql_apps(&tenant.namespace).await?;
-        if apps.is_empty() {
-            return Ok(Vec::new());
-        }
+    async fn read_tenant(&self, tenant: &Tenant) -> Result<Candidates, KubeError> {
         let host = json!({"name": self.cluster.name_any(), "namespace": self.cluster.namespace()});
         let mut remotes = Vec::new();
         api::for_each::<RemoteCluster>(&self.ctx.client, &tenant.namespace, |remote| {
@@ -89,25 +81,42 @@ impl<'a> Definitions<'a> {
             }
         })
         .await?;
-        apps.retain(|app| remotes.contains(&app.spec.cluster_ref.name));
-        Ok(apps.iter().map(|app| definition(app, &tenant.namespace, &tenant.prefix)).collect())
+        if remotes.is_empty() {
+            return Ok(Candidates::default());
+        }
+        self.read_apps(&tenant.namespace, &remotes, &tenant.prefix).await
     }
 
-    /// Returns a namespace's SQL apps as their workers read them.
-    async fn sql_apps(&self, namespace: &str) -> Result<Vec<StreamsApp>, KubeError> {
+    /// Returns the definitions of a namespace's SQL apps that refer to one of `clusters`.
+    async fn read_apps(
+        &self,
+        namespace: &str,
+        clusters: &[String],
+        topic_prefix: &str,
+    ) -> Result<Candidates, KubeError> {
         let selector = format!("{COMPONENT}={}", names::labels("").component);
-        let maps = api::list::<ConfigMap>(&self.ctx.client, namespace, &selector).await?;
-        let parse = |map: &ConfigMap| {
-            let text = map.data.as_ref()?.get(names::APP_FILE)?;
-            let app: StreamsApp = serde_json::from_str(text).ok()?;
-            let is_current = map.name_any() == names::common(app.metadata.name.as_ref()?);
-            let functions = &app.spec.functions;
-            let is_valid = functions.len() <= MAX_FUNCTIONS
-                && functions.iter().all(|function| function.params.len() <= MAX_PARAMETERS);
-            (is_current && is_valid && app.spec.sql.is_some()).then_some(app)
-        };
-        Ok(maps.iter().filter_map(parse).collect())
+        let mut candidates = Candidates::default();
+        api::for_each_config_map(&self.ctx.client, namespace, &selector, |map| {
+            if let Some(app) = sql_app(map)
+                && clusters.contains(&app.spec.cluster_ref.name)
+            {
+                candidates.push(definition(&app, namespace, topic_prefix));
+            }
+        })
+        .await?;
+        Ok(candidates)
     }
+}
+
+/// Returns the SQL app in a ConfigMap, as its workers read it.
+fn sql_app(map: &DynamicObject) -> Option<StreamsApp> {
+    let text = map.data["data"][names::APP_FILE].as_str()?;
+    let app: StreamsApp = serde_json::from_str(text).ok()?;
+    let is_current = map.name_any() == names::common(app.metadata.name.as_ref()?);
+    let functions = &app.spec.functions;
+    let is_valid = functions.len() <= MAX_FUNCTIONS
+        && functions.iter().all(|function| function.params.len() <= MAX_PARAMETERS);
+    (is_current && is_valid && app.spec.sql.is_some()).then_some(app)
 }
 
 /// Formats what the columns depend on. The bodies of functions and the registry's URL are omitted,

@@ -280,3 +280,19 @@ async fn foreign_service_is_neither_adopted_nor_deleted() {
     demo.run(2).await;
     assert_eq!(demo.core("services/demo-sql"), Some(other));
 }
+
+#[tokio::test]
+async fn definitions_are_read_in_pages_and_those_that_do_not_fit_are_counted() {
+    let demo = Demo::new(json!({"sql": {}})).await;
+    demo.run(3).await;
+    demo.start_endpoint();
+    for index in 0..10 {
+        let spec = sql_app("demo", &"x".repeat(140 << 10));
+        demo.deploy_app("shop", &format!("app{index}"), spec);
+    }
+    demo.api.lists();
+    assert!(endpoint_message(&demo.run(1).await).contains("the SQL of 4 apps exceeds"));
+    assert_eq!(demo.definitions("demo-sql").len(), 6);
+    let pages = demo.api.lists().iter().filter(|path| path.ends_with("/configmaps")).count();
+    assert!(pages >= 3, "{pages}");
+}
