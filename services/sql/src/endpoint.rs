@@ -64,7 +64,7 @@ impl Endpoint {
         let has_users = authenticator.has_user_credentials();
         let registries = Registries::new(&config.properties, has_users)?;
         registries.set_urls(config.registry.as_deref())?;
-        let max_per_user = if has_users { config.max_connections_per_user } else { usize::MAX };
+        let max_per_user = has_users.then_some(config.max_connections_per_user);
         let sessions = Sessions::new(config.max_connections, max_per_user);
         let metrics = Arc::new(Metrics::new());
 

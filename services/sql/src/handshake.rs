@@ -148,7 +148,8 @@ impl Handshake<'_> {
         socket.out.send(BackendKeyData::new(registration.key.process_id, secret));
         let logged_client = config.logs_statements.then(|| (account.user.clone(), self.address));
         let observer = Observer { metrics: Arc::clone(metrics), logged_client };
-        Ok((Backend::start(session, observer, &mut socket.out), account, registration))
+        let budget = registration.budget.clone();
+        Ok((Backend::start(session, budget, observer, &mut socket.out), account, registration))
     }
 
     async fn verify_user(

@@ -21,6 +21,7 @@
 
 mod auth;
 mod backend;
+mod budget;
 mod config;
 mod connection;
 mod endpoint;

@@ -34,6 +34,7 @@ use self::named::Named;
 pub(crate) use self::observer::Observer;
 use self::portal::{Effect, Portal, Progress};
 use self::prepared::Prepared;
+use crate::budget::{Budget, Reservation};
 use crate::wire::{Frame, Output, Severity, violation};
 
 /// The name of the statement and the portal that the next unnamed one replaces.
@@ -50,14 +51,15 @@ pub(crate) enum Flow {
 enum Task {
     Query { portal: Portal, remaining: vec::IntoIter<Command> },
     Parse { name: String, command: Command, declared: Vec<u32> },
-    Execute { name: String, portal: Portal, max_rows: Option<u64> },
+    Execute { name: String, portal: Portal, memory: Reservation, max_rows: Option<u64> },
 }
 
 pub(crate) struct Backend {
     session: Session,
     observer: Observer,
-    statements: Named<Arc<Prepared>>,
-    portals: Named<Portal>,
+    budget: Budget,
+    statements: Named<(Arc<Prepared>, Reservation)>,
+    portals: Named<(Portal, Reservation)>,
     task: Option<Task>,
     /// Whether an error has occurred since the last Sync.
     is_discarding: bool,
@@ -68,10 +70,16 @@ pub(crate) struct Backend {
 
 impl Backend {
     /// Reports the session's settings, and that it is ready.
-    pub(crate) fn start(session: Session, observer: Observer, out: &mut Output) -> Self {
+    pub(crate) fn start(
+        session: Session,
+        budget: Budget,
+        observer: Observer,
+        out: &mut Output,
+    ) -> Self {
         let mut backend = Self {
             session,
             observer,
+            budget,
             statements: Named::new(&named::STATEMENTS),
             portals: Named::new(&named::PORTALS),
             task: None,
@@ -175,9 +183,11 @@ impl Backend {
     fn bind(&mut self, mut bind: Bind, bytes: usize, out: &mut Output) -> Result<()> {
         let name = bind.portal_name.take().unwrap_or_default();
         self.portals.vacate(&name)?;
-        let statement = self.statements.get(bind.statement_name.as_deref().unwrap_or(UNNAMED))?;
+        let (statement, _) =
+            self.statements.get(bind.statement_name.as_deref().unwrap_or(UNNAMED))?;
         let portal = Portal::bind(Arc::clone(statement), bind, bytes, &self.session.zone())?;
-        self.portals.insert(name, portal.size_bytes(), portal)?;
+        let memory = self.budget.reserve(name.len() + portal.size_bytes())?;
+        self.portals.insert(name, portal.size_bytes(), (portal, memory))?;
         out.send(BindComplete::new());
         Ok(())
     }
@@ -185,8 +195,8 @@ impl Backend {
     fn describe(&self, describe: &Describe, out: &mut Output) -> Result<()> {
         let name = describe.name.as_deref().unwrap_or(UNNAMED);
         match describe.target_type {
-            TARGET_TYPE_BYTE_STATEMENT => self.statements.get(name)?.describe(out),
-            TARGET_TYPE_BYTE_PORTAL => self.portals.get(name)?.describe(out),
+            TARGET_TYPE_BYTE_STATEMENT => self.statements.get(name)?.0.describe(out),
+            TARGET_TYPE_BYTE_PORTAL => self.portals.get(name)?.0.describe(out),
             other => return Err(violation(format!("invalid DESCRIBE message subtype {other}"))),
         }
         Ok(())
@@ -194,13 +204,13 @@ impl Backend {
 
     fn start_execute(&mut self, execute: Execute) -> Result<()> {
         let name = execute.name.unwrap_or_default();
-        let mut portal = self.portals.take(&name)?;
+        let (mut portal, memory) = self.portals.take(&name)?;
         if portal.is_new() {
             self.observer.log_statement(portal.command().source());
         }
         portal.reset_count();
         let max_rows = u64::try_from(execute.max_rows).ok().filter(|rows| *rows > 0);
-        self.task = Some(Task::Execute { name, portal, max_rows });
+        self.task = Some(Task::Execute { name, portal, memory, max_rows });
         Ok(())
     }
 
@@ -222,11 +232,9 @@ impl Backend {
             Some(Task::Execute { portal, max_rows, .. }) => (portal, *max_rows),
             Some(Task::Parse { name, command, declared }) => {
                 let statement = Prepared::new(command.clone(), declared, &mut self.session).await?;
-                self.statements.insert(
-                    mem::take(name),
-                    statement.size_bytes(),
-                    statement.into(),
-                )?;
+                let bytes = statement.size_bytes();
+                let memory = self.budget.reserve(name.len() + bytes)?;
+                self.statements.insert(mem::take(name), bytes, (statement.into(), memory))?;
                 self.task = None;
                 out.send(ParseComplete::new());
                 return Ok(());
@@ -247,8 +255,8 @@ impl Backend {
             }
         }
         match self.task.take() {
-            Some(Task::Execute { name, portal, .. }) => {
-                self.portals.insert(name, portal.size_bytes(), portal)?;
+            Some(Task::Execute { name, portal, memory, .. }) => {
+                self.portals.insert(name, portal.size_bytes(), (portal, memory))?;
             }
             Some(Task::Query { mut remaining, .. }) => match remaining.next() {
                 Some(next) => {
