@@ -96,6 +96,7 @@ impl FakeApi {
 
     /// Rejects creates and updates of exactly these paths, like an exhausted quota. For nodes,
     /// NetworkPolicies and schema registry lists, rejects reads. TLSRoutes are reported as unknown.
+    /// Lists of ConfigMaps fail as if their continue token had expired.
     pub(crate) fn reject(&self, paths: &[String]) {
         *self.rejected.lock().unwrap() = paths.to_vec();
     }
@@ -127,6 +128,9 @@ async fn handle(State(api): State<FakeApi>, method: Method, uri: Uri, body: Byte
             || path.contains("/networkpolicies/");
         if may_be_forbidden && is_rejected(&path) {
             return (StatusCode::FORBIDDEN, axum::Json(forbidden())).into_response();
+        }
+        if path.ends_with("/configmaps") && is_rejected(&path) {
+            return (StatusCode::GONE, axum::Json(expired())).into_response();
         }
         return match api.get(&path) {
             Some(object) => json(object),
@@ -257,6 +261,10 @@ fn list(api: &FakeApi, uri: &Uri) -> Value {
 
 fn conflict() -> Value {
     json!({"apiVersion": "v1", "kind": "Status", "status": "Failure", "reason": "AlreadyExists", "code": 409, "message": "it exists", "metadata": {}})
+}
+
+fn expired() -> Value {
+    json!({"apiVersion": "v1", "kind": "Status", "status": "Failure", "reason": "Expired", "code": 410, "message": "the continue token is too old", "metadata": {}})
 }
 
 fn forbidden() -> Value {

@@ -72,7 +72,7 @@ async fn deploy(
         return Ok(health);
     }
     let mut resources = resources::collect(ctx, &name, &namespace, has_login).await?;
-    definitions.append_to(&mut resources).await?;
+    let sql_note = gateway.append_definitions(definitions, &mut resources).await?;
 
     let omitted = resources.omitted();
     let note = (omitted > 0)
@@ -83,8 +83,9 @@ async fn deploy(
         Some(_) => format!("{port_forward}; publicUrl needs the security mode required"),
         None => port_forward,
     });
+    let ready = with_note(sql_note, with_note(note, ready));
     let children = build::build(gateway, spec, &prepared, resources);
-    let (health, _) = gateway.apply(&prepared, children, with_note(note, ready)).await?;
+    let (health, _) = gateway.apply(&prepared, children, ready).await?;
     reported.url = has_login.then(|| names::url(&name, &namespace));
     Ok(health)
 }

@@ -7,7 +7,7 @@ use k8s_openapi::api::networking::v1::{NetworkPolicy, NetworkPolicyIngressRule};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube::Resource as _;
 
-use super::{Documents, Gateway, Prepared};
+use super::{Documents, Gateway, Prepared, RESOURCES_FILE};
 use crate::controllers::cluster::companion::inherit_pull_secrets;
 use crate::controllers::cluster::security;
 use crate::kubernetes::labels::Map;
@@ -34,7 +34,7 @@ impl Gateway<'_> {
     }
 
     pub(super) fn config_map(&self, resources: Documents) -> ConfigMap {
-        let data = Some(Map::from([("resources.yaml".to_owned(), resources.into_text())]));
+        let data = Some(Map::from([(RESOURCES_FILE.to_owned(), resources.into_text())]));
         ConfigMap { metadata: self.metadata(self.name.clone()), data, ..Default::default() }
     }
 

@@ -54,6 +54,14 @@ impl Documents {
         }
     }
 
+    /// Appends the documents of one kind from an earlier stream.
+    pub(super) fn push_of_kind(&mut self, stream: &str, kind: &str) {
+        let manifests = stream.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
+        for manifest in manifests.filter(|manifest| manifest["kind"] == kind) {
+            self.push(&document(&manifest));
+        }
+    }
+
     fn free_bytes(&self) -> usize {
         MAX_BYTES - self.text.len()
     }

@@ -47,7 +47,7 @@ impl<'a> Definitions<'a> {
     }
 
     /// Appends the definitions. Those of the Cluster's namespace have the first claim on space.
-    pub(crate) async fn append_to(&self, documents: &mut Documents) -> Result<(), KubeError> {
+    pub(super) async fn append_to(&self, documents: &mut Documents) -> Result<(), KubeError> {
         let apps = self.apps.get_or_try_init(|| Box::pin(self.read())).await?;
         documents.push_shared(std::slice::from_ref(&apps.own));
         documents.push_shared(&apps.by_tenant);

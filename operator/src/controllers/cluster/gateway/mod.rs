@@ -12,6 +12,7 @@ mod login;
 
 use crds::Reason;
 use crds::cluster::resource::{Cluster, ClusterStatus};
+use crds::cluster::sql_endpoint::DEFINITIONS_KIND;
 use crds::pod::PodSettings;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{ConfigMap, Pod, Secret, Service};
@@ -33,6 +34,9 @@ use crate::reconciler::children::apply_set;
 use crate::reconciler::diagnosis::{self, EventSource};
 use crate::reconciler::{Context, Reconcile as _, stuck_pods};
 use crate::workload::{PodExtras, pods_health, replicas_of, set_state, template_config_hash};
+
+/// The key of the ConfigMap.
+const RESOURCES_FILE: &str = "resources.yaml";
 
 /// One reconcile of a gateway.
 pub(super) struct Gateway<'a> {
@@ -115,6 +119,24 @@ impl Gateway<'_> {
         let is_upgrade_due =
             rollout::is_upgrade_due(self.ctx, self.labels.owner, set.as_ref(), &pods).await?;
         Ok(Ok(Prepared { login, extras, set, pods, is_upgrade_due }))
+    }
+
+    /// Appends the SQL definitions, and returns a note if they are outdated.
+    ///
+    /// If they are unreadable, the gateway keeps its previous ones, so that a tenant's namespace
+    /// cannot block the renewal of its certificate.
+    pub(super) async fn append_definitions(
+        &self,
+        definitions: &Definitions<'_>,
+        resources: &mut Documents,
+    ) -> Result<Option<String>, KubeError> {
+        let Err(failure) = definitions.append_to(resources).await else { return Ok(None) };
+        let live: Option<ConfigMap> =
+            api::get_owned(&self.ctx.client, &self.owner(), &self.namespace(), &self.name).await?;
+        if let Some(text) = live.and_then(|map| map.data?.remove(RESOURCES_FILE)) {
+            resources.push_of_kind(&text, DEFINITIONS_KIND);
+        }
+        Ok(Some(format!("it keeps its previous SQL definitions: {failure}")))
     }
 
     /// Applies the objects, pods last. Returns `ready` once the pods are, and the applied

@@ -69,7 +69,7 @@ async fn deploy(
         Err(health) => return Ok(health),
     };
     let mut resources = Documents::default();
-    definitions.append_to(&mut resources).await?;
+    let sql_note = gateway.append_definitions(definitions, &mut resources).await?;
 
     let omitted = resources.omitted();
     let note = (omitted > 0).then(|| {
@@ -85,8 +85,9 @@ async fn deploy(
             gateway.name
         ),
     });
+    let ready = with_note(sql_note, with_note(note, ready));
     let children = build::build(gateway, (spec, &desired), &prepared, resources);
-    let (health, set) = gateway.apply(&prepared, children, with_note(note, ready)).await?;
+    let (health, set) = gateway.apply(&prepared, children, ready).await?;
     reported.address = address;
     reported.ready_replicas = set_state(&set).ready;
     Ok(health)

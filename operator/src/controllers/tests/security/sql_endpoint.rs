@@ -296,3 +296,26 @@ async fn definitions_are_read_in_pages_and_those_that_do_not_fit_are_counted() {
     let pages = demo.api.lists().iter().filter(|path| path.ends_with("/configmaps")).count();
     assert!(pages >= 3, "{pages}");
 }
+
+#[tokio::test]
+async fn unreadable_definitions_are_kept_and_do_not_block_the_certificates() {
+    let tenants = json!([{"namespace": "billing", "prefix": "billing-"}]);
+    let demo = Demo::new(json!({"security": {"tenants": tenants}, "sql": {}, "console": {}})).await;
+    let spec = json!({"clusterRef": {"name": "demo", "namespace": "shop"}});
+    let remote = path::<RemoteCluster>("kafka").replace("/shop/", "/billing/");
+    demo.api.put(&remote, object("RemoteCluster", "kafka", spec));
+    demo.deploy_app("billing", "invoices", sql_app("kafka", "running"));
+    demo.run(3).await;
+    demo.start_endpoint();
+    let previous = demo.definitions("demo-sql");
+    assert_eq!(previous.len(), 1);
+
+    demo.api.reject(&["/api/v1/namespaces/billing/configmaps".to_owned()]);
+    assert!(endpoint_message(&demo.run(1).await).contains("keeps its previous SQL definitions"));
+    for gateway in ["demo-console", "demo-sql"] {
+        demo.api.remove(&format!("{CORE}/secrets/{gateway}-tls"));
+        demo.run(1).await;
+        assert!(demo.core(&format!("secrets/{gateway}-tls")).is_some(), "{gateway}");
+        assert_eq!(demo.definitions(gateway), previous);
+    }
+}
