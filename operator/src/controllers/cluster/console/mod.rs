@@ -72,9 +72,9 @@ async fn deploy(
         return Ok(health);
     }
     let mut resources = resources::collect(ctx, &name, &namespace, has_login).await?;
+    let omitted = resources.omitted();
     let sql_note = gateway.append_definitions(definitions, &mut resources).await?;
 
-    let omitted = resources.omitted();
     let note = (omitted > 0)
         .then(|| format!("{omitted} resources exceed its ConfigMap and appear as unmanaged"));
     let port_forward = format!("open it with `kubectl vltava console {name}`");

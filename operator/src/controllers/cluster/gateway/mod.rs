@@ -121,7 +121,7 @@ impl Gateway<'_> {
         Ok(Ok(Prepared { login, extras, set, pods, is_upgrade_due }))
     }
 
-    /// Appends the SQL definitions, and returns a note if they are outdated.
+    /// Appends the SQL definitions, and returns a note if they are incomplete or outdated.
     ///
     /// If they are unreadable, the gateway keeps its previous ones, so that a tenant's namespace
     /// cannot block the renewal of its certificate.
@@ -130,7 +130,15 @@ impl Gateway<'_> {
         definitions: &Definitions<'_>,
         resources: &mut Documents,
     ) -> Result<Option<String>, KubeError> {
-        let Err(failure) = definitions.append_to(resources).await else { return Ok(None) };
+        let omitted_before = resources.omitted();
+        let Err(failure) = definitions.append_to(resources).await else {
+            let omitted = resources.omitted() - omitted_before;
+            return Ok((omitted > 0).then(|| {
+                format!(
+                    "the SQL of {omitted} apps exceeds its ConfigMap, so their views are plain topics"
+                )
+            }));
+        };
         let live: Option<ConfigMap> =
             api::get_owned(&self.ctx.client, &self.owner(), &self.namespace(), &self.name).await?;
         if let Some(text) = live.and_then(|map| map.data?.remove(RESOURCES_FILE)) {

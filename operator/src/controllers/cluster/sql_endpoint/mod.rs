@@ -69,12 +69,8 @@ async fn deploy(
         Err(health) => return Ok(health),
     };
     let mut resources = Documents::default();
-    let sql_note = gateway.append_definitions(definitions, &mut resources).await?;
+    let note = gateway.append_definitions(definitions, &mut resources).await?;
 
-    let omitted = resources.omitted();
-    let note = (omitted > 0).then(|| {
-        format!("the SQL of {omitted} apps exceeds its ConfigMap, so their views are plain topics")
-    });
     let namespace = cluster.namespace().unwrap_or_default();
     let address = prepared.login.as_ref().map(|_| names::address(&cluster.name_any(), &namespace));
     let ready = Health::ready(match &address {
@@ -85,7 +81,7 @@ async fn deploy(
             gateway.name
         ),
     });
-    let ready = with_note(sql_note, with_note(note, ready));
+    let ready = with_note(note, ready);
     let children = build::build(gateway, (spec, &desired), &prepared, resources);
     let (health, set) = gateway.apply(&prepared, children, ready).await?;
     reported.address = address;
