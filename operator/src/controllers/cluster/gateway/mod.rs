@@ -12,6 +12,7 @@ mod login;
 
 use crds::Reason;
 use crds::cluster::resource::{Cluster, ClusterStatus};
+use crds::cluster::security::SecurityMode;
 use crds::cluster::sql_endpoint::DEFINITIONS_KIND;
 use crds::pod::PodSettings;
 use k8s_openapi::api::apps::v1::StatefulSet;
@@ -206,6 +207,25 @@ impl Gateway<'_> {
             self.unexpose().await?;
         }
         Ok(None)
+    }
+
+    /// Returns whether the gateway is still on the network, although the brokers no longer require
+    /// authentication.
+    pub(super) async fn is_exposed_without_login(
+        &self,
+        status: &ClusterStatus,
+    ) -> Result<bool, KubeError> {
+        let may_require_login = match &status.security {
+            Some(security) => security.mode == SecurityMode::Required,
+            None => status.ready_replicas == 0,
+        };
+        if may_require_login {
+            return Ok(false);
+        }
+        // The Secret is the first object for network access to be created, and the last to be deleted.
+        let secret: Option<Secret> =
+            api::get(&self.ctx.client, &self.namespace(), &self.secret_name()).await?;
+        Ok(secret.is_some_and(|secret| self.owner().owns(&secret)))
     }
 
     /// Deletes the objects for network access. No pod may still listen on the network.

@@ -62,11 +62,11 @@ async fn deploy(
     let cluster = gateway.cluster;
     let desired = match validate::validate(&cluster.spec, spec, status) {
         Ok(desired) => desired,
-        Err(health) => return Ok(health),
+        Err(health) => return hold(gateway, status, reported, health).await,
     };
     let prepared = match gateway.prepare(status, spec.pod.as_ref(), desired.token_listener).await? {
         Ok(prepared) => prepared,
-        Err(health) => return Ok(health),
+        Err(health) => return hold(gateway, status, reported, health).await,
     };
     let mut resources = Documents::default();
     let note = gateway.append_definitions(definitions, &mut resources).await?;
@@ -87,4 +87,19 @@ async fn deploy(
     reported.address = address;
     reported.ready_replicas = set_state(&set).ready;
     Ok(health)
+}
+
+/// Reports why the spec cannot be applied. The running endpoint stays as it is, unless it must leave
+/// the network: it cannot move to loopback without a valid spec, so it is removed.
+async fn hold(
+    gateway: &Gateway<'_>,
+    status: &ClusterStatus,
+    reported: &mut SqlEndpointStatus,
+    cause: Health,
+) -> Result<Health, KubeError> {
+    if !gateway.is_exposed_without_login(status).await? {
+        return Ok(cause);
+    }
+    *reported = SqlEndpointStatus::default();
+    Ok(gateway.remove(true).await?.unwrap_or(cause))
 }

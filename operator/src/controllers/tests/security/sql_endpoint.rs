@@ -319,3 +319,22 @@ async fn unreadable_definitions_are_kept_and_do_not_block_the_certificates() {
         assert_eq!(demo.definitions(gateway), previous);
     }
 }
+
+#[tokio::test]
+async fn invalid_limits_do_not_keep_the_endpoint_on_the_network_once_logins_end() {
+    let demo = Demo::new(json!({"sql": {}})).await;
+    demo.run(3).await;
+    demo.start_endpoint();
+    demo.edit("sql", json!({"resources": {"limits": {"memory": "1Mi"}}}));
+    demo.run(1).await;
+    assert!(demo.endpoint_has_arg("--listen=0.0.0.0:5432"));
+
+    demo.edit("security", json!({"mode": "optional"}));
+    demo.run(8).await;
+    assert_eq!(demo.api.get(ENDPOINT), None);
+    demo.api.remove(POD);
+    let status = demo.run(1).await;
+    assert!(endpoint_message(&status).contains("the queries may need"), "{status}");
+    assert_eq!(status["sql"].get("address"), None);
+    assert_eq!(demo.kinds_named("demo-sql"), [""; 0]);
+}
