@@ -79,9 +79,9 @@ pub(super) fn of(
             put(&[PRIVATE_KEY], &issued.key_pem);
             put(&[KEY_STORE], &format!("{}{}", issued.key_pem, issued.certificate_pem));
             put(&[PROTOCOL, "securityProtocol"], "SSL");
-            if Kind::of_user(object).is_some() {
-                put(&[WORKER_FILE], &for_java(&of_worker(desired, "cluster")));
-                put(&[OPTIONAL_WORKER_FILE], &for_java(&of_worker(desired, "optional")));
+            if let Some((worker, _)) = Kind::of_user(object) {
+                put(&[WORKER_FILE], &for_java(&of_worker(desired, worker, "cluster")));
+                put(&[OPTIONAL_WORKER_FILE], &for_java(&of_worker(desired, worker, "optional")));
             }
             let librdkafka_entries = [
                 (PROTOCOL, "SSL"),
@@ -131,7 +131,7 @@ pub(super) fn with_password(trusted: &str, hash: Hash, user: &str, password: &st
     ])
 }
 
-fn of_worker(desired: &Desired<'_>, authentication: &str) -> Properties {
+fn of_worker(desired: &Desired<'_>, worker: Kind, authentication: &str) -> Properties {
     let listeners = match desired.target {
         Target::Managed { security, .. } => security.listeners.as_slice(),
         Target::External { .. } => &[],
@@ -148,10 +148,11 @@ fn of_worker(desired: &Desired<'_>, authentication: &str) -> Properties {
         ("rest.super.users", Principal::user(OPERATOR_NAME).as_str()),
     ]);
     all.extend(scram.map(|l| ("rest.sasl.bootstrap.servers".to_owned(), l.bootstrap.clone())));
-    // The console and the SQL endpoint call the workers with their users' tokens.
+    // With their users' tokens, the console calls all workers, and the SQL endpoint only registries.
+    let is_registry = matches!(worker, Kind::SchemaRegistry);
     if let Target::Managed { cluster, security, .. } = desired.target
         && let Some(listener) = TokenListener::of_console(&cluster.spec)
-            .or_else(|| TokenListener::of_sql_endpoint(&cluster.spec))
+            .or_else(|| TokenListener::of_sql_endpoint(&cluster.spec).filter(|_| is_registry))
         && let Some(bootstrap) = listener.bootstrap(security)
     {
         all.extend(pairs(&[
