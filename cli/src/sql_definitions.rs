@@ -11,12 +11,15 @@ use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
+use client::ClientConfig;
 use crds::cluster::sql_endpoint::DEFINITIONS_KIND;
 use futures_util::{StreamExt as _, stream};
+use http_login::delegation::{Verifier, http_client};
 use serde_json::{Value, json};
 use sql_session::{Definitions, Registry, Relation};
 use streams::app::spec::AppSpec;
 use streams_sql::AppRelations;
+use transport::Properties;
 use vltava_console::Resource;
 
 use crate::app_sql::{self, Schemas};
@@ -36,6 +39,8 @@ pub(crate) struct Loader {
     configured_registry: Option<Registry>,
     /// The SchemaRegistry among the manifests, if the operator has added its address.
     declared_registry: Option<Registry>,
+    /// A service's client for registries. Without one, the default authorities are trusted.
+    http: Option<reqwest::Client>,
     definitions: Definitions,
     apps: BTreeMap<String, App>,
     schemas_loaded_at: Instant,
@@ -59,9 +64,33 @@ impl Loader {
             files: Files::new(paths),
             configured_registry: registry,
             declared_registry: None,
+            http: None,
             definitions: Definitions::default(),
             apps: BTreeMap::new(),
             schemas_loaded_at: Instant::now(),
+        }
+    }
+
+    /// Creates the loader of a service. It reaches registries with the same TLS settings as the
+    /// service's sessions, but without a user's credentials.
+    pub(crate) fn for_service(
+        paths: Vec<PathBuf>,
+        registry_urls: Option<&str>,
+        bootstrap: &str,
+        properties: &Properties,
+    ) -> anyhow::Result<Self> {
+        let has_login = Verifier::new(properties, &ClientConfig::new(bootstrap))?.is_some();
+        let http = http_client(properties, has_login)?.build()?;
+        let mut loader = Self { http: Some(http), ..Self::new(paths, None) };
+        let registry = registry_urls.map(|urls| loader.registry(urls));
+        loader.configured_registry = registry.transpose().context("--registry")?;
+        Ok(loader)
+    }
+
+    fn registry(&self, urls: &str) -> sql_types::Result<Registry> {
+        match &self.http {
+            Some(http) => Registry::with_authorization(urls, http.clone(), None),
+            None => Registry::new(urls),
         }
     }
 
@@ -116,7 +145,7 @@ impl Loader {
         let registries = manifests.iter().filter(|it| it["kind"] == "SchemaRegistry");
         let mut urls =
             registries.filter_map(|it| it["metadata"]["annotations"][Resource::URL].as_str());
-        self.declared_registry = urls.next().and_then(|url| Registry::new(url).ok());
+        self.declared_registry = urls.next().and_then(|url| self.registry(url).ok());
 
         let mut names = BTreeSet::new();
         for mut manifest in manifests {

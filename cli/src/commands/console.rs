@@ -172,7 +172,7 @@ fn enable_sql(
     flags: &LimitArgs,
     resources: Option<PathBuf>,
 ) -> anyhow::Result<()> {
-    use sql_session::{Engine, Limits, Registry};
+    use sql_session::{Engine, Limits};
 
     // These fit into the default memory limit of a Cluster's console, next to its other pages.
     let defaults = Limits {
@@ -182,9 +182,12 @@ fn enable_sql(
         index_memory_bytes: 32 << 20,
         ..Limits::default()
     };
-    let registry = config.registry.as_ref().map(|url| Registry::new(url.as_str()));
-    let registry = registry.transpose().context("--registry")?;
-    let loader = crate::sql_definitions::Loader::new(Vec::from_iter(resources), registry);
+    let loader = crate::sql_definitions::Loader::for_service(
+        Vec::from_iter(resources),
+        config.registry.as_ref().map(Url::as_str),
+        &config.bootstrap,
+        &config.properties,
+    )?;
     let engine = Engine::new(flags.apply_to(defaults), loader.definitions());
     config.sql = Some(engine.context("cannot start the SQL engine")?);
     tokio::spawn(loader.follow());

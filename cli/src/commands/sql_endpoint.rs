@@ -77,7 +77,7 @@ pub(crate) async fn run(_: SqlEndpointArgs) -> anyhow::Result<ExitCode> {
 pub(crate) async fn run(args: SqlEndpointArgs) -> anyhow::Result<ExitCode> {
     use anyhow::Context as _;
     use sql_endpoint::{Endpoint, EndpointConfig};
-    use sql_session::{Engine, Limits, Registry};
+    use sql_session::{Engine, Limits};
 
     use crate::sql_definitions::Loader;
 
@@ -96,9 +96,12 @@ pub(crate) async fn run(args: SqlEndpointArgs) -> anyhow::Result<ExitCode> {
         config.max_connections = max_connections.get().into();
     }
 
-    let registry =
-        config.registry.as_deref().map(Registry::new).transpose().context("--registry")?;
-    let mut loader = Loader::new(Vec::from_iter(args.resources), registry);
+    let mut loader = Loader::for_service(
+        Vec::from_iter(args.resources),
+        config.registry.as_deref(),
+        &config.bootstrap,
+        &config.properties,
+    )?;
     for warning in loader.refresh().await? {
         tracing::warn!("{warning}");
     }

@@ -5,12 +5,12 @@ use std::process::ExitCode;
 
 use anyhow::Context;
 use sql_session::{Engine, Limits, Login, Registry};
+use transport::Properties;
 
 use super::SqlArgs;
 use super::prompt::Prompt;
 use super::script::Script;
 use super::shell::{Shell, Status};
-use crate::commands::cluster;
 use crate::shutdown;
 use crate::sql_definitions::Loader;
 use crate::terminal::Terminal;
@@ -45,10 +45,8 @@ pub(crate) async fn run(args: SqlArgs, terminal: &Terminal) -> anyhow::Result<Ex
 async fn connect(args: &SqlArgs, terminal: &Terminal) -> anyhow::Result<Shell> {
     let properties = args.cluster.config.properties()?;
     let urls = args.registry.as_ref().or(properties.get("schema.registry.url"));
-    let registry = urls.map(|urls| Registry::new(urls)).transpose().context("--registry")?;
-    if registry.is_some() {
-        cluster::use_certificate(&args.cluster.config)?;
-    }
+    let registry =
+        urls.map(|urls| registry(urls, &properties)).transpose().context("--registry")?;
 
     let mut loader = Loader::new(args.resources.clone(), registry.clone());
     for warning in loader.refresh().await.context("--resources")? {
@@ -66,4 +64,15 @@ async fn connect(args: &SqlArgs, terminal: &Terminal) -> anyhow::Result<Shell> {
     let client = args.cluster.connect().await?;
     let session = engine.session(Login { user: "vltava".to_owned(), client, registry });
     Ok(Shell::new(session, loader, terminal.clone(), args.output))
+}
+
+/// Creates a client that has the TLS settings of the cluster, and the credentials in `urls`.
+fn registry(urls: &str, properties: &Properties) -> anyhow::Result<Registry> {
+    if urls.contains("https://") {
+        let http = http_login::delegation::http_client(properties, false)?.build()?;
+        return Ok(Registry::with_authorization(urls, http, None)?);
+    }
+    // A secured registry upgrades a plain request of a client that has a certificate.
+    transport::upgrade::use_certificate_of(properties)?;
+    Ok(Registry::new(urls)?)
 }
