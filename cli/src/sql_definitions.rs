@@ -19,6 +19,9 @@ use serde_json::{Value, json};
 use sql_session::{Definitions, Registry, Relation};
 use streams::app::spec::AppSpec;
 use streams_sql::AppRelations;
+use tokio::sync::oneshot;
+use tokio::task::JoinHandle;
+use tokio::time::timeout;
 use transport::Properties;
 use vltava_console::Resource;
 
@@ -29,6 +32,10 @@ use crate::up::web_console::manifests;
 const FILE_INTERVAL: Duration = Duration::from_secs(1);
 /// Interval between two loads of the registered schemas that apps take columns from.
 const SCHEMA_INTERVAL: Duration = Duration::from_secs(15);
+/// The time for which the other apps wait for one that is being compiled.
+const COMPILE_TIMEOUT: Duration = Duration::from_secs(10);
+/// The time for which a service waits for its first definitions, so that it passes its probes.
+const START_TIMEOUT: Duration = Duration::from_secs(5);
 const CONCURRENT_APPS: usize = 4;
 /// Replaces an app's registry URL. The compiler needs to know only that there is one.
 const UNUSED_REGISTRY: &str = "http://registry.invalid";
@@ -53,6 +60,8 @@ struct App {
     /// Whether the last attempt to compile it had this `spec`.
     is_attempted: bool,
     needs_schemas: bool,
+    /// A compilation that has exceeded its time. It cannot be cancelled, so no other one starts.
+    overdue: Option<JoinHandle<anyhow::Result<AppRelations>>>,
     relations: AppRelations,
     warning: Option<String>,
 }
@@ -98,14 +107,42 @@ impl Loader {
         self.definitions.clone()
     }
 
+    /// Refreshes the definitions until the process exits, and waits briefly for the first ones.
+    ///
+    /// # Errors
+    /// If a file is unreadable at the start.
+    pub(crate) async fn start(mut self) -> anyhow::Result<Definitions> {
+        let definitions = self.definitions();
+        if self.files.refresh() {
+            self.read_manifests()?;
+        }
+        let (loaded, first) = oneshot::channel();
+        tokio::spawn(async move {
+            self.refresh_and_log().await;
+            // The service may have stopped waiting.
+            let _ = loaded.send(());
+            self.follow().await;
+        });
+        if timeout(START_TIMEOUT, first).await.is_err() {
+            tracing::warn!(
+                "the SQL definitions are still loading; views are plain topics until then"
+            );
+        }
+        Ok(definitions)
+    }
+
     /// Refreshes the definitions indefinitely, and logs the failures.
     pub(crate) async fn follow(mut self) {
         loop {
-            match self.refresh().await {
-                Ok(warnings) => warnings.iter().for_each(|warning| tracing::warn!("{warning}")),
-                Err(error) => tracing::warn!("{error}; keeping the previous SQL definitions"),
-            }
+            self.refresh_and_log().await;
             tokio::time::sleep(FILE_INTERVAL).await;
+        }
+    }
+
+    async fn refresh_and_log(&mut self) {
+        match self.refresh().await {
+            Ok(warnings) => warnings.iter().for_each(|warning| tracing::warn!("{warning}")),
+            Err(error) => tracing::warn!("{error}; keeping the previous SQL definitions"),
         }
     }
 
@@ -120,7 +157,10 @@ impl Loader {
             self.read_manifests()?;
         }
         let reloads_schemas = has_changed || self.schemas_loaded_at.elapsed() >= SCHEMA_INTERVAL;
-        let is_due = |app: &App| !app.is_attempted || (app.needs_schemas && reloads_schemas);
+        let is_due = |app: &App| match &app.overdue {
+            Some(task) => task.is_finished(),
+            None => !app.is_attempted || (app.needs_schemas && reloads_schemas),
+        };
         let registry = self.configured_registry.as_ref().or(self.declared_registry.as_ref());
         let mut attempts = Vec::new();
         for (name, app) in &mut self.apps {
@@ -169,13 +209,17 @@ impl App {
     /// Compiles the app. Returns a warning unless the previous attempt had the same one.
     async fn update(&mut self, name: &str, registry: Option<&Registry>) -> Option<String> {
         let failure = self.compile(registry).await.err();
-        self.is_attempted = true;
         let warning = failure.map(|error| describe_failure(name, &error));
         let previous = std::mem::replace(&mut self.warning, warning.clone());
         warning.filter(|warning| previous.as_ref() != Some(warning))
     }
 
     async fn compile(&mut self, registry: Option<&Registry>) -> anyhow::Result<()> {
+        if let Some(task) = self.overdue.take() {
+            self.set_relations(task.await??);
+            return Ok(());
+        }
+        self.is_attempted = true;
         self.needs_schemas = false;
         let spec = compiler_input(&self.spec).context("the spec is invalid")?;
         let mut schemas = Schemas::default();
@@ -184,8 +228,16 @@ impl App {
             let registry = registry.context("its SQL needs a schema registry, and none is set")?;
             schemas = Schemas::load_from(registry, &topics.registered).await?;
         }
-        let mut relations = tokio::task::spawn_blocking(move || schemas.relations(&spec)).await??;
+        let mut task = tokio::task::spawn_blocking(move || schemas.relations(&spec));
+        let Ok(result) = timeout(COMPILE_TIMEOUT, &mut task).await else {
+            self.overdue = Some(task);
+            anyhow::bail!("its SQL is still being compiled after {COMPILE_TIMEOUT:?}");
+        };
+        self.set_relations(result??);
+        Ok(())
+    }
 
+    fn set_relations(&mut self, mut relations: AppRelations) {
         // A tenant must not change how other users read a topic that is not its own.
         let prefix = self.spec["topicPrefix"].as_str().unwrap_or_default();
         let has_prefix = |relation: &Relation| {
@@ -194,7 +246,6 @@ impl App {
         relations.views.retain(has_prefix);
         relations.sources.retain(has_prefix);
         self.relations = relations;
-        Ok(())
     }
 }
 

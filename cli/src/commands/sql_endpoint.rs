@@ -96,22 +96,19 @@ pub(crate) async fn run(args: SqlEndpointArgs) -> anyhow::Result<ExitCode> {
         config.max_connections = max_connections.get().into();
     }
 
-    let mut loader = Loader::for_service(
+    let loader = Loader::for_service(
         Vec::from_iter(args.resources),
         config.registry.as_deref(),
         &config.bootstrap,
         &config.properties,
     )?;
-    for warning in loader.refresh().await? {
-        tracing::warn!("{warning}");
-    }
+    let definitions = loader.start().await?;
     let limits = args.limits.apply_to(Limits::default());
-    let engine =
-        Engine::new(limits, loader.definitions()).context("cannot start the SQL engine")?;
+    let engine = Engine::new(limits, definitions).context("cannot start the SQL engine")?;
     let endpoint = Endpoint::start(config, engine).await?;
     let admin = endpoint.admin_addr().map(tracing::field::display);
     tracing::info!(address = %endpoint.local_addr(), admin, "the SQL endpoint serves");
-    stop.run_until_cancelled(loader.follow()).await;
+    stop.cancelled().await;
     endpoint.shutdown().await;
     tracing::info!("the SQL endpoint has stopped");
     Ok(ExitCode::SUCCESS)
