@@ -148,7 +148,7 @@ def write_resource(directory: Path, kind: str, name: str, spec: dict[str, object
 
 
 def up_command(vltava: Path, work: Path, port: int) -> list[str | Path]:
-    ports = ["--kafka-port", str(port), "--connect-port", "0", "--no-console"]
+    ports = ["--kafka-port", str(port), "--connect-port", "0", "--no-console", "--no-sql"]
     return [vltava, "up", "--data-dir", work / "broker", "-f", work / "topics", *ports]
 
 

@@ -87,7 +87,7 @@ def _run_up(vltava: Path, app: App, manifest: Path) -> list[Record]:
         resources.append(_resource("Topic", f"topic-{number}", spec))
     cluster = _write(manifest.with_name("cluster.yaml"), *resources)
     data = manifest.with_name("data")
-    up = [str(vltava), "up", "--no-console", f"--data-dir={data}", f"--file={cluster}"]
+    up = [str(vltava), "up", "--no-console", "--no-sql", f"--data-dir={data}", f"--file={cluster}"]
     with _broker(up) as address:
         _produce(address, app.records)
     up.append(f"--file={manifest}")

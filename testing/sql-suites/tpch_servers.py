@@ -58,6 +58,7 @@ class Vltava:
             f"--registry-port={free_port()}",
             "--connect-port=0",
             "--no-console",
+            "--no-sql",
         ]
 
     def start(self) -> None:

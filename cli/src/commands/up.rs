@@ -58,6 +58,9 @@ pub(crate) struct UpArgs {
     /// Do not start the web console
     #[arg(long)]
     no_console: bool,
+    /// Do not start the PostgreSQL endpoint or the console's SQL page
+    #[arg(long, conflicts_with_all = ["sql_bind", "sql_port"])]
+    no_sql: bool,
     /// Address to listen on
     #[arg(long, value_name = "IP", default_value = "127.0.0.1", help_heading = "Addresses")]
     bind: IpAddr,
@@ -116,6 +119,7 @@ pub(crate) async fn run(args: UpArgs, terminal: &Terminal) -> anyhow::Result<Exi
         advertised: args.advertise,
         console_bind: args.console_bind,
         console_port: args.console_port,
+        has_sql: !args.no_sql && !args.once,
         sql_bind: args.sql_bind,
         sql_port: args.sql_port,
         connect_port: args.connect_port,

@@ -123,6 +123,7 @@ pub(crate) struct UpConfig {
     pub(crate) has_console: bool,
     pub(crate) console_bind: IpAddr,
     pub(crate) console_port: Option<u16>,
+    pub(crate) has_sql: bool,
     pub(crate) sql_bind: Option<IpAddr>,
     pub(crate) sql_port: Option<u16>,
     pub(crate) connect_port: u16,
@@ -222,7 +223,8 @@ pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result
         }
         let bootstrap = &platform.running.broker_address;
         let rest = proxy.start(&config, bootstrap).await?;
-        let sql = SqlServer::start(&config, bootstrap, &desired).await?;
+        let sql = config.has_sql.then(|| SqlServer::start(&config, bootstrap, &desired));
+        let sql = OptionFuture::from(sql).await.transpose()?.flatten();
         let web = config.has_console.then(|| WebConsole::start(&config, bootstrap, sql.as_ref()));
         let web_console = OptionFuture::from(web).await.transpose()?;
         anyhow::Ok((rest, sql, web_console))

@@ -61,7 +61,7 @@ impl Settings {
 }
 
 impl SqlServer {
-    /// Starts the engine and the endpoint, except with `--once`.
+    /// Starts the engine and the endpoint.
     ///
     /// # Errors
     /// If a port was requested and is in use, or the chosen password is too short.
@@ -70,9 +70,6 @@ impl SqlServer {
         bootstrap: &str,
         desired: &Desired,
     ) -> anyhow::Result<Option<Self>> {
-        if up.once {
-            return Ok(None);
-        }
         // An invalid object does not stop the others. The first pass reports it.
         let settings = Settings::read(desired).unwrap_or_default();
         let engine = Engine::new(settings.limits, Definitions::default());
@@ -164,8 +161,14 @@ async fn listen(
     engine: &Engine,
 ) -> Result<Endpoint, StartError> {
     if up.sql_port.is_none() {
-        // The registry, the console and the apps bind their ports later.
-        let reserved = [Some(up.registry_port), up.console_port, up.query_port];
+        // The other services may bind their ports later.
+        let reserved = [
+            Some(up.registry_port),
+            Some(up.connect_port),
+            up.rest_port,
+            up.console_port,
+            up.query_port,
+        ];
         let ports = EndpointConfig::DEFAULT_PORT..EndpointConfig::DEFAULT_PORT + PORT_ATTEMPTS;
         for port in ports.filter(|port| !reserved.contains(&Some(*port))) {
             config.listen.set_port(port);
