@@ -84,7 +84,10 @@ impl Prompt {
     /// If the terminal cannot be read, or the output cannot be written.
     pub(super) async fn run(mut self) -> anyhow::Result<()> {
         self.terminal.line(r"Type \? for help and \q to quit. End statements with a semicolon.");
-        while let Some(requests) = tokio::task::block_in_place(|| self.read())? {
+        loop {
+            let input;
+            (input, self) = tokio::task::spawn_blocking(move || (self.read(), self)).await?;
+            let Some(requests) = input? else { break };
             let (interrupt, _listener) = cancel_on_interrupt()?;
             let shell = self.helper().shell.get_mut();
             interrupt.run_until_cancelled(shell.refresh_definitions()).await;
@@ -92,7 +95,7 @@ impl Prompt {
                 Status::Succeeded => {}
                 // The rest of pasted text may depend on the statement that did not succeed.
                 Status::Failed | Status::Interrupted => {
-                    self.helper().splitter = Splitter::default()
+                    self.helper().splitter = Splitter::default();
                 }
                 Status::Quit => break,
             }

@@ -260,7 +260,7 @@ impl Backend {
             }
             Some(Task::Query { mut remaining, .. }) => match remaining.next() {
                 Some(next) => {
-                    self.task = Some(Task::Query { portal: Portal::simple(next), remaining })
+                    self.task = Some(Task::Query { portal: Portal::simple(next), remaining });
                 }
                 None => self.ready(out),
             },
