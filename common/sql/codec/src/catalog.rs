@@ -181,6 +181,7 @@ fn describe(name: &str, key: Option<&Latest>, value: &Latest) -> Relation {
         inferred_key,
         inferred_value,
         zone: None,
+        is_view: false,
     };
     let definition = Definition::Source(source);
     Relation { name: name.to_owned(), columns, hidden_columns: 0, definition, location: None }

@@ -38,6 +38,7 @@ pub fn raw_relation(name: &str) -> Relation {
         inferred_key: None,
         inferred_value: None,
         zone: None,
+        is_view: false,
     };
     let definition = Definition::Source(source);
     Relation { name: name.to_owned(), columns, hidden_columns: 0, definition, location: None }

@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use sql::Relation;
 use sql::execute::{Reservation, Scan, Sources};
 use sql_codec::Record;
-use sql_types::{Datum, Result};
+use sql_types::{Datum, Result, row};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
@@ -20,7 +20,7 @@ use crate::pushdown::{Bounds, KeyFilter};
 use crate::reader::Access;
 use crate::rows::{RowDecoder, for_each_record, source_of};
 use crate::snapshot::{Extent, Snapshot};
-use crate::table::{Table, encode_key, stamp};
+use crate::table::{Table, encode_key, has_exact_keys, stamp};
 use crate::tail::Tail;
 use crate::{KeyIndexes, Progress};
 
@@ -75,6 +75,7 @@ struct TableScan<'a> {
     /// Decodes the columns of the scan, and then the primary key.
     decoder: RowDecoder,
     filter: KeyFilter,
+    has_exact_keys: bool,
     table: Table<Box<[Datum]>>,
     memory: Reservation<'a>,
     key: Vec<u8>,
@@ -93,6 +94,7 @@ impl Sources for Scans {
         };
         let filter = KeyFilter::new(scan, key);
         if !self.options.disables_indexes
+            && !has_exact_keys(scan.relation)
             && let Some(keys) = filter.keys()
             && let Some(rows) = self.look_up(scan, &keys)?
         {
@@ -270,6 +272,7 @@ impl Scans {
             scan,
             decoder: self.decoder(scan, &[scan.columns, key].concat())?,
             filter,
+            has_exact_keys: has_exact_keys(scan.relation),
             table: Table::default(),
             memory: scan.budget.reservation(),
             key: Vec::new(),
@@ -375,14 +378,18 @@ type ChangeSink<'a> = dyn FnMut(Change<'_>) -> Result<()> + 'a;
 impl TableScan<'_> {
     /// Applies a record, and passes the resulting changes to `sink`.
     fn apply(&mut self, record: &Record<'_>, sink: &mut ChangeSink<'_>) -> Result<()> {
-        let Self { scan, decoder, filter, table, memory, key } = self;
+        let Self { scan, decoder, filter, has_exact_keys, table, memory, key } = self;
         decoder.read(record, |row| {
             let (values, key_values) = row.values.split_at(scan.columns.len());
             if !filter.matches(key_values, key) {
                 return Ok(());
             }
             key.clear();
-            encode_key(key_values, key);
+            if *has_exact_keys {
+                key_values.iter().for_each(|value| row::encode(value, key));
+            } else {
+                encode_key(key_values, key);
+            }
             let new = row.is_insertion.then(|| values.into());
             if let Some((old, new)) = table.apply(key, stamp(record), new)
                 && old.as_ref() != new

@@ -34,6 +34,7 @@ pub(crate) fn scan(name: &str) -> Plan {
         inferred_key: None,
         inferred_value: None,
         zone: None,
+        is_view: false,
     };
     Plan::scan(Arc::new(Relation {
         name: name.to_owned(),

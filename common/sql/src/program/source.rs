@@ -48,6 +48,7 @@ impl Compiler<'_> {
                 inferred_key: None,
                 inferred_value: None,
                 zone: None,
+                is_view: false,
             },
         };
 
@@ -233,6 +234,7 @@ impl Draft {
             inferred_key,
             inferred_value,
             zone: _,
+            is_view: _,
         } = registered.source;
         self.source.inferred_key = inferred_key;
         self.source.inferred_value = inferred_value;

@@ -38,6 +38,7 @@ impl Catalog for Topics {
             inferred_key: None,
             inferred_value: None,
             zone: None,
+            is_view: false,
         };
         let definition = Definition::Source(source);
         Ok(Some(Relation {

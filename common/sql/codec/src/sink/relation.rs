@@ -50,6 +50,7 @@ impl Sink {
             inferred_key: None,
             inferred_value: None,
             zone: None,
+            is_view: true,
         };
         let hidden_columns = columns.len() - self.definition.view.columns.len();
         let definition = Definition::Source(source);

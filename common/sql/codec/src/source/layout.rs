@@ -89,6 +89,7 @@ pub(super) fn plan(
         key: layout.key_reader(key_parser, &identity, is_key_unrelated),
         metadata: layout.metadata(),
         is_table,
+        is_view: source.is_view,
         reads_events,
         applies_deleted_field: is_table && !layout.has_field(DELETED_FIELD),
     };

@@ -183,6 +183,11 @@ impl SourceDecoder {
             None => None,
         };
         let Some(payload) = payload.filter(|payload| !payload.is_null()) else {
+            if !rows.is_table && rows.is_view {
+                // In the formats without fields, this is how a view writes null.
+                rows.complete(record, row)?;
+                return Ok(push(row, 1, out));
+            }
             if !rows.is_table {
                 return Ok(Decoded::Tombstone);
             }
@@ -274,6 +279,7 @@ struct RowReader {
     key: KeyReader,
     metadata: Vec<(usize, Metadata)>,
     is_table: bool,
+    is_view: bool,
     /// Whether change events are expected, either as changes or as rows.
     reads_events: bool,
     /// Whether the field `__deleted` deletes a row. As a column, it is left to the views.
@@ -315,7 +321,7 @@ impl RowReader {
         for whole in &mut self.wholes {
             row[whole.slot] = Some(whole.read(value, bytes, &self.settings)?);
         }
-        if self.is_table {
+        if self.is_table && !self.is_view {
             for (column, slot) in self.fields.needed() {
                 change::check_available(column, row[slot].as_ref(), record)?;
             }

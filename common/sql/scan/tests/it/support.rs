@@ -9,6 +9,7 @@ use client::{
     TransactionConfig, TransactionalProducer,
 };
 use sql::execute::{self, Limits};
+use sql::relation::Definition;
 use sql::{Catalog, Program, Query, Relation};
 use sql_codec::{RegistryCatalog, raw_relation, with_record_columns};
 use sql_expr::Context;
@@ -27,6 +28,8 @@ const DECLARATIONS: &str = "
     CREATE SOURCE events (n int NOT NULL, twice int GENERATED ALWAYS AS (n * 2) STORED)
         WITH (topic = 't');
     CREATE TABLE items (id int PRIMARY KEY, n int) WITH (topic = 't');
+    CREATE TABLE prices (price numeric PRIMARY KEY) WITH (topic = 't');
+    CREATE TABLE view_prices (price numeric PRIMARY KEY) WITH (topic = 't');
     CREATE TABLE captured (id int PRIMARY KEY, n int) WITH (topic = 't', envelope = 'debezium');";
 
 /// A broker, and a reader with its administrator's client.
@@ -144,7 +147,13 @@ impl Catalog for Declared {
 pub(crate) fn relation(name: &str) -> Relation {
     let program = Program::compile(DECLARATIONS, &RegistryCatalog::default()).unwrap();
     let declared = program.relations.iter().find(|relation| relation.name == name);
-    declared.map_or_else(|| raw_relation(name), |it| with_record_columns(Relation::clone(it)))
+    let Some(mut relation) = declared.map(|it| Relation::clone(it)) else {
+        return raw_relation(name);
+    };
+    if let Definition::Source(source) = &mut relation.definition {
+        source.is_view = name == "view_prices";
+    }
+    with_record_columns(relation)
 }
 
 pub(crate) fn stream(

@@ -124,3 +124,12 @@ fn key_that_is_not_the_primary_key_replaces_no_undecodable_record() {
     let error = cluster.query("TABLE items").unwrap_err();
     assert!(error.message().contains("offset 1 "), "{error}");
 }
+
+#[test]
+fn view_has_a_row_for_each_representation_of_a_key() {
+    let cluster = Cluster::start(1);
+    let prices = [r#"{"price":1.0}"#, r#"{"price":1.00}"#];
+    cluster.write(prices.map(|price| text(price).with_key(price)));
+    assert_eq!(cluster.query("SELECT count(*) FROM prices WHERE price = 1").unwrap(), "1");
+    assert_eq!(cluster.query("SELECT count(*) FROM view_prices WHERE price = 1").unwrap(), "2");
+}
