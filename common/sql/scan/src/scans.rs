@@ -166,10 +166,7 @@ impl Scans {
         if has_snapshot {
             table.table.rows().try_for_each(|values| sink(Change::Row { values, weight: 1 }))?;
         }
-        self.tail(snapshot, &Bounds::default(), sink, |record, sink| {
-            table.table.forget_deleted();
-            table.apply(record, sink)
-        })
+        self.tail(snapshot, &Bounds::default(), sink, |record, sink| table.apply(record, sink))
     }
 
     fn decoder(&self, scan: &Scan<'_>, columns: &[usize]) -> Result<RowDecoder> {
@@ -283,11 +280,8 @@ impl Scans {
         let (mut snapshot, extent) = self.select(scan, &bounds)?;
         let offsets = count_offsets(&extent);
         let records = Cell::new(0);
-        let has_one_partition = snapshot.partition_count == 1;
+        table.table.set_partitions(snapshot.partition_count);
         let mut apply = |record: &Record<'_>| {
-            if has_one_partition {
-                table.table.forget_deleted();
-            }
             records.update(|count| count + 1);
             table.apply(record, &mut |_| Ok(()))
         };

@@ -29,6 +29,8 @@ pub(crate) struct Table<R> {
     entries: IndexMap<Box<[u8]>, Entry<R>, RandomState>,
     heap_bytes: usize,
     rows: usize,
+    /// Whether all changes so far come from the only partition, and are therefore in order.
+    is_ordered: bool,
 }
 
 /// A deleted key keeps its entry, so that an older row from another partition does not return.
@@ -40,13 +42,17 @@ struct Entry<R> {
 
 impl<R> Default for Table<R> {
     fn default() -> Self {
-        Self { entries: IndexMap::default(), heap_bytes: 0, rows: 0 }
+        Self { entries: IndexMap::default(), heap_bytes: 0, rows: 0, is_ordered: false }
     }
 }
 
 impl<R: Stored> Table<R> {
     /// An entry also has its hash and a slot in the hash table.
     const ENTRY_BYTES: usize = size_of::<(Box<[u8]>, Entry<R>)>() + 2 * size_of::<usize>();
+
+    pub(crate) fn set_partitions(&mut self, count: i32) {
+        self.is_ordered = count == 1;
+    }
 
     /// Replaces or deletes a row. Returns the old and the new row, unless the change is outdated.
     pub(crate) fn apply(
@@ -55,6 +61,10 @@ impl<R: Stored> Table<R> {
         stamp: Option<Stamp>,
         row: Option<R>,
     ) -> Option<(Option<R>, Option<&R>)> {
+        self.is_ordered &= stamp.is_none_or(|stamp| stamp.partition == 0);
+        if self.is_ordered {
+            self.forget_deleted();
+        }
         let index = self.entries.get_index_of(key).unwrap_or_else(|| {
             self.heap_bytes += key.len();
             self.entries.insert_full(key.into(), Entry { row: None, highest: None }).0
@@ -72,10 +82,9 @@ impl<R: Stored> Table<R> {
         Some((old, entry.row.as_ref()))
     }
 
-    /// Frees the deleted keys once they outnumber the rows. No other partition may still have an
-    /// older record to deliver.
+    /// Frees the deleted keys once they outnumber the rows.
     #[inline]
-    pub(crate) fn forget_deleted(&mut self) {
+    fn forget_deleted(&mut self) {
         if self.entries.len() > 2 * self.rows + MAX_DELETED {
             self.entries.retain(|key, entry| {
                 self.heap_bytes -= if entry.row.is_some() { 0 } else { key.len() };
@@ -125,13 +134,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn memory_does_not_grow_with_deleted_keys() {
+    fn memory_of_one_partition_does_not_grow_with_deleted_keys() {
         let mut table = Table::<Box<[Datum]>>::default();
+        table.set_partitions(1);
         table.apply(b"kept", None, Some([Datum::Int4(1)].into()));
         for key in (0..100_000_u32).map(u32::to_be_bytes) {
             table.apply(&key, None, Some([Datum::Null].into()));
             table.apply(&key, None, None);
-            table.forget_deleted();
             assert!(table.memory_bytes() < 1 << 20);
         }
         assert_eq!(table.rows().count(), 1);

@@ -91,6 +91,7 @@ async fn maintain(
     for range in origin.extent.values_mut() {
         range.end = range.start;
     }
+    state.send_modify(|state| state.table.set_partitions(origin.partition_count));
     let mut tail = Tail::start(origin, Bounds::default(), true)?;
     let mut reservation = Reservation { memory, bytes: 0 };
     loop {
@@ -111,9 +112,6 @@ async fn maintain(
         state.send_modify(|state| {
             for KeyChange { key, stamp, record } in changes {
                 state.table.apply(&key, stamp, record);
-            }
-            if confirmed.is_some() {
-                state.table.forget_deleted();
             }
             state.confirmed = confirmed;
             state.skipped = keys.skipped();
