@@ -30,6 +30,8 @@ pub(super) struct KeyReader {
     pub(super) deleted: Vec<Option<Datum>>,
     /// Whether the option `key.unrelated` declares that the key does not identify a row.
     pub(super) is_unrelated: bool,
+    /// Whether the primary key is a column with the whole key of the record.
+    pub(super) is_primary_key: bool,
 }
 
 impl KeyReader {
@@ -73,7 +75,7 @@ impl KeyReader {
     ) -> Result<bool> {
         let Some(key) = key else { return Ok(false) };
         if self.is_unrelated || self.identity.is_empty() {
-            return Ok(false);
+            return Ok(self.is_primary_key);
         }
         let mut deleted = mem::take(&mut self.deleted);
         deleted.fill(None);
@@ -92,6 +94,16 @@ impl KeyReader {
             "declare the record's key as the PRIMARY KEY, or set WITH ('key.unrelated' = 'true') \
              if no tombstone deletes a row",
         ))
+    }
+
+    /// Returns whether `key` is known to be that of `row`.
+    pub(super) fn is_key_of(
+        &mut self,
+        key: Option<Slice<'_>>,
+        settings: &Settings,
+        row: &[Option<Datum>],
+    ) -> bool {
+        self.check(key, settings, row).unwrap_or(false)
     }
 
     fn read_wholes(

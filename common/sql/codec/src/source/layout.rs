@@ -238,6 +238,8 @@ impl Layout<'_> {
             found: vec![None; self.projection.len()],
             deleted: vec![None; self.projection.len()],
             is_unrelated,
+            is_primary_key: matches!(self.source.primary_key.as_deref(),
+                Some(&[index]) if self.source.origins[index] == Origin::Key),
         }
     }
 

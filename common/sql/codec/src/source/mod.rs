@@ -209,6 +209,7 @@ impl SourceDecoder {
                 if !rows.read_deletion(record, Some(&payload), deleted)? {
                     return Err(unidentified());
                 }
+                *was_keyed_by_row = rows.key.is_key_of(record.key, &rows.settings, deleted);
                 return Ok(push(deleted, -1, out));
             }
             rows.read_insertion(record, &payload, &payload, row)?;
@@ -231,6 +232,7 @@ impl SourceDecoder {
                 if !rows.read_deletion(record, before.as_ref(), deleted)? {
                     return Err(unidentified());
                 }
+                *was_keyed_by_row = rows.key.is_key_of(record.key, &rows.settings, deleted);
                 Ok(push(deleted, -1, out))
             }
             Change::Message => Ok(Decoded::Skipped),
