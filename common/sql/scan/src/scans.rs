@@ -67,6 +67,8 @@ pub struct Scans {
     /// By the name of the topic.
     snapshots: Mutex<HashMap<String, Arc<Snapshot>>>,
     estimates: Mutex<HashMap<String, Option<u64>>>,
+    /// By the topic and the offsets of a scan.
+    record_counts: Mutex<HashMap<(String, Extent), usize>>,
 }
 
 /// The state of a scan of a table.
@@ -88,9 +90,9 @@ impl Sources for Scans {
             let bounds = Bounds::new(scan, source, self.options.max_disorder);
             let mut decoder = self.decoder(scan, scan.columns)?;
             let (snapshot, extent) = self.select(scan, &bounds)?;
-            return self.read(&snapshot, extent, &bounds, |record| {
-                decoder.read(record, |row| sink(row.values))
-            });
+            let visit = |record: &Record<'_>| decoder.read(record, |row| sink(row.values));
+            let records = self.read(&snapshot, extent.clone(), &bounds, visit)?;
+            return records.map_or(Ok(()), |count| self.check_repetition(&snapshot, extent, count));
         };
         let filter = KeyFilter::new(scan, key);
         if !self.options.disables_indexes
@@ -135,6 +137,7 @@ impl Scans {
             options,
             snapshots: Mutex::default(),
             estimates: Mutex::default(),
+            record_counts: Mutex::default(),
         }
     }
 
@@ -190,18 +193,20 @@ impl Scans {
         Ok((snapshot, extent))
     }
 
-    /// Passes the records of `extent` that are within `bounds` to `visit`.
+    /// Passes the records of `extent` that are within `bounds` to `visit`. Returns the number of all
+    /// its records, unless `bounds` have ended a partition early.
     fn read(
         &self,
         snapshot: &Snapshot,
         mut extent: Extent,
         bounds: &Bounds,
         mut visit: impl FnMut(&Record<'_>) -> Result<()>,
-    ) -> Result<()> {
+    ) -> Result<Option<usize>> {
         extent.retain(|_, range| !range.is_empty());
         let mut offsets = count_offsets(&extent);
+        let mut records = Some(0);
         if offsets == 0 {
-            return Ok(());
+            return Ok(records);
         }
         let progress = &self.options.progress;
         progress.add_offsets(offsets);
@@ -209,13 +214,25 @@ impl Scans {
         let mut feed = self.interrupt.wait(start)?;
         while offsets > 0 {
             for polled in self.interrupt.wait(feed.next())? {
+                let fetched: usize = polled.batches.iter().map(|batch| batch.len()).sum();
+                records = records.map(|records| records + fetched);
                 if self.filter(&polled, bounds, &mut visit)? {
+                    records = None;
                     feed.finish(polled.partition.partition);
                 }
             }
             let remaining = count_offsets(feed.remaining());
             progress.pass_offsets(offsets.saturating_sub(remaining));
             offsets = remaining;
+        }
+        Ok(records)
+    }
+
+    /// Fails if an earlier scan of the same offsets has found another number of records.
+    fn check_repetition(&self, snapshot: &Snapshot, extent: Extent, records: usize) -> Result<()> {
+        let mut counts = self.record_counts.lock();
+        if *counts.entry((snapshot.topic.name.to_string(), extent)).or_insert(records) != records {
+            return Err(snapshot.topic.changed("it was compacted between two scans"));
         }
         Ok(())
     }
