@@ -213,8 +213,11 @@ impl Binder<'_> {
     fn resolve_name(&mut self, name: &ast::ObjectName) -> Result<String> {
         let text = relation_name(name);
         match syntax::fold_parts(name).as_slice() {
-            [database, _, _]
-                if database == DATABASE && self.relations.resolve(&text)?.is_none() =>
+            [database, schema, _]
+                if database == DATABASE
+                    && [PUBLIC_SCHEMA, syntax::BUILTIN_SCHEMA, "information_schema"]
+                        .contains(&schema.as_str())
+                    && self.relations.resolve(&text)?.is_none() =>
             {
                 self.resolve_name(&ast::ObjectName(name.0[1..].to_vec()))
             }

@@ -43,6 +43,7 @@ struct Call<'a> {
 impl Call<'_> {
     /// Evaluates an argument for a row. An argument that was omitted is null.
     fn arg(&self, index: usize, row: usize) -> Result<Datum> {
+        self.partition.context.start_row();
         match (self.args.get(index), self.partition.rows.get(row)) {
             (Some(arg), Some(row)) => arg.eval(row, self.partition.context),
             _ => Ok(Datum::Null),

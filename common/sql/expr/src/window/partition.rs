@@ -113,6 +113,7 @@ impl<'a> Partition<'a> {
             let peers = self.peers(row);
             return Ok(if side == Side::Start { peers.start } else { peers.end });
         }
+        self.context.start_row();
         let boundary = match boundary.eval(self.rows[row], self.context) {
             Ok(value) if compare(current, &value).is_some() => Some(value),
             Ok(_) => return Err(Error::internal("a RANGE boundary has an unexpected type")),
