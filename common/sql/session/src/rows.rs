@@ -80,6 +80,13 @@ impl Rows {
         self.end.get_or_insert_with(outcome).clone().map(|()| None)
     }
 
+    /// Returns the error of a statement whose time limit has passed. The caller should then drop
+    /// the rows, even if all have been computed, because they can hold a slot.
+    pub fn expiry(&self) -> Option<Error> {
+        let is_late = self.interrupt.deadline().is_some_and(|deadline| deadline <= Instant::now());
+        is_late.then(|| self.interrupt.error())
+    }
+
     /// Returns what the user must know about the rows so far.
     pub fn warnings(&self) -> Vec<String> {
         Vec::from_iter(self.progress.skipped_warning())

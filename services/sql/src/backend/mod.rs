@@ -308,6 +308,7 @@ impl Backend {
 
     fn ready(&mut self, out: &mut Output) {
         self.is_discarding = false;
+        self.portals.values_mut().for_each(|(portal, _)| portal.expire());
         if mem::take(&mut self.may_have_new_settings) {
             let settings = self.session.reported_settings();
             for (name, value) in settings.iter().filter(|it| !self.reported.contains(it)) {

@@ -79,6 +79,10 @@ impl<T> Named<T> {
         self.entries.get(name).map(|(value, _)| value).ok_or_else(|| self.missing(name))
     }
 
+    pub(super) fn values_mut(&mut self) -> impl Iterator<Item = &mut T> {
+        self.entries.values_mut().map(|(value, _)| value)
+    }
+
     pub(super) fn take(&mut self, name: &str) -> Result<T> {
         self.remove(name).ok_or_else(|| self.missing(name))
     }

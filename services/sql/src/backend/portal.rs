@@ -37,6 +37,8 @@ enum State {
     Open(Box<Cursor>),
     /// All rows of a statement with this tag have been sent.
     Exhausted(&'static str),
+    /// The time limit passed while the portal was suspended.
+    Expired(Error),
     /// A statement without rows has run.
     Done,
 }
@@ -119,6 +121,15 @@ impl Portal {
         matches!(self.state, State::New(_))
     }
 
+    /// Drops the unread rows, and with them their slot, if the time limit has passed.
+    pub(super) fn expire(&mut self) {
+        if let State::Open(cursor) = &self.state
+            && let Some(error) = cursor.rows.expiry()
+        {
+            self.state = State::Expired(error);
+        }
+    }
+
     pub(super) fn reset_count(&mut self) {
         self.count = 0;
     }
@@ -154,6 +165,7 @@ impl Portal {
                 let message = "the portal has already run";
                 return Err(Error::new(SqlState::ObjectNotInPrerequisiteState, message));
             }
+            State::Expired(error) => return Err(error.clone()),
             State::Exhausted(tag) => return Ok(Progress::Exhausted(tag, 0)),
             State::Open(cursor) => cursor,
         };
