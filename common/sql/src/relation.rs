@@ -84,8 +84,8 @@ pub struct Source {
     /// The time zone in which a query decodes the records, if it is not that of the query. With it,
     /// a query has the same rows as the app that declares the relation.
     pub zone: Option<Zone>,
-    /// Whether a view writes the topic. Its keys are then compared exactly, so that `1.0` and `1.00`
-    /// are two rows, and no value has a special meaning.
+    /// Whether a view writes the topic. The bytes of a record's key then identify its row, and no
+    /// value has a special meaning.
     pub is_view: bool,
 }
 

@@ -18,6 +18,7 @@ use sql_types::{Error, Field, Result, SqlState, Type};
 
 use super::connect::{column_of, difference, fields};
 use super::registry::{Registry, WriterSchema};
+use super::sink::NAMESPACE;
 
 /// The number of topics that one text can look up.
 const MAX_TOPICS: usize = 256;
@@ -88,13 +89,31 @@ impl Catalog for RegistryCatalog {
     }
 }
 
-pub(super) async fn fetch(
+async fn fetch(registry: &Registry, topic: &str) -> Result<Option<Relation>, RegistryError> {
+    let schemas = latest_of_topic(registry, topic).await?;
+    Ok(schemas.map(|(key, value)| describe(topic, key.as_ref(), &value)))
+}
+
+/// Like [`fetch`], and recognizes the topic of a view by the name of its schema.
+pub(super) async fn fetch_for_query(
     registry: &Registry,
     topic: &str,
 ) -> Result<Option<Relation>, RegistryError> {
+    let Some((key, value)) = latest_of_topic(registry, topic).await? else { return Ok(None) };
+    let mut relation = describe(topic, key.as_ref(), &value);
+    if let Definition::Source(source) = &mut relation.definition {
+        source.is_view = value.schema.name().is_some_and(|name| name.starts_with(NAMESPACE));
+    }
+    Ok(Some(relation))
+}
+
+/// Returns the schemas of the key and of the value.
+async fn latest_of_topic(
+    registry: &Registry,
+    topic: &str,
+) -> Result<Option<(Option<Latest>, Latest)>, RegistryError> {
     let Some(value) = latest(registry, &format!("{topic}-value")).await? else { return Ok(None) };
-    let key = latest(registry, &format!("{topic}-key")).await?;
-    Ok(Some(describe(topic, key.as_ref(), &value)))
+    Ok(Some((latest(registry, &format!("{topic}-key")).await?, value)))
 }
 
 /// The latest version of a subject.

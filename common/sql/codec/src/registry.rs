@@ -147,7 +147,9 @@ impl Registry {
     ///
     /// If the registry is unavailable or denies access, or a schema has no column types.
     pub async fn relation(&self, topic: &str) -> Result<Option<Relation>> {
-        catalog::fetch(self, topic).await.map_err(|error| catalog::lookup_error(topic, &error))
+        catalog::fetch_for_query(self, topic)
+            .await
+            .map_err(|error| catalog::lookup_error(topic, &error))
     }
 
     pub(super) fn client(&self) -> &RegistryClient {

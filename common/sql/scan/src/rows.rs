@@ -159,6 +159,13 @@ impl RowDecoder {
         self.deferred = Some(Undecodable::default());
     }
 
+    /// Drops the errors of the earlier records with the key of this one.
+    pub(crate) fn forget_errors(&mut self, record: &Record<'_>) {
+        if let Some(deferred) = &mut self.deferred {
+            deferred.remove(record);
+        }
+    }
+
     /// Returns the number of records whose errors are held back, and the first of them.
     pub(crate) fn deferred_errors(&self) -> Option<(u64, Position)> {
         let (count, first) = self.deferred.as_ref()?.remaining()?;
@@ -215,10 +222,8 @@ impl RowDecoder {
             }
             Err(error) => return self.fail(record, &error),
         }
-        if let Some(deferred) = &mut self.deferred
-            && self.decoder.was_keyed_by_row()
-        {
-            deferred.remove(record);
+        if self.decoder.was_keyed_by_row() {
+            self.forget_errors(record);
         }
         self.context.start_row();
         let mut failure = None;

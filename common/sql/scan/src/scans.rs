@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use sql::Relation;
 use sql::execute::{Reservation, Scan, Sources};
 use sql_codec::Record;
-use sql_types::{Datum, Result, row};
+use sql_types::{Datum, Result};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 
@@ -20,7 +20,7 @@ use crate::pushdown::{Bounds, KeyFilter};
 use crate::reader::Access;
 use crate::rows::{RowDecoder, for_each_record, source_of};
 use crate::snapshot::{Extent, Snapshot};
-use crate::table::{Table, encode_key, has_exact_keys, stamp};
+use crate::table::{Table, encode_key, stamp};
 use crate::tail::Tail;
 use crate::{KeyIndexes, Progress};
 
@@ -77,7 +77,7 @@ struct TableScan<'a> {
     /// Decodes the columns of the scan, and then the primary key.
     decoder: RowDecoder,
     filter: KeyFilter,
-    has_exact_keys: bool,
+    is_view: bool,
     table: Table<Box<[Datum]>>,
     memory: Reservation<'a>,
     key: Vec<u8>,
@@ -96,7 +96,6 @@ impl Sources for Scans {
         };
         let filter = KeyFilter::new(scan, key);
         if !self.options.disables_indexes
-            && !has_exact_keys(scan.relation)
             && let Some(keys) = filter.keys()
             && let Some(rows) = self.look_up(scan, &keys)?
         {
@@ -286,7 +285,7 @@ impl Scans {
             scan,
             decoder: self.decoder(scan, &[scan.columns, key].concat())?,
             filter,
-            has_exact_keys: has_exact_keys(scan.relation),
+            is_view: source_of(scan.relation)?.is_view,
             table: Table::default(),
             memory: scan.budget.reservation(),
             key: Vec::new(),
@@ -388,20 +387,12 @@ type ChangeSink<'a> = dyn FnMut(Change<'_>) -> Result<()> + 'a;
 
 impl TableScan<'_> {
     /// Applies a record, and passes the resulting changes to `sink`.
+    ///
+    /// A view's rows are identified by the bytes of their keys. After an edit of its key, the
+    /// tombstones of the old keys would otherwise delete the new rows, or could not be decoded.
     fn apply(&mut self, record: &Record<'_>, sink: &mut ChangeSink<'_>) -> Result<()> {
-        let Self { scan, decoder, filter, has_exact_keys, table, memory, key } = self;
-        decoder.read(record, |row| {
-            let (values, key_values) = row.values.split_at(scan.columns.len());
-            if !filter.matches(key_values, key) {
-                return Ok(());
-            }
-            key.clear();
-            if *has_exact_keys {
-                key_values.iter().for_each(|value| row::encode(value, key));
-            } else {
-                encode_key(key_values, key);
-            }
-            let new = row.is_insertion.then(|| values.into());
+        let Self { scan, decoder, filter, is_view, table, memory, key } = self;
+        let mut change = |key: &[u8], new: Option<Box<[Datum]>>| {
             if let Some((old, new)) = table.apply(key, stamp(record), new)
                 && old.as_ref() != new
             {
@@ -413,6 +404,23 @@ impl TableScan<'_> {
                 }
             }
             Ok(())
+        };
+        let view_key = if *is_view { record.key.as_deref() } else { None };
+        if let Some(key) = view_key {
+            decoder.forget_errors(record);
+            if record.value.is_none() {
+                change(key, None)?;
+                return memory.resize(table.memory_bytes() + decoder.memory_bytes());
+            }
+        }
+        decoder.read(record, |row| {
+            let (values, key_values) = row.values.split_at(scan.columns.len());
+            if !filter.matches(key_values, key) {
+                return Ok(());
+            }
+            key.clear();
+            encode_key(key_values, key);
+            change(view_key.unwrap_or(key), row.is_insertion.then(|| values.into()))
         })?;
         memory.resize(table.memory_bytes() + decoder.memory_bytes())
     }

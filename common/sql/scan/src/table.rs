@@ -4,10 +4,9 @@ use std::mem;
 
 use foldhash::fast::RandomState;
 use indexmap::IndexMap;
-use sql::Relation;
 use sql::changes::Stamp;
 use sql_codec::Record;
-use sql_types::{Datum, Field, Order, Type, key};
+use sql_types::{Datum, Order, key};
 
 /// The deleted keys that an empty table may keep, so that freeing them has a constant cost per key.
 const MAX_DELETED: usize = 1024;
@@ -110,16 +109,6 @@ impl<R: Stored> Table<R> {
 pub(crate) fn stamp(record: &Record<'_>) -> Option<Stamp> {
     let time = record.timestamp_ms.saturating_mul(1000);
     (time >= 0).then_some(Stamp { time, partition: record.partition.into() })
-}
-
-/// Returns whether two rows of a relation can have primary keys that SQL treats as equal.
-pub(crate) fn has_exact_keys(relation: &Relation) -> bool {
-    let Some(source) = relation.source().filter(|source| source.is_view) else { return false };
-    source.primary_key.iter().flatten().any(|&index| {
-        let Field { ty, modifier, .. } = &relation.columns[index];
-        let is_normalized = modifier.is_some() && matches!(ty, Type::Numeric | Type::Char);
-        !ty.has_unique_representation() && !is_normalized
-    })
 }
 
 /// Appends bytes that are equal for equal values.

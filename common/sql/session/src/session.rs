@@ -263,7 +263,7 @@ impl Session {
         if self.declarations.contains_key(&name) {
             let message = format!("relation \"{name}\" already exists");
             return Err(Error::new(SqlState::DuplicateTable, message)
-                .with_hint("remove this session's declaration with DROP TABLE"));
+                .with_hint("remove this session's declaration with DROP SOURCE or DROP TABLE"));
         }
         Arc::make_mut(&mut self.declarations).insert(name, Arc::new(entry));
         Ok(Outcome::Done("CREATE TABLE"))

@@ -14,6 +14,8 @@ use super::options::Options;
 use super::registry::Requests;
 use super::{Schemas, invalid_data};
 
+/// The start of the name of every schema that a sink registers.
+pub(crate) const NAMESPACE: &str = "vltava.sql.";
 /// The key of a view that has at most one row. A table cannot have a primary key without columns.
 const SINGLE_ROW_COLUMN: &str = "_row";
 const SINGLE_ROW_KEY: [Datum; 1] = [Datum::Int4(1)];
@@ -152,5 +154,5 @@ impl SinkEncoder {
 fn namespace(sink: &str) -> String {
     let name = sink.replace(|c: char| !c.is_ascii_alphanumeric(), "_");
     let prefix = if name.starts_with(|c: char| c.is_ascii_alphabetic()) { "" } else { "v" };
-    format!("vltava.sql.{prefix}{name}")
+    format!("{NAMESPACE}{prefix}{name}")
 }

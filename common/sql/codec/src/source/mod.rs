@@ -254,6 +254,12 @@ fn unidentified() -> Error {
 }
 
 #[cold]
+fn outdated_view(column: &str) -> Error {
+    invalid_data(format_args!("the view's row has no column \"{column}\""))
+        .with_hint("check that the manifest is that of the running app, or wait for its rebuild")
+}
+
+#[cold]
 fn unrelated_key() -> Error {
     invalid_data("the tombstone identifies no row, because the option \"key.unrelated\" is set")
         .with_hint("declare the record's key as the PRIMARY KEY, and remove the option")
@@ -313,6 +319,15 @@ impl RowReader {
     ) -> Result<()> {
         if !self.fields.columns().is_empty() && self.expects_fields(fields) {
             self.fields.read(fields, &self.settings, row)?;
+            // An updating view writes every column, and rewrites its rows when they change.
+            if self.is_view
+                && self.is_table
+                && matches!(fields, Payload::Json(..))
+                && let Some((column, _)) =
+                    self.fields.needed().find(|(_, slot)| row[*slot].is_none())
+            {
+                return Err(outdated_view(&column.name));
+            }
             if !self.reads_events && self.fields.needed().any(|(_, slot)| row[slot].is_none()) {
                 change::reject_event(fields)?;
             }

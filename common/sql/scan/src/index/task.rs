@@ -1,6 +1,8 @@
 //! The task that loads an index and keeps it current.
 
+use std::collections::HashMap;
 use std::convert::Infallible;
+use std::hash::{BuildHasher, RandomState};
 use std::mem;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -28,7 +30,7 @@ use crate::tail::Tail;
 
 /// An index is dropped after a whole interval without a lookup.
 const IDLE_INTERVAL: Duration = Duration::from_secs(60);
-/// The time until a table that was too large is indexed again.
+/// The time until a table that was too large, or had ambiguous keys, is indexed again.
 const RETRY_DELAY: Duration = Duration::from_secs(300);
 
 /// Spawns the task of a table.
@@ -47,7 +49,8 @@ pub(super) fn start(
     let mut decoder = RowDecoder::new(access, &interrupt, scan, key)?;
     decoder.skip_undecodable(progress.clone());
     decoder.defer_errors();
-    let keys = KeyDecoder { decoder, progress };
+    let record_keys = source.is_view.then(RecordKeys::default);
+    let keys = KeyDecoder { decoder, record_keys, progress };
 
     let (state, receiver) = watch::channel(State::default());
     let client = access.client.clone();
@@ -60,9 +63,11 @@ pub(super) fn start(
             () = become_idle(&is_used, &state) => None,
             () = state.closed() => None,
         };
-        let is_too_large = failure.as_ref().is_some_and(|it| it.state() == SqlState::OutOfMemory);
+        let would_recur = failure.as_ref().is_some_and(|error| {
+            matches!(error.state(), SqlState::OutOfMemory | SqlState::ObjectNotInPrerequisiteState)
+        });
         drop(state.send_replace(State { failure, ..State::default() }));
-        if is_too_large {
+        if would_recur {
             tokio::select! {
                 () = sleep(RETRY_DELAY) => {}
                 () = state.closed() => {}
@@ -115,7 +120,7 @@ async fn maintain(
             }
             state.confirmed = confirmed;
             state.skipped = keys.skipped();
-            reserved = reservation.resize(state.table.memory_bytes() + keys.decoder.memory_bytes());
+            reserved = reservation.resize(state.table.memory_bytes() + keys.memory_bytes());
         });
         reserved?;
     }
@@ -124,7 +129,30 @@ async fn maintain(
 /// Decodes the primary keys of records.
 struct KeyDecoder {
     decoder: RowDecoder,
+    /// Only a view has them.
+    record_keys: Option<RecordKeys>,
     progress: Arc<Progress>,
+}
+
+/// The hash of the record key of each primary key's hash.
+///
+/// A view's rows are identified by their record keys, and an index by the primary keys. They agree
+/// only while no primary key has two record keys, which it can have after an edit of the view.
+#[derive(Default)]
+struct RecordKeys {
+    hasher: RandomState,
+    hashes: HashMap<u64, u64>,
+}
+
+impl RecordKeys {
+    fn check(&mut self, primary_key: &[u8], record_key: Option<&[u8]>) -> Result<()> {
+        let hash = self.hasher.hash_one(record_key);
+        if *self.hashes.entry(self.hasher.hash_one(primary_key)).or_insert(hash) != hash {
+            let message = "a primary key has several record keys";
+            return Err(Error::new(SqlState::ObjectNotInPrerequisiteState, message));
+        }
+        Ok(())
+    }
 }
 
 struct KeyChange {
@@ -135,6 +163,11 @@ struct KeyChange {
 }
 
 impl KeyDecoder {
+    fn memory_bytes(&self) -> usize {
+        let hashes = self.record_keys.as_ref().map_or(0, |keys| keys.hashes.capacity());
+        self.decoder.memory_bytes() + hashes * size_of::<(u64, u64)>()
+    }
+
     /// Returns the number of records whose key cannot be decoded, and one of the first.
     fn skipped(&self) -> Option<(u64, Position)> {
         let keyless = self.progress.first_skipped().map(|first| (self.progress.skipped(), first));
@@ -149,6 +182,9 @@ impl KeyDecoder {
                 self.decoder.read(record, |row| {
                     let mut key = Vec::new();
                     encode_key(row.values, &mut key);
+                    if let Some(record_keys) = &mut self.record_keys {
+                        record_keys.check(&key, record.key.as_deref())?;
+                    }
                     let copy = row.is_insertion.then(|| Arc::new(IndexedRecord::new(row.record)));
                     changes.push(KeyChange { key, stamp: stamp(record), record: copy });
                     Ok(())

@@ -133,3 +133,18 @@ fn view_has_a_row_for_each_representation_of_a_key() {
     assert_eq!(cluster.query("SELECT count(*) FROM prices WHERE price = 1").unwrap(), "1");
     assert_eq!(cluster.query("SELECT count(*) FROM view_prices WHERE price = 1").unwrap(), "2");
 }
+
+#[test]
+fn tombstones_of_a_views_earlier_keys_delete_only_its_earlier_rows() {
+    let cluster = Cluster::start(1);
+    let old = [r#"{"price":1,"large":true}"#, r#"{"price":"2"}"#, r#"{"cost":3}"#];
+    let new = [r#"{"price":1}"#, r#"{"price":2}"#];
+    cluster.write(old.map(|row| text(row).with_key(row)));
+    let error = cluster.query("TABLE view_prices").unwrap_err();
+    assert!(error.message().contains("no column \"price\""), "{error}");
+
+    cluster.write(new.map(|row| text(row).with_key(row)));
+    cluster.write(old.map(|key| ProducerRecord { value: None, ..text("").with_key(key) }));
+    assert_eq!(cluster.query("SELECT count(*), sum(price) FROM view_prices").unwrap(), "2|3");
+    assert_eq!(cluster.query("SELECT price FROM view_prices WHERE price = 1").unwrap(), "1");
+}
