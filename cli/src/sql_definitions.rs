@@ -103,6 +103,11 @@ impl Loader {
         }
     }
 
+    /// Returns whether the manifests that were read have an app in SQL.
+    pub(crate) fn has_apps(&self) -> bool {
+        !self.apps.is_empty()
+    }
+
     pub(crate) fn definitions(&self) -> Definitions {
         self.definitions.clone()
     }

@@ -52,6 +52,11 @@ async fn connect(args: &SqlArgs, terminal: &Terminal) -> anyhow::Result<Shell> {
     for warning in loader.refresh().await.context("--resources")? {
         terminal.warning(&warning);
     }
+    // Otherwise each view would silently read as the log of its changes.
+    anyhow::ensure!(
+        args.resources.is_empty() || loader.has_apps(),
+        "--resources has no StreamsApp with spec.sql; name the directory that has its manifest"
+    );
     let defaults = Limits {
         memory_bytes: QUERY_MEMORY_BYTES,
         timeout: None,
