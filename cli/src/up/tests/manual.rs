@@ -26,6 +26,20 @@ fn blocks(dir: &Path) -> Vec<String> {
     found
 }
 
+/// Splits a command at the spaces outside quotes.
+fn words(command: &str) -> impl Iterator<Item = &str> {
+    let mut quote = None;
+    let is_separator = move |character: char| {
+        match quote {
+            None if matches!(character, '\'' | '"') => quote = Some(character),
+            Some(open) if character == open => quote = None,
+            _ => {}
+        }
+        quote.is_none() && character.is_whitespace()
+    };
+    command.split(is_separator).filter(|word| !word.is_empty())
+}
+
 #[test]
 fn commands_parse() {
     let text = blocks("../docs".as_ref()).concat().replace("\\\n", "");
@@ -37,8 +51,7 @@ fn commands_parse() {
         if !cfg!(feature = "tools") && command.starts_with("vltava kafka-") {
             continue;
         }
-        let words =
-            command.split_whitespace().take_while(|word| !word.starts_with(['|', '<', '>', '#']));
+        let words = words(command).take_while(|word| !word.starts_with(['|', '<', '>', '#']));
         if let Err(error) =
             crate::args::parse(words.map(|word| word.trim_matches(['\'', '"']).into()).collect())
         {
