@@ -11,6 +11,7 @@ The contenders alternate, after one round that warms them up. Each figure is a m
 """
 
 import argparse
+import csv
 import json
 import os
 import random
@@ -82,7 +83,8 @@ class Setup:
         if result.returncode != 0:
             sys.exit(result.stderr)
         user, system, peak = result.stderr.split()[-3:]
-        return result.stdout.splitlines()[1:], float(user) + float(system), int(peak)
+        rows = [",".join(row) for row in csv.reader(result.stdout.splitlines()[1:])]
+        return rows, float(user) + float(system), int(peak)
 
     def bytes_out(self) -> float:
         with urllib.request.urlopen(f"http://{self.admin}/metrics") as response:
