@@ -48,7 +48,7 @@ CREATE MATERIALIZED VIEW accounts AS SELECT aid, sum(amount) AS balance FROM pay
 LOOKUP = f"\\set aid random(1, {VIEW_ROWS})\nSELECT balance FROM accounts WHERE aid = :aid;\n"
 
 # A key, a value and a timestamp.
-type Record = tuple[bytes | None, bytes, int]
+Record = tuple[bytes | None, bytes, int]
 
 
 @dataclass(frozen=True)
