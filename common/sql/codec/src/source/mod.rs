@@ -256,7 +256,7 @@ fn unidentified() -> Error {
 #[cold]
 fn outdated_view(column: &str) -> Error {
     invalid_data(format_args!("the view's row has no column \"{column}\""))
-        .with_hint("check that the manifest is that of the running app, or wait for its rebuild")
+        .with_hint("run the statement again when the app is ready, with its current manifest")
 }
 
 #[cold]
@@ -322,7 +322,7 @@ impl RowReader {
             // An updating view writes every column, and rewrites its rows when they change.
             if self.is_view
                 && self.is_table
-                && matches!(fields, Payload::Json(..))
+                && matches!(fields, Payload::Json(..) | Payload::Connect(..))
                 && let Some((column, _)) =
                     self.fields.needed().find(|(_, slot)| row[*slot].is_none())
             {
