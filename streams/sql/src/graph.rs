@@ -105,7 +105,12 @@ fn describe_sink(app: &App, id: SinkId, has_registry: bool) -> StepKind {
         options,
         columns,
     ]);
+    let key = sink.key.iter().flatten().map(|&index| &sink.columns[index]);
+    let key: Vec<_> = key.map(|column| (&column.name, column.ty.to_string())).collect();
+    // This hash is persisted too.
+    let key_text = serde_json::json!([key_format.name(), key]);
     StepKind::Sink {
+        key_fingerprint: xxh3_64(key_text.to_string().as_bytes()),
         topic: describe_topic(topic, app.encoders[id.0].requests()),
         fingerprint: xxh3_64(text.to_string().as_bytes()),
         is_table: !sink.is_append_only,

@@ -63,6 +63,8 @@ pub enum StepKind {
         is_table: bool,
         /// Whether the records have keys, which a compacted topic requires.
         has_key: bool,
+        /// Identifies the names, the types and the format of the key's fields.
+        key_fingerprint: u64,
     },
 }
 

@@ -92,7 +92,13 @@ fn topology(exchange_fingerprint: u64, store_fingerprint: u64) -> Topology {
         StepKind::Sender(exchange.name.clone()),
         StepKind::Receiver(exchange),
         StepKind::Operator,
-        StepKind::Sink { topic: topic("out"), fingerprint: 0, is_table: true, has_key: true },
+        StepKind::Sink {
+            topic: topic("out"),
+            fingerprint: 0,
+            is_table: true,
+            has_key: true,
+            key_fingerprint: 0,
+        },
     ];
     let step = |(index, kind): (usize, StepKind)| Step {
         name: format!("step-{index}"),

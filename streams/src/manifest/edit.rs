@@ -50,6 +50,12 @@ pub(crate) enum Rejection {
     )]
     MissingKey(String),
     #[error(
+        "this edit changes the key of the view in `{0}`, so a sink or an app that reads that topic \
+         would lose rows: undo the edit, write the view to a new topic, or raise \
+         `processing.stateVersion` if only queries read it"
+    )]
+    KeyChanged(String),
+    #[error(
         "the topic `{0}` was recreated or restored, so the views no longer match their input: \
          {FORCE}. If it is a view's topic, first clear the copies that sinks have written, because \
          the rebuild cannot delete their outdated rows"
@@ -250,6 +256,9 @@ impl<'a> Edit<'a> {
                  rows in the views: {FORCE}"
             ));
         }
+        if !is_forced && let Some(topic) = self.rekeyed_view() {
+            return Err(Rejection::KeyChanged(topic.clone()));
+        }
         let mut scope = Scope::default();
         let mut outdated = self.rescue(unread, &mut scope);
         if !self.topology.provenance.backfills && !is_forced {
@@ -312,6 +321,17 @@ impl<'a> Edit<'a> {
             scope.former = self.former_inputs(&scope);
         }
         Ok(Some(scope))
+    }
+
+    /// Returns the topic of an updating view whose key the edit changes. A reader that decodes keys
+    /// could mistake the tombstone of an old key for that of a new row.
+    fn rekeyed_view(&self) -> Option<&String> {
+        let outputs = &self.topology.provenance.outputs;
+        let (topic, _) = self.stored.written().find(|(topic, old)| {
+            let keys = old.key.zip(outputs.get(*topic).and_then(|new| new.key));
+            keys.is_some_and(|(old, new)| old != new) && self.observed.ids.contains_key(*topic)
+        })?;
+        Some(topic)
     }
 
     /// Returns the current ids of the topics whose earlier records a SQL app depends on.

@@ -17,6 +17,9 @@ pub(crate) struct Provenance {
     /// The names of the upstream repartition topics, without their prefix and suffix.
     pub repartitions: BTreeSet<String>,
     pub is_table: bool,
+    /// The fingerprint of the key of an updating view's topic.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub key: Option<u64>,
     /// Whether results can be written after their input record is committed, or for another record.
     pub is_deferred: bool,
     /// The inputs whose superseded records affect the result, so that compaction changes it. Of the
