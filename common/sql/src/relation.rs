@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use sql_expr::Expr;
 use sql_expr::user::UserFunction;
-use sql_types::{Field, Interval, Location, Result, Type, Zone};
+use sql_types::{Error, Field, Interval, Location, Result, Type, Zone};
 
 use crate::Plan;
 
@@ -42,6 +42,11 @@ impl Relation {
 impl Relation {
     pub fn source(&self) -> Option<&Source> {
         if let Definition::Source(source) = &self.definition { Some(source) } else { None }
+    }
+
+    /// Returns the definition of a relation that the planner has given to a reader of topics.
+    pub fn topic_source(&self) -> Result<&Source> {
+        self.source().ok_or_else(|| Error::internal("a relation without a topic is read from one"))
     }
 
     /// Returns a source without its positions in SQL text, so that it can outlive that text.

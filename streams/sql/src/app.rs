@@ -52,16 +52,6 @@ impl App {
     }
 }
 
-/// Returns the definition of a relation that a topic provides.
-pub(crate) fn source_of(relation: &Relation) -> Result<&Source> {
-    match &relation.definition {
-        Definition::Source(source) => Ok(source),
-        Definition::View(_) | Definition::System => {
-            Err(Error::internal("a relation without a topic is planned as a source"))
-        }
-    }
-}
-
 pub(crate) fn codec_sink(sink: &Sink) -> sql_codec::Sink {
     let Sink { definition, columns, key, is_append_only, .. } = sink.clone();
     sql_codec::Sink { definition, columns, key, is_append_only }
@@ -81,7 +71,7 @@ fn subtopologies(dataflow: &Dataflow) -> Result<Vec<usize>> {
     for fragment in &dataflow.fragments {
         let topic = match fragment.parallelism {
             Parallelism::Source(source) => {
-                Some(source_of(&dataflow.sources[source.0].relation)?.topic.name.as_str())
+                Some(dataflow.sources[source.0].relation.topic_source()?.topic.name.as_str())
             }
             Parallelism::Partitioned | Parallelism::Single => None,
         };

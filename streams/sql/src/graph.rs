@@ -10,7 +10,7 @@ use streams::Serde;
 use streams::batch::{BatchGraph, Exchange, ExternalTopic, Step, StepId, StepKind, Store, StoreId};
 use xxhash_rust::xxh3::xxh3_64;
 
-use crate::app::{App, source_of};
+use crate::app::App;
 use crate::formats::formats;
 use crate::processor::Supplier;
 
@@ -65,7 +65,7 @@ fn describe_empty_exchange(app: &App, id: ExchangeId, kind: StepKind) -> Step {
 
 fn describe_source(app: &App, id: SourceId) -> Result<StepKind> {
     let relation = &app.dataflow.sources[id.0].relation;
-    let source = source_of(relation)?;
+    let source = relation.topic_source()?;
     Ok(StepKind::Source {
         declared_name: relation.name.clone(),
         topic: describe_topic(&source.topic, app.decoders[id.0].requests()),

@@ -7,8 +7,6 @@
 use sql::Relation;
 use sql_types::{Interval, Result, Timestamp, Type, Zone};
 
-use crate::app::source_of;
-
 /// The limits of the time between two advances, each of which costs a transaction.
 const MIN_STEP_MICROS: i64 = 1_000_000;
 const MAX_STEP_MICROS: i64 = 10_000_000;
@@ -27,7 +25,7 @@ pub(crate) struct IdleTimeout {
 impl IdleTimeout {
     /// Returns `None` unless the relation has the option.
     pub(crate) fn new(relation: &Relation, zone: &Zone, now: Timestamp) -> Result<Option<Self>> {
-        let Some(watermark) = source_of(relation)?.watermark else { return Ok(None) };
+        let Some(watermark) = relation.topic_source()?.watermark else { return Ok(None) };
         let Some(timeout) = watermark.idle_timeout else { return Ok(None) };
         let micros = |interval: Interval| i64::try_from(interval.span()).unwrap_or(i64::MAX);
         let is_local = relation.columns[watermark.column].ty == Type::Timestamp;

@@ -11,7 +11,7 @@ use streams::batch::{
 };
 use streams::{DropReason, Input, ProcessError};
 
-use crate::app::{App, source_of};
+use crate::app::App;
 use crate::idle::IdleTimeout;
 use crate::outputs::{Sinks, TaskOutputs, describe, fatal};
 use crate::stalls::Stalls;
@@ -254,7 +254,7 @@ impl SourceReader {
             step: app.step(Role::Source(id))?,
             decoder: app.decoders[id.0].clone(),
             rows: Batch::new(source.columns.len()),
-            uses_watermark: source_of(&source.relation)?.watermark.is_some()
+            uses_watermark: source.relation.topic_source()?.watermark.is_some()
                 && app.dataflow.uses_watermark(id),
             idle_timeout: IdleTimeout::new(&source.relation, &app.dataflow.zone, now)?,
         })

@@ -22,14 +22,6 @@ use crate::{Mask, Progress};
 const UNDECODABLE_HINT: &str = "to skip such records, run SET skip_undecodable = on; to read them, \
     declare their columns or format, as in CREATE SOURCE name (line text) WITH (format = 'text')";
 
-/// Returns the definition of a relation that a topic provides.
-pub(crate) fn source_of(relation: &Relation) -> Result<&Source> {
-    match &relation.definition {
-        Definition::Source(source) => Ok(source),
-        _ => Err(Error::internal("a scanned relation has no topic")),
-    }
-}
-
 /// Returns the time zone in which the records of a scan are decoded.
 pub(crate) fn zone_of<'a>(scan: &Scan<'a>) -> &'a Zone {
     let declared = scan.relation.source().and_then(|source| source.zone.as_ref());
@@ -117,7 +109,7 @@ impl RowDecoder {
         columns: &[usize],
     ) -> Result<Self> {
         let relation = scan.relation;
-        let source = source_of(relation)?;
+        let source = relation.topic_source()?;
         let zone = zone_of(scan);
         let mut inputs = BTreeSet::new();
         let mut generated = BTreeSet::new();

@@ -18,7 +18,7 @@ use crate::feed::{Feed, POSITION_INTERVAL, count_offsets};
 use crate::interrupt::Interrupt;
 use crate::pushdown::{Bounds, KeyFilter};
 use crate::reader::Access;
-use crate::rows::{RowDecoder, for_each_record, source_of};
+use crate::rows::{RowDecoder, for_each_record};
 use crate::snapshot::{Extent, Snapshot};
 use crate::table::{Table, encode_key, stamp};
 use crate::tail::Tail;
@@ -85,7 +85,7 @@ struct TableScan<'a> {
 
 impl Sources for Scans {
     fn scan(&self, scan: &Scan<'_>, sink: &mut dyn FnMut(&[Datum]) -> Result<()>) -> Result<()> {
-        let source = source_of(scan.relation)?;
+        let source = scan.relation.topic_source()?;
         let Some(key) = &source.primary_key else {
             let bounds = Bounds::new(scan, source, self.options.max_disorder);
             let mut decoder = self.decoder(scan, scan.columns)?;
@@ -107,7 +107,7 @@ impl Sources for Scans {
 
     /// Counts offsets. It does not fix the query's snapshot, which would rule out a key index.
     fn estimate_rows(&self, relation: &Relation) -> Option<u64> {
-        let name = &source_of(relation).ok()?.topic.name;
+        let name = &relation.topic_source().ok()?.topic.name;
         let count = async {
             let mut snapshot = Snapshot::open(&self.access.client, name).await.ok()?;
             Some(count_offsets(&snapshot.select(&Bounds::default()).await.ok()?))
@@ -150,7 +150,7 @@ impl Scans {
         has_snapshot: bool,
         sink: &mut dyn FnMut(Change<'_>) -> Result<()>,
     ) -> Result<()> {
-        let source = source_of(scan.relation)?;
+        let source = scan.relation.topic_source()?;
         let Some(key) = &source.primary_key else {
             let bounds = Bounds::new(scan, source, self.options.max_disorder);
             let mut decoder = self.decoder(scan, scan.columns)?;
@@ -181,7 +181,7 @@ impl Scans {
 
     /// Returns the query's snapshot of the topic, and the offsets to read from it.
     fn select(&self, scan: &Scan<'_>, bounds: &Bounds) -> Result<(Snapshot, Extent)> {
-        let name = &source_of(scan.relation)?.topic.name;
+        let name = &scan.relation.topic_source()?.topic.name;
         let known = self.snapshots.lock().get(name).map(|snapshot| Snapshot::clone(snapshot));
         let mut snapshot = match known {
             Some(snapshot) => snapshot,
@@ -285,14 +285,15 @@ impl Scans {
             scan,
             decoder: self.decoder(scan, &[scan.columns, key].concat())?,
             filter,
-            is_view: source_of(scan.relation)?.is_view,
+            is_view: scan.relation.topic_source()?.is_view,
             table: Table::default(),
             memory: scan.budget.reservation(),
             key: Vec::new(),
         };
         table.decoder.defer_errors();
         let bounds = Bounds::default();
-        let is_fixed = self.snapshots.lock().contains_key(&source_of(scan.relation)?.topic.name);
+        let is_fixed =
+            self.snapshots.lock().contains_key(&scan.relation.topic_source()?.topic.name);
         let (mut snapshot, extent) = self.select(scan, &bounds)?;
         let offsets = count_offsets(&extent);
         let records = Cell::new(0);
@@ -345,7 +346,7 @@ impl Scans {
 
     /// Returns the rows with these keys, or `None` if only a scan can give the exact result.
     fn look_up(&self, scan: &Scan<'_>, keys: &[Vec<u8>]) -> Result<Option<Vec<Vec<Datum>>>> {
-        let source = source_of(scan.relation)?;
+        let source = scan.relation.topic_source()?;
         let key = source.primary_key.as_deref().unwrap_or_default();
         let columns = [scan.columns, key].concat();
         let mut decoder = RowDecoder::new(&self.access, &self.interrupt, scan, &columns)?;

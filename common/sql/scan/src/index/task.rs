@@ -23,7 +23,7 @@ use crate::interrupt::Interrupt;
 use crate::progress::Position;
 use crate::pushdown::Bounds;
 use crate::reader::Access;
-use crate::rows::{RowDecoder, for_each_record, source_of};
+use crate::rows::{RowDecoder, for_each_record};
 use crate::snapshot::Snapshot;
 use crate::table::{encode_key, stamp};
 use crate::tail::Tail;
@@ -40,7 +40,7 @@ pub(super) fn start(
     memory: Arc<Memory>,
     is_used: Arc<AtomicBool>,
 ) -> Result<watch::Receiver<State>> {
-    let source = source_of(scan.relation)?;
+    let source = scan.relation.topic_source()?;
     let key = source.primary_key.as_deref().unwrap_or_default();
     let cancel = CancellationToken::new();
     let interrupt =

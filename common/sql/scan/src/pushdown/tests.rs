@@ -11,7 +11,6 @@ use sql_expr::user::UserFunction;
 use sql_types::{Datum, Result, Timestamp, Zone};
 
 use super::{Bounds, KeyFilter};
-use crate::rows::source_of;
 use crate::table::encode_key;
 
 const SEEDS: u64 = 500;
@@ -66,7 +65,7 @@ fn inspect<T>(relation: &Relation, condition: &str, inspect: impl Fn(&Scan<'_>) 
 }
 
 fn bounds(scan: &Scan<'_>, max_disorder: Option<Duration>) -> Bounds {
-    Bounds::new(scan, source_of(scan.relation).unwrap(), max_disorder)
+    Bounds::new(scan, scan.relation.topic_source().unwrap(), max_disorder)
 }
 
 struct Decoded(Vec<Vec<Datum>>);
