@@ -1,54 +1,75 @@
-//! Cancellation and timeouts for a thread that is not part of the runtime.
+//! Ends a statement that is cancelled or exceeds its time limit.
 
 use std::future::pending;
-use std::time::Instant;
+use std::time::{Duration, Instant};
 
 use sql_types::{Error, Result, SqlState};
 use tokio::runtime::Handle;
 use tokio_util::sync::CancellationToken;
 
-#[derive(Clone, Debug)]
-pub(crate) struct Interrupt {
-    pub runtime: Handle,
-    pub cancel: CancellationToken,
-    pub deadline: Option<Instant>,
+#[derive(Clone, Copy, Debug)]
+pub struct Timeout {
+    pub duration: Duration,
+    /// The name of the limit, for the error.
+    pub name: &'static str,
+}
+
+/// The conditions under which a statement must stop. Clones share them.
+#[derive(Clone, Debug, Default)]
+pub struct Interrupt {
+    cancel: CancellationToken,
+    timeout: Option<(Instant, Timeout)>,
 }
 
 impl Interrupt {
-    pub(crate) fn check(&self) -> Result<()> {
-        if self.cancel.is_cancelled() {
-            return Err(cancelled());
-        }
-        if self.deadline.is_some_and(|deadline| Instant::now() >= deadline) {
-            return Err(timed_out());
-        }
-        Ok(())
+    /// Creates the interrupt of a statement that starts now.
+    pub fn new(cancel: CancellationToken, timeout: Option<Timeout>) -> Self {
+        let deadline = timeout.and_then(|timeout| Instant::now().checked_add(timeout.duration));
+        Self { cancel, timeout: deadline.zip(timeout) }
     }
 
-    /// Blocks until `future` is ready, or the query is cancelled or times out.
-    pub(crate) fn wait<T>(&self, future: impl Future<Output = Result<T>>) -> Result<T> {
-        self.check()?;
-        let timeout = async {
-            match self.deadline {
-                Some(deadline) => tokio::time::sleep_until(deadline.into()).await,
+    pub fn token(&self) -> &CancellationToken {
+        &self.cancel
+    }
+
+    /// Fails if the statement must stop.
+    pub fn check(&self) -> Result<()> {
+        let is_late = self.timeout.is_some_and(|(deadline, _)| Instant::now() >= deadline);
+        if is_late || self.cancel.is_cancelled() { Err(self.error()) } else { Ok(()) }
+    }
+
+    /// Awaits `future`, unless the statement must stop first.
+    pub async fn run<T>(&self, future: impl Future<Output = Result<T>>) -> Result<T> {
+        let timed_out = async {
+            match self.timeout {
+                Some((deadline, _)) => tokio::time::sleep_until(deadline.into()).await,
                 None => pending().await,
             }
         };
-        self.runtime.block_on(async {
-            tokio::select! {
-                biased;
-                result = future => result,
-                () = self.cancel.cancelled() => Err(cancelled()),
-                () = timeout => Err(timed_out()),
-            }
-        })
+        tokio::select! {
+            biased;
+            result = future => result,
+            () = self.cancel.cancelled() => Err(self.error()),
+            () = timed_out => Err(self.error()),
+        }
     }
-}
 
-fn cancelled() -> Error {
-    Error::new(SqlState::QueryCanceled, "canceling statement due to user request")
-}
+    /// Like [`Self::run`], but blocks a thread that is not part of `runtime`.
+    pub fn wait<T>(&self, runtime: &Handle, future: impl Future<Output = Result<T>>) -> Result<T> {
+        self.check()?;
+        runtime.block_on(self.run(future))
+    }
 
-fn timed_out() -> Error {
-    Error::new(SqlState::QueryCanceled, "canceling statement due to statement timeout")
+    /// Returns the reason why the statement has stopped.
+    pub fn error(&self) -> Error {
+        match self.timeout {
+            Some((_, Timeout { duration, name })) if !self.cancel.is_cancelled() => {
+                let message = format!("the query exceeds the {name} of {duration:?}");
+                Error::new(SqlState::QueryCanceled, message).with_hint(
+                    "check the brokers, or read fewer records with a filter on _timestamp or _offset",
+                )
+            }
+            _ => Error::cancelled(),
+        }
+    }
 }

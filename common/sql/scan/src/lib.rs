@@ -26,8 +26,6 @@
 //!
 //! - The partitions of a topic have no common point in time, so a snapshot can have a committed
 //!   transaction's records in one partition and not yet in another.
-//! - If a query reads a topic by key or as a source before it scans it as a table, that scan can
-//!   extend the snapshot, and so see later records.
 
 #![doc(hidden)]
 
@@ -46,6 +44,7 @@ mod topic;
 mod undecodable;
 
 pub use index::KeyIndexes;
+pub use interrupt::{Interrupt, Timeout};
 pub use progress::Progress;
 pub use reader::{Mask, Reader};
 pub use scans::{Change, Options, Scans};

@@ -12,6 +12,7 @@ use sql::relation::{Definition, Origin, Source};
 use sql_codec::{Decoded, Record, RowBuffer, Slice, SourceDecoder};
 use sql_expr::Context;
 use sql_types::{Datum, Error, Result, SqlState, Zone};
+use tokio::runtime::Handle;
 
 use crate::interrupt::Interrupt;
 use crate::progress::Position;
@@ -73,6 +74,7 @@ pub(crate) struct RowDecoder {
     topic: String,
     mask: Option<Mask>,
     interrupt: Interrupt,
+    runtime: Handle,
     /// Counts the records that cannot be decoded. Without it, such a record is an error.
     skipped: Option<Arc<Progress>>,
     /// While it is set, such a record is held until a later one replaces it.
@@ -136,6 +138,7 @@ impl RowDecoder {
             topic: source.topic.name.clone(),
             mask: access.mask.clone(),
             interrupt: interrupt.clone(),
+            runtime: access.runtime.clone(),
             skipped: None,
             deferred: None,
         })
@@ -202,7 +205,7 @@ impl RowDecoder {
         mut visit: impl FnMut(Row<'_>) -> Result<()>,
     ) -> Result<()> {
         for request in self.decoder.missing_schemas(record).into_iter().flatten() {
-            self.interrupt.wait(async {
+            self.interrupt.wait(&self.runtime, async {
                 request.await.map_err(|reason| unavailable_schema(&self.topic, &reason))
             })?;
         }

@@ -12,7 +12,6 @@ use sql::execute::{Reservation, Scan, Sources};
 use sql_codec::Record;
 use sql_types::{Datum, Result};
 use tokio::time::timeout;
-use tokio_util::sync::CancellationToken;
 
 use crate::feed::{Feed, POSITION_INTERVAL, count_offsets};
 use crate::interrupt::Interrupt;
@@ -44,8 +43,7 @@ pub struct Options {
     /// index cannot repeat its state.
     pub disables_indexes: bool,
     pub progress: Arc<Progress>,
-    pub cancel: CancellationToken,
-    pub deadline: Option<Instant>,
+    pub interrupt: Interrupt,
 }
 
 /// An event of [`Scans::follow`].
@@ -62,7 +60,6 @@ pub enum Change<'a> {
 pub struct Scans {
     access: Access,
     indexes: KeyIndexes,
-    interrupt: Interrupt,
     options: Options,
     /// By the name of the topic.
     snapshots: Mutex<HashMap<String, Arc<Snapshot>>>,
@@ -114,25 +111,19 @@ impl Sources for Scans {
         };
         let request = async { Ok(timeout(ESTIMATE_TIMEOUT, count).await.ok().flatten()) };
         let mut estimates = self.estimates.lock();
-        *estimates.entry(name.clone()).or_insert_with(|| self.interrupt.wait(request).ok()?)
+        *estimates.entry(name.clone()).or_insert_with(|| self.wait(request).ok()?)
     }
 
     fn check_interrupt(&self) -> Result<()> {
-        self.interrupt.check()
+        self.options.interrupt.check()
     }
 }
 
 impl Scans {
     pub(crate) fn new(access: Access, indexes: KeyIndexes, options: Options) -> Self {
-        let interrupt = Interrupt {
-            runtime: access.runtime.clone(),
-            cancel: options.cancel.clone(),
-            deadline: options.deadline,
-        };
         Self {
             access,
             indexes,
-            interrupt,
             options,
             snapshots: Mutex::default(),
             estimates: Mutex::default(),
@@ -171,8 +162,12 @@ impl Scans {
         self.tail(snapshot, &Bounds::default(), sink, |record, sink| table.apply(record, sink))
     }
 
+    fn wait<T>(&self, future: impl Future<Output = Result<T>>) -> Result<T> {
+        self.options.interrupt.wait(&self.access.runtime, future)
+    }
+
     fn decoder(&self, scan: &Scan<'_>, columns: &[usize]) -> Result<RowDecoder> {
-        let mut decoder = RowDecoder::new(&self.access, &self.interrupt, scan, columns)?;
+        let mut decoder = RowDecoder::new(&self.access, &self.options.interrupt, scan, columns)?;
         if self.options.skips_undecodable {
             decoder.skip_undecodable(Arc::clone(&self.options.progress));
         }
@@ -185,9 +180,9 @@ impl Scans {
         let known = self.snapshots.lock().get(name).map(|snapshot| Snapshot::clone(snapshot));
         let mut snapshot = match known {
             Some(snapshot) => snapshot,
-            None => self.interrupt.wait(Snapshot::open(&self.access.client, name))?,
+            None => self.wait(Snapshot::open(&self.access.client, name))?,
         };
-        let extent = self.interrupt.wait(snapshot.select(bounds))?;
+        let extent = self.wait(snapshot.select(bounds))?;
         self.snapshots.lock().insert(name.clone(), Arc::new(snapshot.clone()));
         Ok((snapshot, extent))
     }
@@ -210,9 +205,9 @@ impl Scans {
         let progress = &self.options.progress;
         progress.add_offsets(offsets);
         let start = async { Feed::start(snapshot.topic.clone(), extent, POSITION_INTERVAL) };
-        let mut feed = self.interrupt.wait(start)?;
+        let mut feed = self.wait(start)?;
         while offsets > 0 {
-            for polled in self.interrupt.wait(feed.next())? {
+            for polled in self.wait(feed.next())? {
                 let fetched: usize = polled.batches.iter().map(|batch| batch.len()).sum();
                 records = records.map(|records| records + fetched);
                 if self.filter(&polled, bounds, &mut visit)? {
@@ -261,10 +256,9 @@ impl Scans {
         mut visit: impl FnMut(&Record<'_>, &mut ChangeSink<'_>) -> Result<()>,
     ) -> Result<()> {
         sink(Change::CaughtUp)?;
-        let mut tail =
-            self.interrupt.wait(async { Tail::start(snapshot, bounds.clone(), false) })?;
+        let mut tail = self.wait(async { Tail::start(snapshot, bounds.clone(), false) })?;
         loop {
-            let polled = self.interrupt.wait(tail.next())?;
+            let polled = self.wait(tail.next())?;
             for partition in &polled {
                 self.filter(partition, bounds, |record| visit(record, sink))?;
             }
@@ -308,7 +302,7 @@ impl Scans {
         // Compaction may have removed a row in favour of a record after the snapshot. That is ruled
         // out if no offset lacks a record, or if an earlier scan found as many records.
         let is_complete = records.get() == snapshot.table_records.unwrap_or(offsets);
-        if !is_complete && self.interrupt.wait(snapshot.is_superseded())? {
+        if !is_complete && self.wait(snapshot.is_superseded())? {
             // Catching up would give this scan other rows than an earlier one.
             if is_fixed {
                 return Err(snapshot.topic.changed("it may have been compacted between two scans"));
@@ -331,13 +325,12 @@ impl Scans {
     ) -> Result<Snapshot> {
         let started_at = Instant::now();
         let topic = snapshot.topic.clone();
-        let mut tail =
-            self.interrupt.wait(async { Tail::start(snapshot, Bounds::default(), false) })?;
+        let mut tail = self.wait(async { Tail::start(snapshot, Bounds::default(), false) })?;
         while tail.caught_up_at().is_none() {
             if started_at.elapsed() > limit {
                 return Err(topic.changed("it grew faster than it could be read"));
             }
-            for polled in self.interrupt.wait(tail.next())? {
+            for polled in self.wait(tail.next())? {
                 for_each_record(&polled, &self.options.progress, &mut visit)?;
             }
         }
@@ -349,8 +342,8 @@ impl Scans {
         let source = scan.relation.topic_source()?;
         let key = source.primary_key.as_deref().unwrap_or_default();
         let columns = [scan.columns, key].concat();
-        let mut decoder = RowDecoder::new(&self.access, &self.interrupt, scan, &columns)?;
-        let found = self.indexes.look_up(&self.access, &self.interrupt, scan, keys)?;
+        let mut decoder = RowDecoder::new(&self.access, &self.options.interrupt, scan, &columns)?;
+        let found = self.indexes.look_up(&self.access, &self.options.interrupt, scan, keys)?;
         let Some(found) = found else { return Ok(None) };
         if found.skipped.is_some() && !self.options.skips_undecodable {
             return Ok(None);

@@ -82,7 +82,7 @@ impl Topic {
         // A scan that needs no record never fetches, so no broker would reject it.
         let operations = topic.topic_authorized_operations;
         if operations != UNREPORTED_OPERATIONS && operations & (1 << Operation::Read.code()) == 0 {
-            return Err(self.denied());
+            return Err(Error::topic_denied(&self.name));
         }
         let leaderless = topic.partitions.iter().filter(|partition| partition.leader_id < 0);
         let partitions = Partitions {
@@ -143,20 +143,13 @@ impl Topic {
 
     pub(crate) fn failed(&self, error: &ClientError) -> Error {
         match error.code() {
-            Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED) => self.denied(),
+            Some(ErrorCode::TOPIC_AUTHORIZATION_FAILED) => Error::topic_denied(&self.name),
             _ if error.is_authentication() => {
                 self.error(SqlState::InvalidAuthorizationSpecification, error)
             }
             _ if error.is_retriable() => self.unavailable(error),
             _ => self.error(SqlState::IoError, error),
         }
-    }
-
-    /// Brokers deny access before they look for a topic, so this does not show that it exists.
-    fn denied(&self) -> Error {
-        let message = format!("permission denied for topic \"{}\"", self.name);
-        Error::new(SqlState::InsufficientPrivilege, message)
-            .with_hint("a query needs the operation Read on its topics")
     }
 
     pub(crate) fn unavailable(&self, reason: impl Display) -> Error {

@@ -6,11 +6,11 @@ use std::sync::{Arc, OnceLock};
 use parking_lot::Mutex;
 use sql::{Catalog, Relation};
 use sql_expr::user::UserFunction;
+use sql_scan::Interrupt;
 use sql_system::{RelationInfo, Server, SystemCatalog};
 use sql_types::{Error, Result, SqlState};
 use tokio::runtime::Handle;
 
-use crate::interrupt::Interrupt;
 use crate::settings::Settings;
 use crate::topics::{Entry, Lookup, Topics};
 
@@ -60,7 +60,7 @@ impl StatementCatalog {
     pub(crate) fn check_topic(&self, topic: &str) -> Result<()> {
         match self.wait(self.topics.absence(topic))? {
             None => Ok(()),
-            Some(Lookup::Denied) => Err(denied(topic)),
+            Some(Lookup::Denied) => Err(Error::topic_denied(topic)),
             Some(_) => {
                 let message = format!("topic \"{topic}\" does not exist");
                 Err(Error::new(SqlState::UndefinedTable, message)
@@ -73,7 +73,7 @@ impl StatementCatalog {
     pub(crate) fn explain(&self, error: Error) -> Error {
         match error.state() {
             SqlState::UndefinedTable => match self.seen.lookups.lock().last() {
-                Some((name, Lookup::Denied)) => denied(name).at(error.location()),
+                Some((name, Lookup::Denied)) => Error::topic_denied(name).at(error.location()),
                 Some((_, Lookup::Missing)) if !has_suggestion(&error) => {
                     error.with_hint("SHOW TABLES lists the topics; quote a name that has capitals")
                 }
@@ -95,7 +95,7 @@ impl StatementCatalog {
     }
 
     fn wait<T>(&self, request: impl Future<Output = Result<T>>) -> Result<T> {
-        self.runtime.block_on(self.interrupt.run(request))?
+        self.interrupt.wait(&self.runtime, request)
     }
 
     fn list(&self) -> Result<Arc<[RelationInfo]>> {
@@ -178,9 +178,4 @@ fn describe(Entry { relation, kind, .. }: &Entry) -> RelationInfo {
 
 fn has_suggestion(error: &Error) -> bool {
     error.hint().is_some_and(|hint| hint.starts_with("did you mean"))
-}
-
-fn denied(topic: &str) -> Error {
-    Error::new(SqlState::InsufficientPrivilege, format!("permission denied for topic \"{topic}\""))
-        .with_hint("check the name, or ask for an ACL that allows Read on the topic")
 }

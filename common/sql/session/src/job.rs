@@ -115,9 +115,6 @@ impl Job {
 
         let sender = RefCell::new(sender);
         let outcome = self.compute(prepared, progress, &sender);
-        // Only the interrupt knows the name of the time limit.
-        let is_interrupt = |error: &Error| error.state() == SqlState::QueryCanceled;
-        let outcome = outcome.map_err(|it| if is_interrupt(&it) { interrupt.error() } else { it });
         sender.into_inner().finish(outcome, &self.slot);
     }
 
@@ -178,8 +175,7 @@ impl Job {
             skips_undecodable: settings.skips_undecodable,
             disables_indexes: matches!(&prepared, Prepared::Query(it) if repeats_topic(&it.query.plan)),
             progress,
-            cancel: interrupt.token().clone(),
-            deadline: interrupt.deadline(),
+            interrupt: interrupt.clone(),
         });
         let limits =
             execute::Limits { memory_bytes: self.limits.memory_bytes, ..Default::default() };

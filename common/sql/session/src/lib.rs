@@ -23,12 +23,12 @@
 
 mod admission;
 mod app_sql;
+mod canceller;
 mod catalog;
 mod command;
 mod declaration;
 mod definitions;
 mod engine;
-mod interrupt;
 mod job;
 mod limits;
 mod listing;
@@ -40,9 +40,9 @@ mod subscription;
 mod topics;
 mod transaction;
 
+pub use canceller::Canceller;
 pub use definitions::Definitions;
 pub use engine::Engine;
-pub use interrupt::Canceller;
 pub use limits::Limits;
 pub use rows::Rows;
 pub use session::{Description, Login, Outcome, Session};

@@ -4,14 +4,13 @@ use std::mem;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use sql_scan::Progress;
+use sql_scan::{Interrupt, Progress};
 use sql_types::{Datum, Error, Field, Result, SqlState};
 use tokio::runtime::Handle;
 use tokio::sync::{mpsc, oneshot};
 use tokio_util::sync::DropGuard;
 
 use crate::admission::Slot;
-use crate::interrupt::Interrupt;
 
 /// A batch is sent when it has this size.
 const BATCH_BYTES: usize = 64 << 10;
@@ -83,8 +82,7 @@ impl Rows {
     /// Returns the error of a statement whose time limit has passed. The caller should then drop
     /// the rows, even if all have been computed, because they can hold a slot.
     pub fn expiry(&self) -> Option<Error> {
-        let is_late = self.interrupt.deadline().is_some_and(|deadline| deadline <= Instant::now());
-        is_late.then(|| self.interrupt.error())
+        self.interrupt.check().err()
     }
 
     /// Returns what the user must know about the rows so far.
@@ -179,9 +177,8 @@ impl RowSender {
         let bytes = mem::take(&mut self.batch_bytes);
         self.sent_bytes += bytes as u64;
         let places = if bytes > MAX_QUEUED_BATCH_BYTES { QUEUED_BATCHES } else { 1 };
-        let places =
-            self.runtime.block_on(self.interrupt.run(self.batches.reserve_many(places)))?;
-        let place = places.ok().and_then(|mut places| places.next());
+        let reserve = async { Ok(self.batches.reserve_many(places).await) };
+        let place = self.interrupt.wait(&self.runtime, reserve)?.ok().and_then(|mut it| it.next());
         place.ok_or_else(|| self.interrupt.error())?.send(mem::take(&mut self.batch));
         Ok(())
     }

@@ -6,7 +6,7 @@ use std::time::SystemTime;
 use client::Client;
 use sql::Parameter;
 use sql_codec::Registry;
-use sql_scan::{Mask, Reader};
+use sql_scan::{Mask, Reader, Timeout};
 use sql_system::{RelationInfo, Server};
 use sql_types::{Error, Field, Result, SqlState, Type, Zone};
 use tokio::sync::oneshot;
@@ -14,7 +14,6 @@ use tokio::sync::oneshot;
 use crate::admission::UserSlots;
 use crate::catalog::{Declarations, Seen, StatementCatalog};
 use crate::command::{Command, Fragment};
-use crate::interrupt::Timeout;
 use crate::job::Job;
 use crate::rows::thread_failed;
 use crate::settings::Settings;
@@ -307,7 +306,7 @@ impl Session {
     ) -> Result<T> {
         let interrupt = self.canceller.start(self.timeout(is_subscription));
         let cancel_on_drop = interrupt.token().clone().drop_guard();
-        let slot = interrupt.run(self.slots.acquire(is_subscription)).await??;
+        let slot = interrupt.run(self.slots.acquire(is_subscription)).await?;
         let catalog = StatementCatalog {
             user: Arc::clone(&self.user),
             settings: Arc::clone(self.state.settings()),
@@ -331,9 +330,10 @@ impl Session {
             work(&job, sender);
             drop((job, engine));
         });
-        let response = interrupt.run(response).await?.map_err(|_| thread_failed())?;
+        let response =
+            interrupt.run(async { response.await.map_err(|_| thread_failed())? }).await?;
         cancel_on_drop.disarm();
-        response
+        Ok(response)
     }
 
     /// Returns the shorter of the engine's time limit and the session's.

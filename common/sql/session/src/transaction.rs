@@ -79,12 +79,7 @@ impl State {
 
     /// Fails if only the end of the block or a rollback to a savepoint can run.
     pub(crate) fn check(&self) -> Result<()> {
-        if self.status() != Transaction::Failed {
-            return Ok(());
-        }
-        let message =
-            "current transaction is aborted, commands ignored until end of transaction block";
-        Err(Error::new(SqlState::InFailedSqlTransaction, message))
+        if self.status() == Transaction::Failed { Err(Error::transaction_failed()) } else { Ok(()) }
     }
 
     /// Applies `change` to the settings. A local change lasts until the end of the block.

@@ -54,6 +54,23 @@ impl Error {
         Self::new(SqlState::DataCorrupted, format!("cannot decode a stored {what}"))
     }
 
+    pub fn cancelled() -> Self {
+        Self::new(SqlState::QueryCanceled, "canceling statement due to user request")
+    }
+
+    pub fn transaction_failed() -> Self {
+        let message =
+            "current transaction is aborted, commands ignored until end of transaction block";
+        Self::new(SqlState::InFailedSqlTransaction, message)
+    }
+
+    /// Brokers deny access before they look for a topic, so this does not show that it exists.
+    pub fn topic_denied(topic: &str) -> Self {
+        let message = format!("permission denied for topic \"{topic}\"");
+        Self::new(SqlState::InsufficientPrivilege, message)
+            .with_hint("check the name; a query needs the operation Read on its topics")
+    }
+
     pub fn division_by_zero() -> Self {
         Self::new(SqlState::DivisionByZero, "division by zero")
     }

@@ -142,8 +142,7 @@ impl Backend {
     }
 
     pub(crate) fn cancel(&mut self, out: &mut Output) {
-        let message = "canceling statement due to user request";
-        self.abort(&Error::new(SqlState::QueryCanceled, message), out);
+        self.abort(&Error::cancelled(), out);
     }
 
     fn start_query(&mut self, frame: Frame) -> Result<(), Failure> {

@@ -157,9 +157,7 @@ impl Portal {
                 return self.start(session, parameters, observer, out).await;
             }
             _ if session.transaction() == Transaction::Failed => {
-                let message = "current transaction is aborted, commands ignored until end of \
-                               transaction block";
-                return Err(Error::new(SqlState::InFailedSqlTransaction, message));
+                return Err(Error::transaction_failed());
             }
             State::Done => {
                 let message = "the portal has already run";

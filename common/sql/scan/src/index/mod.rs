@@ -117,7 +117,7 @@ impl KeyIndexes {
             return state.look_up(keys);
         }
         drop(state);
-        interrupt.wait(async {
+        interrupt.wait(&access.runtime, async {
             let is_loaded = |state: &State| state.failure.is_some() || state.confirmed.is_some();
             if receiver.wait_for(is_loaded).await.is_err() {
                 return Ok(None);

@@ -14,7 +14,6 @@ use sql::execute::Scan;
 use sql_types::{Error, Result, SqlState};
 use tokio::sync::watch;
 use tokio::time::sleep;
-use tokio_util::sync::CancellationToken;
 
 use super::record::IndexedRecord;
 use super::{Memory, State};
@@ -42,9 +41,7 @@ pub(super) fn start(
 ) -> Result<watch::Receiver<State>> {
     let source = scan.relation.topic_source()?;
     let key = source.primary_key.as_deref().unwrap_or_default();
-    let cancel = CancellationToken::new();
-    let interrupt =
-        Interrupt { runtime: access.runtime.clone(), cancel: cancel.clone(), deadline: None };
+    let interrupt = Interrupt::default();
     let progress = Arc::<Progress>::default();
     let mut decoder = RowDecoder::new(access, &interrupt, scan, key)?;
     decoder.skip_undecodable(progress.clone());
@@ -55,7 +52,7 @@ pub(super) fn start(
     let (state, receiver) = watch::channel(State::default());
     let client = access.client.clone();
     let topic = source.topic.name.clone();
-    let stop_decoding = cancel.drop_guard();
+    let stop_decoding = interrupt.token().clone().drop_guard();
     access.runtime.spawn(async move {
         let _stop_decoding = stop_decoding;
         let failure = tokio::select! {

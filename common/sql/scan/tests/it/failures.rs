@@ -1,13 +1,13 @@
 //! A scan that cannot finish fails, instead of returning a part of its rows.
 
-use std::time::Instant;
+use std::time::Duration;
 
 use client::{NewTopic, TopicPartition};
 use sql::execute::Limits;
 use sql_scan::Options;
 use sql_types::{Error, SqlState};
 
-use crate::support::{Cluster, query, stream, text};
+use crate::support::{Cluster, query, stream, text, with_timeout};
 
 /// Scans a topic that exceeds the consumer's buffer, and calls `disturb` at the first row.
 fn disturbed(disturb: impl FnOnce(&mut Cluster, &Options)) -> Error {
@@ -73,10 +73,9 @@ fn fails_if_the_brokers_stop() {
 
 #[test]
 fn stops_when_cancelled_or_timed_out() {
-    let error = disturbed(|_, options| options.cancel.cancel());
+    let error = disturbed(|_, options| options.interrupt.token().cancel());
     assert_error(&error, SqlState::QueryCanceled, "user request");
     let cluster = Cluster::start(1);
-    let scans =
-        cluster.reader.scans(Options { deadline: Some(Instant::now()), ..Options::default() });
+    let scans = cluster.reader.scans(with_timeout(Duration::ZERO));
     assert_error(&query(&scans, "TABLE t").unwrap_err(), SqlState::QueryCanceled, "timeout");
 }

@@ -1,12 +1,12 @@
 //! Subscriptions.
 
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use sql::execute::{Budget, Scan};
 use sql_expr::Context;
-use sql_scan::{Change, Options};
+use sql_scan::Change;
 
-use crate::support::{Cluster, event, item, relation, show};
+use crate::support::{self, Cluster, event, item, relation, show};
 
 const TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -20,7 +20,7 @@ fn check(cluster: &Cluster, name: &str, has_snapshot: bool, write: impl FnOnce()
         context: &Context::default(),
         budget: &Budget::new(1 << 20),
     };
-    let options = Options { deadline: Some(Instant::now() + TIMEOUT), ..Options::default() };
+    let options = support::with_timeout(TIMEOUT);
     let mut write = Some(write);
     let mut changes = Vec::new();
     let result = cluster.reader.scans(options.clone()).follow(&scan, has_snapshot, &mut |change| {
@@ -28,7 +28,9 @@ fn check(cluster: &Cluster, name: &str, has_snapshot: bool, write: impl FnOnce()
             Change::Row { values, weight } => changes.push(format!("{weight:+}:{}", show(values))),
             Change::CaughtUp => match write.take() {
                 Some(write) => write(),
-                None if changes.len() >= expected.split(' ').count() => options.cancel.cancel(),
+                None if changes.len() >= expected.split(' ').count() => {
+                    options.interrupt.token().cancel()
+                }
                 None => {}
             },
         }

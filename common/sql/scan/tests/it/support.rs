@@ -14,7 +14,7 @@ use sql::{Catalog, Program, Query, Relation};
 use sql_codec::{RegistryCatalog, raw_relation, with_record_columns};
 use sql_expr::Context;
 use sql_expr::user::UserFunction;
-use sql_scan::{KeyIndexes, Options, Reader, Scans};
+use sql_scan::{Interrupt, KeyIndexes, Options, Reader, Scans, Timeout};
 use sql_types::{Datum, Result, Zone, text};
 use tokio::runtime::Runtime;
 
@@ -142,6 +142,11 @@ impl Catalog for Declared {
     fn names(&self) -> Vec<String> {
         Vec::new()
     }
+}
+
+pub(crate) fn with_timeout(duration: Duration) -> Options {
+    let timeout = Timeout { duration, name: "timeout" };
+    Options { interrupt: Interrupt::new(Default::default(), Some(timeout)), ..Options::default() }
 }
 
 pub(crate) fn relation(name: &str) -> Relation {
