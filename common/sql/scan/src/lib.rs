@@ -39,6 +39,7 @@ mod rows;
 mod scans;
 mod snapshot;
 mod table;
+mod table_scan;
 mod tail;
 mod topic;
 mod undecodable;

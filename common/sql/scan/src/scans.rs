@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use client::EncodedPartition;
 use parking_lot::Mutex;
 use sql::Relation;
-use sql::execute::{Reservation, Scan, Sources};
+use sql::execute::{Scan, Sources};
 use sql_codec::Record;
 use sql_types::{Datum, Result};
 use tokio::time::timeout;
@@ -19,7 +19,7 @@ use crate::pushdown::{Bounds, KeyFilter};
 use crate::reader::Access;
 use crate::rows::{RowDecoder, for_each_record};
 use crate::snapshot::{Extent, Snapshot};
-use crate::table::{Table, encode_key, stamp};
+use crate::table_scan::TableScan;
 use crate::tail::Tail;
 use crate::{KeyIndexes, Progress};
 
@@ -55,6 +55,8 @@ pub enum Change<'a> {
     CaughtUp,
 }
 
+pub(crate) type ChangeSink<'a> = dyn FnMut(Change<'_>) -> Result<()> + 'a;
+
 /// The sources of one query. Its methods block, so they must not run in an asynchronous task.
 #[derive(Debug)]
 pub struct Scans {
@@ -66,18 +68,6 @@ pub struct Scans {
     estimates: Mutex<HashMap<String, Option<u64>>>,
     /// By the topic and the offsets of a scan.
     record_counts: Mutex<HashMap<(String, Extent), usize>>,
-}
-
-/// The state of a scan of a table.
-struct TableScan<'a> {
-    scan: &'a Scan<'a>,
-    /// Decodes the columns of the scan, and then the primary key.
-    decoder: RowDecoder,
-    filter: KeyFilter,
-    is_view: bool,
-    table: Table<Box<[Datum]>>,
-    memory: Reservation<'a>,
-    key: Vec<u8>,
 }
 
 impl Sources for Scans {
@@ -99,7 +89,7 @@ impl Sources for Scans {
             return rows.iter().try_for_each(|row| sink(row));
         }
         let (_, table) = self.load(scan, key, filter)?;
-        table.table.rows().try_for_each(|row| sink(row))
+        table.rows().try_for_each(sink)
     }
 
     /// Counts offsets. It does not fix the query's snapshot, which would rule out a key index.
@@ -157,7 +147,7 @@ impl Scans {
         // The deletion of a row has its values, so the table is loaded even without a snapshot.
         let (snapshot, mut table) = self.load(scan, key, KeyFilter::new(scan, key))?;
         if has_snapshot {
-            table.table.rows().try_for_each(|values| sink(Change::Row { values, weight: 1 }))?;
+            table.rows().try_for_each(|values| sink(Change::Row { values, weight: 1 }))?;
         }
         self.tail(snapshot, &Bounds::default(), sink, |record, sink| table.apply(record, sink))
     }
@@ -275,23 +265,14 @@ impl Scans {
         key: &[usize],
         filter: KeyFilter,
     ) -> Result<(Snapshot, TableScan<'a>)> {
-        let mut table = TableScan {
-            scan,
-            decoder: self.decoder(scan, &[scan.columns, key].concat())?,
-            filter,
-            is_view: scan.relation.topic_source()?.is_view,
-            table: Table::default(),
-            memory: scan.budget.reservation(),
-            key: Vec::new(),
-        };
-        table.decoder.defer_errors();
+        let decoder = self.decoder(scan, &[scan.columns, key].concat())?;
         let bounds = Bounds::default();
         let is_fixed =
             self.snapshots.lock().contains_key(&scan.relation.topic_source()?.topic.name);
         let (mut snapshot, extent) = self.select(scan, &bounds)?;
         let offsets = count_offsets(&extent);
         let records = Cell::new(0);
-        table.table.set_partitions(snapshot.partition_count);
+        let mut table = TableScan::new(scan, decoder, filter, snapshot.partition_count)?;
         let mut apply = |record: &Record<'_>| {
             records.update(|count| count + 1);
             table.apply(record, &mut |_| Ok(()))
@@ -309,7 +290,7 @@ impl Scans {
             }
             snapshot = self.catch_up(snapshot, started_at.elapsed() + CATCH_UP_GRACE, apply)?;
         }
-        table.decoder.settle()?;
+        table.settle()?;
         snapshot.table_records = Some(records.get());
         self.snapshots.lock().insert(snapshot.topic.name.to_string(), Arc::new(snapshot.clone()));
         Ok((snapshot, table))
@@ -374,48 +355,5 @@ impl Scans {
             progress.add_skipped(count, first);
         }
         Ok(Some(rows))
-    }
-}
-
-type ChangeSink<'a> = dyn FnMut(Change<'_>) -> Result<()> + 'a;
-
-impl TableScan<'_> {
-    /// Applies a record, and passes the resulting changes to `sink`.
-    ///
-    /// A view's rows are identified by the bytes of their keys. After an edit of its key, the
-    /// tombstones of the old keys would otherwise delete the new rows, or could not be decoded.
-    fn apply(&mut self, record: &Record<'_>, sink: &mut ChangeSink<'_>) -> Result<()> {
-        let Self { scan, decoder, filter, is_view, table, memory, key } = self;
-        let mut change = |key: &[u8], new: Option<Box<[Datum]>>| {
-            if let Some((old, new)) = table.apply(key, stamp(record), new)
-                && old.as_ref() != new
-            {
-                if let Some(values) = &old {
-                    sink(Change::Row { values, weight: -1 })?;
-                }
-                if let Some(values) = new {
-                    sink(Change::Row { values, weight: 1 })?;
-                }
-            }
-            Ok(())
-        };
-        let view_key = if *is_view { record.key.as_deref() } else { None };
-        if let Some(key) = view_key {
-            decoder.forget_errors(record);
-            if record.value.is_none() {
-                change(key, None)?;
-                return memory.resize(table.memory_bytes() + decoder.memory_bytes());
-            }
-        }
-        decoder.read(record, |row| {
-            let (values, key_values) = row.values.split_at(scan.columns.len());
-            if !filter.matches(key_values, key) {
-                return Ok(());
-            }
-            key.clear();
-            encode_key(key_values, key);
-            change(view_key.unwrap_or(key), row.is_insertion.then(|| values.into()))
-        })?;
-        memory.resize(table.memory_bytes() + decoder.memory_bytes())
     }
 }
