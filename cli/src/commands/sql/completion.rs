@@ -56,7 +56,7 @@ pub(super) fn complete(
 /// Splits before the last word, which includes an opening quote.
 fn split_last_word(text: &str, is_part: fn(char) -> bool) -> (&str, &str) {
     let is_quoted = text.matches('"').count() % 2 == 1;
-    let quote = text.rfind('"').filter(|_| is_quoted);
+    let quote = if is_quoted { text.rfind('"') } else { None };
     text.split_at(quote.unwrap_or_else(|| text.trim_end_matches(is_part).len()))
 }
 

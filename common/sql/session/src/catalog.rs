@@ -28,7 +28,7 @@ pub(crate) struct StatementCatalog {
     pub(crate) seen: Seen,
 }
 
-/// What the statement has looked up so far.
+/// The lookups of the statement so far.
 #[derive(Default)]
 pub(crate) struct Seen {
     lookups: Mutex<Vec<(String, Lookup)>>,
@@ -69,7 +69,7 @@ impl StatementCatalog {
         }
     }
 
-    /// Adds what only the catalog knows to an error of the planner.
+    /// Adds the cause or a hint to an error of the planner.
     pub(crate) fn explain(&self, error: Error) -> Error {
         match error.state() {
             SqlState::UndefinedTable => match self.seen.lookups.lock().last() {

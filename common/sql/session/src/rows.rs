@@ -85,7 +85,7 @@ impl Rows {
         self.interrupt.check().err()
     }
 
-    /// Returns what the user must know about the rows so far.
+    /// Returns the warnings about the rows so far.
     pub fn warnings(&self) -> Vec<String> {
         Vec::from_iter(self.progress.skipped_warning())
     }

@@ -23,7 +23,7 @@ use crate::Definitions;
 /// Reading the records checks the user's permission again.
 const CACHE_TTL: Duration = Duration::from_secs(1);
 const MAX_CACHED: usize = 256;
-/// The client retries for a minute, which is too long for a person at a prompt.
+/// The client retries for a minute, which is too long for an interactive query.
 const METADATA_TIMEOUT: Duration = Duration::from_secs(10);
 /// The topics whose schemas one listing requests concurrently.
 const CONCURRENT_LOOKUPS: usize = 16;

@@ -106,7 +106,10 @@ impl TypeInfo {
 
     /// Returns the OID of arrays of the type, or 0 if there are none.
     pub(crate) fn array(&self) -> u32 {
-        self.ty.clone().filter(|_| !self.is_array()).map_or(0, |ty| ty.array().oid())
+        match &self.ty {
+            Some(ty) if !self.is_array() => ty.clone().array().oid(),
+            _ => 0,
+        }
     }
 
     pub(crate) fn category(&self) -> char {

@@ -151,8 +151,9 @@ fn of_worker(desired: &Desired<'_>, worker: Kind, authentication: &str) -> Prope
     // With their users' tokens, the console calls all workers, and the SQL endpoint only registries.
     let is_registry = matches!(worker, Kind::SchemaRegistry);
     if let Target::Managed { cluster, security, .. } = desired.target
-        && let Some(listener) = TokenListener::of_console(&cluster.spec)
-            .or_else(|| TokenListener::of_sql_endpoint(&cluster.spec).filter(|_| is_registry))
+        && let Some(listener) = TokenListener::of_console(&cluster.spec).or_else(|| {
+            if is_registry { TokenListener::of_sql_endpoint(&cluster.spec) } else { None }
+        })
         && let Some(bootstrap) = listener.bootstrap(security)
     {
         all.extend(pairs(&[

@@ -61,7 +61,7 @@ impl Registries {
     ) -> sql_types::Result<Option<Registry>> {
         let location = self.location.lock();
         let Some(Location { urls, is_https }) = &*location else { return Ok(None) };
-        let authorization = credentials.filter(|_| *is_https).and_then(authorization);
+        let authorization = if *is_https { credentials.and_then(authorization) } else { None };
         Registry::with_authorization(urls, self.http.clone(), authorization.as_deref()).map(Some)
     }
 }

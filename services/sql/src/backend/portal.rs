@@ -178,7 +178,7 @@ impl Portal {
             cursor.batch = batch.into_iter();
         }
         // As in PostgreSQL, COPY ignores the limit.
-        let max_rows = max_rows.filter(|_| copy.is_none()).unwrap_or(u64::MAX);
+        let max_rows = if copy.is_some() { u64::MAX } else { max_rows.unwrap_or(u64::MAX) };
         let sent = cursor.send(max_rows - self.count, copy, &self.formats, out)?;
         observer.metrics.record_rows(sent);
         self.count += sent;

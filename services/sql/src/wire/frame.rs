@@ -67,7 +67,10 @@ impl Frame {
         }
         let length = LENGTH_BYTES + self.body.len();
         let message = M::decode_body(&mut self.body, length, &DecodeContext::default());
-        message.ok().filter(|_| self.body.is_empty()).ok_or_else(malformed)
+        match message {
+            Ok(message) if self.body.is_empty() => Ok(message),
+            _ => Err(malformed()),
+        }
     }
 }
 

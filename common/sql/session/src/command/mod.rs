@@ -76,7 +76,8 @@ pub(crate) struct Fragment {
 impl Fragment {
     /// Returns the text from the first of `lexemes` to the last, if there are any.
     pub(crate) fn new(text: &str, lexemes: &[Lexeme]) -> Option<Self> {
-        let (first, last) = (lexemes.first()?, lexemes.last()?);
+        let first = lexemes.first()?;
+        let last = lexemes.last()?;
         let text = text[first.bytes.start..last.bytes.end].to_owned();
         Some(Self { text, start: first.location, prefix_chars: 0 })
     }

@@ -58,7 +58,10 @@ tables! {
         prolang: oid = INTERNAL_LANGUAGE,
         procost: float4 = 1.0,
         prorows: float4 = if function.returns_set { 1000.0 } else { 0.0 },
-        provariadic: oid = function.params.last().filter(|_| function.is_variadic).map_or(0, |oid| *oid),
+        provariadic: oid = match function.params.last() {
+            Some(oid) if function.is_variadic => *oid,
+            _ => 0,
+        },
         prosupport: regproc = "-",
         prokind: char = function.kind,
         prosecdef: bool = false,

@@ -65,7 +65,7 @@ pub(super) struct Prepared {
 impl Prepared {
     /// Returns the StatefulSet whose default image the pods keep.
     pub(super) fn image_source(&self) -> Option<&StatefulSet> {
-        self.set.as_ref().filter(|_| !self.is_upgrade_due)
+        if self.is_upgrade_due { None } else { self.set.as_ref() }
     }
 }
 

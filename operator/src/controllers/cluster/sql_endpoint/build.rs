@@ -56,7 +56,7 @@ fn template(
     pod.spread_zones = true;
     pod.ports.push(("admin", ADMIN_PORT));
     pod.args.push(format!("--admin-listen=0.0.0.0:{ADMIN_PORT}"));
-    if let Some(listener) = desired.token_listener.filter(|_| has_login) {
+    if has_login && let Some(listener) = desired.token_listener {
         pod.args.push(format!("--user-claim={}", listener.user_claim()));
     }
     if let Some(registry) = &spec.schema_registry_ref {
