@@ -19,13 +19,24 @@ pub struct Timeout {
 pub struct Interrupt {
     cancel: CancellationToken,
     timeout: Option<(Instant, Timeout)>,
+    forbids_waiting: bool,
 }
 
 impl Interrupt {
     /// Creates the interrupt of a statement that starts now.
     pub fn new(cancel: CancellationToken, timeout: Option<Timeout>) -> Self {
         let deadline = timeout.and_then(|timeout| Instant::now().checked_add(timeout.duration));
-        Self { cancel, timeout: deadline.zip(timeout) }
+        Self { cancel, timeout: deadline.zip(timeout), forbids_waiting: false }
+    }
+
+    /// Makes [`Self::wait`] fail instead of blocking, so that the statement can run in a task.
+    #[must_use]
+    pub fn without_waiting(self) -> Self {
+        Self { forbids_waiting: true, ..self }
+    }
+
+    pub fn may_wait(&self) -> bool {
+        !self.forbids_waiting
     }
 
     pub fn token(&self) -> &CancellationToken {
@@ -57,6 +68,9 @@ impl Interrupt {
     /// Like [`Self::run`], but blocks a thread that is not part of `runtime`.
     pub fn wait<T>(&self, runtime: &Handle, future: impl Future<Output = Result<T>>) -> Result<T> {
         self.check()?;
+        if self.forbids_waiting {
+            return Err(Error::internal("the statement would have to wait"));
+        }
         runtime.block_on(self.run(future))
     }
 

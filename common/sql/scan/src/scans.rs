@@ -57,7 +57,7 @@ pub enum Change<'a> {
 
 pub(crate) type ChangeSink<'a> = dyn FnMut(Change<'_>) -> Result<()> + 'a;
 
-/// The sources of one query. Its methods block, so they must not run in an asynchronous task.
+/// The sources of one query. Its methods block, unless [`Interrupt::without_waiting`] forbids that.
 #[derive(Debug)]
 pub struct Scans {
     access: Access,

@@ -1,4 +1,4 @@
-//! Plans and runs one statement, on a thread of the engine. Everything here blocks.
+//! Plans and runs one statement. Everything here blocks, unless the statement runs inline.
 
 use std::cell::RefCell;
 use std::collections::HashSet;
@@ -10,7 +10,7 @@ use sql::plan::Node;
 use sql::relation::Definition;
 use sql::{Parameter, Plan, Program, Query, Relation};
 use sql_expr::Context;
-use sql_scan::{Options, Progress, Reader, Scans};
+use sql_scan::{Interrupt, Options, Progress, Reader, Scans};
 use sql_system::{Server, SystemCatalog};
 use sql_types::{Datum, Error, Field, Result, SqlState, Timestamp, Type};
 
@@ -20,14 +20,16 @@ use crate::command::{Command, Fragment};
 use crate::listing::Listing;
 use crate::rows::{self, Header, RowSender, Rows};
 use crate::topics::{Entry, Lookup};
-use crate::{Description, Limits, app_sql, subscription};
+use crate::{Description, app_sql, subscription};
 
 /// The state of a session when one of its statements starts.
 pub(crate) struct Job {
     pub(crate) catalog: Arc<StatementCatalog>,
     pub(crate) reader: Reader,
-    pub(crate) limits: Limits,
-    pub(crate) slot: Arc<Slot>,
+    pub(crate) limits: execute::Limits,
+    pub(crate) max_result_bytes: Option<u64>,
+    /// An inline job has none.
+    pub(crate) slot: Option<Slot>,
     /// The result of `now()`.
     pub(crate) now: SystemTime,
 }
@@ -100,11 +102,11 @@ impl Job {
         Ok(Prepared::Listing { listing, tag: "SHOW" })
     }
 
-    /// Gives the result to `respond`, and then computes its rows.
-    pub(crate) fn run(&self, prepared: Prepared, respond: impl FnOnce(Rows)) {
+    /// Gives the result to `respond`, and then computes its rows. Returns whether all were sent.
+    pub(crate) fn run(self, prepared: Prepared, respond: impl FnOnce(Rows)) -> bool {
         let (tag, max_bytes) = match &prepared {
             Prepared::Listing { tag, .. } => (*tag, None),
-            Prepared::Query(_) => ("SELECT", self.limits.result_bytes),
+            Prepared::Query(_) => ("SELECT", self.max_result_bytes),
             Prepared::Subscription { .. } => ("SUBSCRIBE", None),
         };
         let header = Header { columns: prepared.columns(), tag, max_bytes };
@@ -115,7 +117,7 @@ impl Job {
 
         let sender = RefCell::new(sender);
         let outcome = self.compute(prepared, progress, &sender);
-        sender.into_inner().finish(outcome, &self.slot);
+        sender.into_inner().finish(outcome, self.slot)
     }
 
     /// Compiles `CREATE SOURCE` or `CREATE TABLE`.
@@ -170,28 +172,28 @@ impl Job {
         sender: &RefCell<RowSender>,
     ) -> Result<()> {
         let StatementCatalog { settings, interrupt, .. } = &*self.catalog;
+        let disables_indexes =
+            matches!(&prepared, Prepared::Query(planned) if repeats_topic(&planned.query.plan));
         let scans = self.reader.scans(Options {
             max_disorder: settings.max_disorder,
             skips_undecodable: settings.skips_undecodable,
-            disables_indexes: matches!(&prepared, Prepared::Query(it) if repeats_topic(&it.query.plan)),
+            disables_indexes,
             progress,
             interrupt: interrupt.clone(),
         });
-        let limits =
-            execute::Limits { memory_bytes: self.limits.memory_bytes, ..Default::default() };
         match prepared {
             Prepared::Listing { listing, .. } => {
                 listing.rows.into_iter().try_for_each(|row| sender.borrow_mut().push(row))
             }
             Prepared::Query(Planned { query, fragment, system, context }) => {
-                let sources = QuerySources { scans: &scans, system: &system, sender };
+                let sources = QuerySources { scans: &scans, system: &system, sender, interrupt };
                 let mut send = |row: &[Datum]| sender.borrow_mut().push(row.to_vec());
-                execute::stream(&query.plan, &sources, &context, limits, &mut send)
+                execute::stream(&query.plan, &sources, &context, self.limits, &mut send)
                     .map_err(|error| fragment.locate(error))
             }
             Prepared::Subscription { planned, has_snapshot } => {
                 let Planned { query, fragment, context, .. } = planned;
-                subscription::run(&query.plan, has_snapshot, &scans, &context, limits, sender)
+                subscription::run(&query.plan, has_snapshot, &scans, &context, self.limits, sender)
                     .map_err(|error| fragment.locate(error))
             }
         }
@@ -225,12 +227,16 @@ struct QuerySources<'a> {
     scans: &'a Scans,
     system: &'a SystemCatalog,
     sender: &'a RefCell<RowSender>,
+    interrupt: &'a Interrupt,
 }
 
 impl Sources for QuerySources<'_> {
     fn scan(&self, scan: &Scan<'_>, sink: &mut dyn FnMut(&[Datum]) -> Result<()>) -> Result<()> {
         if scan.relation.definition != Definition::System {
             return self.scans.scan(scan, sink);
+        }
+        if !self.interrupt.may_wait() {
+            return Err(Error::internal("a system table is too large to build inline"));
         }
         self.system.rows(scan.relation)?.iter().try_for_each(|row| {
             sink(&scan.columns.iter().map(|&column| row[column].clone()).collect::<Vec<_>>())

@@ -14,8 +14,8 @@
 //!
 //! - Every request to a broker or a registry uses the credentials of the session's [`Login`].
 //! - The catalog has a topic only after a broker has let the user describe it.
-//! - Planning and execution run only on the engine's threads, and each job holds one of its user's
-//!   slots.
+//! - Work that can wait or take long runs only on the engine's threads, and holds one of its user's
+//!   slots. See `inline` for the rest.
 //! - [`Rows`] ends without an error only if the result is complete.
 //! - No statement changes the cluster.
 
@@ -29,6 +29,7 @@ mod command;
 mod declaration;
 mod definitions;
 mod engine;
+mod inline;
 mod job;
 mod limits;
 mod listing;

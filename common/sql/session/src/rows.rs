@@ -22,14 +22,14 @@ const QUEUED_BATCHES: usize = 4;
 /// A larger batch is sent only when the queue is empty.
 const MAX_QUEUED_BATCH_BYTES: usize = 1 << 20;
 /// A larger result keeps the slot of its query until the client has read it.
-const MAX_UNREAD_BYTES: u64 = 8 << 10;
+pub(crate) const MAX_UNREAD_BYTES: u64 = 8 << 10;
 
 type Batch = Vec<Vec<Datum>>;
 
 #[derive(Debug)]
 struct End {
     outcome: Result<()>,
-    _slot: Option<Arc<Slot>>,
+    _slot: Option<Slot>,
 }
 
 /// The result of a running statement. Dropping it cancels the statement.
@@ -177,17 +177,25 @@ impl RowSender {
         let bytes = mem::take(&mut self.batch_bytes);
         self.sent_bytes += bytes as u64;
         let places = if bytes > MAX_QUEUED_BATCH_BYTES { QUEUED_BATCHES } else { 1 };
-        let reserve = async { Ok(self.batches.reserve_many(places).await) };
-        let place = self.interrupt.wait(&self.runtime, reserve)?.ok().and_then(|mut it| it.next());
+        let reserved = match self.batches.try_reserve_many(places) {
+            Ok(reserved) => Some(reserved),
+            Err(_) => {
+                let reserve = async { Ok(self.batches.reserve_many(places).await.ok()) };
+                self.interrupt.wait(&self.runtime, reserve)?
+            }
+        };
+        let place = reserved.and_then(|mut places| places.next());
         place.ok_or_else(|| self.interrupt.error())?.send(mem::take(&mut self.batch));
         Ok(())
     }
 
-    /// Ends the result.
-    pub(crate) fn finish(mut self, outcome: Result<()>, slot: &Arc<Slot>) {
+    /// Ends the result, and returns whether it is complete.
+    pub(crate) fn finish(mut self, outcome: Result<()>, slot: Option<Slot>) -> bool {
         let outcome = outcome.and_then(|()| self.flush());
-        let slot = (self.sent_bytes > MAX_UNREAD_BYTES).then(|| Arc::clone(slot));
+        let is_complete = outcome.is_ok();
+        let slot = if self.sent_bytes > MAX_UNREAD_BYTES { slot } else { None };
         // The client is gone if it has dropped the rows.
         let _ = self.outcome.send(End { outcome, _slot: slot });
+        is_complete
     }
 }

@@ -4,22 +4,22 @@ use std::sync::Arc;
 use std::time::SystemTime;
 
 use client::Client;
-use sql::Parameter;
+use sql::{Parameter, execute};
 use sql_codec::Registry;
-use sql_scan::{Mask, Reader, Timeout};
+use sql_scan::{Interrupt, Mask, Reader, Timeout};
 use sql_system::{RelationInfo, Server};
 use sql_types::{Error, Field, Result, SqlState, Type, Zone};
 use tokio::sync::oneshot;
 
-use crate::admission::UserSlots;
+use crate::admission::{Slot, UserSlots};
 use crate::catalog::{Declarations, Seen, StatementCatalog};
 use crate::command::{Command, Fragment};
 use crate::job::Job;
-use crate::rows::thread_failed;
+use crate::rows::{MAX_UNREAD_BYTES, thread_failed};
 use crate::settings::Settings;
 use crate::topics::Topics;
 use crate::transaction::State;
-use crate::{Canceller, Engine, Rows, Statement, Transaction, split};
+use crate::{Canceller, Engine, Limits, Rows, Statement, Transaction, inline, split};
 
 const MAX_DECLARATIONS: usize = 1_000;
 
@@ -199,6 +199,11 @@ impl Session {
             return Ok(Description::default());
         }
         self.state.check()?;
+        if let Some(job) = self.inline_job(statement)
+            && let Ok(description) = job.describe(statement.command()?, &declared)
+        {
+            return Ok(description);
+        }
         let statement = statement.clone();
         self.call(move |job| job.describe(statement.command()?, &declared)).await
     }
@@ -278,23 +283,51 @@ impl Session {
     }
 
     async fn start(&self, statement: &Statement, parameters: Vec<Parameter>) -> Result<Rows> {
+        if let Some(rows) = self.run_inline(statement, &parameters) {
+            return Ok(rows);
+        }
         let statement = statement.clone();
         self.spawn(statement.is_subscription(), move |job, response| {
             // The caller is gone if it has dropped its future. Dropping the rows then ends the job.
             let respond = |result| drop(response.send(result));
             match statement.command().and_then(|command| job.prepare(command, &parameters)) {
-                Ok(prepared) => job.run(prepared, |rows| respond(Ok(rows))),
+                Ok(prepared) => {
+                    job.run(prepared, |rows| respond(Ok(rows)));
+                }
                 Err(error) => respond(Err(error)),
             }
         })
         .await
     }
 
+    /// Returns the complete result of a cheap query, unless it has to wait or fails.
+    fn run_inline(&self, statement: &Statement, parameters: &[Parameter]) -> Option<Rows> {
+        if !inline::are_small(parameters) {
+            return None;
+        }
+        let job = self.inline_job(statement)?;
+        let prepared = job.prepare(statement.command().ok()?, parameters).ok()?;
+        let mut result = None;
+        let is_complete = job.run(prepared, |rows| result = Some(rows));
+        if is_complete { result } else { None }
+    }
+
+    fn inline_job(&self, statement: &Statement) -> Option<Job> {
+        if !statement.is_cheap() {
+            return None;
+        }
+        let mut job = self.job(self.canceller.start(self.timeout(false)).without_waiting(), None);
+        job.limits.memory_bytes = job.limits.memory_bytes.min(inline::MAX_MEMORY_BYTES);
+        job.limits.steps = inline::MAX_STEPS;
+        job.max_result_bytes = Some(MAX_UNREAD_BYTES.min(job.max_result_bytes.unwrap_or(u64::MAX)));
+        Some(job)
+    }
+
     async fn call<T: Send + 'static>(
         &self,
         work: impl FnOnce(&Job) -> Result<T> + Send + 'static,
     ) -> Result<T> {
-        self.spawn(false, |job, response| drop(response.send(work(job)))).await
+        self.spawn(false, |job, response| drop(response.send(work(&job)))).await
     }
 
     /// Runs `work` on a thread of the engine, and waits for its response. It can continue after
@@ -302,38 +335,44 @@ impl Session {
     async fn spawn<T: Send + 'static>(
         &self,
         is_subscription: bool,
-        work: impl FnOnce(&Job, oneshot::Sender<Result<T>>) + Send + 'static,
+        work: impl FnOnce(Job, oneshot::Sender<Result<T>>) + Send + 'static,
     ) -> Result<T> {
         let interrupt = self.canceller.start(self.timeout(is_subscription));
         let cancel_on_drop = interrupt.token().clone().drop_guard();
         let slot = interrupt.run(self.slots.acquire(is_subscription)).await?;
-        let catalog = StatementCatalog {
-            user: Arc::clone(&self.user),
-            settings: Arc::clone(self.state.settings()),
-            declarations: Arc::clone(&self.declarations),
-            topics: Arc::clone(&self.topics),
-            interrupt: interrupt.clone(),
-            runtime: self.engine.runtime().clone(),
-            seen: Seen::default(),
-        };
-        let job = Job {
-            catalog: Arc::new(catalog),
-            reader: self.reader.clone(),
-            limits: *self.engine.limits(),
-            slot: Arc::new(slot),
-            now: self.state.start().unwrap_or_else(SystemTime::now),
-        };
+        let job = self.job(interrupt.clone(), Some(slot));
         let (sender, response) = oneshot::channel();
         // The job needs the engine's runtime, also if its rows outlive every session.
         let engine = self.engine.clone();
         self.engine.runtime().spawn_blocking(move || {
-            work(&job, sender);
-            drop((job, engine));
+            work(job, sender);
+            drop(engine);
         });
         let response =
             interrupt.run(async { response.await.map_err(|_| thread_failed())? }).await?;
         cancel_on_drop.disarm();
         Ok(response)
+    }
+
+    fn job(&self, interrupt: Interrupt, slot: Option<Slot>) -> Job {
+        let catalog = StatementCatalog {
+            user: Arc::clone(&self.user),
+            settings: Arc::clone(self.state.settings()),
+            declarations: Arc::clone(&self.declarations),
+            topics: Arc::clone(&self.topics),
+            interrupt,
+            runtime: self.engine.runtime().clone(),
+            seen: Seen::default(),
+        };
+        let Limits { memory_bytes, result_bytes, .. } = *self.engine.limits();
+        Job {
+            catalog: Arc::new(catalog),
+            reader: self.reader.clone(),
+            limits: execute::Limits { memory_bytes, ..Default::default() },
+            max_result_bytes: result_bytes,
+            slot,
+            now: self.state.start().unwrap_or_else(SystemTime::now),
+        }
     }
 
     /// Returns the shorter of the engine's time limit and the session's.

@@ -7,6 +7,7 @@ use sqlparser::dialect::PostgreSqlDialect;
 use sqlparser::tokenizer::{self, Token, TokenWithSpan, Tokenizer};
 
 use crate::command::{self, Command, Fragment, Lexeme};
+use crate::inline;
 
 /// The size of one text. Its tokens need about fifty times as much memory.
 const MAX_TEXT_BYTES: usize = 512 << 10;
@@ -21,6 +22,7 @@ struct Parsed {
     whole: Fragment,
     /// A statement that we do not support fails only when it runs, as one that PostgreSQL denies.
     command: Result<Command>,
+    is_cheap: bool,
 }
 
 impl Statement {
@@ -32,6 +34,11 @@ impl Statement {
     /// Returns whether the statement returns rows until it is cancelled.
     pub fn is_subscription(&self) -> bool {
         matches!(self.0.command, Ok(Command::Subscribe { .. }))
+    }
+
+    /// Returns whether the statement is a query to try [`inline`] first.
+    pub(crate) fn is_cheap(&self) -> bool {
+        self.0.is_cheap
     }
 
     pub(crate) fn command(&self) -> Result<&Command> {
@@ -52,7 +59,8 @@ pub fn split(text: &str) -> Result<Vec<Statement>> {
     let statements = statements.filter_map(|lexemes| {
         let whole = Fragment::new(text, lexemes)?;
         let command = command::parse(text, lexemes, &whole);
-        Some(Statement(Arc::new(Parsed { whole, command })))
+        let is_cheap = inline::is_cheap(&whole.text, lexemes);
+        Some(Statement(Arc::new(Parsed { whole, command, is_cheap })))
     });
     let statements: Vec<_> = statements.take(MAX_STATEMENTS + 1).collect();
     if statements.len() > MAX_STATEMENTS {

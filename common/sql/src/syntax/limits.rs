@@ -49,6 +49,24 @@ pub fn assume_large_stack() {
     HAS_LARGE_STACK.set(true);
 }
 
+/// Returns whether a statement can nest so little that an ordinary stack suffices to parse it.
+pub(super) fn is_shallow(tokens: &[TokenWithSpan]) -> bool {
+    const MAX_BRACKETS: usize = 2;
+    const MAX_OPERATORS: usize = 32;
+    let mut brackets = 0;
+    let mut operators = 0;
+    for TokenWithSpan { token, .. } in tokens {
+        match token {
+            Token::LParen | Token::LBracket => brackets += 1,
+            Token::Word(word) if word.keyword == Keyword::NoKeyword => {}
+            Token::Number(..) | Token::SingleQuotedString(_) | Token::Placeholder(_) => {}
+            Token::Comma => {}
+            _ => operators += 1,
+        }
+    }
+    brackets <= MAX_BRACKETS && operators <= MAX_OPERATORS
+}
+
 /// Runs `parse` on a thread with a stack of [`STACK_BYTES`].
 pub(super) fn with_parser_stack<T: Send>(parse: impl FnOnce() -> Result<T> + Send) -> Result<T> {
     if HAS_LARGE_STACK.get() {

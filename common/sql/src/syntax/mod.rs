@@ -65,7 +65,9 @@ pub(crate) const BETWEEN_SYMMETRIC: &str = "BETWEEN SYMMETRIC";
 /// Parses statements that are separated by semicolons.
 pub(crate) fn parse(text: &str) -> Result<Vec<Statement>> {
     let statements = tokens::statements(text)?;
-    limits::with_parser_stack(|| statements.into_iter().map(ddl::statement).collect())
+    let is_shallow = statements.iter().all(|tokens| limits::is_shallow(tokens));
+    let parse = || statements.into_iter().map(ddl::statement).collect();
+    if is_shallow { parse() } else { limits::with_parser_stack(parse) }
 }
 
 /// Parses the name of a type.

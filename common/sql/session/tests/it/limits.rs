@@ -5,6 +5,8 @@ use sql_types::SqlState;
 
 use crate::support::{Cluster, run, start, take};
 
+/// A query that needs a slot, because it calls a function.
+const SHORT: &str = "SELECT abs(1)";
 const ENDLESS: &str = "SELECT count(*) FROM generate_series(1, 1000000) a, \
                        generate_series(1, 1000) b, generate_series(1, 1000) c";
 
@@ -36,12 +38,12 @@ async fn a_session_cannot_raise_the_time_limit() {
 async fn a_user_at_the_limit_does_not_block_another() {
     let cluster = Cluster::start(Limits { queries_per_user: 1, ..Limits::default() }).await;
     let subscription = start(&mut cluster.session("ann"), "SUBSCRIBE orders").await.unwrap();
-    let error = run(&mut cluster.session("ann"), "SELECT 1").await.unwrap_err();
+    let error = run(&mut cluster.session("ann"), SHORT).await.unwrap_err();
     assert!(error.message().contains("1 concurrent queries per user"), "{error}");
-    assert_eq!(run(&mut cluster.session("bob"), "SELECT 1").await.unwrap(), ["1"]);
+    assert_eq!(run(&mut cluster.session("bob"), SHORT).await.unwrap(), ["1"]);
 
     drop(subscription);
-    assert_eq!(run(&mut cluster.session("ann"), "SELECT 1").await.unwrap(), ["1"]);
+    assert_eq!(run(&mut cluster.session("ann"), SHORT).await.unwrap(), ["1"]);
 }
 
 #[tokio::test]
@@ -50,7 +52,7 @@ async fn subscriptions_leave_slots_for_queries() {
     let _subscription = start(&mut cluster.session("ann"), "SUBSCRIBE orders").await.unwrap();
     let error = start(&mut cluster.session("bob"), "SUBSCRIBE orders").await.unwrap_err();
     assert!(error.message().contains("1 concurrent subscriptions"), "{error}");
-    assert_eq!(run(&mut cluster.session("bob"), "SELECT 1").await.unwrap(), ["1"]);
+    assert_eq!(run(&mut cluster.session("bob"), SHORT).await.unwrap(), ["1"]);
 }
 
 #[tokio::test]
@@ -59,10 +61,10 @@ async fn a_large_result_keeps_its_slot_until_it_is_read() {
     let session = &mut cluster.session("ann");
     let mut rows = start(session, "SELECT repeat('x', 2000000)").await.unwrap().unwrap();
     take(&mut rows, 1).await.unwrap();
-    let error = run(session, "SELECT 1").await.unwrap_err();
+    let error = run(session, SHORT).await.unwrap_err();
     assert_eq!(error.state(), SqlState::ConfigurationLimitExceeded);
     take(&mut rows, 1).await.unwrap();
-    assert_eq!(run(session, "SELECT 1").await.unwrap(), ["1"]);
+    assert_eq!(run(session, SHORT).await.unwrap(), ["1"]);
 }
 
 #[tokio::test]
@@ -72,5 +74,27 @@ async fn cancelling_ends_only_the_running_statement() {
     let mut rows = start(session, ENDLESS).await.unwrap().unwrap();
     session.canceller().cancel();
     assert_eq!(take(&mut rows, 1).await.unwrap_err().state(), SqlState::QueryCanceled);
+    assert_eq!(run(session, SHORT).await.unwrap(), ["1"]);
+}
+
+#[tokio::test]
+async fn a_lookup_in_a_loaded_index_needs_no_slot() {
+    const LOOKUP: &str = "SELECT amount FROM orders WHERE id = 2";
+    let cluster = Cluster::start(Limits { queries: 1, ..Limits::default() }).await;
+    let session = &mut cluster.session("ann");
+    run(session, "CREATE TABLE orders (id int PRIMARY KEY, amount int)").await.unwrap();
+    assert_eq!(run(session, LOOKUP).await.unwrap(), ["20"]);
+
+    let _subscription = start(&mut cluster.session("bob"), "SUBSCRIBE orders").await.unwrap();
+    // On a busy machine, the index can be too old for one attempt.
+    let mut result = run(session, LOOKUP).await;
+    for _ in 0..10 {
+        if result.is_err() {
+            result = run(session, LOOKUP).await;
+        }
+    }
+    assert_eq!(result.unwrap(), ["20"]);
     assert_eq!(run(session, "SELECT 1").await.unwrap(), ["1"]);
+    let error = run(session, "SELECT id FROM orders WHERE amount = 20").await.unwrap_err();
+    assert_eq!(error.state(), SqlState::ConfigurationLimitExceeded);
 }
