@@ -1,9 +1,12 @@
 //! The counters of a query's scans.
 
+use std::collections::BTreeSet;
 use std::fmt;
 use std::sync::OnceLock;
 use std::sync::atomic::AtomicU64;
 use std::sync::atomic::Ordering::Relaxed;
+
+use parking_lot::Mutex;
 
 /// The progress of a query, which other threads can read while it runs.
 #[derive(Debug, Default)]
@@ -14,6 +17,7 @@ pub struct Progress {
     offsets_total: AtomicU64,
     skipped: AtomicU64,
     first_skipped: OnceLock<Position>,
+    warnings: Mutex<BTreeSet<String>>,
 }
 
 /// The position of a record.
@@ -54,8 +58,16 @@ impl Progress {
         self.first_skipped.get().cloned()
     }
 
-    /// Returns a warning if any record was skipped.
-    pub fn skipped_warning(&self) -> Option<String> {
+    /// Returns the reasons why the result may not be the one that the user expects.
+    pub fn warnings(&self) -> Vec<String> {
+        self.skipped_warning().into_iter().chain(self.warnings.lock().iter().cloned()).collect()
+    }
+
+    pub fn warn(&self, warning: String) {
+        self.warnings.lock().insert(warning);
+    }
+
+    fn skipped_warning(&self) -> Option<String> {
         let first = self.first_skipped.get()?;
         Some(match self.skipped() {
             ..=1 => format!("skipped 1 record that cannot be decoded, at {first}"),

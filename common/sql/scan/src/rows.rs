@@ -128,7 +128,7 @@ impl RowDecoder {
         layout.extend(generated);
         let position = |column: &usize| layout.iter().position(|other| other == column);
         Ok(Self {
-            decoder: decoder.without_warnings(),
+            decoder: decoder.deferring_warnings(),
             completion: Completion::new(relation, source, &layout)?,
             context: scan.context.in_zone(zone.clone()),
             positions: columns.iter().filter_map(position).collect(),
@@ -176,6 +176,13 @@ impl RowDecoder {
         let unknown = || Error::new(SqlState::DataException, "it does not fit the columns");
         let cause = cause.clone().unwrap_or_else(unknown);
         self.reject(count, self.position(*partition, *offset), &cause)
+    }
+
+    /// Warns about the columns that no record has had a field for.
+    pub(crate) fn report_absent_columns(&mut self, progress: &Progress) {
+        for warning in self.decoder.take_warnings() {
+            progress.warn(warning);
+        }
     }
 
     pub(crate) fn memory_bytes(&self) -> usize {

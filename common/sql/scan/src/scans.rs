@@ -78,8 +78,11 @@ impl Sources for Scans {
             let mut decoder = self.decoder(scan, scan.columns)?;
             let (snapshot, extent) = self.select(scan, &bounds)?;
             let visit = |record: &Record<'_>| decoder.read(record, |row| sink(row.values));
-            let records = self.read(&snapshot, extent.clone(), &bounds, visit)?;
-            return records.map_or(Ok(()), |count| self.check_repetition(&snapshot, extent, count));
+            let records = self.read(&snapshot, extent.clone(), &bounds, visit);
+            // A `LIMIT` ends the scan with an error too.
+            decoder.report_absent_columns(&self.options.progress);
+            return records?
+                .map_or(Ok(()), |count| self.check_repetition(&snapshot, extent, count));
         };
         let filter = KeyFilter::new(scan, key);
         if !self.options.disables_indexes
@@ -290,7 +293,7 @@ impl Scans {
             }
             snapshot = self.catch_up(snapshot, started_at.elapsed() + CATCH_UP_GRACE, apply)?;
         }
-        table.settle()?;
+        table.settle(&self.options.progress)?;
         snapshot.table_records = Some(records.get());
         self.snapshots.lock().insert(snapshot.topic.name.to_string(), Arc::new(snapshot.clone()));
         Ok((snapshot, table))

@@ -4,6 +4,7 @@ use sql::execute::{Reservation, Scan};
 use sql_codec::Record;
 use sql_types::{Datum, Result};
 
+use crate::Progress;
 use crate::pushdown::KeyFilter;
 use crate::rows::RowDecoder;
 use crate::scans::{Change, ChangeSink};
@@ -36,7 +37,8 @@ impl<'a> TableScan<'a> {
     }
 
     /// Ends the initial load. Fails if it has left a record that cannot be decoded.
-    pub(crate) fn settle(&mut self) -> Result<()> {
+    pub(crate) fn settle(&mut self, progress: &Progress) -> Result<()> {
+        self.decoder.report_absent_columns(progress);
         self.decoder.settle()
     }
 

@@ -56,6 +56,18 @@ impl StatementCatalog {
         found.collect()
     }
 
+    /// Warns about the topics that probably hold a table, and are read as its changes.
+    pub(crate) fn warnings(&self) -> impl Iterator<Item = String> {
+        self.found().into_iter().filter(|entry| entry.is_compacted).map(|entry| {
+            format!(
+                "topic \"{}\" is compacted and has no declaration, so each record is a row, even \
+                 if a later one replaces it; for its current rows, pass the manifest of its app \
+                 with --resources, or use CREATE TABLE",
+                entry.relation.name
+            )
+        })
+    }
+
     /// Fails unless the user may describe an existing topic with this name.
     pub(crate) fn check_topic(&self, topic: &str) -> Result<()> {
         match self.wait(self.topics.absence(topic))? {

@@ -111,6 +111,9 @@ impl Job {
         };
         let header = Header { columns: prepared.columns(), tag, max_bytes };
         let progress = Arc::<Progress>::default();
+        if matches!(prepared, Prepared::Query(_)) {
+            self.catalog.warnings().for_each(|warning| progress.warn(warning));
+        }
         let StatementCatalog { interrupt, runtime, .. } = &*self.catalog;
         let (sender, rows) = rows::channel(header, Arc::clone(&progress), interrupt, runtime);
         respond(rows);

@@ -87,7 +87,7 @@ impl Rows {
 
     /// Returns the warnings about the rows so far.
     pub fn warnings(&self) -> Vec<String> {
-        Vec::from_iter(self.progress.skipped_warning())
+        self.progress.warnings()
     }
 }
 

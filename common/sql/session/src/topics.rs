@@ -12,6 +12,7 @@ use client::{Client, ClientError, TopicQuery};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use parking_lot::Mutex;
 use protocol::ErrorCode;
+use security::acl::Operation;
 use sql::Relation;
 use sql_codec::{Registry, raw_relation, with_record_columns};
 use sql_system::RelationKind;
@@ -35,6 +36,8 @@ pub(crate) struct Entry {
     pub(crate) kind: RelationKind,
     /// Whether nothing describes the records.
     pub(crate) is_raw: bool,
+    /// Whether such a topic is known to be compacted.
+    pub(crate) is_compacted: bool,
 }
 
 impl Entry {
@@ -42,7 +45,7 @@ impl Entry {
     pub(crate) fn new(relation: Relation) -> Self {
         let is_table = relation.source().is_some_and(|source| source.primary_key.is_some());
         let kind = if is_table { RelationKind::Table } else { RelationKind::Source };
-        Self { relation: with_record_columns(relation), kind, is_raw: false }
+        Self { relation: with_record_columns(relation), kind, is_raw: false, is_compacted: false }
     }
 
     fn view(relation: Relation) -> Self {
@@ -50,7 +53,12 @@ impl Entry {
     }
 
     fn raw(topic: &str) -> Self {
-        Self { relation: raw_relation(topic), kind: RelationKind::Source, is_raw: true }
+        Self {
+            relation: raw_relation(topic),
+            kind: RelationKind::Source,
+            is_raw: true,
+            is_compacted: false,
+        }
     }
 }
 
@@ -92,7 +100,9 @@ impl Topics {
         if let Some(absence) = self.absence(topic).await? {
             return Ok(absence);
         }
-        let lookup = Lookup::Found(Arc::new(self.describe(topic).await?));
+        let mut entry = self.describe(topic).await?;
+        entry.is_compacted = entry.is_raw && metadata(self.is_compacted(topic)).await?;
+        let lookup = Lookup::Found(Arc::new(entry));
         let mut cache = self.cache.lock();
         if cache.len() >= MAX_CACHED {
             cache.clear();
@@ -142,6 +152,20 @@ impl Topics {
             Some(registry) => registry.relation(topic).await,
             None => Ok(None),
         }
+    }
+
+    /// Returns `false` if the user may not describe the topic's configs. That is checked first,
+    /// because a denied request would fill the brokers' audit log.
+    async fn is_compacted(&self, topic: &str) -> Result<bool, ClientError> {
+        let admin = self.client.admin();
+        let allowed = admin.authorized_topic_operations(TopicQuery::by_names([topic])).await?;
+        if !allowed.values().flatten().any(|operation| *operation == Operation::DescribeConfigs) {
+            return Ok(false);
+        }
+        let described = admin.describe_topic_configs(&[topic.to_owned()]).await?;
+        let mut configs = described.into_iter().flat_map(|(_, configs)| configs).flatten();
+        let policy = configs.find(|config| config.name == "cleanup.policy").and_then(|it| it.value);
+        Ok(policy.is_some_and(|policy| policy.contains("compact")))
     }
 
     async fn describe(&self, topic: &str) -> Result<Entry> {

@@ -31,6 +31,9 @@ pub(super) struct AbsentColumns {
     has_events: bool,
     /// The columns that have left the schema of change events, until they are reported.
     removed: Vec<String>,
+    /// For a query, the undeclared fields of the last sampled row. Nothing is then logged, and the
+    /// query asks for the warnings when it has read all rows.
+    unread: Option<Vec<String>>,
 }
 
 #[derive(Clone, Debug)]
@@ -64,7 +67,22 @@ impl AbsentColumns {
             schemas: BTreeMap::new(),
             has_events,
             removed: Vec::new(),
+            unread: None,
         }
+    }
+
+    pub(super) fn defer(&mut self) {
+        self.watched.clear();
+        self.unread = Some(Vec::new());
+    }
+
+    /// Returns a warning for each column that no row has had a field for.
+    pub(super) fn finish(&mut self) -> Vec<String> {
+        if self.rows == 0 {
+            return Vec::new();
+        }
+        let unread = self.unread.clone().unwrap_or_default();
+        self.report(&unread, true)
     }
 
     pub(super) fn take_removed(&mut self) -> Vec<String> {
@@ -141,6 +159,10 @@ impl AbsentColumns {
         }
         let mut unread = payload.field_names();
         unread.retain(|name| !declared.iter().any(|it| it.name.eq_ignore_ascii_case(name)));
+        if self.unread.is_some() {
+            self.unread = Some(unread);
+            return Vec::new();
+        }
         self.report(&unread, self.rows >= MAX_ROWS)
     }
 
@@ -169,8 +191,8 @@ impl AbsentColumns {
 /// Reports the columns of an input that has fewer than [`MAX_ROWS`] rows when its task closes.
 impl Drop for AbsentColumns {
     fn drop(&mut self) {
-        if self.rows > 0 {
-            log(self.report(&[], true));
+        if self.unread.is_none() {
+            log(self.finish());
         }
     }
 }

@@ -92,11 +92,17 @@ impl SourceDecoder {
         layout::plan(relation, columns, zone, schemas).map_err(|error| error.at(relation.location))
     }
 
-    /// Disables the warnings about absent fields, which would put a user's data in a shared log.
+    /// Keeps the warnings about absent fields for [`Self::take_warnings`]. A query must not log
+    /// them, which would put a user's data in a shared log.
     #[must_use]
-    pub fn without_warnings(mut self) -> Self {
-        self.rows.absent = AbsentColumns::new(&self.relation, std::iter::empty(), false);
+    pub fn deferring_warnings(mut self) -> Self {
+        self.rows.absent.defer();
         self
+    }
+
+    /// Returns a warning for each column that none of the records so far has had a field for.
+    pub fn take_warnings(&mut self) -> Vec<String> {
+        self.rows.absent.finish()
     }
 
     /// Returns the requests that fetch the schemas of a record before it is decoded.

@@ -117,7 +117,7 @@ fn undecodable_record_fails_with_its_position_or_is_counted() {
     let options = Options { skips_undecodable: true, ..Options::default() };
     let progress = options.progress.clone();
     assert_eq!(cluster.measure("SELECT n FROM events", options).0, "1 2");
-    let warning = progress.skipped_warning().unwrap();
+    let warning = progress.warnings().remove(0);
     assert!(warning.contains("2 records") && warning.contains("offset 1 "), "{warning}");
 }
 

@@ -119,3 +119,21 @@ async fn an_error_fails_the_transaction_until_its_end() {
     assert_eq!(error.state(), SqlState::InFailedSqlTransaction);
     assert_eq!(run(session, "ROLLBACK; SELECT current_user").await.unwrap(), ["ann"]);
 }
+
+#[tokio::test]
+async fn warns_about_a_misspelt_column_and_a_table_that_is_read_as_its_changes() {
+    let cluster = Cluster::start(Limits::default()).await;
+    cluster.create("totals", "compact").await;
+    for (text, expected) in [
+        ("CREATE SOURCE orders (amont int); TABLE orders LIMIT 1", Some("mean \"amount\"")),
+        ("CREATE TABLE orders (id int PRIMARY KEY, x int); TABLE orders", Some("column \"x\"")),
+        ("SELECT count(*) FROM totals", Some("is compacted")),
+        ("CREATE TABLE totals (id int PRIMARY KEY); TABLE totals", None),
+        ("SELECT count(*) FROM orders", None),
+    ] {
+        let mut rows = start(&mut cluster.session("ann"), text).await.unwrap().unwrap();
+        take(&mut rows, usize::MAX).await.unwrap();
+        let warnings = rows.warnings().join("\n");
+        assert!(expected.map_or(warnings.is_empty(), |it| warnings.contains(it)), "{warnings}");
+    }
+}

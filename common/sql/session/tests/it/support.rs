@@ -18,7 +18,7 @@ impl Cluster {
         let client = Client::new(ClientConfig::new(&broker.bootstrap()));
         let engine = Engine::new(limits, Definitions::default()).unwrap();
         let cluster = Self { engine, client, _broker: broker };
-        cluster.create("orders").await;
+        cluster.create("orders", "delete").await;
         for (id, amount) in [(1, 10), (2, 20), (3, 30)] {
             let value = format!(r#"{{"id": {id}, "amount": {amount}}}"#);
             cluster.produce("orders", &id.to_string(), &value).await;
@@ -26,8 +26,9 @@ impl Cluster {
         cluster
     }
 
-    pub(crate) async fn create(&self, topic: &str) {
-        let topics = vec![NewTopic::new(topic).with_partitions(1)];
+    pub(crate) async fn create(&self, topic: &str, cleanup_policy: &str) {
+        let new = NewTopic::new(topic).with_partitions(1);
+        let topics = vec![new.with_config("cleanup.policy", cleanup_policy)];
         let results = self.client.admin().create_topics(topics).await.unwrap();
         assert_eq!(results, [(topic.to_owned(), Ok(()))]);
     }
