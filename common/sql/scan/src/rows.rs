@@ -5,10 +5,9 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use client::EncodedPartition;
-use sql::Relation;
 use sql::changes::Completion;
 use sql::execute::Scan;
-use sql::relation::{Definition, Origin, Source};
+use sql::relation::Origin;
 use sql_codec::{Decoded, Record, RowBuffer, Slice, SourceDecoder};
 use sql_expr::Context;
 use sql_types::{Datum, Error, Result, SqlState, Zone};
@@ -211,7 +210,8 @@ impl RowDecoder {
         record: &Record<'_>,
         mut visit: impl FnMut(Row<'_>) -> Result<()>,
     ) -> Result<()> {
-        for request in self.decoder.missing_schemas(record).into_iter().flatten() {
+        let [key_request, value_request] = self.decoder.missing_schemas(record);
+        for request in key_request.into_iter().chain(value_request) {
             self.interrupt.wait(&self.runtime, async {
                 request.await.map_err(|reason| unavailable_schema(&self.topic, &reason))
             })?;

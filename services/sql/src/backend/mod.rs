@@ -27,7 +27,7 @@ use pgwire::messages::response::{EmptyQueryResponse, ReadyForQuery, TransactionS
 use pgwire::messages::simplequery::Query;
 use pgwire::messages::startup::ParameterStatus;
 use sql_session::{Session, Transaction};
-use sql_types::{Error, Result, SqlState};
+use sql_types::{Error, Result};
 
 use self::command::Command;
 use self::named::Named;
