@@ -239,11 +239,16 @@ impl<'a> Scalar<'a> {
     }
 }
 
+#[inline]
 pub(super) fn utf8(bytes: &[u8]) -> Result<&str> {
-    str::from_utf8(bytes).map_err(|error| {
-        let message = format!("byte {} is not valid UTF-8", error.valid_up_to() + 1);
-        Error::new(SqlState::CharacterNotInRepertoire, message)
-    })
+    simdutf8::basic::from_utf8(bytes).map_err(|_| invalid_utf8(bytes))
+}
+
+#[cold]
+fn invalid_utf8(bytes: &[u8]) -> Error {
+    let valid = bytes.utf8_chunks().next().map_or(0, |chunk| chunk.valid().len());
+    let message = format!("byte {} is not valid UTF-8", valid + 1);
+    Error::new(SqlState::CharacterNotInRepertoire, message)
 }
 
 fn is_temporal(ty: &Type) -> bool {

@@ -4,6 +4,8 @@ use json_tokens::{Escapes, Tokenizer};
 use sql_types::jsonb::MAX_DEPTH;
 use sql_types::{Error, Result, SqlState, text};
 
+use super::write::write_label;
+
 /// A position in a document. Every method validates what it consumes.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Cursor<'a> {
@@ -82,12 +84,10 @@ impl<'a> Cursor<'a> {
         Ok(name)
     }
 
-    /// Consumes `text` if it is next. It must be a sequence of whole tokens.
+    /// Consumes `label` if it is next.
     #[inline]
-    pub(super) fn eat(&mut self, text: &str) -> bool {
-        let rest = self.tokens.rest.strip_prefix(text.as_bytes());
-        self.tokens.rest = rest.unwrap_or(self.tokens.rest);
-        rest.is_some()
+    pub(super) fn eat(&mut self, label: &Label) -> bool {
+        label.is_prefix_of(self.tokens.rest) && self.tokens.advance(label.text.len()).is_some()
     }
 
     #[inline]
@@ -97,7 +97,7 @@ impl<'a> Cursor<'a> {
     }
 
     /// Consumes a string, which has no NUL. Only one with escapes is copied to `buffer`.
-    #[inline]
+    #[inline(always)]
     pub(super) fn string<'b>(&mut self, buffer: &'b mut String) -> Result<&'b str>
     where
         'a: 'b,
@@ -111,7 +111,7 @@ impl<'a> Cursor<'a> {
         text::reject_nul(buffer)
     }
 
-    #[inline]
+    #[inline(always)]
     fn quoted(&mut self) -> Result<(&'a str, Escapes)> {
         let start = self.offset();
         let escapes = self.tokens.skip_quoted().ok_or_else(|| self.invalid())?;
@@ -177,6 +177,38 @@ impl<'a> Cursor<'a> {
     fn invalid(&self) -> Error {
         let message = format!("invalid JSON at byte {}", self.offset() + 1);
         Error::new(SqlState::InvalidTextRepresentation, message).with_value(self.text)
+    }
+}
+
+/// A quoted name and its colon, as compact JSON has them.
+#[derive(Clone, Debug)]
+pub(super) struct Label {
+    text: String,
+    /// The first bytes of the text, which compare faster as one number, and a mask of their bits.
+    head: u128,
+    mask: u128,
+}
+
+impl Label {
+    const HEAD_BYTES: usize = size_of::<u128>();
+
+    pub(super) fn new(name: &str) -> Self {
+        let mut text = String::new();
+        write_label(name, &mut text);
+        let bytes = text.bytes().take(Self::HEAD_BYTES).rev();
+        let (head, mask) = bytes
+            .fold((0, 0), |(head, mask), byte| (head << 8 | u128::from(byte), mask << 8 | 0xff));
+        Self { text, head, mask }
+    }
+
+    #[inline]
+    fn is_prefix_of(&self, bytes: &[u8]) -> bool {
+        match bytes.first_chunk() {
+            Some(head) if self.text.len() <= Self::HEAD_BYTES => {
+                u128::from_le_bytes(*head) & self.mask == self.head
+            }
+            _ => bytes.starts_with(self.text.as_bytes()),
+        }
     }
 }
 

@@ -3,7 +3,7 @@
 use connect_api::Schema;
 use sql_types::{Field, Type};
 
-use super::write::write_label;
+use super::cursor::Label;
 use crate::logical::Logical;
 
 /// Enough that most names are alone in their bucket.
@@ -38,8 +38,7 @@ pub(super) struct Member {
     pub(super) slot: Option<usize>,
     /// Whether the name of another column differs only in case.
     pub(super) has_twin: bool,
-    /// The quoted name and its colon, as compact JSON has them.
-    pub(super) label: String,
+    pub(super) label: Label,
 }
 
 impl ValuePlan {
@@ -72,9 +71,7 @@ impl ObjectPlan {
             let similar = columns.iter().filter(|other| other.name.eq_ignore_ascii_case(name));
             let value = ValuePlan::new(column, schema.and_then(|it| member_schema(it, name)));
             let has_twin = similar.count() > 1;
-            let mut label = String::new();
-            write_label(name, &mut label);
-            plan.members.push(Member { value, slot: *slot, has_twin, label });
+            plan.members.push(Member { value, slot: *slot, has_twin, label: Label::new(name) });
             plan.buckets[bucket(name)].push(index);
         }
         plan

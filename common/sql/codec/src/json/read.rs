@@ -45,6 +45,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Fills the slots of the columns that the document has. They must be empty.
+    #[inline]
     pub(crate) fn read_row(mut self, plan: &ObjectPlan, row: &mut [Option<Datum>]) -> Result<()> {
         if self.cursor.peek()? != b'{' {
             let text = self.cursor.value()?;

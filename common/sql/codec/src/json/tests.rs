@@ -118,3 +118,20 @@ fn limits_the_depth_of_unread_members() {
     let text = format!("{{\"a\":{}", "[".repeat(100_000));
     assert!(read(&text, &[], &[]).unwrap_err().message().contains("nested deeper"));
 }
+
+#[test]
+fn does_not_confuse_names_that_differ_in_one_byte() {
+    for length in 1..24 {
+        let name = "a".repeat(length);
+        let columns = [Field::new(&name, Type::Int4)];
+        for index in 0..=length {
+            let mut other = name.clone();
+            other.replace_range(index..length.min(index + 1), "b");
+            let read_member = |name| {
+                read(&format!("{{\"{name}\":1,\"padding\":\"12345678\"}}"), &columns, &[Some(0)])
+            };
+            assert_eq!(read_member(&name), Ok(vec![Datum::Int4(1)]));
+            assert_eq!(read_member(&other), Ok(vec![Datum::Null]));
+        }
+    }
+}

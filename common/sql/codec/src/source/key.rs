@@ -67,6 +67,7 @@ impl KeyReader {
     ///
     /// A key that cannot be read as a primary key is accepted, because its tombstone fails. Returns
     /// whether the key is that of the row.
+    #[inline]
     pub(super) fn check(
         &mut self,
         key: Option<Slice<'_>>,
@@ -77,6 +78,15 @@ impl KeyReader {
         if self.is_unrelated || self.identity.is_empty() {
             return Ok(self.is_primary_key);
         }
+        self.compare(key, settings, row)
+    }
+
+    fn compare(
+        &mut self,
+        key: Slice<'_>,
+        settings: &Settings,
+        row: &[Option<Datum>],
+    ) -> Result<bool> {
         let mut deleted = mem::take(&mut self.deleted);
         deleted.fill(None);
         let is_primary_key =

@@ -316,6 +316,7 @@ impl RowReader {
     }
 
     /// Reads a row. `fields` is the `value` itself, or its member `after`.
+    #[inline]
     fn read_insertion(
         &mut self,
         record: &Record<'_>,

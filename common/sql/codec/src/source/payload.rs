@@ -152,6 +152,7 @@ impl Parser {
         fetch
     }
 
+    #[inline]
     pub(super) fn parse<'a>(&'a mut self, slice: Slice<'a>) -> Result<Payload<'a>> {
         let Self { role, encoding, registry, schemas, envelopes, .. } = self;
         let bytes = slice.as_bytes();
