@@ -6,6 +6,7 @@ use sql::relation::{Envelope, Format, Topic};
 use sql_codec::Requests;
 use sql_incremental::{ExchangeId, Node, Parallelism, Role, SinkId, SourceId};
 use sql_types::{Error, Result};
+use sql_types::{Field, Modifier};
 use streams::Serde;
 use streams::batch::{BatchGraph, Exchange, ExternalTopic, Step, StepId, StepKind, Store, StoreId};
 use xxhash_rust::xxh3::xxh3_64;
@@ -85,6 +86,16 @@ fn describe_exchange(app: &App, id: ExchangeId) -> Exchange {
     }
 }
 
+/// Returns what decides the encoding of a key's field. The length of a text does not.
+fn describe_key_column(column: &Field) -> serde_json::Value {
+    let digits = match column.modifier {
+        Some(Modifier::Decimal { precision, scale }) => vec![precision.into(), i32::from(scale)],
+        Some(Modifier::Precision(digits)) => vec![digits.into()],
+        Some(Modifier::Length(_)) | None => Vec::new(),
+    };
+    serde_json::json!([column.name, column.ty.to_string(), digits])
+}
+
 fn describe_sink(app: &App, id: SinkId, has_registry: bool) -> StepKind {
     let sink = &app.dataflow.sinks[id.0];
     let topic = &sink.definition.topic;
@@ -106,7 +117,7 @@ fn describe_sink(app: &App, id: SinkId, has_registry: bool) -> StepKind {
         columns,
     ]);
     let key = sink.key.iter().flatten().map(|&index| &sink.columns[index]);
-    let key: Vec<_> = key.map(|column| (&column.name, column.ty.to_string())).collect();
+    let key: Vec<_> = key.map(describe_key_column).collect();
     // This hash is persisted too.
     let key_text = serde_json::json!([key_format.name(), key]);
     StepKind::Sink {

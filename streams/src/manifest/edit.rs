@@ -5,7 +5,7 @@
 //! starts with few requests.
 
 use super::outdated::{self, Outdated, Target};
-use super::{Conflict, Entry, Manifest, Rebuild, StateKind, TopicOffsets};
+use super::{ViewKey, Conflict, Entry, Manifest, Rebuild, StateKind, TopicOffsets};
 use crate::topology::{DEAD_LETTER_SUFFIX, Provenance, Subtopology, Topic, Topology};
 use protocol::{Str, TopicPartition};
 use std::collections::{BTreeMap, BTreeSet};
@@ -257,7 +257,7 @@ impl<'a> Edit<'a> {
             ));
         }
         if !is_forced && let Some(topic) = self.rekeyed_view() {
-            return Err(Rejection::KeyChanged(topic.clone()));
+            return Err(Rejection::KeyChanged(topic));
         }
         let mut scope = Scope::default();
         let mut outdated = self.rescue(unread, &mut scope);
@@ -325,13 +325,23 @@ impl<'a> Edit<'a> {
 
     /// Returns the topic of an updating view whose key the edit changes. A reader that decodes keys
     /// could mistake the tombstone of an old key for that of a new row.
-    fn rekeyed_view(&self) -> Option<&String> {
-        let outputs = &self.topology.provenance.outputs;
-        let (topic, _) = self.stored.written().find(|(topic, old)| {
-            let keys = old.key.zip(outputs.get(*topic).and_then(|new| new.key));
-            keys.is_some_and(|(old, new)| old != new) && self.observed.ids.contains_key(*topic)
+    fn rekeyed_view(&self) -> Option<String> {
+        let (topic, _) = self.view_keys().find(|(topic, new)| {
+            let Some(old) = self.stored.view_keys.get(topic) else { return false };
+            let is_same_topic =
+                new.topic_id.is_some() && (old.topic_id.is_none() || old.topic_id == new.topic_id);
+            is_same_topic && (old.is_table || new.is_table) && old.fingerprint != new.fingerprint
         })?;
         Some(topic)
+    }
+
+    fn view_keys(&self) -> impl Iterator<Item = (String, ViewKey)> {
+        let provenance = &self.topology.provenance;
+        provenance.view_keys.iter().map(|(topic, &fingerprint)| {
+            let topic_id = self.observed.ids.get(topic).cloned();
+            let is_table = provenance.outputs.get(topic).is_some_and(|output| output.is_table);
+            (topic.clone(), ViewKey { fingerprint, topic_id, is_table })
+        })
     }
 
     /// Returns the current ids of the topics whose earlier records a SQL app depends on.
@@ -462,6 +472,7 @@ impl<'a> Edit<'a> {
         self.warnings.extend(warnings);
         next.table_ids = self.check_table_ids(scope);
         next.view_topic_ids = self.view_topic_ids();
+        next.view_keys.extend(self.view_keys());
         next
     }
 

@@ -133,6 +133,9 @@ pub(crate) struct Manifest {
     /// The partition counts of the topics of updating SQL views, by topic id.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub view_partitions: BTreeMap<String, i32>,
+    /// The last key of each SQL view that a version has written, by topic.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    view_keys: BTreeMap<String, ViewKey>,
     /// The highest `processing.stateVersion` so far.
     #[serde(default)]
     state_version: i64,
@@ -140,6 +143,16 @@ pub(crate) struct Manifest {
     pub rebuild_id: Option<u64>,
     /// That rebuild, until it is complete.
     pub rebuild: Option<Rebuild>,
+}
+
+/// The key of the records in a view's topic.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+struct ViewKey {
+    fingerprint: u64,
+    /// `None` if the topic did not exist yet.
+    topic_id: Option<String>,
+    is_table: bool,
 }
 
 impl Manifest {

@@ -158,11 +158,13 @@ impl Topology {
                 let stored = provenance.stores.entry(store.name.clone()).or_default();
                 lineage.add_to(stored, fingerprint, true);
             }
-            if let StepKind::Sink { topic, fingerprint, is_table, key_fingerprint, .. } = &step.kind
+            if let StepKind::Sink { topic, fingerprint, is_table, has_key, key_fingerprint } = &step.kind
             {
                 let output = provenance.outputs.entry(topic.name.clone()).or_default();
                 lineage.add_to(output, *fingerprint, *is_table);
-                output.key = is_table.then_some(*key_fingerprint);
+                if *has_key {
+                    provenance.view_keys.insert(topic.name.clone(), *key_fingerprint);
+                }
             }
         }
         if graph.steps.is_empty() {

@@ -17,9 +17,6 @@ pub(crate) struct Provenance {
     /// The names of the upstream repartition topics, without their prefix and suffix.
     pub repartitions: BTreeSet<String>,
     pub is_table: bool,
-    /// The fingerprint of the key of an updating view's topic.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub key: Option<u64>,
     /// Whether results can be written after their input record is committed, or for another record.
     pub is_deferred: bool,
     /// The inputs whose superseded records affect the result, so that compaction changes it. Of the
@@ -38,6 +35,8 @@ pub(crate) struct AppProvenance {
     pub stores: BTreeMap<String, Provenance>,
     /// By topic.
     pub outputs: BTreeMap<String, Provenance>,
+    /// The fingerprints of the keys of the views that have one, by topic.
+    pub view_keys: BTreeMap<String, u64>,
     /// The topics that are read as streams, or as tables whose history affects another table.
     pub streams: BTreeSet<String>,
     /// `processing.backfill`.

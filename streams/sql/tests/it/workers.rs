@@ -181,13 +181,20 @@ async fn restores_state_from_changelogs_and_rebuilds_it_after_an_edit() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn edit_of_a_views_key_is_rejected_until_its_state_version_is_raised() {
-    let cluster = Cluster::start(&["orders", "totals"]).await;
+    let cluster = Cluster::start(&["orders", "totals", "others"]).await;
     cluster.produce("orders", orders(4)).await;
     let running = cluster.run(&[ORDERS, TOTALS]).await;
     cluster.expect("totals", ("customer", "total"), json!({"a": 4, "b": 4})).await;
     running.worker.shutdown().await;
 
     let renamed = TOTALS.replace("SELECT customer,", "SELECT customer AS buyer,");
+    let error = cluster.error(&[ORDERS, &renamed]).await;
+    assert!(error.contains("changes the key of the view in `totals`"), "{error}");
+
+    // Removing the view first leaves the same records in its topic.
+    let running = cluster.run(&[ORDERS, &TOTALS.replace("totals", "others")]).await;
+    running.catch_up().await;
+    running.worker.shutdown().await;
     let error = cluster.error(&[ORDERS, &renamed]).await;
     assert!(error.contains("changes the key of the view in `totals`"), "{error}");
 
