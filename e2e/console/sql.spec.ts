@@ -207,7 +207,7 @@ test("Cancel and leaving the page end a long query", async ({ page, pipeline, se
     await run(page, ENDLESS);
     await expect(page.locator("#running")).toContainText(/Read [1-9][\d,]* records/);
     await cancel();
-    await run(page, "SELECT 42");
+    await run(page, "SELECT abs(42)");
     await expect(cells(page)).toHaveText(["42"]);
   }
   await run(page, ENDLESS);

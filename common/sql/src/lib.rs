@@ -29,4 +29,4 @@ mod syntax;
 pub use plan::Plan;
 pub use program::{Description, Parameter, Program, Query};
 pub use relation::{Catalog, Relation};
-pub use syntax::limits::{STACK_BYTES, assume_large_stack};
+pub use syntax::limits::{STACK_BYTES, assume_large_stack, is_shallow};

@@ -8,6 +8,7 @@ use std::time::{Duration, Instant};
 use client::EncodedPartition;
 use parking_lot::Mutex;
 use sql::Relation;
+use sql::relation::Origin;
 use sql::execute::{Scan, Sources};
 use sql_codec::Record;
 use sql_types::{Datum, Result};
@@ -19,6 +20,7 @@ use crate::pushdown::{Bounds, KeyFilter};
 use crate::reader::Access;
 use crate::rows::{RowDecoder, for_each_record};
 use crate::snapshot::{Extent, Snapshot};
+use crate::table::Stored;
 use crate::table_scan::TableScan;
 use crate::tail::Tail;
 use crate::{KeyIndexes, Progress};
@@ -27,6 +29,8 @@ use crate::{KeyIndexes, Progress};
 const ESTIMATE_TIMEOUT: Duration = Duration::from_secs(1);
 /// A table may take this much longer to catch up with its topic than to read its snapshot.
 const CATCH_UP_GRACE: Duration = Duration::from_secs(60);
+/// The size of the records that a lookup decodes if it must not wait.
+const MAX_INLINE_BYTES: usize = 16 << 10;
 
 /// The settings of one query.
 #[derive(Clone, Debug, Default)]
@@ -324,12 +328,21 @@ impl Scans {
     /// Returns the rows with these keys, or `None` if only a scan can give the exact result.
     fn look_up(&self, scan: &Scan<'_>, keys: &[Vec<u8>]) -> Result<Option<Vec<Vec<Datum>>>> {
         let source = scan.relation.topic_source()?;
+        // A query that must not wait must not take long either.
+        let is_inline = !self.options.interrupt.may_wait();
+        if is_inline && source.origins.iter().any(|it| matches!(it, Origin::Generated(_))) {
+            return Ok(None);
+        }
         let key = source.primary_key.as_deref().unwrap_or_default();
         let columns = [scan.columns, key].concat();
         let mut decoder = RowDecoder::new(&self.access, &self.options.interrupt, scan, &columns)?;
         let found = self.indexes.look_up(&self.access, &self.options.interrupt, scan, keys)?;
         let Some(found) = found else { return Ok(None) };
         if found.skipped.is_some() && !self.options.skips_undecodable {
+            return Ok(None);
+        }
+        let stored_bytes = found.records.iter().map(Stored::heap_size);
+        if is_inline && stored_bytes.sum::<usize>() > MAX_INLINE_BYTES {
             return Ok(None);
         }
         let mut memory = scan.budget.reservation();

@@ -5,6 +5,7 @@
 //! the query runs again on a thread of the engine. It has returned nothing yet, and changes nothing.
 
 use sql::Parameter;
+use sql_types::Datum;
 use sqlparser::keywords::Keyword;
 use sqlparser::tokenizer::Token;
 
@@ -21,25 +22,46 @@ const MAX_INPUT_BYTES: usize = 1 << 10;
 /// uses no operator whose cost its operands decide.
 pub(crate) fn is_cheap(text: &str, lexemes: &[Lexeme]) -> bool {
     let is_select = lexemes.first().is_some_and(|first| keyword(first) == Some(Keyword::SELECT));
-    is_select && text.len() <= MAX_INPUT_BYTES && lexemes.array_windows().all(is_cheap_after)
+    is_select
+        && text.len() <= MAX_INPUT_BYTES
+        && lexemes.array_windows().all(is_cheap_after)
+        && sql::is_shallow(lexemes.iter().map(|lexeme| &lexeme.token))
+        && !lists_relations(lexemes)
 }
 
 pub(crate) fn are_small(parameters: &[Parameter]) -> bool {
     let bytes = parameters.iter().map(|parameter| match parameter {
-        Parameter::Value(value, _) => value.heap_size(),
-        Parameter::Text(text) => text.len(),
-        Parameter::Null => 0,
+        Parameter::Value(Datum::Text(text), _) => is_plain(text).then_some(text.len()),
+        Parameter::Value(Datum::Char(_) | Datum::Array(_) | Datum::Jsonb(_), _) => None,
+        Parameter::Value(value, _) => Some(value.heap_size()),
+        Parameter::Text(text) => is_plain(text).then_some(text.len()),
+        Parameter::Null => Some(0),
     });
-    bytes.sum::<usize>() <= MAX_INPUT_BYTES
+    bytes.sum::<Option<usize>>().is_some_and(|bytes| bytes <= MAX_INPUT_BYTES)
+}
+
+/// Returns whether no type reads a literal as a value that is much larger than its text. `1e99999`
+/// has 100,000 digits, and an array, a record or a JSON document can contain it.
+fn is_plain(literal: &str) -> bool {
+    let mut letters = literal.chars().filter(char::is_ascii_alphabetic).peekable();
+    let has_exponent = letters.peek().is_some() && letters.all(|it| matches!(it, 'e' | 'E'));
+    !has_exponent && !literal.contains(['{', '[', '('])
+}
+
+/// Returns whether commas in the `FROM` clause join relations.
+fn lists_relations(lexemes: &[Lexeme]) -> bool {
+    let rest = lexemes.iter().skip_while(|lexeme| keyword(lexeme) != Some(Keyword::FROM));
+    let mut clause = rest.take_while(|lexeme| keyword(lexeme) != Some(Keyword::WHERE));
+    clause.any(|lexeme| lexeme.token == Token::Comma)
 }
 
 fn is_cheap_after([previous, lexeme]: &[Lexeme; 2]) -> bool {
-    use Keyword::{AND, ILIKE, IN, JOIN, LIKE, OR, SELECT, SIMILAR, WHERE};
+    use Keyword::{AND, ILIKE, IN, JOIN, LIKE, OR, SELECT, SIMILAR, TABLE, WHERE};
 
     match &lexeme.token {
-        Token::Word(word) => !matches!(word.keyword, SELECT | JOIN | LIKE | ILIKE | SIMILAR),
-        Token::Number(..) | Token::SingleQuotedString(_) | Token::Placeholder(_) => true,
-        Token::Eq | Token::Minus | Token::DoubleColon => true,
+        Token::Word(word) => !matches!(word.keyword, SELECT | TABLE | JOIN | LIKE | ILIKE | SIMILAR),
+        Token::Number(literal, _) | Token::SingleQuotedString(literal) => is_plain(literal),
+        Token::Placeholder(_) | Token::Eq | Token::Minus | Token::DoubleColon => true,
         Token::Comma | Token::Period | Token::RParen => true,
         Token::LParen => matches!(keyword(previous), Some(WHERE | AND | OR | IN)),
         Token::Mul => keyword(previous) == Some(SELECT) || previous.token == Token::Period,
@@ -61,6 +83,7 @@ mod tests {
     fn lookups_of_common_clients_are_cheap() {
         for text in [
             "SELECT 1",
+            "SELECT a, b FROM t WHERE id = '550e8400-e29b-41d4-a716-446655440000'",
             "select * from accounts where aid = -42",
             "SELECT \"a\".* FROM public.a WHERE (a.id = $1::INTEGER) AND b IN ('x', 'y') LIMIT $2",
         ] {
@@ -73,7 +96,13 @@ mod tests {
         for text in [
             "SELECT repeat('x', 60000000)",
             "SELECT \"repeat\"('x', 60000000)",
-            "SELECT 1e60000 * 1e60000",
+            "SELECT 2 * 3",
+            "SELECT 1e131071",
+            "SELECT ' -1E+131071'::numeric",
+            "SELECT '[1e131071]'::jsonb",
+            "SELECT * FROM a, b WHERE a.id = 1",
+            "SELECT 1 UNION TABLE a",
+            "SELECT 1 WHERE (a = 1) AND (b = 2) AND (c = 3)",
             "SELECT 1.1 ^ 100000",
             "SELECT 'a' SIMILAR TO 'a{255}'",
             "SELECT 1 WHERE 1 IN (SELECT 1)",

@@ -50,12 +50,12 @@ pub fn assume_large_stack() {
 }
 
 /// Returns whether a statement can nest so little that an ordinary stack suffices to parse it.
-pub(super) fn is_shallow(tokens: &[TokenWithSpan]) -> bool {
+pub fn is_shallow<'a>(tokens: impl Iterator<Item = &'a Token>) -> bool {
     const MAX_BRACKETS: usize = 2;
     const MAX_OPERATORS: usize = 32;
     let mut brackets = 0;
     let mut operators = 0;
-    for TokenWithSpan { token, .. } in tokens {
+    for token in tokens {
         match token {
             Token::LParen | Token::LBracket => brackets += 1,
             Token::Word(word) if word.keyword == Keyword::NoKeyword => {}

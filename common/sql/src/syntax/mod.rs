@@ -65,7 +65,7 @@ pub(crate) const BETWEEN_SYMMETRIC: &str = "BETWEEN SYMMETRIC";
 /// Parses statements that are separated by semicolons.
 pub(crate) fn parse(text: &str) -> Result<Vec<Statement>> {
     let statements = tokens::statements(text)?;
-    let is_shallow = statements.iter().all(|tokens| limits::is_shallow(tokens));
+    let is_shallow = statements.iter().all(|it| limits::is_shallow(it.iter().map(|it| &it.token)));
     let parse = || statements.into_iter().map(ddl::statement).collect();
     if is_shallow { parse() } else { limits::with_parser_stack(parse) }
 }
@@ -75,14 +75,16 @@ pub(crate) fn parse_type(text: &str) -> Result<ast::DataType> {
     let Ok([tokens]) = <[_; 1]>::try_from(tokens::statements(text)?) else {
         return Err(syntax_error("invalid type name"));
     };
-    limits::with_parser_stack(|| {
+    let is_shallow = limits::is_shallow(tokens.iter().map(|it| &it.token));
+    let parse = || {
         let dialect = dialect::Dialect::default();
         let mut parser = dialect.parser(tokens);
         let mut reader = reader::Reader::new(&mut parser, &dialect);
         let data_type = reader.data_type()?;
         reader.expect_token(&Token::EOF)?;
         Ok(data_type)
-    })
+    };
+    if is_shallow { parse() } else { limits::with_parser_stack(parse) }
 }
 
 /// Returns the name that an identifier stands for: lower case, unless it is quoted.

@@ -64,8 +64,15 @@ struct Index {
     zone: Zone,
     /// It is closed when the task has ended.
     state: watch::Receiver<State>,
+    activity: Arc<Activity>,
+}
+
+#[derive(Debug, Default)]
+struct Activity {
     /// The task resets it, to find out whether the index is idle.
-    is_used: Arc<AtomicBool>,
+    is_used: AtomicBool,
+    /// Whether the task has locked the state, which a lookup would have to wait for.
+    is_changing: AtomicBool,
 }
 
 #[derive(Debug, Default)]
@@ -106,7 +113,7 @@ impl KeyIndexes {
         scan: &Scan<'_>,
         keys: &[Vec<u8>],
     ) -> Result<Option<Found>> {
-        let Some(mut receiver) = self.open(access, scan) else { return Ok(None) };
+        let Some(mut receiver) = self.open(access, scan, interrupt.may_wait()) else { return Ok(None) };
         let requested_at = Instant::now();
         let is_ready = |state: &State| {
             let is_fresh = |(_, at): &(_, Instant)| *at + MAX_STALENESS >= requested_at;
@@ -129,8 +136,8 @@ impl KeyIndexes {
         })
     }
 
-    /// Finds or starts the user's index of the relation.
-    fn open(&self, access: &Access, scan: &Scan<'_>) -> Option<watch::Receiver<State>> {
+    /// Finds the user's index of the relation. Only a lookup that may wait starts one.
+    fn open(&self, access: &Access, scan: &Scan<'_>, may_wait: bool) -> Option<watch::Receiver<State>> {
         let zone = zone_of(scan);
         let is_masked = access.mask.is_some();
         let is_running = |index: &Index| index.state.has_changed().is_ok();
@@ -144,16 +151,20 @@ impl KeyIndexes {
                 && is_running(index)
         });
         if let Some(index) = existing {
-            index.is_used.store(true, Ordering::Relaxed);
-            return Some(index.state.clone());
+            index.activity.is_used.store(true, Ordering::Relaxed);
+            let is_usable = may_wait || !index.activity.is_changing.load(Ordering::Relaxed);
+            return is_usable.then(|| index.state.clone());
+        }
+        if !may_wait {
+            return None;
         }
         indexes.retain(is_running);
         let own = indexes.iter().filter(|index| index.user == access.user).count();
         if self.memory.limit == 0 || indexes.len() >= MAX_INDEXES || own >= MAX_INDEXES_PER_USER {
             return None;
         }
-        let is_used = Arc::new(AtomicBool::new(true));
-        let state = task::start(access, scan, self.memory.clone(), is_used.clone()).ok()?;
+        let activity = Arc::new(Activity { is_used: AtomicBool::new(true), ..Activity::default() });
+        let state = task::start(access, scan, self.memory.clone(), activity.clone()).ok()?;
         indexes.push(Index {
             user: access.user.clone(),
             token: access.token.clone(),
@@ -161,7 +172,7 @@ impl KeyIndexes {
             relation: scan.relation.clone(),
             zone: zone.clone(),
             state: state.clone(),
-            is_used,
+            activity,
         });
         Some(state)
     }

@@ -16,7 +16,7 @@ use tokio::sync::watch;
 use tokio::time::sleep;
 
 use super::record::IndexedRecord;
-use super::{Memory, State};
+use super::{Activity, Memory, State};
 use crate::Progress;
 use crate::interrupt::Interrupt;
 use crate::progress::Position;
@@ -37,7 +37,7 @@ pub(super) fn start(
     access: &Access,
     scan: &Scan<'_>,
     memory: Arc<Memory>,
-    is_used: Arc<AtomicBool>,
+    activity: Arc<Activity>,
 ) -> Result<watch::Receiver<State>> {
     let source = scan.relation.topic_source()?;
     let key = source.primary_key.as_deref().unwrap_or_default();
@@ -56,8 +56,8 @@ pub(super) fn start(
     access.runtime.spawn(async move {
         let _stop_decoding = stop_decoding;
         let failure = tokio::select! {
-            Err(error) = maintain(&client, &topic, keys, &state, &memory) => Some(error),
-            () = become_idle(&is_used, &state) => None,
+            Err(error) = maintain(&client, &topic, keys, &state, &activity, &memory) => Some(error),
+            () = become_idle(&activity.is_used, &state) => None,
             () = state.closed() => None,
         };
         let would_recur = failure.as_ref().is_some_and(|error| {
@@ -86,6 +86,7 @@ async fn maintain(
     topic: &str,
     mut keys: KeyDecoder,
     state: &watch::Sender<State>,
+    activity: &Activity,
     memory: &Memory,
 ) -> Result<Infallible> {
     let mut origin = Snapshot::open(client, topic).await?;
@@ -111,6 +112,7 @@ async fn maintain(
         }
         let confirmed = tail.caught_up_at().map(|time| (Arc::new(tail.snapshot()), time));
         let mut reserved = Ok(());
+        activity.is_changing.store(true, Ordering::Relaxed);
         state.send_modify(|state| {
             for KeyChange { key, stamp, record } in changes {
                 state.table.apply(&key, stamp, record);
@@ -119,6 +121,7 @@ async fn maintain(
             state.skipped = keys.skipped();
             reserved = reservation.resize(state.table.memory_bytes() + keys.memory_bytes());
         });
+        activity.is_changing.store(false, Ordering::Relaxed);
         reserved?;
     }
 }

@@ -98,3 +98,36 @@ async fn a_lookup_in_a_loaded_index_needs_no_slot() {
     let error = run(session, "SELECT id FROM orders WHERE amount = 20").await.unwrap_err();
     assert_eq!(error.state(), SqlState::ConfigurationLimitExceeded);
 }
+
+#[tokio::test]
+async fn a_costly_lookup_needs_a_slot() {
+    let cluster = Cluster::start(Limits { queries: 1, ..Limits::default() }).await;
+    let large = format!(r#"{{"id": 4, "note": "{}"}}"#, "x".repeat(20_000));
+    cluster.produce("orders", "4", &large).await;
+    let session = &mut cluster.session("ann");
+    let declarations = "CREATE TABLE orders (id int PRIMARY KEY); \
+        CREATE TABLE doubled (id int PRIMARY KEY, twice AS (id * 2)) WITH (topic = 'orders')";
+    run(session, declarations).await.unwrap();
+    let lookups = ["SELECT id FROM orders WHERE id = 4", "SELECT twice FROM doubled WHERE id = 2"];
+    for lookup in lookups {
+        assert_eq!(run(session, lookup).await.unwrap(), ["4"]);
+    }
+
+    let _subscription = start(&mut cluster.session("bob"), "SUBSCRIBE orders").await.unwrap();
+    for lookup in lookups {
+        let error = run(session, lookup).await.unwrap_err();
+        assert_eq!(error.state(), SqlState::ConfigurationLimitExceeded);
+    }
+}
+
+#[tokio::test]
+async fn the_deepest_inline_queries_fit_an_ordinary_stack() {
+    let cluster = Cluster::start(Limits::default()).await;
+    let session = &mut cluster.session("ann");
+    for (start, step) in [("1", " - 0"), ("1", "::int"), ("1 WHERE 1 = 1", " AND true")] {
+        for depth in [15, 30] {
+            let text = format!("SELECT {start}{}", step.repeat(depth));
+            assert_eq!(run(session, &text).await.unwrap(), ["1"]);
+        }
+    }
+}
