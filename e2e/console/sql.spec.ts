@@ -142,7 +142,7 @@ test("points to an error, and skips undecodable records on request", async ({ pa
   await press(page, "Skip such records and run again");
   await expect(cells(page)).toHaveText(["3"]);
   await expect(page.getByLabel("Skip undecodable records")).toBeChecked();
-  await expect(page.getByText("Some records were skipped")).toBeVisible();
+  await expect(page.getByText(/skipped 1 record/i)).toBeVisible();
 });
 
 test("charts a time series for each label", async ({ page, pipeline }) => {

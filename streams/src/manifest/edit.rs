@@ -5,7 +5,7 @@
 //! starts with few requests.
 
 use super::outdated::{self, Outdated, Target};
-use super::{ViewKey, Conflict, Entry, Manifest, Rebuild, StateKind, TopicOffsets};
+use super::{Conflict, Entry, Manifest, Rebuild, StateKind, TopicOffsets, ViewKey};
 use crate::topology::{DEAD_LETTER_SUFFIX, Provenance, Subtopology, Topic, Topology};
 use protocol::{Str, TopicPartition};
 use std::collections::{BTreeMap, BTreeSet};

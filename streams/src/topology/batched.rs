@@ -158,7 +158,8 @@ impl Topology {
                 let stored = provenance.stores.entry(store.name.clone()).or_default();
                 lineage.add_to(stored, fingerprint, true);
             }
-            if let StepKind::Sink { topic, fingerprint, is_table, has_key, key_fingerprint } = &step.kind
+            if let StepKind::Sink { topic, fingerprint, is_table, has_key, key_fingerprint } =
+                &step.kind
             {
                 let output = provenance.outputs.entry(topic.name.clone()).or_default();
                 lineage.add_to(output, *fingerprint, *is_table);

@@ -178,8 +178,8 @@ impl RowDecoder {
     }
 
     /// Warns about the columns that no record has had a field for.
-    pub(crate) fn report_absent_columns(&mut self, progress: &Progress) {
-        for warning in self.decoder.take_warnings() {
+    pub(crate) fn report_absent_columns(&mut self, progress: &Progress, is_whole_topic: bool) {
+        for warning in self.decoder.take_warnings(is_whole_topic) {
             progress.warn(warning);
         }
     }

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 use client::EncodedPartition;
 use parking_lot::Mutex;
 use sql::Relation;
-use sql::relation::Origin;
 use sql::execute::{Scan, Sources};
+use sql::relation::Origin;
 use sql_codec::Record;
 use sql_types::{Datum, Result};
 use tokio::time::timeout;
@@ -84,7 +84,8 @@ impl Sources for Scans {
             let visit = |record: &Record<'_>| decoder.read(record, |row| sink(row.values));
             let records = self.read(&snapshot, extent.clone(), &bounds, visit);
             // A `LIMIT` ends the scan with an error too.
-            decoder.report_absent_columns(&self.options.progress);
+            let is_whole_topic = records.is_ok() && bounds.is_unbounded();
+            decoder.report_absent_columns(&self.options.progress, is_whole_topic);
             return records?
                 .map_or(Ok(()), |count| self.check_repetition(&snapshot, extent, count));
         };

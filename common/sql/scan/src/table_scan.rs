@@ -38,7 +38,7 @@ impl<'a> TableScan<'a> {
 
     /// Ends the initial load. Fails if it has left a record that cannot be decoded.
     pub(crate) fn settle(&mut self, progress: &Progress) -> Result<()> {
-        self.decoder.report_absent_columns(progress);
+        self.decoder.report_absent_columns(progress, true);
         self.decoder.settle()
     }
 

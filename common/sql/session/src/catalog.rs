@@ -61,8 +61,8 @@ impl StatementCatalog {
         self.found().into_iter().filter(|entry| entry.is_compacted).map(|entry| {
             format!(
                 "topic \"{}\" is compacted and has no declaration, so each record is a row, even \
-                 if a later one replaces it; for its current rows, pass the manifest of its app \
-                 with --resources, or use CREATE TABLE",
+                 if a later one replaces it; for its current rows, declare it with CREATE TABLE \
+                 and a PRIMARY KEY, or start Vltava with the --resources of its app",
                 entry.relation.name
             )
         })

@@ -59,7 +59,9 @@ fn is_cheap_after([previous, lexeme]: &[Lexeme; 2]) -> bool {
     use Keyword::{AND, ILIKE, IN, JOIN, LIKE, OR, SELECT, SIMILAR, TABLE, WHERE};
 
     match &lexeme.token {
-        Token::Word(word) => !matches!(word.keyword, SELECT | TABLE | JOIN | LIKE | ILIKE | SIMILAR),
+        Token::Word(word) => {
+            !matches!(word.keyword, SELECT | TABLE | JOIN | LIKE | ILIKE | SIMILAR)
+        }
         Token::Number(literal, _) | Token::SingleQuotedString(literal) => is_plain(literal),
         Token::Placeholder(_) | Token::Eq | Token::Minus | Token::DoubleColon => true,
         Token::Comma | Token::Period | Token::RParen => true,

@@ -101,7 +101,9 @@ impl Topics {
             return Ok(absence);
         }
         let mut entry = self.describe(topic).await?;
-        entry.is_compacted = entry.is_raw && metadata(self.is_compacted(topic)).await?;
+        // It only causes a warning, so a failure must not fail the query.
+        entry.is_compacted =
+            entry.is_raw && metadata(self.is_compacted(topic)).await.unwrap_or(false);
         let lookup = Lookup::Found(Arc::new(entry));
         let mut cache = self.cache.lock();
         if cache.len() >= MAX_CACHED {

@@ -76,13 +76,14 @@ impl AbsentColumns {
         self.unread = Some(Vec::new());
     }
 
-    /// Returns a warning for each column that no row has had a field for.
-    pub(super) fn finish(&mut self) -> Vec<String> {
+    /// Returns a warning for each column that no row has had a field for. A few rows of a larger
+    /// input can all omit an optional field, so they only reveal misspellings.
+    pub(super) fn finish(&mut self, is_whole_input: bool) -> Vec<String> {
         if self.rows == 0 {
             return Vec::new();
         }
         let unread = self.unread.clone().unwrap_or_default();
-        self.report(&unread, true)
+        self.report(&unread, is_whole_input || self.rows >= MAX_ROWS)
     }
 
     pub(super) fn take_removed(&mut self) -> Vec<String> {
@@ -192,7 +193,7 @@ impl AbsentColumns {
 impl Drop for AbsentColumns {
     fn drop(&mut self) {
         if self.unread.is_none() {
-            log(self.finish());
+            log(self.finish(true));
         }
     }
 }

@@ -101,8 +101,8 @@ impl SourceDecoder {
     }
 
     /// Returns a warning for each column that none of the records so far has had a field for.
-    pub fn take_warnings(&mut self) -> Vec<String> {
-        self.rows.absent.finish()
+    pub fn take_warnings(&mut self, is_whole_input: bool) -> Vec<String> {
+        self.rows.absent.finish(is_whole_input)
     }
 
     /// Returns the requests that fetch the schemas of a record before it is decoded.

@@ -113,7 +113,9 @@ impl KeyIndexes {
         scan: &Scan<'_>,
         keys: &[Vec<u8>],
     ) -> Result<Option<Found>> {
-        let Some(mut receiver) = self.open(access, scan, interrupt.may_wait()) else { return Ok(None) };
+        let Some(mut receiver) = self.open(access, scan, interrupt.may_wait()) else {
+            return Ok(None);
+        };
         let requested_at = Instant::now();
         let is_ready = |state: &State| {
             let is_fresh = |(_, at): &(_, Instant)| *at + MAX_STALENESS >= requested_at;
@@ -137,7 +139,12 @@ impl KeyIndexes {
     }
 
     /// Finds the user's index of the relation. Only a lookup that may wait starts one.
-    fn open(&self, access: &Access, scan: &Scan<'_>, may_wait: bool) -> Option<watch::Receiver<State>> {
+    fn open(
+        &self,
+        access: &Access,
+        scan: &Scan<'_>,
+        may_wait: bool,
+    ) -> Option<watch::Receiver<State>> {
         let zone = zone_of(scan);
         let is_masked = access.mask.is_some();
         let is_running = |index: &Index| index.state.has_changed().is_ok();

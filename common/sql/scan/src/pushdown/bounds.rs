@@ -29,6 +29,11 @@ pub(crate) struct Bounds {
 }
 
 impl Bounds {
+    /// Returns whether every record can match.
+    pub(crate) fn is_unbounded(&self) -> bool {
+        matches!(self, Self { partitions: None, offsets: None, timestamps: None, keys: None, .. })
+    }
+
     pub(crate) fn new(scan: &Scan<'_>, source: &Source, max_disorder: Option<Duration>) -> Self {
         let ranges = |origin| restrict::<Ranges>(scan, |column| source.origins[column] == origin);
         let timestamps = ranges(Origin::Timestamp);

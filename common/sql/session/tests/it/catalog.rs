@@ -127,6 +127,8 @@ async fn warns_about_a_misspelt_column_and_a_table_that_is_read_as_its_changes()
     for (text, expected) in [
         ("CREATE SOURCE orders (amont int); TABLE orders LIMIT 1", Some("mean \"amount\"")),
         ("CREATE TABLE orders (id int PRIMARY KEY, x int); TABLE orders", Some("column \"x\"")),
+        ("CREATE SOURCE orders (note text); TABLE orders", Some("column \"note\"")),
+        ("CREATE SOURCE orders (note text); SELECT note FROM orders WHERE _offset = 1", None),
         ("SELECT count(*) FROM totals", Some("is compacted")),
         ("CREATE TABLE totals (id int PRIMARY KEY); TABLE totals", None),
         ("SELECT count(*) FROM orders", None),
