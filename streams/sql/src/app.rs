@@ -1,7 +1,5 @@
 //! A planned app, and the mapping between its dataflow and the runtime's steps.
 
-use sql::Relation;
-use sql::relation::{Definition, Source};
 use sql_codec::{Schemas, SinkEncoder, SourceDecoder};
 use sql_incremental::{Dataflow, ExchangeId, Node, Parallelism, Role, Sink};
 use sql_types::{Error, Result};
