@@ -330,17 +330,17 @@ impl<'a> Edit<'a> {
             let Some(old) = self.stored.view_keys.get(topic) else { return false };
             let is_same_topic =
                 new.topic_id.is_some() && (old.topic_id.is_none() || old.topic_id == new.topic_id);
-            is_same_topic && (old.is_table || new.is_table) && old.fingerprint != new.fingerprint
+            is_same_topic
+                && (old.holds_rows || new.holds_rows)
+                && old.fingerprint != new.fingerprint
         })?;
         Some(topic)
     }
 
     fn view_keys(&self) -> impl Iterator<Item = (String, ViewKey)> {
-        let provenance = &self.topology.provenance;
-        provenance.view_keys.iter().map(|(topic, &fingerprint)| {
+        self.topology.provenance.view_keys.iter().map(|(topic, &fingerprint)| {
             let topic_id = self.observed.ids.get(topic).cloned();
-            let is_table = provenance.outputs.get(topic).is_some_and(|output| output.is_table);
-            (topic.clone(), ViewKey { fingerprint, topic_id, is_table })
+            (topic.clone(), ViewKey { fingerprint, topic_id, holds_rows: self.holds_rows(topic) })
         })
     }
 

@@ -152,7 +152,8 @@ struct ViewKey {
     fingerprint: u64,
     /// `None` if the topic did not exist yet.
     topic_id: Option<String>,
-    is_table: bool,
+    /// Whether a rebuild writes tombstones for the keys that it does not write again.
+    holds_rows: bool,
 }
 
 impl Manifest {
