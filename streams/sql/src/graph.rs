@@ -127,8 +127,8 @@ fn describe_sink(app: &App, id: SinkId, has_registry: bool) -> StepKind {
     ]);
     let key = sink.key.iter().flatten().map(|&index| &sink.columns[index]);
     let is_text = matches!(key_format, Format::Json | Format::Csv | Format::Text);
-    let zone = is_text.then(|| app.dataflow.zone.to_string());
-    let key: Vec<_> = key.map(|column| describe_key_field(column, zone.as_deref())).collect();
+    let zone = is_text.then(|| app.dataflow.zone.name());
+    let key: Vec<_> = key.map(|column| describe_key_field(column, zone)).collect();
     options.retain(|(name, _)| match key_format {
         Format::Json => *name == "schemas.enable",
         Format::Csv => matches!(name.as_str(), "delimiter" | "null"),

@@ -20,7 +20,6 @@ use crate::pushdown::{Bounds, KeyFilter};
 use crate::reader::Access;
 use crate::rows::{RowDecoder, for_each_record};
 use crate::snapshot::{Extent, Snapshot};
-use crate::table::Stored;
 use crate::table_scan::TableScan;
 use crate::tail::Tail;
 use crate::{KeyIndexes, Progress};
@@ -29,8 +28,6 @@ use crate::{KeyIndexes, Progress};
 const ESTIMATE_TIMEOUT: Duration = Duration::from_secs(1);
 /// A table may take this much longer to catch up with its topic than to read its snapshot.
 const CATCH_UP_GRACE: Duration = Duration::from_secs(60);
-/// The size of the records that a lookup decodes if it must not wait.
-const MAX_INLINE_BYTES: usize = 16 << 10;
 
 /// The settings of one query.
 #[derive(Clone, Debug, Default)]
@@ -342,8 +339,7 @@ impl Scans {
         if found.skipped.is_some() && !self.options.skips_undecodable {
             return Ok(None);
         }
-        let stored_bytes = found.records.iter().map(Stored::heap_size);
-        if is_inline && stored_bytes.sum::<usize>() > MAX_INLINE_BYTES {
+        if is_inline && !found.is_cheap() {
             return Ok(None);
         }
         let mut memory = scan.budget.reservation();

@@ -60,7 +60,7 @@ pub fn is_shallow<'a>(tokens: impl Iterator<Item = &'a Token>) -> bool {
             Token::LParen | Token::LBracket => brackets += 1,
             Token::Word(word) if word.keyword == Keyword::NoKeyword => {}
             Token::Number(..) | Token::SingleQuotedString(_) | Token::Placeholder(_) => {}
-            Token::Comma => {}
+            Token::Comma | Token::EOF => {}
             _ => operators += 1,
         }
     }

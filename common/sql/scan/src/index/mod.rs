@@ -11,6 +11,7 @@
 //! - An index is dropped when it is idle, when a request fails, or when retention deletes records.
 //! - If a table exceeds the memory limit, or there are too many indexes, a lookup scans instead.
 
+mod cost;
 mod record;
 mod task;
 
@@ -91,6 +92,13 @@ pub(crate) struct Found {
     pub records: Vec<Arc<IndexedRecord>>,
     pub snapshot: Arc<Snapshot>,
     pub skipped: Option<(u64, Position)>,
+}
+
+impl Found {
+    /// Returns whether decoding the records takes little time.
+    pub(crate) fn is_cheap(&self) -> bool {
+        cost::is_cheap(&self.records)
+    }
 }
 
 impl KeyIndexes {
