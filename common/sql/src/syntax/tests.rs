@@ -162,9 +162,9 @@ fn random_tokens_parse_or_fail_with_a_location() {
 fn shallow_statement_parses_on_half_of_an_ordinary_stack() {
     for nested in ["NOT ", "CASE ", "- ", "CAST ", "INTERVAL "] {
         let text = format!("SELECT * FROM (SELECT * FROM (SELECT {}1) a) b", nested.repeat(22));
-        let tokens = super::tokens::statements(&text).unwrap();
-        assert!(super::limits::is_shallow(tokens[0].iter().map(|it| &it.token)), "{text}");
+        let tokens = tokens::statements(&text).unwrap();
+        assert!(limits::is_shallow(tokens[0].iter().map(|it| &it.token)), "{text}");
         let thread = std::thread::Builder::new().stack_size(1 << 20);
-        thread.spawn(move || drop(super::parse(&text))).unwrap().join().unwrap();
+        thread.spawn(move || drop(parse(&text))).unwrap().join().unwrap();
     }
 }

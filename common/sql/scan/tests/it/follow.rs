@@ -29,7 +29,7 @@ fn check(cluster: &Cluster, name: &str, has_snapshot: bool, write: impl FnOnce()
             Change::CaughtUp => match write.take() {
                 Some(write) => write(),
                 None if changes.len() >= expected.split(' ').count() => {
-                    options.interrupt.token().cancel()
+                    options.interrupt.token().cancel();
                 }
                 None => {}
             },
