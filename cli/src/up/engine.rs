@@ -217,7 +217,7 @@ impl Engine {
             web_console.publish(&self.files, &self.desired, platform, &plan.statuses);
         }
         if let (Some(sql), Some(platform)) = (&mut self.sql, &self.platform) {
-            plan.notes.extend(sql.publish(&self.desired, platform));
+            plan.notes.extend(sql.publish(&self.desired, platform, &actual));
         }
         for note in &plan.notes {
             self.display.note(note);

@@ -248,7 +248,7 @@ pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result
     }
     if let Some(sql) = &mut sql {
         // The topics of an earlier run have their columns as soon as the command is shown.
-        let notes = sql.publish(&desired, &platform);
+        let notes = sql.publish_at_start(&desired, &platform).await;
         display.note(&sql.note());
         for note in &notes {
             display.note(note);

@@ -3,6 +3,7 @@
 use vltava_console::ConsoleConfig;
 
 use super::UpConfig;
+use super::actual::Actual;
 use super::desired::Desired;
 use super::platform::Platform;
 
@@ -22,7 +23,11 @@ impl SqlServer {
         match *self {}
     }
 
-    pub(super) fn publish(&mut self, _: &Desired, _: &Platform) -> Vec<String> {
+    pub(super) async fn publish_at_start(&mut self, _: &Desired, _: &Platform) -> Vec<String> {
+        match *self {}
+    }
+
+    pub(super) fn publish(&mut self, _: &Desired, _: &Platform, _: &Actual) -> Vec<String> {
         match *self {}
     }
 

@@ -14,6 +14,7 @@ use streams_sql::AppRelations;
 use vltava_console::ConsoleConfig;
 
 use super::UpConfig;
+use super::actual::Actual;
 use super::desired::Desired;
 use super::object::ValidationError;
 use super::platform::{Platform, stop_with_timeout};
@@ -102,9 +103,28 @@ impl SqlServer {
         }
     }
 
+    /// Like [`SqlServer::publish`], before the state has been observed.
+    pub(super) async fn publish_at_start(
+        &mut self,
+        desired: &Desired,
+        platform: &Platform,
+    ) -> Vec<String> {
+        let mut actual = Actual::default();
+        for (name, app) in desired.apps.iter().filter(|(_, app)| app.spec.sql.is_some()) {
+            let preview = app.topology.preview_edit(&platform.client, app.application_id()).await;
+            actual.app_rejections.extend(preview.rejection.map(|reason| (name.clone(), reason)));
+        }
+        self.publish(desired, platform, &actual)
+    }
+
     /// Follows the apps and the registry. Returns notes for the user.
-    pub(super) fn publish(&mut self, desired: &Desired, platform: &Platform) -> Vec<String> {
-        let mut notes = self.publish_apps(desired, platform);
+    pub(super) fn publish(
+        &mut self,
+        desired: &Desired,
+        platform: &Platform,
+        actual: &Actual,
+    ) -> Vec<String> {
+        let mut notes = self.publish_apps(desired, platform, actual);
         // Before the registry runs, another server may hold its address.
         let registry = match &platform.running.registry {
             RegistryState::Running { address, .. } => Some(local_address(*address)),
@@ -123,10 +143,18 @@ impl SqlServer {
         notes
     }
 
-    fn publish_apps(&mut self, desired: &Desired, platform: &Platform) -> Vec<String> {
+    fn publish_apps(
+        &mut self,
+        desired: &Desired,
+        platform: &Platform,
+        actual: &Actual,
+    ) -> Vec<String> {
+        // The columns of a rejected version would mislabel the records of the previous one.
+        let accepted =
+            desired.apps.iter().filter(|(name, _)| !actual.app_rejections.contains_key(*name));
         // The running version writes the topic, even if its manifest has been edited since.
         let running = platform.apps.iter().map(|(name, running)| (name, &running.app));
-        let mut current: BTreeMap<_, _> = desired.apps.iter().chain(running).collect();
+        let mut current: BTreeMap<_, _> = accepted.chain(running).collect();
         current.retain(|_, app| app.spec.sql.is_some());
 
         let count = self.apps.len();

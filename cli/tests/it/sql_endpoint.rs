@@ -138,6 +138,28 @@ mod with_engine {
     }
 
     #[tokio::test]
+    async fn edit_that_is_rejected_at_a_restart_does_not_name_the_columns() {
+        let example = example();
+        let data = tempfile::tempdir().unwrap();
+        let paths = ["-f", example.dir(), "--data-dir", data.path().to_str().unwrap()];
+        let up = || Process::up([&FREE_PORTS[1..], &paths].concat());
+        let first = up();
+        let client = connect(&url(&first)).await.unwrap();
+        wait_for_rows(&first, &client, ALL_REVENUE, &REVENUE).await;
+        first.signal(Signal::INT);
+        assert!(first.wait().0.success());
+
+        let app = example.read("app.yaml");
+        let (app, _tests) = app.split_once("  tests:").unwrap();
+        example.write("app.yaml", &app.replace("c.region", "c.name"));
+        let second = up();
+        let client = connect(&url(&second)).await.unwrap();
+        second.wait_for("changes the key of the view");
+        let error = query(&client, "SELECT name FROM revenue").await.unwrap_err();
+        assert!(error.contains("does not exist"), "{error}");
+    }
+
+    #[tokio::test]
     async fn up_obeys_the_limits_of_the_cluster() {
         let example = example();
         let with_limit = |size: &str| {
