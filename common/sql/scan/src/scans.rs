@@ -363,6 +363,7 @@ impl Scans {
             return Ok(None);
         }
         let progress = &self.options.progress;
+        decoder.report_absent_columns(progress, false);
         progress.add_records(rows.len() as u64, found.records.iter().map(|it| it.bytes()).sum());
         if let Some((count, first)) = found.skipped {
             progress.add_skipped(count, first);
