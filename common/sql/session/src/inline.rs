@@ -21,9 +21,7 @@ const MAX_INPUT_BYTES: usize = 1 << 10;
 /// Returns whether planning a query takes little time. It calls no function, has no subquery, and
 /// uses no operator whose cost its operands decide.
 pub(crate) fn is_cheap(text: &str, lexemes: &[Lexeme]) -> bool {
-    let is_select = lexemes.first().is_some_and(|first| keyword(first) == Some(Keyword::SELECT));
-    is_select
-        && text.len() <= MAX_INPUT_BYTES
+    text.len() <= MAX_INPUT_BYTES
         && lexemes.array_windows().all(is_cheap_after)
         && sql::is_shallow(lexemes.iter().map(|lexeme| &lexeme.token))
         && !lists_relations(lexemes)
@@ -56,16 +54,13 @@ fn lists_relations(lexemes: &[Lexeme]) -> bool {
 }
 
 fn is_cheap_after([previous, lexeme]: &[Lexeme; 2]) -> bool {
-    use Keyword::{AND, ILIKE, IN, JOIN, LIKE, OR, SELECT, SIMILAR, TABLE, WHERE};
+    use Keyword::{ILIKE, LIKE, SELECT, SIMILAR};
 
     match &lexeme.token {
-        Token::Word(word) => {
-            !matches!(word.keyword, SELECT | TABLE | JOIN | LIKE | ILIKE | SIMILAR)
-        }
+        Token::Word(word) => !matches!(word.keyword, LIKE | ILIKE | SIMILAR),
         Token::Number(literal, _) | Token::SingleQuotedString(literal) => is_plain(literal),
         Token::Placeholder(_) | Token::Eq | Token::Minus | Token::DoubleColon => true,
-        Token::Comma | Token::Period | Token::RParen => true,
-        Token::LParen => matches!(keyword(previous), Some(WHERE | AND | OR | IN)),
+        Token::Comma | Token::Period | Token::LParen | Token::RParen => true,
         Token::Mul => keyword(previous) == Some(SELECT) || previous.token == Token::Period,
         _ => false,
     }

@@ -49,22 +49,41 @@ pub fn assume_large_stack() {
     HAS_LARGE_STACK.set(true);
 }
 
-/// Returns whether a statement can nest so little that an ordinary stack suffices to parse it.
-pub fn is_shallow<'a>(tokens: impl Iterator<Item = &'a Token>) -> bool {
-    const MAX_BRACKETS: usize = 2;
+/// Returns whether a statement is a `SELECT` that nests so little that an ordinary stack suffices to
+/// parse it.
+pub fn is_shallow<'a>(mut tokens: impl Iterator<Item = &'a Token>) -> bool {
+    use Keyword::{AND, CASE, IN, INTERVAL, JOIN, NOT, OR, SELECT, TABLE, VALUES, WHERE, WITH};
+    const MAX_NESTING: usize = 2;
     const MAX_OPERATORS: usize = 32;
-    let mut brackets = 0;
+
+    let keyword = |token: &Token| match token {
+        Token::Word(word) => Some(word.keyword),
+        _ => None,
+    };
+    let mut previous = tokens.next().and_then(keyword);
+    if previous != Some(SELECT) {
+        return false;
+    }
+    let mut nesting = 0;
     let mut operators = 0;
     for token in tokens {
         match token {
-            Token::LParen | Token::LBracket => brackets += 1,
-            Token::Word(word) if word.keyword == Keyword::NoKeyword => {}
+            Token::Word(word) => match word.keyword {
+                SELECT | TABLE | VALUES | WITH | JOIN => return false,
+                NOT | CASE | INTERVAL => nesting += 1,
+                Keyword::NoKeyword => {}
+                _ => operators += 1,
+            },
+            // Elsewhere, the parser tries to read a subquery at each bracket.
+            Token::LParen if !matches!(previous, Some(WHERE | AND | OR | IN)) => return false,
             Token::Number(..) | Token::SingleQuotedString(_) | Token::Placeholder(_) => {}
-            Token::Comma | Token::EOF => {}
-            _ => operators += 1,
+            Token::Comma | Token::RParen | Token::EOF => {}
+            Token::Eq | Token::Period | Token::DoubleColon | Token::Mul => operators += 1,
+            _ => nesting += 1,
         }
+        previous = keyword(token);
     }
-    brackets <= MAX_BRACKETS && operators <= MAX_OPERATORS
+    nesting <= MAX_NESTING && operators <= MAX_OPERATORS
 }
 
 /// Runs `parse` on a thread with a stack of [`STACK_BYTES`].

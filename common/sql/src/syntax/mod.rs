@@ -75,16 +75,14 @@ pub(crate) fn parse_type(text: &str) -> Result<ast::DataType> {
     let Ok([tokens]) = <[_; 1]>::try_from(tokens::statements(text)?) else {
         return Err(syntax_error("invalid type name"));
     };
-    let is_shallow = limits::is_shallow(tokens.iter().map(|it| &it.token));
-    let parse = || {
+    limits::with_parser_stack(|| {
         let dialect = dialect::Dialect::default();
         let mut parser = dialect.parser(tokens);
         let mut reader = reader::Reader::new(&mut parser, &dialect);
         let data_type = reader.data_type()?;
         reader.expect_token(&Token::EOF)?;
         Ok(data_type)
-    };
-    if is_shallow { parse() } else { limits::with_parser_stack(parse) }
+    })
 }
 
 /// Returns the name that an identifier stands for: lower case, unless it is quoted.

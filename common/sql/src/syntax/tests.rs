@@ -160,11 +160,23 @@ fn random_tokens_parse_or_fail_with_a_location() {
 
 #[test]
 fn shallow_statement_parses_on_half_of_an_ordinary_stack() {
-    for nested in ["NOT ", "CASE ", "- ", "CAST ", "INTERVAL "] {
-        let text = format!("SELECT * FROM (SELECT * FROM (SELECT {}1) a) b", nested.repeat(22));
+    let casts = "CAST ".repeat(28);
+    for condition in ["a IN (1 IN (1))", "(a AND (b))", "NOT NOT a", "CASE CASE a", "- -1", &casts]
+    {
+        let text = format!("SELECT * FROM t WHERE {condition}");
         let tokens = tokens::statements(&text).unwrap();
         assert!(limits::is_shallow(tokens[0].iter().map(|it| &it.token)), "{text}");
         let thread = std::thread::Builder::new().stack_size(1 << 20);
         thread.spawn(move || drop(parse(&text))).unwrap().join().unwrap();
+    }
+}
+
+#[test]
+fn statement_that_can_nest_deeply_is_not_shallow() {
+    for text in
+        ["SELECT 1 WHERE (SELECT 1)", "SELECT * FROM (a)", "SELECT NOT NOT NOT a", "TABLE a"]
+    {
+        let tokens = tokens::statements(text).unwrap();
+        assert!(!limits::is_shallow(tokens[0].iter().map(|it| &it.token)), "{text}");
     }
 }

@@ -124,7 +124,7 @@ async fn a_costly_lookup_needs_a_slot() {
 async fn the_deepest_inline_queries_fit_an_ordinary_stack() {
     let cluster = Cluster::start(Limits::default()).await;
     let session = &mut cluster.session("ann");
-    for (start, step) in [("1", " - 0"), ("1", "::int"), ("1 WHERE 1 = 1", " AND true")] {
+    for (start, step) in [("1", "::int"), ("1 WHERE 1 = 1", " AND true")] {
         for depth in [14, 30] {
             let text = format!("SELECT {start}{}", step.repeat(depth));
             assert_eq!(run(session, &text).await.unwrap(), ["1"]);
