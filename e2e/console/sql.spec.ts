@@ -152,13 +152,13 @@ test("charts a time series for each label", async ({ page, pipeline }) => {
     const cents = 30_000 + 12_000 * region + 16_000 * Math.sin(hour / 3.8 + 2 * region) + ((n * 7919) % 5000);
     return JSON.stringify({ sold_at: new Date(Date.UTC(2026, 2, 2, hour, 20)), region: regions[region], amount: Math.round(cents) / 100 });
   };
-  pipeline.vltava(["topic", "create", "sales"]);
-  pipeline.vltava(["produce", "sales"], lines(144, sale));
+  pipeline.vltava(["topic", "create", "tolls"]);
+  pipeline.vltava(["produce", "tolls"], lines(144, sale));
   await page.goto(`${pipeline.url}/sql`);
-  await run(page, `CREATE SOURCE sales (sold_at timestamptz, region text, amount numeric(10, 2));
+  await run(page, `CREATE SOURCE tolls (sold_at timestamptz, region text, amount numeric(10, 2));
 
 SELECT date_trunc('hour', sold_at) AS hour, region, sum(amount) AS revenue
-FROM sales
+FROM tolls
 GROUP BY hour, region
 ORDER BY hour, region`);
   const chart = page.getByRole("img", { name: "Chart of the result" });
