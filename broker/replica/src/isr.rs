@@ -44,7 +44,8 @@ impl Replica {
     /// Proposes an ISR change if one is needed. Removes followers that have lagged for
     /// `max_lag_ms`, and adds non-lagging ones that have reached both the high watermark and the
     /// epoch start. `eligible` checks that a node has the given broker epoch and is neither fenced
-    /// nor shutting down.
+    /// nor shutting down. The high watermark stops waiting for a joining follower that fails this
+    /// check, so call [`Replica::tick`] afterwards.
     ///
     /// One proposal at a time: the next comes after [`Replica::isr_answered`] or a new assignment.
     pub fn propose(
@@ -56,6 +57,9 @@ impl Replica {
         let needed = self.high_watermark.offset;
         let Role::Leader(leader) = &mut self.role else { return None };
         leader.now_ms = leader.now_ms.max(now_ms);
+        for follower in &mut leader.followers {
+            follower.eligible &= eligible(follower.id, follower.broker_epoch);
+        }
         if leader.has_pending_proposal {
             return None;
         }

@@ -18,7 +18,7 @@ pub(crate) struct FollowerState {
     pub(crate) caught_up_ms: i64,
     last_fetch_ms: i64,
     leader_end_at_fetch: i64,
-    /// Whether it had a current epoch and was neither fenced nor shutting down at its last fetch.
+    /// Whether it has had a current epoch and has been in service since its last fetch.
     pub(crate) eligible: bool,
     /// The last high watermark sent to it.
     pub(crate) sent_high_watermark: i64,

@@ -242,6 +242,18 @@ fn joining_isr_requires_high_watermark_and_eligibility() {
     assert!(f.replica.propose(1, |id, epoch| (id, epoch) == (2, 7)).is_some());
 }
 
+/// The follower's last fetch was checked against metadata from before its shutdown.
+#[test]
+fn high_watermark_does_not_wait_for_a_stopped_follower_outside_the_isr() {
+    let mut f = leader(rules(), &[1, 2]);
+    let _ = f.replica.assign_with_eligible(assignment(1, 5, 1, &[1]), &[], 1);
+    let _ = (f.fetch(2, 0, 1).unwrap(), f.append(5), f.flush());
+    assert_eq!(f.high_watermark(), 0, "it seems about to join");
+    assert_eq!(f.replica.propose(2, |_, _| false), None);
+    assert!(f.replica.tick(2).committed);
+    assert_eq!(f.high_watermark(), 5);
+}
+
 /// Below the minimum ISR, the high watermark stalls at the disconnected follower's offset.
 #[test]
 fn silent_follower_does_not_join_on_stale_progress() {

@@ -25,7 +25,8 @@ const INTERVAL: Duration = Duration::from_millis(250);
 /// Connect timeout. A timeout is inconclusive.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(1);
 /// Delay before confirming a possibly transient "connection refused". It also lets brokers that die
-/// together be fenced together, so that none is elected to replace another.
+/// together be fenced together, so that none is elected to replace another, and limits reconnects
+/// to a proxy that closes every connection.
 const CONFIRM_DELAY: Duration = Duration::from_millis(50);
 
 /// A registration that is watched.
@@ -55,7 +56,9 @@ async fn run_loop(cluster: &Cluster) {
             Ok(()) = leader.changed() => {}
             Some(disconnects) = watches.join_next() => {
                 let disconnects = collect_disconnects(disconnects, &mut watches).await;
-                watched.retain(|registration, _| disconnects.iter().all(|disconnect| disconnect.registration != *registration));
+                for disconnect in &disconnects {
+                    watched.remove(&disconnect.registration);
+                }
                 fence(cluster, confirm_dead(disconnects).await).await;
             }
         }
@@ -106,14 +109,14 @@ async fn wait_for_refused_reconnect(host: &str, port: u16, was_reachable: bool) 
     is_connection_refused(host, port).await
 }
 
-/// Collects the brokers that disconnect while `first` is suspected. Empty if the watch was
+/// Collects `first` and the brokers that disconnect soon after it. Empty if the watch was
 /// cancelled.
 async fn collect_disconnects(
     first: Result<Disconnect, JoinError>,
     watches: &mut JoinSet<Disconnect>,
 ) -> Vec<Disconnect> {
     let mut disconnects: Vec<Disconnect> = first.into_iter().collect();
-    if disconnects.iter().any(|disconnect| disconnect.is_suspect) {
+    if !disconnects.is_empty() {
         sleep(CONFIRM_DELAY).await;
     }
     while let Some(broker) = watches.try_join_next() {

@@ -195,8 +195,8 @@ impl Partition {
         if inner.replica.assignment().replicas.len() < 2 {
             return None;
         }
-        let changed = inner.replica.tick(monotonic_ms);
         let proposal = inner.replica.propose(monotonic_ms, eligible);
+        let changed = inner.replica.tick(monotonic_ms);
         let wakeups = inner.wakeups_for(changed);
         drop(inner);
         wakeups.wake();

@@ -28,7 +28,8 @@ pub(crate) trait IsrChanges: Send + Sync + Debug {
     -> BoxFuture<'_, Vec<IsrOutcome>>;
 }
 
-/// Shrinks and expands ISRs, periodically and when a follower catches up.
+/// Shrinks and expands ISRs: periodically, when a follower catches up, and when a broker goes out
+/// of service.
 #[derive(Debug)]
 pub(super) struct IsrManager {
     pub(super) partitions: Arc<Partitions>,
@@ -43,8 +44,12 @@ impl IsrManager {
         let period = (self.settings.max_lag / 2).clamp(MIN_PERIOD, MAX_PERIOD);
         let mut check_all = true;
         let mut next_check = Instant::now();
+        let mut checked_image = self.image.load();
         loop {
             self.send_resignations().await;
+            if check_all {
+                checked_image = self.image.load();
+            }
             let (needs_retry, has_sent) = self.propose(check_all).await;
             if check_all {
                 // A deadline, so that frequent expansions cannot postpone a shrink.
@@ -66,6 +71,10 @@ impl IsrManager {
                 // Handle changes that arose during the last batch.
                 () = tokio::task::yield_now(), if has_sent && !needs_retry => check_all = false,
                 () = tokio::time::sleep_until(next_check) => check_all = true,
+                // A high watermark may be waiting for that broker to join the ISR.
+                () = self.image.wait_for(|image| has_lost_broker(&checked_image, image)) => {
+                    check_all = true;
+                }
                 () = shutdown.cancelled() => return,
             }
         }
@@ -123,6 +132,11 @@ impl IsrManager {
         }
         (needs_retry, true)
     }
+}
+
+/// Returns whether a broker that was in service in `before` is out of service in `after`.
+fn has_lost_broker(before: &MetadataImage, after: &MetadataImage) -> bool {
+    before.brokers().any(|b| b.is_active() && !is_eligible(after, b.id, b.epoch))
 }
 
 /// Returns whether the node may join the ISR with this broker epoch (KIP-903).

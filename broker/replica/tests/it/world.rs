@@ -258,11 +258,11 @@ impl World {
         let now_ms = self.now_ms;
         let registered = self.registered.clone();
         let Some(running) = &mut self.nodes[node].running else { return };
-        let _ = running.replica.tick(now_ms);
         let eligible = |id: i32, epoch: i64| registered[id as usize] == (epoch, true);
         if let Some(proposal) = running.replica.propose(now_ms, eligible) {
             self.proposals.push((node, proposal));
         }
+        let _ = running.replica.tick(now_ms);
     }
 
     /// Delivers a proposal to the controller. The proposal or its response may be lost.
