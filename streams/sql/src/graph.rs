@@ -5,7 +5,7 @@ use std::sync::Arc;
 use sql::relation::{Envelope, Format, Topic};
 use sql_codec::Requests;
 use sql_incremental::{ExchangeId, Node, Parallelism, Role, SinkId, SourceId};
-use sql_types::{Error, Field, Modifier, Result, Type};
+use sql_types::{Error, Result};
 use streams::Serde;
 use streams::batch::{BatchGraph, Exchange, ExternalTopic, Step, StepId, StepKind, Store, StoreId};
 use xxhash_rust::xxh3::xxh3_64;
@@ -85,26 +85,6 @@ fn describe_exchange(app: &App, id: ExchangeId) -> Exchange {
     }
 }
 
-/// Returns what decides the encoding of a key's field. The length of a text does not. `zone` is
-/// that in which the format writes times.
-fn describe_key_field(field: &Field, zone: Option<&str>) -> serde_json::Value {
-    let digits = match field.modifier {
-        Some(Modifier::Decimal { precision, scale }) => vec![precision.into(), i32::from(scale)],
-        Some(Modifier::Precision(digits)) => vec![digits.into()],
-        Some(Modifier::Length(_)) | None => Vec::new(),
-    };
-    let mut element = &field.ty;
-    while let Type::Array(inner) = element {
-        element = inner;
-    }
-    let details = match element {
-        Type::Record(fields) => fields.iter().map(|it| describe_key_field(it, zone)).collect(),
-        Type::TimestampTz => zone.into(),
-        _ => serde_json::Value::Null,
-    };
-    serde_json::json!([field.name, field.ty.to_string(), digits, details])
-}
-
 fn describe_sink(app: &App, id: SinkId, has_registry: bool) -> StepKind {
     let sink = &app.dataflow.sinks[id.0];
     let topic = &sink.definition.topic;
@@ -125,20 +105,10 @@ fn describe_sink(app: &App, id: SinkId, has_registry: bool) -> StepKind {
         options,
         columns,
     ]);
-    let key = sink.key.iter().flatten().map(|&index| &sink.columns[index]);
-    let is_text = matches!(key_format, Format::Json | Format::Csv | Format::Text);
-    let zone = is_text.then(|| app.dataflow.zone.name());
-    let key: Vec<_> = key.map(|column| describe_key_field(column, zone)).collect();
-    options.retain(|(name, _)| match key_format {
-        Format::Json => *name == "schemas.enable",
-        Format::Csv => matches!(name.as_str(), "delimiter" | "null"),
-        _ => false,
-    });
-    // This hash is persisted too.
-    let key_text = serde_json::json!([key_format.name(), options, key]);
+    let encoder = &app.encoders[id.0];
     StepKind::Sink {
-        key_fingerprint: xxh3_64(key_text.to_string().as_bytes()),
-        topic: describe_topic(topic, app.encoders[id.0].requests()),
+        key_fingerprint: xxh3_64(encoder.describe_key().as_bytes()),
+        topic: describe_topic(topic, encoder.requests()),
         fingerprint: xxh3_64(text.to_string().as_bytes()),
         is_table: !sink.is_append_only,
         has_key: sink.key.is_some(),

@@ -53,6 +53,11 @@ impl Csv {
         Ok(csv)
     }
 
+    /// Returns the options that affect writing.
+    pub(super) fn describe(&self) -> serde_json::Value {
+        serde_json::json!([self.dialect.separator, self.null])
+    }
+
     pub(super) fn split<'a>(&self, line: &'a str) -> Result<Vec<Cow<'a, str>>> {
         self.dialect.split(line).map_err(|error| {
             let error = match error {

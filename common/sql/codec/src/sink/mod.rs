@@ -3,6 +3,7 @@
 //! The value has all columns of the view. The key is a record of the key's columns in the same
 //! format, so the JDBC sink can upsert and delete with `pk.mode=record_key`.
 
+mod key;
 mod part;
 mod relation;
 
@@ -67,6 +68,8 @@ pub struct SinkEncoder {
     key: Option<PartEncoder>,
     /// Whether the key is [`SINGLE_ROW_KEY`] instead of a part of the row.
     has_single_row: bool,
+    /// The columns that the key has without trailing zeros.
+    unscaled_columns: Vec<usize>,
     value: PartEncoder,
     is_append_only: bool,
 }
@@ -103,6 +106,7 @@ impl SinkEncoder {
         };
 
         let columns = sink.value_columns(value_format);
+        let unscaled_columns = key::unscaled_columns(sink, &columns);
         let value = encoder(value_format, &sink.columns, columns, "value", "Value")?;
 
         // By this name, the catalog knows whether records replace each other.
@@ -118,7 +122,14 @@ impl SinkEncoder {
         };
         options.finish()?;
         let is_append_only = sink.is_append_only;
-        Ok(Self { zone: zone.clone(), key, has_single_row, value, is_append_only })
+        Ok(Self {
+            zone: zone.clone(),
+            key,
+            has_single_row,
+            unscaled_columns,
+            value,
+            is_append_only,
+        })
     }
 
     /// Returns the requests that register the schemas before the first row is encoded.
@@ -129,6 +140,11 @@ impl SinkEncoder {
         }
     }
 
+    /// Returns a text that changes if the same key would get other bytes. Its hash is persisted.
+    pub fn describe_key(&self) -> String {
+        self.key.as_ref().map(|key| key.describe(&self.zone)).unwrap_or_default()
+    }
+
     /// Encodes a row of the sink's columns, or with `is_delete` the tombstone for its key.
     ///
     /// # Errors
@@ -136,7 +152,8 @@ impl SinkEncoder {
     /// If the format cannot hold a value.
     pub fn encode(&mut self, row: &[Datum], is_delete: bool) -> Result<Encoded<'_>> {
         let single_row = SINGLE_ROW_KEY;
-        let key_row = if self.has_single_row { &single_row } else { row };
+        let trimmed = key::trim_scales(row, &self.unscaled_columns)?;
+        let key_row = if self.has_single_row { &single_row } else { &*trimmed };
         let key = match &mut self.key {
             Some(key) => key.encode(key_row, &self.zone)?,
             None => None,

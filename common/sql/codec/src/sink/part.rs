@@ -3,9 +3,11 @@
 use std::sync::Arc;
 
 use connect_formats::format::{Definition, Encoder, Fit, FormatError};
+use serde_json::json;
 use sql::relation::Format;
 use sql_types::{Datum, Error, Field, Result, SqlState, Type, Zone, text};
 
+use super::key::describe_field;
 use crate::connect::{Mapping, RecordWriter};
 use crate::csv::Csv;
 use crate::invalid_data;
@@ -18,6 +20,7 @@ const CONNECT_JSON: connect_api::json::Encoder =
     connect_api::json::Encoder { numeric_decimals: false, replace_null: false };
 
 /// The description of a key or a value.
+#[derive(Clone, Debug)]
 pub(super) struct Part {
     /// The indexes of its columns in a row.
     pub(super) columns: Vec<usize>,
@@ -48,7 +51,8 @@ enum Writer {
 
 #[derive(Clone, Debug)]
 pub(super) struct PartEncoder {
-    columns: Vec<usize>,
+    part: Part,
+    format: Format,
     writer: Writer,
     /// The output of the writers that produce text, and of the others.
     text: String,
@@ -80,7 +84,20 @@ impl PartEncoder {
             (_, fields) if is_replaced => Writer::Json(ObjectWriter::new(fields)),
             _ => framed_writer(&part, format, schemas)?,
         };
-        Ok(Self { columns: part.columns, writer, text: String::new(), bytes: Vec::new() })
+        Ok(Self { part, format, writer, text: String::new(), bytes: Vec::new() })
+    }
+
+    /// Returns everything except the values that decides the bytes.
+    pub(super) fn describe(&self, zone: &Zone) -> String {
+        let (settings, zone) = match &self.writer {
+            Writer::Json(_) | Writer::Text | Writer::Bytes => (json!([]), Some(zone)),
+            Writer::Csv(csv) => (csv.describe(), Some(zone)),
+            Writer::Envelope { .. } | Writer::Framed { .. } => {
+                (json!([self.part.record_name]), None)
+            }
+        };
+        let fields: Vec<_> = self.part.fields.iter().map(|it| describe_field(it, zone)).collect();
+        json!([self.format.name(), settings, fields]).to_string()
     }
 
     pub(super) fn request(&self) -> Option<Request> {
@@ -92,8 +109,8 @@ impl PartEncoder {
 
     /// Returns the bytes, or `None` for a null in a format that has only one column.
     pub(super) fn encode(&mut self, row: &[Datum], zone: &Zone) -> Result<Option<&[u8]>> {
-        let Self { columns, writer, text, bytes } = self;
-        let mut values = columns.iter().map(|&index| &row[index]);
+        let Self { part, writer, text, bytes, .. } = self;
+        let mut values = part.columns.iter().map(|&index| &row[index]);
         text.clear();
         bytes.clear();
         match writer {

@@ -1,9 +1,9 @@
 use std::sync::Arc;
 
-use sql_types::{Datum, Field, Type};
+use sql_types::{Datum, Field, Type, Zone};
 
 use super::{ALL_TYPES, ALL_VALUES, NULL_VALUES, Reader, encoder, record, row, sink};
-use crate::{Encoded, Schemas, Sink};
+use crate::{Encoded, Schemas, Sink, SinkEncoder};
 
 fn texts(encoded: Encoded<'_>) -> [Option<&str>; 2] {
     [encoded.key, encoded.value].map(|bytes| bytes.map(|bytes| str::from_utf8(bytes).unwrap()))
@@ -109,4 +109,44 @@ fn schema_declares_the_sql_types_of_logical_types() {
         .collect();
     let expected = ["time", "timestamp", "timestamptz", "timestamptz", "interval", "uuid", "jsonb"];
     assert_eq!(declared, expected);
+}
+
+#[test]
+fn equal_numbers_have_one_key() {
+    let grouped = sink("k numeric, n int", "", &[0]);
+    let mut keyed = encoder(&grouped, &Schemas::None).unwrap();
+    let encoded = keyed.encode(&row(&grouped, "1.500|1"), false).unwrap();
+    assert_eq!(texts(encoded), [Some(r#"{"k":1.5}"#), Some(r#"{"k":1.500,"n":1}"#)]);
+    assert_eq!(read_back(&grouped, "1.500|1", false), "+1.500|1");
+
+    let mut copies = sink("k numeric", "", &[0, 1]);
+    copies.columns.push(Field::new("copy", Type::Int8));
+    assert_eq!(read_back(&copies, "1.500|1", true), "-1.500|1");
+}
+
+#[test]
+fn description_of_a_key_changes_with_its_bytes() {
+    let describe = |sink: &Sink| encoder(sink, &Schemas::None).unwrap().describe_key();
+    let of = |columns, options| describe(&sink(columns, options, &[0]));
+    assert_eq!(of("k varchar(3), a int", ""), of("k varchar(5), b text", ""));
+    assert_eq!(of("k int", ""), of("k int", "WITH ('schemas.enable' = 'false')"));
+    assert_ne!(of("k char(3)", ""), of("k char(5)", ""));
+    assert_ne!(
+        of("k int", "WITH (format = 'csv')"),
+        of("k int", "WITH (format = 'csv', null = 'N')")
+    );
+
+    let with_schema = sink("k int", "WITH ('schemas.enable' = 'true')", &[0]);
+    let mut renamed = with_schema.clone();
+    renamed.definition.name.push('2');
+    assert_ne!(describe(&with_schema), describe(&renamed));
+    let append_only = Sink { is_append_only: true, ..with_schema.clone() };
+    assert_ne!(describe(&with_schema), describe(&append_only));
+
+    let times = sink("k timestamptz, v bytea", "WITH (format = 'bytes')", &[0]);
+    let in_zone = |name| {
+        let zone = Zone::parse(name).unwrap();
+        SinkEncoder::new(&times, &zone, &Schemas::None).unwrap().describe_key()
+    };
+    assert_ne!(in_zone("UTC"), in_zone("Europe/Prague"));
 }
