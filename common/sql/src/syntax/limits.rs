@@ -71,7 +71,7 @@ pub fn is_shallow<'a>(mut tokens: impl Iterator<Item = &'a Token>) -> bool {
             Token::Word(word) => match word.keyword {
                 SELECT | TABLE | VALUES | WITH | JOIN => return false,
                 NOT | CASE | INTERVAL => nesting += 1,
-                Keyword::NoKeyword => {}
+                Keyword::NoKeyword if !word.value.eq_ignore_ascii_case("isnull") => {}
                 _ => operators += 1,
             },
             // Elsewhere, the parser tries to read a subquery at each bracket.

@@ -18,6 +18,10 @@ pub(super) fn is_cheap(records: &[Arc<IndexedRecord>]) -> bool {
 
 /// Returns whether a text may have a number such as `1e99999`, all of whose digits are computed.
 fn has_large_exponent(text: &[u8]) -> bool {
+    // A JSON escape can hide any of its characters.
+    if text.windows(4).any(|window| window == br"\u00") {
+        return true;
+    }
     text.split(|byte| matches!(byte, b'e' | b'E')).skip(1).any(|rest| {
         let rest = rest.strip_prefix(b"+").unwrap_or(rest);
         let digits = rest.iter().take_while(|byte| matches!(byte, b'0'..=b'9' | b'_')).count();
@@ -33,7 +37,7 @@ mod tests {
 
     #[test]
     fn finds_only_numbers_with_large_exponents() {
-        for text in ["[1e131071]", "1.5E+9999", r#"{"n":"1e1_000"}"#] {
+        for text in ["[1e131071]", "1.5E+9999", r#"{"n":"1e1_000"}"#, r#""1\u006599999""#] {
             assert!(has_large_exponent(text.as_bytes()), "{text}");
         }
         for text in ["1e308", "550e8400-29b4-41d4-a716-446655440000", r#"{"balance":12345}"#] {
