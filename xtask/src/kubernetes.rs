@@ -40,7 +40,7 @@ pub(crate) enum Set {
 }
 
 /// Modules containing the load tests and the tests exclusive to the long set.
-const SCENARIOS: [&str; 14] = [
+const SCENARIOS: [&str; 13] = [
     "archive::",
     "event_time::",
     "java::",
@@ -52,7 +52,6 @@ const SCENARIOS: [&str; 14] = [
     "scenarios::",
     "schema_registry::",
     "security::",
-    "sql_endpoint::",
     "streams::",
     "three_brokers::",
 ];

@@ -29,7 +29,6 @@ mod scenarios;
 mod schema_registry;
 mod security;
 mod sql;
-#[cfg(feature = "kubernetes-long")]
 mod sql_endpoint;
 #[cfg(feature = "kubernetes-long")]
 mod streams;
