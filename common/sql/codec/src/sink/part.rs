@@ -87,8 +87,9 @@ impl PartEncoder {
         Ok(Self { part, format, writer, text: String::new(), bytes: Vec::new() })
     }
 
-    /// Returns everything except the values that decides the bytes.
-    pub(super) fn describe(&self, zone: &Zone) -> String {
+    /// Returns everything except the values that decides the bytes. `trimmed` has the row's
+    /// columns that are written without trailing zeros.
+    pub(super) fn describe(&self, zone: &Zone, trimmed: &[usize]) -> String {
         let (settings, zone) = match &self.writer {
             Writer::Json(_) | Writer::Text | Writer::Bytes => (json!([]), Some(zone)),
             Writer::Csv(csv) => (csv.describe(), Some(zone)),
@@ -97,7 +98,8 @@ impl PartEncoder {
             }
         };
         let fields: Vec<_> = self.part.fields.iter().map(|it| describe_field(it, zone)).collect();
-        json!([self.format.name(), settings, fields]).to_string()
+        let is_trimmed: Vec<_> = self.part.columns.iter().map(|it| trimmed.contains(it)).collect();
+        json!([self.format.name(), settings, fields, is_trimmed]).to_string()
     }
 
     pub(super) fn request(&self) -> Option<Request> {

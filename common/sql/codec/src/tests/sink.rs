@@ -136,6 +136,12 @@ fn description_of_a_key_changes_with_its_bytes() {
         of("k int", "WITH (format = 'csv', null = 'N')")
     );
 
+    let trimmed = sink("k numeric, n int", "", &[0]);
+    assert_ne!(describe(&trimmed), describe(&Sink { is_append_only: true, ..trimmed.clone() }));
+    let text_value = "WITH (format = 'text', 'key.format' = 'json')";
+    assert_ne!(describe(&trimmed), of("k numeric, n int", text_value));
+    assert_eq!(describe(&trimmed), describe(&sink("n int, k numeric", "", &[1])));
+
     let with_schema = sink("k int", "WITH ('schemas.enable' = 'true')", &[0]);
     let mut renamed = with_schema.clone();
     renamed.definition.name.push('2');

@@ -18,8 +18,8 @@ pub(super) fn is_cheap(records: &[Arc<IndexedRecord>]) -> bool {
 
 /// Returns whether a text may have a number such as `1e99999`, all of whose digits are computed.
 fn has_large_exponent(text: &[u8]) -> bool {
-    // A JSON escape can hide any of its characters.
-    if text.windows(4).any(|window| window == br"\u00") {
+    // A JSON escape of an ASCII character can hide a part of the number.
+    if text.windows(5).any(|window| matches!(window, [b'\\', b'u', b'0', b'0', b'2'..=b'6'])) {
         return true;
     }
     text.split(|byte| matches!(byte, b'e' | b'E')).skip(1).any(|rest| {
@@ -40,7 +40,9 @@ mod tests {
         for text in ["[1e131071]", "1.5E+9999", r#"{"n":"1e1_000"}"#, r#""1\u006599999""#] {
             assert!(has_large_exponent(text.as_bytes()), "{text}");
         }
-        for text in ["1e308", "550e8400-29b4-41d4-a716-446655440000", r#"{"balance":12345}"#] {
+        for text in
+            ["1e308", r"caf\u00e9", "550e8400-29b4-41d4-a716-446655440000", r#"{"balance":12345}"#]
+        {
             assert!(!has_large_exponent(text.as_bytes()), "{text}");
         }
     }

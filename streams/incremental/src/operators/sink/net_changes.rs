@@ -27,8 +27,8 @@ pub(super) fn plan(planner: &mut Planner, input: &Stream, key: &[usize]) -> Stre
 #[derive(Debug, Default)]
 struct NetChanges {
     columns: Vec<usize>,
-    /// The rows whose net weight is not 0, by the exact values of their key. `1.0` and `1.00` are
-    /// different keys of a record.
+    /// The rows whose net weight is not 0, by the exact values of their key. `1.0` and `1.00` can
+    /// be different keys of a record.
     changes: IndexMap<Key, Vec<Counted>, foldhash::fast::RandomState>,
     bytes: usize,
     /// The rest of the current flush.
