@@ -278,7 +278,7 @@ impl SourceReader {
                 }
             }
         }
-        for column in self.decoder.take_removed_columns() {
+        for column in self.decoder.take_missing_columns() {
             writer.report(Problem::MissingColumn, column);
         }
         Ok(())

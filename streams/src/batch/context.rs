@@ -125,7 +125,7 @@ pub(crate) struct BatchFailure {
 pub enum Problem {
     /// A change of a table has failed, so the row's previous version may remain.
     OutdatedRows,
-    /// The changes of a table no longer have a column that is read.
+    /// Some changes of a table lack a column that is read.
     MissingColumn,
 }
 

@@ -113,8 +113,8 @@ fn problem_of_report(problem: Problem, subject: &str, now_ms: i64) -> DataProble
         ),
         Problem::MissingColumn => (
             Reason::MissingColumn,
-            "this column is null in new rows, because their schema no longer has it: if it was \
-             renamed or dropped, edit the SQL",
+            "this column is null in the rows whose schema lacks it: if it was renamed or dropped, \
+             edit the SQL; if it is a new name or has a default, signal a snapshot of the table",
         ),
     };
     reason.problem(subject, message, now_ms)

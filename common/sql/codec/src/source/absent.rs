@@ -3,7 +3,8 @@
 //! Such a row cannot fail, because a valid record can omit `address2` and have `address1`.
 //!
 //! Also warns about a column that the schema of the records no longer has. In change events, that
-//! is a data problem. Other topics can have several producers with different schemas.
+//! is a data problem, as is a new column for which the database has values in the earlier rows.
+//! Other topics can have several producers with different schemas.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -29,8 +30,8 @@ pub(super) struct AbsentColumns {
     /// The schema of the last record that had one, by partition.
     schemas: BTreeMap<i32, Schema>,
     has_events: bool,
-    /// The columns that have left the schema of change events, until they are reported.
-    removed: Vec<String>,
+    /// The columns that some change events wrongly lack, until they are reported.
+    missing: Vec<String>,
     /// For a query, the undeclared fields of the last sampled row. Nothing is then logged, and the
     /// query asks for the warnings when it has read all rows.
     unread: Option<Vec<String>>,
@@ -66,7 +67,7 @@ impl AbsentColumns {
             watched,
             schemas: BTreeMap::new(),
             has_events,
-            removed: Vec::new(),
+            missing: Vec::new(),
             unread: None,
         }
     }
@@ -86,8 +87,8 @@ impl AbsentColumns {
         self.report(&unread, is_whole_input || self.rows >= MAX_ROWS)
     }
 
-    pub(super) fn take_removed(&mut self) -> Vec<String> {
-        std::mem::take(&mut self.removed)
+    pub(super) fn take_missing(&mut self) -> Vec<String> {
+        std::mem::take(&mut self.missing)
     }
 
     /// Takes note of a row that was read from `payload`. `declared` has all columns with a field.
@@ -122,12 +123,11 @@ impl AbsentColumns {
         };
         let mut warnings = Vec::new();
         for AbsentColumn { name, slot, is_settled } in &self.watched {
-            let is_in = |schema: &Schema| {
-                fields(schema).any(|(_, field)| field.name.eq_ignore_ascii_case(name))
-            };
-            let is_removed = row[*slot].is_none() && is_in(&previous) && !is_in(schema);
-            if is_removed && self.has_events {
-                self.removed.push(format!("{}.{name}", self.relation));
+            let is_removed = row[*slot].is_none()
+                && find_field(&previous, name).is_some()
+                && find_field(schema, name).is_none();
+            if self.has_events && (is_removed || is_added_with_values(name, &previous, schema)) {
+                self.missing.push(format!("{}.{name}", self.relation));
             } else if is_removed && !is_settled.swap(true, Ordering::Relaxed) {
                 warnings.push(format!(
                     "column \"{name}\" of \"{}\" is null, because the schema of the records no \
@@ -198,6 +198,22 @@ impl Drop for AbsentColumns {
     }
 }
 
+fn find_field<'a>(schema: &'a Schema, name: &str) -> Option<&'a Schema> {
+    let mut fields = fields(schema).map(|(_, field)| field);
+    fields.find(|field| field.name.eq_ignore_ascii_case(name)).map(|field| &field.schema)
+}
+
+/// Returns whether a column is new in a table's `schema`, and is probably not null in the existing
+/// rows: it has a default, is required, or has replaced another column.
+fn is_added_with_values(name: &str, previous: &Schema, schema: &Schema) -> bool {
+    let (None, Some(added)) = (find_field(previous, name), find_field(schema, name)) else {
+        return false;
+    };
+    added.default_value().is_some_and(|default| !default.is_null())
+        || !added.is_optional()
+        || fields(previous).any(|(_, field)| find_field(schema, &field.name).is_none())
+}
+
 fn log(warnings: Vec<String>) {
     for warning in warnings {
         tracing::warn!("{warning}");
@@ -206,7 +222,7 @@ fn log(warnings: Vec<String>) {
 
 #[cfg(test)]
 mod tests {
-    use connect_api::{SchemaBuilder, Type as Physical};
+    use connect_api::{SchemaBuilder, Type as Physical, Value};
     use sql_types::Type;
 
     use super::*;
@@ -244,13 +260,33 @@ mod tests {
             assert!(absent.change_schema(0, &old, &[Some(Datum::Null)]).is_empty());
             assert_eq!(absent.change_schema(0, &new, &[None]).len(), expected);
         }
-        assert!(absent.take_removed().is_empty());
+        assert!(absent.take_missing().is_empty());
 
         let mut absent = AbsentColumns::new("orders", declared.iter().zip(0..), true);
         absent.change_schema(0, &old, &[Some(Datum::Null)]);
         absent.change_schema(1, &new, &[None]);
-        assert!(absent.take_removed().is_empty());
+        assert!(absent.take_missing().is_empty());
         absent.change_schema(0, &new, &[None]);
-        assert_eq!(absent.take_removed(), ["orders.amount"]);
+        assert_eq!(absent.take_missing(), ["orders.amount"]);
+    }
+
+    #[test]
+    fn reports_a_new_column_that_has_values_in_earlier_rows() {
+        let optional = || SchemaBuilder::new(Physical::Int32).optional();
+        let old = || SchemaBuilder::structure().field("price", optional().build());
+        let cases = [
+            (old(), optional(), false),
+            (old(), optional().default_value(Value::Int32(1)), true),
+            (old(), SchemaBuilder::new(Physical::Int32), true),
+            (SchemaBuilder::structure(), optional(), true),
+        ];
+        let declared = [Field::new("amount", Type::Int4)];
+        for (others, amount, is_reported) in cases {
+            let new = others.field("amount", amount.build()).build();
+            let mut absent = AbsentColumns::new("orders", declared.iter().zip(0..), true);
+            absent.change_schema(0, &old().build(), &[None]);
+            absent.change_schema(0, &new, &[Some(Datum::Null)]);
+            assert_eq!(!absent.take_missing().is_empty(), is_reported, "{new:?}");
+        }
     }
 }

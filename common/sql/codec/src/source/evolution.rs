@@ -260,6 +260,7 @@ fn removed(column: &Field) -> Error {
     let message = format!("a new schema has no column \"{}\"", column.name);
     Error::new(SqlState::UndefinedColumn, message).with_hint(
         "remove or rename the column in the SQL, and restart the app, which compiles it with the \
-         latest schema; or declare the column next to *",
+         latest schema; or declare the column next to *. Earlier records lack a column's new name, \
+         so also signal a snapshot of a captured table",
     )
 }

@@ -144,9 +144,10 @@ impl SourceDecoder {
         self.rows.is_table.then_some(&self.relation)
     }
 
-    /// Returns the qualified names of the columns that have left the schema since the last call.
-    pub fn take_removed_columns(&mut self) -> Vec<String> {
-        self.rows.absent.take_removed()
+    /// Returns the qualified names of the columns that change events have wrongly lacked since the
+    /// last call.
+    pub fn take_missing_columns(&mut self) -> Vec<String> {
+        self.rows.absent.take_missing()
     }
 
     /// Returns the reason to stop, if a new schema does not suit the inferred columns.
