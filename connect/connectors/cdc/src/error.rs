@@ -8,13 +8,18 @@ pub(crate) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 /// Timeout for a snapshot's next row, a lock, or the transactions that block a new slot.
 pub(crate) const LONG_OPERATION_TIMEOUT: Duration = Duration::from_secs(3600);
 
+/// The remedy if the log cannot be read from the stored offset.
+pub(crate) const START_AFRESH: &str = "stop the connector and reset its offsets to take a new \
+    snapshot; a snapshot has no deletes, so also use new topics, app state and sink tables, or \
+    deleted rows remain";
+
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum CdcError {
     /// A retriable error, such as a lost connection or missing privilege. The reader reconnects.
     #[error("{0}")]
     Retriable(String),
     /// The server no longer has the changes that come next.
-    #[error("{0}, so changes may be missing; reset the connector's offsets to take a new snapshot")]
+    #[error("{0}, so changes may be missing; {START_AFRESH}")]
     LogGap(String),
     #[error("{0}")]
     Fatal(String),

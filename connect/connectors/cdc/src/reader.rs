@@ -3,6 +3,7 @@
 use std::time::{Duration, Instant};
 
 use backoff::Backoff;
+use connect_api::data_problem;
 
 use crate::backend::Backend;
 use crate::error::CdcError;
@@ -91,6 +92,11 @@ async fn read(backend: &impl Backend, mut output: Output) -> Result<(), CdcError
             }
             Err(CdcError::LogGap(cause)) if settings.snapshot == SnapshotMode::WhenNeeded => {
                 output.clear_position();
+                let problem = format!(
+                    "{cause}, and the new snapshot has no deletes; rows that were deleted in the \
+                     meantime remain in the topics and their copies"
+                );
+                data_problem::report(coverage::NOT_CAPTURED, &settings.prefix, problem);
                 format!("{cause}, so a new snapshot is taken")
             }
             Err(error) => return Err(error),

@@ -11,7 +11,7 @@ use self::part::Parts;
 use super::charset::Charset;
 use super::field::{Description, Field, Kind};
 use crate::cursor::Cursor;
-use crate::error::CdcError;
+use crate::error::{CdcError, START_AFRESH};
 use crate::selection::TableName;
 
 /// Server properties needed to interpret the event.
@@ -43,7 +43,7 @@ pub(super) fn describe(
     let (mut fields, parts) = fields_and_parts(input, dialect).ok_or_else(unsupported)?;
     if !parts.0.contains_key(&part::NAMES) {
         return Err(CdcError::Fatal(format!(
-            "the log has a change of {name} that was written without binlog_row_metadata=FULL; reset the connector's offsets to take a new snapshot"
+            "the log has a change of {name} that was written without binlog_row_metadata=FULL; {START_AFRESH}"
         )));
     }
     let key = apply_optional_metadata(&mut fields, &parts).ok_or_else(unsupported)?;

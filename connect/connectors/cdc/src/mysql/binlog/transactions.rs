@@ -13,7 +13,7 @@ use super::file;
 use super::tables::Tables;
 use crate::cursor::Cursor;
 use crate::envelope::{Operation, Origin};
-use crate::error::CdcError;
+use crate::error::{CdcError, START_AFRESH};
 use crate::mysql::events::{self, Event};
 use crate::mysql::field::CapturedTable;
 use crate::mysql::statement::Statement;
@@ -194,7 +194,7 @@ impl<'a> Transactions<'a> {
 
     fn unsupported_error(&self, what: &str) -> CdcError {
         CdcError::Fatal(format!(
-            "the log has {what} before {}:{}, which is not supported; reset the connector's offsets to take a new snapshot",
+            "the log has {what} before {}:{}, which is not supported; {START_AFRESH}",
             self.file, self.end
         ))
     }

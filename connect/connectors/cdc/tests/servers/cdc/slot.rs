@@ -57,10 +57,9 @@ fn advanced_or_missing_slot_fails_task() {
     Task::start(&db, "", Some(&start)).fails_with("ahead of the connector's offset");
     slot(&db, "pg_drop_replication_slot(slot_name)");
     Task::start(&db, "", Some(&start)).fails_with("is gone");
-    assert_eq!(
-        Task::start(&db, "snapshot.mode=when_needed", Some(&start)).summaries(1),
-        ["0 r 0,tea"]
-    );
+    let mut task = Task::start(&db, "snapshot.mode=when_needed", Some(&start));
+    assert_eq!(task.summaries(1), ["0 r 0,tea"]);
+    assert_eq!(task.problem_subjects().len(), 1, "deletes may have been lost");
 }
 
 #[test]
