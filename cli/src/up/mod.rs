@@ -199,6 +199,9 @@ pub(crate) async fn run(config: UpConfig, terminal: &Terminal) -> anyhow::Result
             terminal.line(&format!("deleted {}", path.display()));
         }
         terminal.line(&format!("cleared {}", data_dir.display()));
+        for warning in reset::warnings(&desired) {
+            terminal.line(&warning);
+        }
     }
     let has_data = bootstrap::has_data(&data_dir);
     let platform = match start::first_start(env, &desired, &inventory.settings, has_data).await {

@@ -147,6 +147,19 @@ pub(super) fn reset(data_dir: &Path, desired: &Desired) -> Result<Vec<PathBuf>, 
     Ok(outputs)
 }
 
+/// Returns a warning for each sink whose target [`reset`] cannot clear.
+pub(super) fn warnings(desired: &Desired) -> impl Iterator<Item = String> {
+    let sinks = desired.connectors.iter().filter(|(_, sink)| {
+        !connector::is_source(sink) && file::path_for(sink, FileRole::Sink).is_none()
+    });
+    sinks.map(|(name, _)| {
+        format!(
+            "warning: --reset does not clear the target of Connector/{name}; unless you have \
+             emptied it, it keeps outdated rows and can receive duplicates"
+        )
+    })
+}
+
 /// Returns whether the files or the last run configure an archive.
 fn has_archive(desired: &Desired, last: &LastSettings) -> bool {
     last.get(Component::Broker).is_some_and(|last| last.config.contains_key(URL))

@@ -256,3 +256,26 @@ fn reset_is_not_suggested_if_a_source_cannot_be_read_again() {
     let (_, stderr) = run(&example, &[]);
     assert!(stderr.contains("no new input") && !stderr.contains("--reset"), "{stderr}");
 }
+
+#[cfg(feature = "jdbc")]
+#[test]
+fn reset_warns_about_the_targets_that_it_cannot_clear() {
+    let example = Example::copy("wordcount");
+    example.write(
+        "table.yaml",
+        "apiVersion: vltava.dev/v1alpha1
+kind: Connector
+metadata: {name: write-table}
+spec:
+  connectRef: {name: demo}
+  class: io.confluent.connect.jdbc.JdbcSinkConnector
+  state: stopped
+  config: {topics: word-counts, connection.url: 'jdbc:postgresql://127.0.0.1:1/reports'}
+",
+    );
+    let up = Process::up(["-f", example.dir(), "--data-dir", &example.data_dir(), "--reset"]);
+    up.bootstrap();
+    let stderr = up.stderr();
+    assert!(stderr.contains("does not clear the target of Connector/write-table"), "{stderr}");
+    assert!(!stderr.contains("the target of Connector/write-counts"), "{stderr}");
+}
