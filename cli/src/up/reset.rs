@@ -154,8 +154,9 @@ pub(super) fn warnings(desired: &Desired) -> impl Iterator<Item = String> {
     });
     sinks.map(|(name, _)| {
         format!(
-            "warning: --reset does not clear the target of Connector/{name}; unless you have \
-             emptied it, it keeps outdated rows and can receive duplicates"
+            "warning: --reset does not clear the target of Connector/{name}, so it can keep \
+             outdated rows and receive duplicates; to avoid that, stop vltava up, remove this \
+             pipeline's data from the target, and reset again"
         )
     })
 }

@@ -9,9 +9,9 @@ pub(crate) const RESPONSE_TIMEOUT: Duration = Duration::from_secs(60);
 pub(crate) const LONG_OPERATION_TIMEOUT: Duration = Duration::from_secs(3600);
 
 /// The remedy if the log cannot be read from the stored offset.
-pub(crate) const START_AFRESH: &str = "stop the connector and reset its offsets to take a new \
-    snapshot; a snapshot has no deletes, so also use new topics, app state and sink tables, or \
-    deleted rows remain";
+pub(crate) const START_AFRESH: &str = "stop the connector and reset its offsets, with \
+    snapshot.mode=initial, to take a new snapshot; a snapshot has no deletes, so also use new \
+    topics, app state and sink tables, or deleted rows remain";
 
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 pub(crate) enum CdcError {

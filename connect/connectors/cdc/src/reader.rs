@@ -94,9 +94,10 @@ async fn read(backend: &impl Backend, mut output: Output) -> Result<(), CdcError
                 output.clear_position();
                 let problem = format!(
                     "{cause}, and the new snapshot has no deletes; rows that were deleted in the \
-                     meantime remain in the topics and their copies"
+                     meantime remain until you take a snapshot into new topics and sink tables"
                 );
-                data_problem::report(coverage::NOT_CAPTURED, &settings.prefix, problem);
+                let subject = format!("the log of {}", settings.prefix);
+                data_problem::report(coverage::NOT_CAPTURED, &subject, problem);
                 format!("{cause}, so a new snapshot is taken")
             }
             Err(error) => return Err(error),

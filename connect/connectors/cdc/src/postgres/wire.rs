@@ -8,7 +8,7 @@ use postgres_protocol::message::frontend;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 
 use crate::cursor::Cursor;
-use crate::error::{CdcError, RESPONSE_TIMEOUT, with_timeout};
+use crate::error::{CdcError, RESPONSE_TIMEOUT, START_AFRESH, with_timeout};
 
 /// The tag and the length.
 const HEADER: usize = 5;
@@ -171,7 +171,7 @@ fn to_error(tag: u8, body: &Cursor) -> Option<CdcError> {
     match (&*code, &*routine) {
         ("42704", "get_publication_oid" | "GetPublicationByName")
         | ("55000", "LoadPublications") => Some(CdcError::Fatal(format!(
-            "the publication does not exist at the slot's log position ({message}); drop the slot, and reset the connector's offsets"
+            "the publication does not exist at the slot's log position ({message}); drop the slot, {START_AFRESH}"
         ))),
         _ => (tag == b'E').then(|| CdcError::server(&code, message)),
     }
