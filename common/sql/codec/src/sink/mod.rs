@@ -143,7 +143,7 @@ impl SinkEncoder {
     /// Returns a text that changes if the same key would get other bytes. Its hash is persisted.
     pub fn describe_key(&self) -> String {
         let describe = |key: &PartEncoder| key.describe(&self.zone, &self.unscaled_columns);
-        self.key.as_ref().map(describe).unwrap_or_default()
+        self.key.as_ref().map_or_default(describe)
     }
 
     /// Encodes a row of the sink's columns, or with `is_delete` the tombstone for its key.
