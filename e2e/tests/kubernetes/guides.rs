@@ -36,6 +36,7 @@ const REPLACEMENTS: &[(&str, &str)] = &[
     ("connector/out", "connector/write-counts"),
     ("data-demo-2", "data-demo-0"),
     ("demo-1-0", "demo-0-0"),
+    ("secret analyst", "secret billing"),
     ("vctr NAME", "vctr write-counts"),
 ];
 
