@@ -21,6 +21,10 @@ pub const SCALE: &str = "scale";
 /// that creates tables can follow it without changing how it treats other producers' records.
 pub const SQL_TYPE: &str = "vltava.sql.type";
 
+/// The start of the name of every schema that a SQL view registers. The name of an updating view's
+/// key ends with `.Key`.
+pub const VIEW_NAMESPACE: &str = "vltava.sql.";
+
 /// Maximum unscaled size in bytes for formatting, whose cost is quadratic.
 pub const MAX_DECIMAL_BYTES: usize = 1024;
 

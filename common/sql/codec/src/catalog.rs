@@ -9,6 +9,7 @@ use std::mem;
 use std::sync::Arc;
 
 use connect_api::Schema;
+use connect_api::logical::VIEW_NAMESPACE;
 use connect_formats::registry::RegistryError;
 use parking_lot::Mutex;
 use sql::relation::{Definition, Envelope, Format, Inferred, Origin, Source, Topic};
@@ -18,7 +19,6 @@ use sql_types::{Error, Field, Result, SqlState, Type};
 
 use super::connect::{column_of, difference, fields};
 use super::registry::{Registry, WriterSchema};
-use super::sink::NAMESPACE;
 
 /// The number of topics that one text can look up.
 const MAX_TOPICS: usize = 256;
@@ -102,7 +102,7 @@ pub(super) async fn fetch_for_query(
     let Some((key, value)) = latest_of_topic(registry, topic).await? else { return Ok(None) };
     let mut relation = describe(topic, key.as_ref(), &value);
     if let Definition::Source(source) = &mut relation.definition {
-        source.is_view = value.schema.name().is_some_and(|name| name.starts_with(NAMESPACE));
+        source.is_view = value.schema.name().is_some_and(|name| name.starts_with(VIEW_NAMESPACE));
     }
     Ok(Some(relation))
 }

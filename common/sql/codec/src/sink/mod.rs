@@ -7,6 +7,7 @@ mod key;
 mod part;
 mod relation;
 
+use connect_api::logical::VIEW_NAMESPACE;
 use sql::relation::{Envelope, Format};
 use sql_types::{Datum, Error, Field, Result, Type, Zone};
 
@@ -15,8 +16,6 @@ use super::options::Options;
 use super::registry::Requests;
 use super::{Schemas, invalid_data};
 
-/// The start of the name of every schema that a sink registers.
-pub(crate) const NAMESPACE: &str = "vltava.sql.";
 /// The key of a view that has at most one row. A table cannot have a primary key without columns.
 const SINGLE_ROW_COLUMN: &str = "_row";
 const SINGLE_ROW_KEY: [Datum; 1] = [Datum::Int4(1)];
@@ -172,5 +171,5 @@ impl SinkEncoder {
 fn namespace(sink: &str) -> String {
     let name = sink.replace(|c: char| !c.is_ascii_alphanumeric(), "_");
     let prefix = if name.starts_with(|c: char| c.is_ascii_alphabetic()) { "" } else { "v" };
-    format!("{NAMESPACE}{prefix}{name}")
+    format!("{VIEW_NAMESPACE}{prefix}{name}")
 }

@@ -155,12 +155,13 @@ async fn reconcile(
     for (index, field) in layout.fields.iter_mut().enumerate() {
         let Some(column) = find_column(&existing, &field.name).map(|index| &existing[index]) else {
             let hint = if index < layout.keys {
-                String::new()
+                "if the key of the records has changed, write them to a new table; otherwise add it"
+                    .to_owned()
             } else {
-                format!(", or set {}", settings.enabling_setting(EVOLVE))
+                format!("add it, or set {}", settings.enabling_setting(EVOLVE))
             };
             return Ok(Err(DataError::new(format!(
-                "the table {table} has no column {}; add it{hint}",
+                "the table {table} has no column {}; {hint}",
                 field.name
             ))));
         };

@@ -7,6 +7,7 @@
 
 mod catalog;
 mod debezium;
+mod empty_target;
 mod field;
 mod keys;
 mod layout;

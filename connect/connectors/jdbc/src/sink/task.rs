@@ -12,6 +12,7 @@ use futures_util::future::BoxFuture;
 use tokio::time::Instant;
 
 use super::catalog::KnownTables;
+use super::empty_target::EmptyTargetCheck;
 use super::keys::RETRIES;
 use super::settings::{KeyMode, Settings};
 use super::truncates::PartitionedTopics;
@@ -42,6 +43,7 @@ struct Running {
     retry_state: RetryState,
     partitioned_topics: PartitionedTopics,
     known_tables: KnownTables,
+    empty_target: EmptyTargetCheck,
 }
 
 #[derive(Default)]
@@ -77,6 +79,7 @@ impl Running {
             errant: &*self.errant,
             partitioned_topics: &self.partitioned_topics,
             known_tables: &mut self.known_tables,
+            empty_target: &mut self.empty_target,
             completed_offsets: &mut self.retry_state.completed_offsets,
         };
         match writer.write(&mut job, records).await {
@@ -124,6 +127,7 @@ impl SinkTask for JdbcSinkTask {
                 retry_state: RetryState::default(),
                 partitioned_topics: PartitionedTopics::default(),
                 known_tables: KnownTables::new(),
+                empty_target: EmptyTargetCheck::new(config),
             });
             Ok(())
         })
@@ -137,10 +141,11 @@ impl SinkTask for JdbcSinkTask {
         &'a mut self,
         partitions: &'a [OpenedPartition],
     ) -> BoxFuture<'a, Result<SinkOffsets, ConnectError>> {
-        if let Some(running) = &mut self.running
-            && running.settings.applies_truncates()
-        {
-            running.partitioned_topics.add(partitions);
+        if let Some(running) = &mut self.running {
+            running.empty_target.open(partitions);
+            if running.settings.applies_truncates() {
+                running.partitioned_topics.add(partitions);
+            }
         }
         Box::pin(std::future::ready(Ok(SinkOffsets::new())))
     }

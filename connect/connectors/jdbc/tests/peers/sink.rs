@@ -2,8 +2,8 @@
 
 use connect_api::config::ConfigProblem;
 use connect_api::{
-    ConnectRecord, Connector, Schema, SchemaAndValue, SchemaBuilder, Struct, Type, Value,
-    data_problem,
+    ConnectRecord, Connector, OpenedPartition, Schema, SchemaAndValue, SchemaBuilder, Struct,
+    TopicPartition, Type, Value, data_problem,
 };
 use connect_jdbc::JdbcSinkConnector;
 
@@ -25,6 +25,7 @@ on_both!(
     reports_values_that_their_column_rounds,
     missing_table_fails_task_without_dead_letters,
     reports_table_that_it_recreates,
+    reports_rows_that_precede_a_view,
 );
 
 const BY_KEY: &str =
@@ -64,6 +65,35 @@ async fn reports_table_that_it_recreates(db: Database) {
     let [report] = &reports[..] else { panic!("{reports:?}") };
     assert_eq!((report.reason, &*report.subject), ("TargetRecreated", "items"));
     assert_eq!(db.run("SELECT * FROM items").await, ["2|b"]);
+}
+
+async fn reports_rows_that_precede_a_view(db: Database) {
+    // The name of the key's schema, further options, and the offset of each opened partition.
+    let run = async |name: &str, pairs: &str, offsets: &[(i32, Option<i64>)]| {
+        let mut sink = Sink::start(&db.config(&format!("{BY_KEY}; {pairs}"))).await;
+        let opened = offsets.iter().map(|&(partition, committed)| OpenedPartition {
+            partition: TopicPartition::new("items", partition),
+            committed,
+        });
+        sink.task.open(&opened.collect::<Vec<_>>()).await.unwrap();
+        let schema = SchemaBuilder::structure().name(name).field("id", Schema::int32()).build();
+        let key = Struct::new(schema.clone(), vec![Value::Int32(1)]).unwrap();
+        let key = SchemaAndValue::new(schema, Value::Struct(key));
+        let record = ConnectRecord { key, ..item(1, Some("a")) };
+        let problems = data_problem::Collector::default();
+        for _ in 0..2 {
+            assert_eq!(problems.scope(sink.put([record.clone()])).await, []);
+        }
+        problems.take().iter().map(|report| report.reason).collect::<Vec<_>>()
+    };
+    let view = "vltava.sql.items.Key";
+    assert!(run(view, "tasks.max=1", &[(0, None)]).await.is_empty());
+    assert_eq!(run(view, "tasks.max=1", &[(0, None), (1, None)]).await, ["TargetNotEmpty"]);
+
+    assert!(run(view, "tasks.max=1", &[(0, None), (1, Some(1))]).await.is_empty());
+    assert!(run(view, "tasks.max=1", &[(1, None)]).await.is_empty());
+    assert!(run(view, "tasks.max=2", &[(0, None)]).await.is_empty());
+    assert!(run("shop.items.Key", "tasks.max=1", &[(0, None)]).await.is_empty());
 }
 
 async fn supports_each_primary_key_mode(db: Database) {
