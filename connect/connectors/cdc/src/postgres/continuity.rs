@@ -1,5 +1,5 @@
 //! Reports changes to captured tables that the log does not show: a table is replaced, gains or
-//! loses rows with a partition, or leaves the publication.
+//! loses rows with a partition, gets a column with values, or leaves the publication.
 //!
 //! Each table's offset has a [`TableState`], which is compared with the catalog on connection and
 //! periodically. It omits the table's file, because `VACUUM FULL` changes that too. A rewrite by
@@ -12,7 +12,7 @@ use std::collections::{BTreeSet, HashMap};
 use std::time::{Duration, Instant};
 
 use connect_api::data_problem;
-use postgres_protocol::escape::escape_literal;
+use postgres_protocol::escape::{escape_identifier, escape_literal};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -43,6 +43,8 @@ struct TableState {
     publication: u32,
     /// The catalog rows that publish the table. Empty if its changes are not sent under its name.
     memberships: BTreeSet<u32>,
+    /// The number of the last column, even if it was dropped.
+    last_column: Option<u32>,
 }
 
 impl TableState {
@@ -142,6 +144,16 @@ impl Continuity {
                 }
                 if let Some(gap) = gap {
                     let message = format!("{name} {gap}, so its topic can lack changes; {REPAIR}");
+                    data_problem::report(NOT_CAPTURED, &name.to_string(), message);
+                } else if state.is_captured()
+                    && let Some(last) = previous.last_column
+                    && let Some(column) =
+                        filled_column(settings, options, session, &name, &state, last).await?
+                {
+                    let message = format!(
+                        "{name}: adding the column {column} may have given the existing rows a \
+                         value without change events; signal a snapshot of the table"
+                    );
                     data_problem::report(NOT_CAPTURED, &name.to_string(), message);
                 }
             }
@@ -247,6 +259,7 @@ struct CatalogTable {
     is_partitioned: bool,
     is_logged: bool,
     parent: Option<u32>,
+    last_column: u32,
 }
 
 /// Returns the state of each table that passes the filters.
@@ -255,11 +268,12 @@ async fn table_states(
     publication: &Publication,
     session: &mut Connection,
 ) -> Result<Vec<(TableName, TableState)>, CdcError> {
-    let sql = "SELECT c.oid, n.oid, nspname, relname, relkind, relpersistence, inhparent
+    let sql = "SELECT c.oid, n.oid, nspname, relname, relkind, relpersistence, inhparent, relnatts
         FROM pg_class c JOIN pg_namespace n ON n.oid = relnamespace LEFT JOIN pg_inherits ON inhrelid = c.oid AND relispartition
         WHERE relkind IN ('r', 'p') AND relpersistence <> 't'";
     let mut tables = HashMap::new();
-    for [id, schema, namespace, name, kind, persistence, parent] in session.rows(sql).await? {
+    let rows = session.rows(sql).await?;
+    for [id, schema, namespace, name, kind, persistence, parent, last_column] in rows {
         let table = CatalogTable {
             id: number(&id)?,
             schema: number(&schema)?,
@@ -267,6 +281,7 @@ async fn table_states(
             is_partitioned: kind == "p",
             is_logged: persistence == "p",
             parent: parent.parse().ok(),
+            last_column: number(&last_column)?,
         };
         tables.insert(table.id, table);
     }
@@ -296,6 +311,7 @@ async fn table_states(
             partitions: partitions.remove(&table.id).unwrap_or_default(),
             publication: publication.id,
             memberships,
+            last_column: Some(table.last_column),
         };
         states.push((table.name.clone(), state));
     }
@@ -318,26 +334,88 @@ async fn has_attached_rows(
         "SELECT c.oid::regclass, i.xmin, i.cmin, age(i.xmin) < age(t.xmin)
          FROM pg_class c JOIN pg_type t ON t.oid = reltype, pg_partition_ancestors(c.oid) a JOIN pg_inherits i ON inhrelid = a.relid
          WHERE c.oid = ANY ('{{{}}}'::oid[])",
-        partitions.iter().map(u32::to_string).collect::<Vec<_>>().join(",")
+        list(partitions)
     );
     let attachments = session.rows::<4>(&sql).await?;
-    // A separate connection, because a partition can be locked, or unreadable for this user.
-    let sample = with_timeout(SAMPLE_TIMEOUT, async {
+    let query = |[partition, transaction, command, is_later]: &[String; 4]| {
+        format!(
+            "SELECT EXISTS (SELECT FROM (SELECT xmin, cmin FROM ONLY {partition} LIMIT 1000) r
+             WHERE CASE WHEN xmin = '{transaction}' THEN cmin::text::int8 < {command}
+                 ELSE '{is_later}' AND age(xmin) > age('{transaction}'::xid) END)"
+        )
+    };
+    let queries: Vec<_> = attachments.iter().map(query).collect();
+    let was_standalone = |[_, _, _, is_later]: &[String; 4]| is_later == "t";
+    let found = sample(settings, options, &queries).await;
+    Ok(found.map_or_else(|_| attachments.iter().any(was_standalone), |index| index.is_some()))
+}
+
+/// Returns a captured column that was added after `last_column`, and gave the existing rows a value.
+async fn filled_column(
+    settings: &Settings,
+    options: &Options,
+    session: &mut Connection,
+    table: &TableName,
+    state: &TableState,
+    last_column: u32,
+) -> Result<Option<String>, CdcError> {
+    // A constant default is stored as the "missing value" of the table or its partitions. Any other
+    // value rewrites the table.
+    let sql = format!(
+        "SELECT attname, attrelid::regclass, xmin, is_constant FROM pg_attribute a,
+             LATERAL (SELECT bool_or(atthasmissing) AS is_constant FROM pg_attribute
+                 WHERE attrelid = ANY ('{{{}}}'::oid[]) AND attname = a.attname) m
+         WHERE attrelid = {} AND attnum > {last_column} AND NOT attisdropped
+             AND (is_constant OR atthasdef OR attidentity <> '')
+             AND (attgenerated = '' OR attgenerated = 's' AND {})
+         ORDER BY attnum",
+        list(state.partitions.iter().chain([&state.id])),
+        state.id,
+        session.version().await? >= 18,
+    );
+    let mut columns = Vec::new();
+    let mut queries = Vec::new();
+    for [column, relation, transaction, is_constant] in session.rows(&sql).await? {
+        if !settings.selection.has_column(table, &column)? {
+            continue;
+        }
+        // The table can have been empty, and a default that was set afterwards leaves the rows null.
+        let limit = if is_constant == "t" { "ALL" } else { "1000" };
+        queries.push(format!(
+            "SELECT EXISTS (SELECT FROM (SELECT xmin, {} AS v FROM {relation} LIMIT {limit}) r
+             WHERE num_nonnulls(v) > 0 AND age(xmin) >= age('{transaction}'::xid))",
+            escape_identifier(&column)
+        ));
+        columns.push(column);
+    }
+    if columns.is_empty() {
+        return Ok(None);
+    }
+    let index = sample(settings, options, &queries).await.unwrap_or(Some(0));
+    Ok(index.map(|index| columns.swap_remove(index)))
+}
+
+fn list<'a>(ids: impl IntoIterator<Item = &'a u32>) -> String {
+    ids.into_iter().map(u32::to_string).collect::<Vec<_>>().join(",")
+}
+
+/// Returns the index of the first query whose result is true. It uses a separate connection,
+/// because a table can be locked, or unreadable for this user.
+async fn sample(
+    settings: &Settings,
+    options: &Options,
+    queries: &[String],
+) -> Result<Option<usize>, CdcError> {
+    with_timeout(SAMPLE_TIMEOUT, async {
         let mut session =
             connect::connect(&settings.server, options, ConnectionKind::Queries).await?;
         session.run(&format!("SET statement_timeout = {}", SAMPLE_TIMEOUT.as_millis())).await?;
-        for [partition, transaction, command, is_later] in &attachments {
-            let sql = format!(
-                "SELECT EXISTS (SELECT FROM (SELECT xmin, cmin FROM ONLY {partition} LIMIT 1000) r
-                 WHERE CASE WHEN xmin = '{transaction}' THEN cmin::text::int8 < {command}
-                     ELSE '{is_later}' AND age(xmin) > age('{transaction}'::xid) END)"
-            );
-            if session.value(&sql).await? == "t" {
-                return Ok(true);
+        for (index, sql) in queries.iter().enumerate() {
+            if session.value(sql).await? == "t" {
+                return Ok(Some(index));
             }
         }
-        Ok::<_, CdcError>(false)
-    });
-    let was_standalone = |[_, _, _, is_later]: &[String; 4]| is_later == "t";
-    Ok(sample.await.unwrap_or_else(|_| attachments.iter().any(was_standalone)))
+        Ok::<_, CdcError>(None)
+    })
+    .await
 }

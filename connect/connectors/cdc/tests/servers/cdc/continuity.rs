@@ -43,6 +43,9 @@ fn reports_each_unlogged_change_once() {
     let changes = [
         "CREATE TABLE p1 (LIKE p); INSERT INTO p1 VALUES (10); ALTER TABLE p ATTACH PARTITION p1 FOR VALUES FROM (10) TO (20)",
         "BEGIN; CREATE TABLE p2 (LIKE p); INSERT INTO p2 VALUES (20); ALTER TABLE p ATTACH PARTITION p2 FOR VALUES FROM (20) TO (30); COMMIT",
+        "ALTER TABLE p ADD COLUMN constant int DEFAULT 5",
+        "ALTER TABLE p ADD COLUMN \"Volatile\" float DEFAULT random()",
+        "ALTER TABLE p ADD COLUMN dropped int DEFAULT 5; ALTER TABLE p ALTER dropped DROP DEFAULT",
         "DROP TABLE p1",
         "ALTER PUBLICATION dbz_publication DROP TABLE p; ALTER PUBLICATION dbz_publication ADD TABLE p",
         "DROP TABLE p; CREATE TABLE p (id int PRIMARY KEY); ALTER PUBLICATION dbz_publication ADD TABLE p",
@@ -68,6 +71,25 @@ fn maintenance_and_unrequested_tables_are_not_data_problems() {
          CREATE TABLE unpublished (id int); CREATE UNLOGGED TABLE scratch (id int)",
     );
     assert!(resume(&db, "", &mut offset, 1).is_empty());
+}
+
+#[test]
+fn new_columns_without_captured_values_are_not_data_problems() {
+    let (db, _turn) = shared(Engine::Postgres);
+    db.with_table().run(PARTITIONED);
+    let pairs = "column.exclude.list=public.p.excluded";
+    let (_, mut offset) = Task::from_now(&db, pairs);
+    let changes = [
+        "ALTER TABLE p ADD COLUMN in_empty_table int DEFAULT 5",
+        "INSERT INTO p VALUES (1); ALTER TABLE p ADD COLUMN plain int",
+        "ALTER TABLE p ADD COLUMN later int; ALTER TABLE p ALTER later SET DEFAULT 5",
+        "ALTER TABLE p ADD COLUMN filled int; UPDATE p SET filled = 1; ALTER TABLE p ALTER filled SET NOT NULL",
+        "ALTER TABLE p ADD COLUMN excluded int DEFAULT 5",
+    ];
+    for (id, sql) in (0..).zip(changes) {
+        db.run(sql);
+        assert!(resume(&db, pairs, &mut offset, id).is_empty(), "{sql}");
+    }
 }
 
 #[test]
