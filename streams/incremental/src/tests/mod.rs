@@ -107,6 +107,12 @@ impl Harness {
         self.driver.rows(sink).iter().map(|row| self.format(row)).collect()
     }
 
+    /// Returns the rows that a view's sink has written since the last call, with all their columns.
+    pub(crate) fn sink_rows(&mut self, view: &str) -> Vec<Vec<Datum>> {
+        let sink = self.finish(view);
+        self.driver.take_changes(sink).into_iter().map(|(row, _)| row.to_vec()).collect()
+    }
+
     /// Returns a view's records since the last call, each with `+` or `-` before its row.
     pub(crate) fn changes(&mut self, view: &str) -> Vec<String> {
         let sink = self.finish(view);

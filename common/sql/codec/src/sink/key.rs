@@ -13,7 +13,7 @@ use super::Sink;
 /// Returns the key's columns in which equal numbers can have different scales, and whose exact
 /// values the record's value has.
 pub(super) fn unscaled_columns(sink: &Sink, value_columns: &[usize]) -> Vec<usize> {
-    // Copies are numbered by their exact values, so `1.0` and `1.00` would get the same key.
+    // The copy number already distinguishes `1.0` from `1.00`.
     let has_copy_number = sink.columns.len() > sink.definition.view.columns.len();
     if sink.is_append_only || has_copy_number {
         return Vec::new();
