@@ -146,6 +146,7 @@ impl Desired {
         desired.add_topics(loaded.topics, &mut references);
         desired.add_connectors(loaded.connectors, &mut references);
         desired.add_apps(loaded.apps, &mut references);
+        desired.remove_rejected();
         desired.reject_file_loops();
         desired.add_archive_objects(loaded.archive, &mut references);
         desired
@@ -155,7 +156,8 @@ impl Desired {
         self.rejected.entry(key).or_insert(error);
     }
 
-    /// Returns the first of `all` and rejects the rest, because `up` runs only one.
+    /// Returns the first of `all` and rejects the rest, because `up` runs only one. Returns `None` if
+    /// two of them have the first one's name.
     fn keep_first<S>(
         &mut self,
         kind: Kind,
@@ -172,14 +174,10 @@ impl Desired {
                 first.name,
                 first.origin.at(&["metadata", "name"]),
             );
-            let error = ValidationError::new(location, message);
-            if other.name == first.name {
-                self.unidentified.push(error);
-            } else {
-                self.reject(ObjectKey::new(kind, other.name), error);
-            }
+            self.reject(ObjectKey::new(kind, other.name), ValidationError::new(location, message));
         }
-        Some(first)
+        let is_ambiguous = self.rejected.contains_key(&ObjectKey::new(kind, first.name.clone()));
+        (!is_ambiguous).then_some(first)
     }
 
     fn add_registry(
@@ -220,7 +218,7 @@ impl Desired {
                     owners.insert(kafka_name, location);
                     self.topics.insert(topic.name.clone(), topic);
                 }
-                Err(error) => self.reject_duplicate(key, error),
+                Err(error) => self.reject(key, error),
             }
         }
     }
@@ -238,7 +236,7 @@ impl Desired {
                 Ok(()) => {
                     self.connectors.insert(connector.name.clone(), connector);
                 }
-                Err(error) => self.reject_duplicate(key, error),
+                Err(error) => self.reject(key, error),
             }
         }
     }
@@ -272,23 +270,25 @@ impl Desired {
                 Ok(app) => {
                     self.apps.insert(app.declared.name.clone(), app);
                 }
-                Err(error) => self.reject_duplicate(key, error),
+                Err(error) => self.reject(key, error),
             }
         }
     }
 
-    /// Rejects a document. A valid document with the same name is unaffected.
-    fn reject_duplicate(&mut self, key: ObjectKey, error: ValidationError) {
-        let is_duplicate = match key.kind {
-            Kind::Topic => self.topics.contains_key(&key.name),
-            Kind::Connector => self.connectors.contains_key(&key.name),
-            Kind::StreamsApp => self.app_object(&key.name).is_some(),
-            _ => false,
-        };
-        if is_duplicate {
-            self.unidentified.push(error);
-        } else {
-            self.reject(key, error);
+    /// Removes the valid documents of rejected objects. If an object has two documents, either can
+    /// be an old copy, so its running version is kept.
+    fn remove_rejected(&mut self) {
+        for ObjectKey { kind, name } in self.rejected.keys() {
+            match kind {
+                Kind::Topic => _ = self.topics.remove(name),
+                Kind::Connector => _ = self.connectors.remove(name),
+                Kind::StreamsApp => {
+                    self.apps.remove(name);
+                    self.pending_apps.remove(name);
+                    self.external_apps.remove(name);
+                }
+                _ => {}
+            }
         }
     }
 }

@@ -121,3 +121,13 @@ fn ignores_foreign_objects_with_note() {
         ["pipeline.yaml:2: ConfigMap (v1) is left to Kubernetes; vltava up ignores it"]
     );
 }
+
+#[test]
+fn applies_neither_document_of_a_duplicated_object() {
+    let cluster = format!("{HEAD}kind: Cluster\nmetadata: {{name: local}}\nspec: {{}}\n");
+    for document in [topic("lines", ""), cluster] {
+        let desired = desired(&[document.as_str(); 3].join("---\n"));
+        assert!(desired.topics.is_empty() && desired.cluster.is_none(), "{document}");
+        assert_eq!(desired.rejected.len(), 1, "{document}");
+    }
+}
