@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use connect_api::{ConnectRecord, DataError, Schema, data_problem};
+use connect_api::{ConnectRecord, DataError, OpenedPartition, Schema, data_problem};
 use protocol::Str;
 
 use super::field::Field;
@@ -41,8 +41,21 @@ pub(super) struct PassedChecks {
     time_zones: HashSet<(TableName, String)>,
 }
 
-/// The tables that a task has found or created.
-pub(super) type KnownTables = HashSet<TableName>;
+/// The evidence that a sink has written to a table, which must then exist.
+#[derive(Debug, Default)]
+pub(super) struct KnownTables {
+    /// The tables that this task has found or created.
+    found: HashSet<TableName>,
+    /// The topics that had committed offsets when this task opened them.
+    resumed_topics: HashSet<Str>,
+}
+
+impl KnownTables {
+    pub(super) fn add_resumed(&mut self, opened: &[OpenedPartition]) {
+        let resumed = opened.iter().filter(|opened| opened.committed.is_some_and(|next| next > 0));
+        self.resumed_topics.extend(resumed.map(|opened| opened.partition.topic.clone()));
+    }
+}
 
 /// Ordered from least to most recently used.
 #[derive(Debug, Default)]
@@ -74,7 +87,14 @@ impl Catalog {
                         // Boxed to keep the per-record future small.
                         Box::pin(with_timeout(
                             settings.timeout(),
-                            reconcile(settings, session, passed_checks, known_tables, layout),
+                            reconcile(
+                                settings,
+                                session,
+                                passed_checks,
+                                known_tables,
+                                topic,
+                                layout,
+                            ),
                         ))
                         .await?
                     }
@@ -121,6 +141,7 @@ async fn reconcile(
     session: &mut dyn Session,
     passed_checks: &mut PassedChecks,
     known_tables: &mut KnownTables,
+    topic: &Str,
     mut layout: Layout,
 ) -> Result<ResolvedLayout, DbError> {
     if let Err(error) = layout.check_names() {
@@ -133,19 +154,22 @@ async fn reconcile(
             return Ok(Ok(None));
         }
         Err(DbError::NoTable(_)) if settings.auto_create => {
-            if known_tables.remove(table) {
+            // A record that a transformation has routed has another topic than its partition.
+            if known_tables.found.remove(table) || known_tables.resumed_topics.contains(topic) {
                 data_problem::report(
                     "TargetRecreated",
                     &table.to_string(),
-                    "the table was dropped or renamed, so a new one lacks the earlier rows; to \
-                     write them again, empty it and reset the offsets of its topics",
+                    "the sink has created this table after it wrote earlier records, because its \
+                     table was dropped or renamed, or its config was edited; to write all rows \
+                     again, stop the sink, empty the table that it should write, and reset its \
+                     offsets",
                 );
             }
             run_ddl(settings, session, table, create_table_sql(settings, &layout)).await?
         }
         columns => columns?,
     };
-    known_tables.insert(table.clone());
+    known_tables.found.insert(table.clone());
     let is_missing = |field: &&Field| find_column(&existing, &field.name).is_none();
     let missing: Vec<&Field> = layout.fields[layout.keys..].iter().filter(is_missing).collect();
     if settings.auto_evolve && !missing.is_empty() {

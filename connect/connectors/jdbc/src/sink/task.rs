@@ -126,7 +126,7 @@ impl SinkTask for JdbcSinkTask {
                 writer: None,
                 retry_state: RetryState::default(),
                 partitioned_topics: PartitionedTopics::default(),
-                known_tables: KnownTables::new(),
+                known_tables: KnownTables::default(),
                 empty_target: EmptyTargetCheck::new(config),
             });
             Ok(())
@@ -143,6 +143,10 @@ impl SinkTask for JdbcSinkTask {
     ) -> BoxFuture<'a, Result<SinkOffsets, ConnectError>> {
         if let Some(running) = &mut self.running {
             running.empty_target.open(partitions);
+            // The change events of one topic can name several tables, including new ones.
+            if running.settings.events.is_none() {
+                running.known_tables.add_resumed(partitions);
+            }
             if running.settings.applies_truncates() {
                 running.partitioned_topics.add(partitions);
             }

@@ -25,6 +25,7 @@ on_both!(
     reports_values_that_their_column_rounds,
     missing_table_fails_task_without_dead_letters,
     reports_table_that_it_recreates,
+    reports_table_that_it_creates_for_a_resumed_topic,
     reports_rows_that_precede_a_view,
 );
 
@@ -65,6 +66,21 @@ async fn reports_table_that_it_recreates(db: Database) {
     let [report] = &reports[..] else { panic!("{reports:?}") };
     assert_eq!((report.reason, &*report.subject), ("TargetRecreated", "items"));
     assert_eq!(db.run("SELECT * FROM items").await, ["2|b"]);
+}
+
+async fn reports_table_that_it_creates_for_a_resumed_topic(db: Database) {
+    let run = async |table: &str, committed| {
+        let config = db.config(&format!("{BY_KEY}; table.name.format={table}"));
+        let mut sink = Sink::start(&config).await;
+        let opened = OpenedPartition { partition: TopicPartition::new("items", 0), committed };
+        sink.task.open(&[opened]).await.unwrap();
+        let problems = data_problem::Collector::default();
+        assert_eq!(problems.scope(sink.put([item(1, Some("a"))])).await, []);
+        problems.take().iter().map(|report| report.reason).collect::<Vec<_>>()
+    };
+    assert!(run("first", None).await.is_empty());
+    assert!(run("first", Some(1)).await.is_empty());
+    assert_eq!(run("second", Some(1)).await, ["TargetRecreated"]);
 }
 
 async fn reports_rows_that_precede_a_view(db: Database) {
