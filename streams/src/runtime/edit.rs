@@ -24,6 +24,9 @@ use std::time::Duration;
 /// Time after which [`Topology::preview_edit`] leaves the decision to the workers.
 const PREVIEW_TIMEOUT: Duration = Duration::from_secs(5);
 
+/// Time after which an app starts without knowing whether other apps write its views.
+const OTHER_WRITERS_TIMEOUT: Duration = Duration::from_secs(10);
+
 /// The effect that a version of an app would have on the existing state.
 #[derive(Clone, Debug, Default)]
 #[non_exhaustive]
@@ -136,7 +139,14 @@ impl StreamThread {
         if decision.is_err() && context.wait(topic.read())?? != stored {
             return Err(SessionError::ManifestChanged);
         }
-        let Decision { next, warnings, missed_inputs } = decision?;
+        let Decision { next, mut warnings, missed_inputs } = decision?;
+        // A new rebuild has made this check already.
+        if topology.has_views()
+            && next.rebuild_id == stored.rebuild_id
+            && !self.cross_session.lock().has_applied_edit
+        {
+            warnings.extend(context.wait(find_shared_views(client, app, &next))?);
+        }
         for input in missed_inputs {
             let message = "the app has no offsets for this input, which has lost its oldest records: \
                  unless you have reset the app, its offsets have expired, and its results can lack \
@@ -295,6 +305,21 @@ async fn observe(
     }
     observed.committed = admin.committed_offsets(app).await?;
     Ok(observed)
+}
+
+/// Returns a warning for each updating view that another app has written too, as after the app was
+/// renamed and renamed back. The view's topic then differs from this app's state.
+async fn find_shared_views(client: &Client, app: &str, manifest: &Manifest) -> Vec<String> {
+    let views = manifest.written().filter(|(_, view)| view.is_table);
+    let mut views = views.map(|(topic, _)| topic.clone()).collect();
+    // Another app's manifest can be offline, which must not stop this app.
+    match timeout(OTHER_WRITERS_TIMEOUT, Box::pin(exclude_shared(client, app, &mut views))).await {
+        Ok(Ok(warnings)) => warnings,
+        _ => {
+            tracing::warn!(app, "cannot check whether other apps write the topics of the views");
+            Vec::new()
+        }
+    }
 }
 
 /// Removes the `tables` that other apps write too, because the rows of their writers cannot be told

@@ -62,10 +62,14 @@ impl Cluster {
 
     /// Starts a worker whose spec also has `fields`.
     async fn run_with(&self, statements: &[&str], fields: Value) -> Running {
+        self.run_as("app", statements, fields).await
+    }
+
+    async fn run_as(&self, application_id: &str, statements: &[&str], fields: Value) -> Running {
         let state = TempDir::new().unwrap();
         let config = WorkerConfig {
             bootstrap: self.broker.bootstrap(),
-            application_id: "app".to_owned(),
+            application_id: application_id.to_owned(),
             state_dir: state.path().to_owned(),
             topology: Arc::new(compile(&spec(statements, fields))),
             commit_interval_ms: 50,
@@ -271,6 +275,25 @@ async fn reports_the_recreated_topic_of_an_append_only_view() {
     running.catch_up().await;
     assert_eq!(running.worker.data_problems().problems()[0].reason, "IncompleteEdit");
     running.worker.shutdown().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn reports_a_view_that_another_app_has_written_since_the_last_run() {
+    let cluster = Cluster::start(&["orders", "totals"]).await;
+    cluster.produce("orders", orders(6)).await;
+    let problems = async |application_id| {
+        let running = cluster.run_as(application_id, &[ORDERS, TOTALS], json!({})).await;
+        running.catch_up().await;
+        let problems = running.worker.data_problems().problems().to_vec();
+        running.worker.shutdown().await;
+        problems
+    };
+    assert!(problems("app").await.is_empty());
+    assert!(problems("app").await.is_empty());
+    problems("renamed").await;
+    let [problem] = &problems("app").await[..] else { panic!("expected one problem") };
+    assert_eq!(problem.reason, "IncompleteEdit");
+    assert!(problem.message.contains("the app `renamed`"), "{problem:?}");
 }
 
 #[tokio::test(flavor = "multi_thread")]
