@@ -124,9 +124,9 @@ fn ignores_foreign_objects_with_note() {
 
 #[test]
 fn applies_neither_document_of_a_duplicated_object() {
-    let cluster = format!("{HEAD}kind: Cluster\nmetadata: {{name: local}}\nspec: {{}}\n");
+    let cluster = format!("{HEAD}kind: Cluster\nmetadata: {{name: local}}\nspec: {{}}\n---\n");
     for document in [topic("lines", ""), cluster] {
-        let desired = desired(&[document.as_str(); 3].join("---\n"));
+        let desired = desired(&document.repeat(3));
         assert!(desired.topics.is_empty() && desired.cluster.is_none(), "{document}");
         assert_eq!(desired.rejected.len(), 1, "{document}");
     }
