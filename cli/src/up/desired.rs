@@ -48,6 +48,8 @@ pub(crate) struct Desired {
     pub(crate) archive: DesiredArchive,
     /// Invalid objects. Their previous versions keep running.
     pub(crate) rejected: BTreeMap<ObjectKey, ValidationError>,
+    /// Whether an object has two documents. One of them may have overwritten other objects.
+    pub(crate) has_duplicates: bool,
     /// Rejected sinks whose previous versions must stop, because they may write their own input.
     pub(crate) looping_sinks: BTreeSet<String>,
     /// Errors in documents that do not identify an object.
@@ -146,9 +148,9 @@ impl Desired {
         desired.add_topics(loaded.topics, &mut references);
         desired.add_connectors(loaded.connectors, &mut references);
         desired.add_apps(loaded.apps, &mut references);
-        desired.remove_rejected();
         desired.reject_file_loops();
         desired.add_archive_objects(loaded.archive, &mut references);
+        desired.remove_rejected();
         desired
     }
 
@@ -156,8 +158,7 @@ impl Desired {
         self.rejected.entry(key).or_insert(error);
     }
 
-    /// Returns the first of `all` and rejects the rest, because `up` runs only one. Returns `None` if
-    /// two of them have the first one's name.
+    /// Returns the first of `all` and rejects the rest, because `up` runs only one.
     fn keep_first<S>(
         &mut self,
         kind: Kind,
@@ -168,16 +169,21 @@ impl Desired {
         let first = all.next()?;
         for other in all {
             let location = other.origin.at(&["metadata", "name"]);
-            let message = format!(
-                "vltava up runs one {description}, which is {}/{} at {}; remove this one, or run it in another vltava up",
-                kind.name(),
-                first.name,
-                first.origin.at(&["metadata", "name"]),
-            );
-            self.reject(ObjectKey::new(kind, other.name), ValidationError::new(location, message));
+            let first_location = first.origin.at(&["metadata", "name"]);
+            let error = if other.name == first.name {
+                duplicate_error(kind, &other.name, location, &first_location)
+            } else {
+                let message = format!(
+                    "vltava up runs one {description}, which is {}/{} at {first_location}; remove \
+                     this one, or run it in another vltava up",
+                    kind.name(),
+                    first.name,
+                );
+                ValidationError::new(location, message)
+            };
+            self.reject(ObjectKey::new(kind, other.name), error);
         }
-        let is_ambiguous = self.rejected.contains_key(&ObjectKey::new(kind, first.name.clone()));
-        (!is_ambiguous).then_some(first)
+        Some(first)
     }
 
     fn add_registry(
@@ -279,16 +285,22 @@ impl Desired {
     /// be an old copy, so its running version is kept.
     fn remove_rejected(&mut self) {
         for ObjectKey { kind, name } in self.rejected.keys() {
-            match kind {
-                Kind::Topic => _ = self.topics.remove(name),
-                Kind::Connector => _ = self.connectors.remove(name),
+            self.has_duplicates |= match kind {
+                Kind::Cluster => self.cluster.take_if(|it| it.name == *name).is_some(),
+                Kind::Connect => self.connect.take_if(|it| it.name == *name).is_some(),
+                Kind::SchemaRegistry => self.registry.take_if(|it| it.name == *name).is_some(),
+                Kind::Topic => self.topics.remove(name).is_some(),
+                Kind::Connector => self.connectors.remove(name).is_some(),
                 Kind::StreamsApp => {
-                    self.apps.remove(name);
-                    self.pending_apps.remove(name);
-                    self.external_apps.remove(name);
+                    self.apps.remove(name).is_some()
+                        || self.pending_apps.remove(name).is_some()
+                        || self.external_apps.remove(name).is_some()
                 }
-                _ => {}
-            }
+                Kind::Backup => self.archive.backups.remove(name).is_some(),
+                Kind::ScheduledBackup => self.archive.schedules.remove(name).is_some(),
+                Kind::Restore => self.archive.restores.remove(name).is_some(),
+                Kind::User => false,
+            };
         }
     }
 }

@@ -193,6 +193,12 @@ impl Manifest {
         self.outputs.iter().flatten().filter_map(|(topic, output)| Some((topic, output.as_ref()?)))
     }
 
+    /// Returns whether the output `topic` was recreated between the two manifests.
+    pub(crate) fn has_other_topic_id(&self, other: &Manifest, topic: &str) -> bool {
+        let ids = self.table_ids.get(topic).zip(other.table_ids.get(topic));
+        ids.is_some_and(|(id, other_id)| id != other_id)
+    }
+
     /// Returns the inputs of the current version's stores and outputs.
     pub(crate) fn inputs(&self) -> impl Iterator<Item = &String> {
         let used = self.entries.iter().filter(|entry| !entry.is_unused);

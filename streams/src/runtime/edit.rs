@@ -274,7 +274,7 @@ async fn decide(
     let mut next = edit.keep(starts, scope.as_ref());
     next.complete_reset(restarts);
     if let Some(mut scope) = scope {
-        edit.warnings.extend(exclude_shared(client, app, &mut scope.tables).await?);
+        edit.warnings.extend(exclude_shared(client, app, &mut scope.tables, |_, _| true).await?);
         let contents = inspect(client, &scope, &observed).await?;
         edit.rebuild(&mut next, scope, contents, fastrand::u64(..))?;
     }
@@ -312,8 +312,10 @@ async fn observe(
 async fn find_shared_views(client: &Client, app: &str, manifest: &Manifest) -> Vec<String> {
     let views = manifest.written().filter(|(_, view)| view.is_table);
     let mut views = views.map(|(topic, _)| topic.clone()).collect();
+    let is_shared = |other: &Manifest, topic: &str| !manifest.has_other_topic_id(other, topic);
+    let find = Box::pin(exclude_shared(client, app, &mut views, is_shared));
     // Another app's manifest can be offline, which must not stop this app.
-    match timeout(OTHER_WRITERS_TIMEOUT, Box::pin(exclude_shared(client, app, &mut views))).await {
+    match timeout(OTHER_WRITERS_TIMEOUT, find).await {
         Ok(Ok(warnings)) => warnings,
         _ => {
             tracing::warn!(app, "cannot check whether other apps write the topics of the views");
@@ -323,11 +325,12 @@ async fn find_shared_views(client: &Client, app: &str, manifest: &Manifest) -> V
 }
 
 /// Removes the `tables` that other apps write too, because the rows of their writers cannot be told
-/// apart. Returns a warning for each.
+/// apart. Returns a warning for each. `is_shared` filters the outputs of the other manifests.
 async fn exclude_shared(
     client: &Client,
     app: &str,
     tables: &mut BTreeSet<String>,
+    is_shared: impl Fn(&Manifest, &str) -> bool,
 ) -> Result<Vec<String>, SessionError> {
     let mut warnings = Vec::new();
     for topic in client.admin().list_topics().await? {
@@ -340,7 +343,7 @@ async fn exclude_shared(
             read => read?,
         };
         for (output, _) in manifest.written() {
-            if tables.remove(output) {
+            if is_shared(&manifest, output) && tables.remove(output) {
                 warnings.push(format!(
                     "outdated rows stay in the output `{output}`, because the app `{other}` writes \
                      it too: if that app is gone, delete the topic `{}` and raise \

@@ -129,5 +129,7 @@ fn applies_neither_document_of_a_duplicated_object() {
         let desired = desired(&document.repeat(3));
         assert!(desired.topics.is_empty() && desired.cluster.is_none(), "{document}");
         assert_eq!(desired.rejected.len(), 1, "{document}");
+        // A copy that overwrote another file must not delete that file's objects.
+        assert!(desired.may_be_rejected(Kind::Connector), "{document}");
     }
 }

@@ -294,6 +294,11 @@ async fn reports_a_view_that_another_app_has_written_since_the_last_run() {
     let [problem] = &problems("app").await[..] else { panic!("expected one problem") };
     assert_eq!(problem.reason, "IncompleteEdit");
     assert!(problem.message.contains("the app `renamed`"), "{problem:?}");
+
+    cluster.recreate("totals").await;
+    for _ in 0..2 {
+        assert!(problems("successor").await.is_empty());
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -3,7 +3,7 @@
 //!
 //! Each table's offset has a [`TableState`], which is compared with the catalog on connection and
 //! periodically. It omits the table's file, because `VACUUM FULL` changes that too. A rewrite by
-//! `ALTER TABLE` is therefore not detected.
+//! `ALTER COLUMN ... TYPE` is therefore not detected.
 //!
 //! The check runs between reads of the stream, so its catalog queries must not lock any table.
 //! `pg_publication_tables` and `pg_partition_tree` can do that.

@@ -154,18 +154,19 @@ async fn reconcile(
             return Ok(Ok(None));
         }
         Err(DbError::NoTable(_)) if settings.auto_create => {
+            let created = run_ddl(settings, session, table, create_table_sql(settings, &layout));
+            let columns = created.await?;
             // A record that a transformation has routed has another topic than its partition.
-            if known_tables.found.remove(table) || known_tables.resumed_topics.contains(topic) {
+            if known_tables.found.contains(table) || known_tables.resumed_topics.contains(topic) {
                 data_problem::report(
                     "TargetRecreated",
                     &table.to_string(),
-                    "the sink has created this table after it wrote earlier records, because its \
-                     table was dropped or renamed, or its config was edited; to write all rows \
-                     again, stop the sink, empty the table that it should write, and reset its \
-                     offsets",
+                    "this new table lacks the rows of earlier records, as after a table is dropped \
+                     or the sink is given another; to write them again, stop the sink, empty its \
+                     table and reset its offsets",
                 );
             }
-            run_ddl(settings, session, table, create_table_sql(settings, &layout)).await?
+            columns
         }
         columns => columns?,
     };
