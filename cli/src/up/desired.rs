@@ -48,8 +48,6 @@ pub(crate) struct Desired {
     pub(crate) archive: DesiredArchive,
     /// Invalid objects. Their previous versions keep running.
     pub(crate) rejected: BTreeMap<ObjectKey, ValidationError>,
-    /// Whether an object has two documents. One of them may have overwritten other objects.
-    pub(crate) has_duplicates: bool,
     /// Rejected sinks whose previous versions must stop, because they may write their own input.
     pub(crate) looping_sinks: BTreeSet<String>,
     /// Errors in documents that do not identify an object.
@@ -148,9 +146,9 @@ impl Desired {
         desired.add_topics(loaded.topics, &mut references);
         desired.add_connectors(loaded.connectors, &mut references);
         desired.add_apps(loaded.apps, &mut references);
+        desired.remove_rejected();
         desired.reject_file_loops();
         desired.add_archive_objects(loaded.archive, &mut references);
-        desired.remove_rejected();
         desired
     }
 
@@ -169,19 +167,18 @@ impl Desired {
         let first = all.next()?;
         for other in all {
             let location = other.origin.at(&["metadata", "name"]);
-            let first_location = first.origin.at(&["metadata", "name"]);
-            let error = if other.name == first.name {
-                duplicate_error(kind, &other.name, location, &first_location)
+            let message = format!(
+                "vltava up runs one {description}, which is {}/{} at {}; remove this one, or run it in another vltava up",
+                kind.name(),
+                first.name,
+                first.origin.at(&["metadata", "name"]),
+            );
+            let error = ValidationError::new(location, message);
+            if other.name == first.name {
+                self.unidentified.push(error);
             } else {
-                let message = format!(
-                    "vltava up runs one {description}, which is {}/{} at {first_location}; remove \
-                     this one, or run it in another vltava up",
-                    kind.name(),
-                    first.name,
-                );
-                ValidationError::new(location, message)
-            };
-            self.reject(ObjectKey::new(kind, other.name), error);
+                self.reject(ObjectKey::new(kind, other.name), error);
+            }
         }
         Some(first)
     }
@@ -224,7 +221,7 @@ impl Desired {
                     owners.insert(kafka_name, location);
                     self.topics.insert(topic.name.clone(), topic);
                 }
-                Err(error) => self.reject(key, error),
+                Err(error) => self.reject_duplicate(key, error),
             }
         }
     }
@@ -242,7 +239,7 @@ impl Desired {
                 Ok(()) => {
                     self.connectors.insert(connector.name.clone(), connector);
                 }
-                Err(error) => self.reject(key, error),
+                Err(error) => self.reject_duplicate(key, error),
             }
         }
     }
@@ -276,31 +273,42 @@ impl Desired {
                 Ok(app) => {
                     self.apps.insert(app.declared.name.clone(), app);
                 }
-                Err(error) => self.reject(key, error),
+                Err(error) => self.reject_duplicate(key, error),
             }
         }
     }
 
-    /// Removes the valid documents of rejected objects. If an object has two documents, either can
-    /// be an old copy, so its running version is kept.
+    /// Rejects an object. A duplicate is also unidentified, because a copied file can have replaced
+    /// the file of other objects.
+    fn reject_duplicate(&mut self, key: ObjectKey, error: ValidationError) {
+        let is_duplicate = match key.kind {
+            Kind::Topic => self.topics.contains_key(&key.name),
+            Kind::Connector => self.connectors.contains_key(&key.name),
+            Kind::StreamsApp => self.app_object(&key.name).is_some(),
+            _ => false,
+        };
+        if is_duplicate {
+            let message = "the object has two documents, so neither is applied";
+            self.reject(key, ValidationError::new(error.location.clone(), message));
+            self.unidentified.push(error);
+        } else {
+            self.reject(key, error);
+        }
+    }
+
+    /// Removes the valid document of an object that has another, because either can be an old copy.
     fn remove_rejected(&mut self) {
         for ObjectKey { kind, name } in self.rejected.keys() {
-            self.has_duplicates |= match kind {
-                Kind::Cluster => self.cluster.take_if(|it| it.name == *name).is_some(),
-                Kind::Connect => self.connect.take_if(|it| it.name == *name).is_some(),
-                Kind::SchemaRegistry => self.registry.take_if(|it| it.name == *name).is_some(),
-                Kind::Topic => self.topics.remove(name).is_some(),
-                Kind::Connector => self.connectors.remove(name).is_some(),
+            match kind {
+                Kind::Topic => _ = self.topics.remove(name),
+                Kind::Connector => _ = self.connectors.remove(name),
                 Kind::StreamsApp => {
-                    self.apps.remove(name).is_some()
-                        || self.pending_apps.remove(name).is_some()
-                        || self.external_apps.remove(name).is_some()
+                    self.apps.remove(name);
+                    self.pending_apps.remove(name);
+                    self.external_apps.remove(name);
                 }
-                Kind::Backup => self.archive.backups.remove(name).is_some(),
-                Kind::ScheduledBackup => self.archive.schedules.remove(name).is_some(),
-                Kind::Restore => self.archive.restores.remove(name).is_some(),
-                Kind::User => false,
-            };
+                _ => {}
+            }
         }
     }
 }

@@ -31,9 +31,7 @@ impl Desired {
 
     /// Returns whether a rejected document could be an object of `kind`.
     pub(crate) fn may_be_rejected(&self, kind: Kind) -> bool {
-        self.has_duplicates
-            || !self.unidentified.is_empty()
-            || self.rejected.keys().any(|key| key.kind == kind)
+        !self.unidentified.is_empty() || self.rejected.keys().any(|key| key.kind == kind)
     }
 
     /// Returns whether the `-f` paths cover `file`. Directories are not read recursively.

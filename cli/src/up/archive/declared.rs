@@ -69,7 +69,7 @@ impl Desired {
         for object in objects {
             let location = object.origin.at(&["spec", "clusterRef", "name"]);
             if let Err(duplicate) = check_unique(kind, &object, &accepted) {
-                self.reject(ObjectKey::new(kind, object.name), duplicate);
+                self.unidentified.push(duplicate);
             } else if let Err(error) = references.cluster(&cluster_ref(&object.spec).name, location)
             {
                 self.reject(ObjectKey::new(kind, object.name), error);

@@ -61,6 +61,7 @@ fn rejects_invalid_input_with_line_and_hint() {
         (
             format!("{}{}", topic("lines", ""), topic("lines", "  partitions: 2\n")),
             &[
+                "pipeline.yaml:9: the object has two documents, so neither is applied",
                 "pipeline.yaml:9: Topic/lines is already described at pipeline.yaml:3; keep one of the two",
             ],
         ),
@@ -124,12 +125,9 @@ fn ignores_foreign_objects_with_note() {
 
 #[test]
 fn applies_neither_document_of_a_duplicated_object() {
-    let cluster = format!("{HEAD}kind: Cluster\nmetadata: {{name: local}}\nspec: {{}}\n---\n");
-    for document in [topic("lines", ""), cluster] {
-        let desired = desired(&document.repeat(3));
-        assert!(desired.topics.is_empty() && desired.cluster.is_none(), "{document}");
-        assert_eq!(desired.rejected.len(), 1, "{document}");
-        // A copy that overwrote another file must not delete that file's objects.
-        assert!(desired.may_be_rejected(Kind::Connector), "{document}");
-    }
+    let desired = desired(&topic("lines", "").repeat(3));
+    assert!(desired.topics.is_empty());
+    assert_eq!(Vec::from_iter(desired.rejected.keys()), [&ObjectKey::new(Kind::Topic, "lines")]);
+    // The copy can have replaced the Cluster's file, whose settings must then stay.
+    assert!(desired.may_be_rejected(Kind::Cluster));
 }

@@ -154,19 +154,18 @@ async fn reconcile(
             return Ok(Ok(None));
         }
         Err(DbError::NoTable(_)) if settings.auto_create => {
-            let created = run_ddl(settings, session, table, create_table_sql(settings, &layout));
-            let columns = created.await?;
+            // The report comes first, because a statement that times out can still take effect.
             // A record that a transformation has routed has another topic than its partition.
-            if known_tables.found.contains(table) || known_tables.resumed_topics.contains(topic) {
+            if known_tables.found.remove(table) || known_tables.resumed_topics.contains(topic) {
                 data_problem::report(
                     "TargetRecreated",
                     &table.to_string(),
-                    "this new table lacks the rows of earlier records, as after a table is dropped \
-                     or the sink is given another; to write them again, stop the sink, empty its \
-                     table and reset its offsets",
+                    "the table is missing, as after a drop or an edit of the sink, so a new one \
+                     lacks the earlier rows; to write them again, stop the sink, empty its table and \
+                     reset its offsets",
                 );
             }
-            columns
+            run_ddl(settings, session, table, create_table_sql(settings, &layout)).await?
         }
         columns => columns?,
     };

@@ -67,9 +67,9 @@ impl EmptyTargetCheck {
                 rows.map_err(|error| error.context(format_args!("read the table {table}")))?;
             if !rows.is_empty() {
                 let message = format!(
-                    "the table had rows before the sink had offsets for {topic}, and keeps those that \
-                     the view lacks; if they are from an earlier pipeline, stop the sink, delete them \
-                     and reset its offsets; otherwise dismiss this problem"
+                    "the table had rows before the sink had offsets for {topic}, so it can keep rows \
+                     that the view lacks. If an earlier pipeline wrote them, stop the sink, delete \
+                     these rows and reset the sink's offsets. Otherwise, dismiss this problem"
                 );
                 data_problem::report("TargetNotEmpty", &table.to_string(), message);
             }
