@@ -146,8 +146,9 @@ impl Desired {
         desired.add_topics(loaded.topics, &mut references);
         desired.add_connectors(loaded.connectors, &mut references);
         desired.add_apps(loaded.apps, &mut references);
-        desired.remove_rejected();
+        // A duplicated source or app keeps running, so it can still be part of a loop.
         desired.reject_file_loops();
+        desired.remove_rejected();
         desired.add_archive_objects(loaded.archive, &mut references);
         desired
     }
@@ -288,12 +289,9 @@ impl Desired {
             _ => false,
         };
         if is_duplicate {
-            let message = "the object has two documents, so neither is applied";
-            self.reject(key, ValidationError::new(error.location.clone(), message));
-            self.unidentified.push(error);
-        } else {
-            self.reject(key, error);
+            self.unidentified.push(error.clone());
         }
+        self.reject(key, error);
     }
 
     /// Removes the valid document of an object that has another, because either can be an old copy.

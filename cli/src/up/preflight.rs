@@ -25,6 +25,8 @@ pub(super) fn errors(
         errors.extend(once_errors(desired, inventory));
     }
     errors.sort_by_key(|error| (error.location.file.to_path_buf(), error.location.at.line));
+    // A duplicate is both rejected and unidentified.
+    errors.dedup();
     errors
 }
 

@@ -50,7 +50,11 @@ fn errors(text: &str, actual: &Actual) -> Vec<String> {
         State::Stalled(error) => Some(error.to_string()),
         _ => None,
     });
-    stalled.chain(desired.unidentified.iter().map(ToString::to_string)).collect()
+    let mut errors: Vec<_> =
+        stalled.chain(desired.unidentified.iter().map(ToString::to_string)).collect();
+    // A duplicate is both rejected and unidentified.
+    errors.dedup();
+    errors
 }
 
 fn actions(plan: &Plan) -> Vec<String> {

@@ -61,7 +61,6 @@ fn rejects_invalid_input_with_line_and_hint() {
         (
             format!("{}{}", topic("lines", ""), topic("lines", "  partitions: 2\n")),
             &[
-                "pipeline.yaml:9: the object has two documents, so neither is applied",
                 "pipeline.yaml:9: Topic/lines is already described at pipeline.yaml:3; keep one of the two",
             ],
         ),
