@@ -112,8 +112,13 @@ fn undecodable_record_matters_only_until_its_key_is_replaced() {
 
     cluster.write([item(0, 2, Some(6)), item(0, 3, None)]);
     assert_eq!(cluster.query(SUM).unwrap(), "11");
-    let lookup = cluster.measure("SELECT n FROM items WHERE id = 2", Options::default());
-    assert_eq!(lookup, ("6".to_owned(), 1));
+    // A lookup scans the table if a slow broker has delayed the index.
+    eventually("a lookup in the index", || {
+        let (rows, records) =
+            cluster.measure("SELECT n FROM items WHERE id = 2", Options::default());
+        assert_eq!(rows, "6");
+        records == 1
+    });
 }
 
 #[test]
