@@ -96,6 +96,12 @@ pub trait SinkTask: Send {
         false
     }
 
+    /// Returns the setting that names where records are written, such as a table. The worker stores
+    /// it with the offsets and reports a data problem if it changes, so it must not be secret.
+    fn destination(&self) -> Option<&str> {
+        None
+    }
+
     /// Called when partitions are assigned. Returns start offsets that override the committed ones.
     fn open<'a>(
         &'a mut self,

@@ -3,9 +3,10 @@
 //!
 //! * `poll_loop`: the loop; `partitions`: assignment changes; `state`: their shared state.
 //! * `buffer`: prefetch limits. `errant`: records that the task rejects.
-//! * `reused_offsets`: truncated and recovered input.
+//! * `reused_offsets`: truncated and recovered input. `destination`: edits of the destination.
 
 mod buffer;
+mod destination;
 mod errant;
 mod partitions;
 mod poll_loop;
@@ -113,6 +114,7 @@ impl SinkLoop {
                     recovery_id,
                     put: SinkOffsets::new(),
                     committed: SinkOffsets::new(),
+                    changed_destination: Vec::new(),
                     retry_batch: None,
                     retry_error: String::new(),
                     is_paused: false,

@@ -25,7 +25,7 @@ pub(crate) async fn wait_for_problem(env: &TestEnv) -> Value {
     .await
 }
 
-async fn assert_no_problem(env: &TestEnv) {
+pub(crate) async fn assert_no_problem(env: &TestEnv) {
     let (code, status) = env.get("/connectors/a/status").await;
     assert_eq!((code, status.get("data_problems")), (200, None));
 }

@@ -11,8 +11,8 @@
 use client::{CommittedOffset, ConsumerRecord, TopicPartition};
 use protocol::{Str, Uuid};
 
-use super::SinkLoop;
 use super::state::{SinkState, same_partition};
+use super::{SinkLoop, destination};
 use crate::api::{ConnectError, data_problem};
 
 const RECOVERY_PREFIX: &str = "vltava.recovery=";
@@ -25,12 +25,13 @@ impl SinkLoop {
         state: &SinkState,
         offsets: Vec<(TopicPartition, i64)>,
     ) -> Vec<(TopicPartition, Uuid, i64, Str)> {
-        let metadata = if self.task.identifies_records_by_offset() {
-            let recovery_id = state.recovery_id.as_deref().unwrap_or_default();
-            Str::from(format!("{RECOVERY_PREFIX}{recovery_id}"))
-        } else {
-            Str::EMPTY
-        };
+        let mut metadata = String::new();
+        if self.task.identifies_records_by_offset() {
+            metadata.push_str(RECOVERY_PREFIX);
+            metadata.push_str(state.recovery_id.as_deref().unwrap_or_default());
+        }
+        self.append_destination(&mut metadata);
+        let metadata = Str::from(metadata);
         offsets.into_iter().map(|(id, offset)| position(state, id, offset, &metadata)).collect()
     }
 
@@ -44,6 +45,7 @@ impl SinkLoop {
             return Ok(());
         }
         for (partition, CommittedOffset { offset, metadata, .. }) in committed {
+            let (metadata, _) = destination::split(metadata);
             if metadata == REWOUND {
                 return Err(failure(&rewound(partition, *offset)));
             }

@@ -8,12 +8,14 @@ use connect::config::{Config, ConfigDef};
 use futures_util::future::BoxFuture;
 use serde_json::json;
 
-use crate::support::{TestEnv, append};
+use crate::data_problems::{assert_no_problem, wait_for_problem};
+use crate::support::{TestEnv, append, eventually};
 
 /// Identifies records by offset, and writes each offset as a line of `out.txt`.
 #[derive(Default)]
 struct Offsets {
     out: PathBuf,
+    table: String,
 }
 
 impl Connector for Offsets {
@@ -40,14 +42,19 @@ impl SinkTask for Offsets {
     fn start<'a>(
         &'a mut self,
         context: SinkTaskContext,
-        _: &'a Config,
+        config: &'a Config,
     ) -> BoxFuture<'a, Result<(), ConnectError>> {
+        self.table = config.get("table").map_or("first", String::as_str).to_owned();
         self.out = context.connector.file("out.txt");
         Box::pin(async { Ok(()) })
     }
 
     fn identifies_records_by_offset(&self) -> bool {
         true
+    }
+
+    fn destination(&self) -> Option<&str> {
+        Some(&self.table)
     }
 
     fn put<'a>(&'a mut self, records: &'a [SinkRecord]) -> BoxFuture<'a, Result<(), ConnectError>> {
@@ -132,5 +139,36 @@ async fn sink_fails_when_its_input_returns_to_an_earlier_offset() {
 
     resume_at(&env, 0).await;
     env.wait_for_lines("out.txt", &["0", "1", "0"]).await;
+    env.stop_worker().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn reports_each_edit_of_the_destination_once() {
+    let mut env = start().await;
+    let mut lines = vec!["0", "1"];
+    for (table, previous, offset) in [("second", "`first`", "2"), ("first", "`second`", "3")] {
+        let config = json!({ "connector.class": "Offsets", "topics": "t", "table": table });
+        assert_eq!(env.put("/connectors/a/config", Some(config)).await.0, 200);
+        let problem = wait_for_problem(&env).await;
+        assert_eq!(problem["reason"], "TargetChanged");
+        assert!(problem["message"].as_str().unwrap().contains(previous), "{problem}");
+
+        // The partition stays idle until after the restart.
+        let admin = env.client().admin();
+        eventually("the new destination", || async {
+            let offsets = admin.committed_offsets_with_metadata("connect-a", false).await.unwrap();
+            let is_recorded = offsets.values().all(|it| it.metadata.ends_with(table));
+            is_recorded.then_some(()).ok_or_else(|| format!("{offsets:?}"))
+        })
+        .await;
+        let dismiss = env.request(reqwest::Method::DELETE, "/connectors/a/data-problems", None);
+        assert_eq!(dismiss.await.0, 204);
+        restart_worker(&mut env, "").await;
+        env.produce("t", &[Some("c")]).await;
+        lines.push(offset);
+        env.wait_for_lines("out.txt", &lines).await;
+        env.wait_until_idle("a").await;
+        assert_no_problem(&env).await;
+    }
     env.stop_worker().await;
 }

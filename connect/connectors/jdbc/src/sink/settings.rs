@@ -63,7 +63,7 @@ pub(super) struct Settings {
     pub(super) placeholder: Option<Placeholder>,
     /// Set for Debezium's connector class.
     pub(super) events: Option<Events>,
-    table_format: String,
+    pub(super) table_format: String,
 }
 
 impl Settings {

@@ -137,6 +137,10 @@ impl SinkTask for JdbcSinkTask {
         self.running.as_ref().is_some_and(|running| running.settings.key_mode == KeyMode::Kafka)
     }
 
+    fn destination(&self) -> Option<&str> {
+        self.running.as_ref().map(|running| running.settings.table_format.as_str())
+    }
+
     fn open<'a>(
         &'a mut self,
         partitions: &'a [OpenedPartition],
