@@ -114,7 +114,7 @@ impl SinkLoop {
                     recovery_id,
                     put: SinkOffsets::new(),
                     committed: SinkOffsets::new(),
-                    changed_destination: Vec::new(),
+                    previous_destinations: Vec::new(),
                     retry_batch: None,
                     retry_error: String::new(),
                     is_paused: false,

@@ -113,3 +113,19 @@ async fn sink_identifies_records_by_offset_only_with_kafka_keys() {
         assert_eq!(task.identifies_records_by_offset(), mode == "kafka", "{mode}");
     }
 }
+
+#[tokio::test]
+async fn destination_is_the_table_format_in_both_sink_classes() {
+    let debezium = "connection.username=me collection.name.format=copy";
+    let cases: [(&dyn SinkConnector, &str); 2] = [
+        (&JdbcSinkConnector, "table.name.format=copy"),
+        (&crate::sink::DebeziumSinkConnector, debezium),
+    ];
+    for (sink, pairs) in cases {
+        let connector = ConnectorContext::new("test", Path::new("/"));
+        let context = SinkTaskContext { connector, task: 0, errant: Arc::new(NoTolerance) };
+        let mut task = sink.task();
+        task.start(context, &config(pairs)).await.unwrap();
+        assert_eq!(task.destination(), Some("copy"), "{pairs}");
+    }
+}

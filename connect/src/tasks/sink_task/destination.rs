@@ -36,38 +36,41 @@ impl SinkLoop {
         }
     }
 
-    /// Reports the offsets that were committed for another destination, and returns them.
-    pub(super) fn check_destination(
+    /// Returns the partitions whose offsets were committed for another destination, each with it.
+    pub(super) fn previous_destinations(
         &self,
         committed: &[(TopicPartition, CommittedOffset)],
-    ) -> Vec<(TopicPartition, i64)> {
+    ) -> Vec<(TopicPartition, String)> {
         let Some(current) = self.destination() else { return Vec::new() };
-        let mut changed = Vec::new();
-        for (partition, CommittedOffset { offset, metadata, .. }) in committed {
-            if let (_, Some(previous)) = split(metadata)
-                && previous != current
-            {
-                let message = format!(
-                    "an edit has changed the sink's destination, which lacks the records that were \
-                     written to `{previous}`; to write all records again, stop the sink, empty its \
-                     destination and reset its offsets"
-                );
-                data_problem::report("TargetChanged", &partition.topic, message);
-                changed.push((partition.clone(), *offset));
-            }
-        }
-        changed
+        let previous = |(partition, committed): &(TopicPartition, CommittedOffset)| {
+            let previous = split(&committed.metadata).1?;
+            (previous != current).then(|| (partition.clone(), previous.to_owned()))
+        };
+        committed.iter().filter_map(previous).collect()
     }
 
-    /// Commits the reported offsets for the current destination, so that an idle partition does not
-    /// report a dismissed problem again.
-    pub(super) async fn record_destination(&mut self, state: &mut SinkState) {
-        let changed = std::mem::take(&mut state.changed_destination);
-        if changed.is_empty() {
+    /// Reports the previous destinations. It then commits their offsets for the current one, so that
+    /// an idle partition does not report a dismissed problem again.
+    pub(super) async fn report_previous_destinations(&mut self, state: &mut SinkState) {
+        let mut offsets = Vec::new();
+        for (partition, previous) in std::mem::take(&mut state.previous_destinations) {
+            let message = format!(
+                "the sink wrote earlier records to `{previous}`, so its current destination may \
+                 lack them. If both are the same, dismiss this problem. Otherwise, if the topic \
+                 still has all records, stop the sink, empty its destination and reset its offsets"
+            );
+            data_problem::report("TargetChanged", &partition.topic, message);
+            offsets.extend(state.committed.get(&partition).map(|offset| (partition, *offset)));
+        }
+        if offsets.is_empty() {
             return;
         }
         Box::pin(problem_writer::save_before_commit()).await;
-        let offsets = self.with_metadata(state, changed);
+        let mut offsets = self.with_metadata(state, offsets);
+        // The consumer has not polled yet, so it may not know the ids.
+        for (partition, topic_id, ..) in &mut offsets {
+            *topic_id = state.topic_ids.get(partition).copied().unwrap_or(*topic_id);
+        }
         if let Err(error) = state.consumer.commit_with_metadata(offsets).await {
             tracing::warn!(task = %self.errors.id, %error, "the offsets were not committed");
         }

@@ -70,7 +70,7 @@ impl SinkLoop {
             // reset.
             let latest = self.read_committed(state, &partitions).await?;
             if latest.as_ref() == Some(&state.committed) {
-                self.record_destination(state).await;
+                self.report_previous_destinations(state).await;
                 return Ok(repositioned);
             }
             // Do this even when stopping, or the commit would include records that were never put.
@@ -90,7 +90,7 @@ impl SinkLoop {
             match state.consumer.committed_with_metadata(partitions).await {
                 Ok(committed) => {
                     self.check_committed(state, &committed)?;
-                    state.changed_destination = self.check_destination(&committed);
+                    state.previous_destinations = self.previous_destinations(&committed);
                     return Ok(Some(
                         committed.into_iter().map(|(id, it)| (id, it.offset)).collect(),
                     ));

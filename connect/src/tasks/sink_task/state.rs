@@ -21,8 +21,8 @@ pub(super) struct SinkState {
     /// Each partition's offset after the last record put.
     pub(super) put: SinkOffsets,
     pub(super) committed: SinkOffsets,
-    /// The committed offsets whose metadata names another destination.
-    pub(super) changed_destination: Vec<(TopicPartition, i64)>,
+    /// The partitions whose committed offsets name another destination, until that is reported.
+    pub(super) previous_destinations: Vec<(TopicPartition, String)>,
     /// Records to retry and their next offsets. Consumption pauses until the task accepts them.
     pub(super) retry_batch: Option<(Vec<SinkRecord>, SinkOffsets)>,
     /// Whether the consumer is paused, by request or because of `retry_batch`.

@@ -151,6 +151,7 @@ async fn reports_each_edit_of_the_destination_once() {
         assert_eq!(env.put("/connectors/a/config", Some(config)).await.0, 200);
         let problem = wait_for_problem(&env).await;
         assert_eq!(problem["reason"], "TargetChanged");
+        assert_eq!(problem["count"], 1);
         assert!(problem["message"].as_str().unwrap().contains(previous), "{problem}");
 
         // The partition stays idle until after the restart.

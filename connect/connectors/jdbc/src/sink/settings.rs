@@ -63,12 +63,17 @@ pub(super) struct Settings {
     pub(super) placeholder: Option<Placeholder>,
     /// Set for Debezium's connector class.
     pub(super) events: Option<Events>,
-    pub(super) table_format: String,
+    table_format: String,
 }
 
 impl Settings {
     pub(super) fn applies_truncates(&self) -> bool {
         self.events.as_ref().is_some_and(|events| events.truncates)
+    }
+
+    /// Returns the pattern of the tables' names, in either connector class.
+    pub(super) fn table_format(&self) -> &str {
+        self.events.as_ref().map_or(&self.table_format, |events| &events.table_format)
     }
 
     pub(super) fn new(config: &Config) -> Result<Settings, ConfigProblem> {

@@ -138,7 +138,7 @@ impl SinkTask for JdbcSinkTask {
     }
 
     fn destination(&self) -> Option<&str> {
-        self.running.as_ref().map(|running| running.settings.table_format.as_str())
+        self.running.as_ref().map(|running| running.settings.table_format())
     }
 
     fn open<'a>(

@@ -18,7 +18,7 @@ pub(super) enum KeySource {
 
 #[derive(Debug)]
 pub(in crate::sink) struct Events {
-    pub(super) table_format: String,
+    pub(in crate::sink) table_format: String,
     pub(super) key_source: KeySource,
     pub(in crate::sink) truncates: bool,
     pub(super) include: Vec<String>,
