@@ -50,11 +50,10 @@ fn errors(text: &str, actual: &Actual) -> Vec<String> {
         State::Stalled(error) => Some(error.to_string()),
         _ => None,
     });
-    let mut errors: Vec<_> =
-        stalled.chain(desired.unidentified.iter().map(ToString::to_string)).collect();
     // A duplicate is both rejected and unidentified.
-    errors.dedup();
-    errors
+    let is_rejected = |error| desired.rejected.values().any(|rejected| rejected == error);
+    let unidentified = desired.unidentified.iter().filter(|error| !is_rejected(*error));
+    stalled.chain(unidentified.map(ToString::to_string)).collect()
 }
 
 fn actions(plan: &Plan) -> Vec<String> {

@@ -55,9 +55,9 @@ impl SinkLoop {
         let mut offsets = Vec::new();
         for (partition, previous) in std::mem::take(&mut state.previous_destinations) {
             let message = format!(
-                "the sink wrote earlier records to `{previous}`, so its current destination may \
-                 lack them. If both are the same, dismiss this problem. Otherwise, if the topic \
-                 still has all records, stop the sink, empty its destination and reset its offsets"
+                "the sink's destination was `{previous}` before, so the current one may lack records. \
+                 If it lacks none, dismiss this problem. Otherwise, if the topic still has all \
+                 records, stop the sink, empty its destination and reset its offsets"
             );
             data_problem::report("TargetChanged", &partition.topic, message);
             offsets.extend(state.committed.get(&partition).map(|offset| (partition, *offset)));
