@@ -1,6 +1,6 @@
-use std::fs;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
+use std::{fs, io};
 
 use protocol::ErrorCode;
 
@@ -8,16 +8,25 @@ use crate::wire::*;
 
 /// Simulates `kill -9` by copying the files of a running broker.
 fn snapshot(from: &Path, to: &Path) {
-    fs::create_dir_all(to).unwrap();
-    for entry in fs::read_dir(from).unwrap() {
-        let entry = entry.unwrap();
+    // The running broker can rename a temporary file after it was listed.
+    while let Err(error) = copy_directory(from, to) {
+        assert!(error.kind() == io::ErrorKind::NotFound && from.exists(), "{error}");
+        fs::remove_dir_all(to).unwrap();
+    }
+}
+
+fn copy_directory(from: &Path, to: &Path) -> io::Result<()> {
+    fs::create_dir_all(to)?;
+    for entry in fs::read_dir(from)? {
+        let entry = entry?;
         let target = to.join(entry.file_name());
-        if entry.file_type().unwrap().is_dir() {
-            snapshot(&entry.path(), &target);
+        if entry.file_type()?.is_dir() {
+            copy_directory(&entry.path(), &target)?;
         } else {
-            fs::copy(entry.path(), target).unwrap();
+            fs::copy(entry.path(), target)?;
         }
     }
+    Ok(())
 }
 
 #[tokio::test]
