@@ -7,7 +7,8 @@
 //! | event | handling |
 //! |---|---|
 //! | no connection can be made | the call fails; the next one waits a backoff that doubles up to [`MAX_BACKOFF`] |
-//! | a response times out | the connection is closed, since later requests would stall too |
+//! | a call times out while connecting | the attempt continues, and the next call uses its connection |
+//! | a response times out | the connection is closed, since later requests would stall too, unless opening it used most of the timeout |
 //! | a frame is malformed or too long | the connection is closed |
 //! | the SASL session nears expiry (KIP-368) | the next call reconnects, and the old connection drains |
 //! | the peer's address changes | its connections are dropped; the next call goes to the new one |
@@ -54,7 +55,7 @@ pub(crate) struct PeerSettings {
 #[derive(Debug)]
 pub(crate) struct Peers {
     settings: PeerSettings,
-    inner: Mutex<Inner>,
+    inner: Arc<Mutex<Inner>>,
 }
 
 /// A node's address at which there is, or was, a connection.
@@ -90,7 +91,7 @@ impl Inner {
 impl Peers {
     /// Creates a pool with no known addresses.
     pub(crate) fn new(settings: PeerSettings) -> Self {
-        Self { settings, inner: Mutex::default() }
+        Self { settings, inner: Arc::default() }
     }
 
     /// Replaces the addresses from the metadata.
@@ -229,10 +230,6 @@ impl Peers {
             Channel::Quorum => addresses.for_fetch(node, attempt).into_iter().collect(),
             _ => addresses.likeliest(node).cloned().into_iter().collect(),
         }
-    }
-
-    fn record_failure(&self, node: i32, address: &Address) {
-        self.inner.lock().addresses.failed(node, address);
     }
 }
 

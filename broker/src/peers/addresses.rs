@@ -23,7 +23,7 @@ pub(super) struct NodeIps {
 }
 
 impl NodeIps {
-    fn insert(&mut self, address: IpAddr) {
+    pub(super) fn insert(&mut self, address: IpAddr) {
         if self.ips.len() >= MAX_ADDRESSES {
             self.ips.clear();
         }
@@ -39,11 +39,6 @@ impl NodeIps {
 }
 
 impl Peers {
-    /// Records an address at which a node was reached.
-    pub(super) fn record_node_ip(&self, address: IpAddr) {
-        self.inner.lock().node_ips.insert(address);
-    }
-
     /// Whether another node has this address.
     pub(crate) fn is_node(&self, address: IpAddr) -> bool {
         self.inner.lock().node_ips.ips.contains(&address)
@@ -67,7 +62,7 @@ impl Peers {
 
     async fn resolve(self: Arc<Self>, address: Address) {
         if let Ok(found) = tokio::net::lookup_host(address).await {
-            found.for_each(|address| self.record_node_ip(address.ip()));
+            found.for_each(|address| self.inner.lock().node_ips.insert(address.ip()));
         }
     }
 }

@@ -1,7 +1,7 @@
 //! A peer connection that is opened on demand, runs in a dedicated task and reconnects.
 
-use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
+use std::sync::{Arc, Weak};
 use std::time::Duration;
 
 use backoff::Backoff;
@@ -12,7 +12,7 @@ use tokio_util::sync::CancellationToken;
 
 use super::connecting::{connect_to_any, warn_about_auth_failure};
 use super::exchange::{Outgoing, serve};
-use super::{Address, Channel, MAX_BACKOFF, PeerAddress, PeerError, Peers};
+use super::{Address, Channel, Inner, MAX_BACKOFF, PeerAddress, PeerError, PeerSettings, Peers};
 
 /// First pause after a failed attempt to connect; it doubles with each.
 const MIN_BACKOFF: Duration = Duration::from_millis(20);
@@ -25,7 +25,7 @@ pub(super) struct Link {
     node: i32,
     channel: Channel,
     /// Held while connecting, so that concurrent callers share one connection.
-    state: Mutex<State>,
+    state: Arc<Mutex<State>>,
     /// Cancelled when the peer moves or leaves, which fails in-flight calls.
     closed: CancellationToken,
     /// Connection attempts since the last success.
@@ -54,7 +54,7 @@ impl Link {
         Self {
             node,
             channel,
-            state: Mutex::default(),
+            state: Arc::default(),
             closed: CancellationToken::new(),
             attempts: AtomicU32::new(0),
             current: parking_lot::Mutex::default(),
@@ -87,13 +87,14 @@ impl Link {
     }
 
     pub(super) async fn call<R: Request>(
-        &self,
+        self: &Arc<Self>,
         peers: &Peers,
         version: i16,
         request: &R,
         deadline: Instant,
     ) -> Result<(R::Response, PeerAddress), PeerError> {
         let (reply_to, response) = oneshot::channel();
+        let started = Instant::now();
         let connected = timeout_at(deadline, self.connected(peers));
         let (connection, correlation_id) = connected.await.map_err(|_| PeerError::TimedOut)??;
         let client_id = Some(&*peers.settings.client_id);
@@ -106,6 +107,9 @@ impl Link {
         let sent = timeout_at(deadline, connection.requests.send(outgoing));
         let sent = sent.await.map_err(|_| PeerError::TimedOut)?;
         sent.map_err(|_| PeerError::Closed)?;
+        // If connecting has used most of the time, a timeout does not show that the peer is stalled.
+        let was_sent_early =
+            started.elapsed() <= deadline.saturating_duration_since(Instant::now());
         match timeout_at(deadline, response).await {
             Ok(Ok(frame)) => {
                 if let Some(guard) = close_on_drop {
@@ -115,15 +119,17 @@ impl Link {
             }
             Ok(Err(_)) => Err(PeerError::Closed),
             Err(_) => {
-                connection.end.cancel();
+                if was_sent_early {
+                    connection.end.cancel();
+                }
                 Err(PeerError::TimedOut)
             }
         }
     }
 
-    /// The connection, made if there is none, and the correlation id for the next request on it.
-    async fn connected(&self, peers: &Peers) -> Result<(Connection, i32), PeerError> {
-        let state = &mut *self.state.lock().await;
+    /// Returns the connection, which it opens if necessary, and the next correlation id.
+    async fn connected(self: &Arc<Self>, peers: &Peers) -> Result<(Connection, i32), PeerError> {
+        let mut state = Arc::clone(&self.state).lock_owned().await;
         state.next_correlation_id = state.next_correlation_id.wrapping_add(1);
         let correlation_id = state.next_correlation_id;
         let is_usable = |c: &Connection| {
@@ -136,20 +142,39 @@ impl Link {
         if let Some(at) = state.retry_at {
             tokio::time::sleep_until(at).await;
         }
-        // Count the attempt first, so that backoff and rotation advance even if it is cancelled.
         let attempt = self.attempts.fetch_add(1, Ordering::Relaxed);
         let backoff = Backoff::new(MIN_BACKOFF, MAX_BACKOFF).delay(attempt);
         state.retry_at = Some(Instant::now() + backoff);
         let addresses = peers.addresses(self.node, self.channel, attempt);
-        let connected = connect_to_any(addresses, &peers.settings, |address| {
-            peers.record_failure(self.node, address);
+        let pool = Arc::downgrade(&peers.inner);
+        let connecting = Arc::clone(self).connect(addresses, peers.settings.clone(), pool);
+        // The task keeps the lock and continues if this call times out. Otherwise a handshake that
+        // takes longer than each call's timeout would never complete.
+        let task = tokio::spawn(async move { (connecting.await, state) });
+        let (connection, _state) = task.await.map_err(|_| PeerError::Closed)?;
+        Ok((connection?, correlation_id))
+    }
+
+    /// Opens a connection to one of `addresses`, and makes it the current one.
+    async fn connect(
+        self: Arc<Self>,
+        addresses: Vec<Address>,
+        settings: PeerSettings,
+        pool: Weak<parking_lot::Mutex<Inner>>,
+    ) -> Result<Connection, PeerError> {
+        let connected = connect_to_any(addresses, &settings, |address| {
+            if let Some(pool) = pool.upgrade() {
+                pool.lock().addresses.failed(self.node, address);
+            }
         });
         let (address, (stream, lifetime)) =
             connected.await.ok_or(PeerError::Unknown(self.node))??;
         // Leave a margin for queued requests.
         let renew_at = lifetime.and_then(|time| Instant::now().checked_add(time / 4 * 3));
-        if let Ok(peer_addr) = stream.tcp().peer_addr() {
-            peers.record_node_ip(peer_addr.ip());
+        if let Ok(peer_addr) = stream.tcp().peer_addr()
+            && let Some(pool) = pool.upgrade()
+        {
+            pool.lock().node_ips.insert(peer_addr.ip());
         }
         let address = Arc::new(address);
         if !self.channel.identifies_responder() {
@@ -163,15 +188,14 @@ impl Link {
             end: end.clone(),
             renew_at,
         };
-        let max_frame_bytes = peers.settings.max_frame_bytes;
         tokio::spawn(async move {
-            let serving = serve(stream, requests, max_frame_bytes);
+            let serving = serve(stream, requests, settings.max_frame_bytes);
             if let Some(Err(error)) = end.run_until_cancelled(serving).await {
                 // TLS 1.3 reports a rejected client certificate on the first read.
                 warn_about_auth_failure(&address, &error.into());
             }
         });
         *self.current.lock() = Some(connection.clone());
-        Ok((connection, correlation_id))
+        Ok(connection)
     }
 }

@@ -1,33 +1,40 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use broker_testing::certificates::Authority;
 use bytes::{Buf, BytesMut};
 use protocol::messages::{HeartbeatRequest, HeartbeatResponse};
 use protocol::{ApiKey, Decoder, Segment, Str, frame};
-use tokio::io::{AsyncReadExt, AsyncWriteExt};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWrite, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpSocket, TcpStream};
+use transport::SecurityProtocol;
+use transport::tls::Acceptor;
 
 use super::*;
 
 const TIMEOUT: Duration = Duration::from_secs(5);
 
 fn peers() -> Arc<Peers> {
+    peers_with(LinkSecurity::default())
+}
+
+fn peers_with(security: LinkSecurity) -> Arc<Peers> {
     Arc::new(Peers::new(PeerSettings {
         client_id: Str::from("broker-1"),
         max_frame_bytes: 1024,
         connect_timeout: TIMEOUT,
-        security: LinkSecurity::default(),
+        security,
     }))
 }
 
-async fn read_request(stream: &mut TcpStream) -> i32 {
+async fn read_request(stream: &mut (impl AsyncRead + Unpin)) -> i32 {
     let len = stream.read_i32().await.unwrap();
     let mut frame = vec![0; len as usize];
     stream.read_exact(&mut frame).await.unwrap();
     frame::decode_request_header(&mut Decoder::new(frame.into())).unwrap().correlation_id
 }
 
-async fn respond(stream: &mut TcpStream, correlation_id: i32, error_code: i16) {
+async fn respond(stream: &mut (impl AsyncWrite + Unpin), correlation_id: i32, error_code: i16) {
     let response = HeartbeatResponse { error_code, ..Default::default() };
     let segments = frame::encode_response(ApiKey::Heartbeat, 4, correlation_id, &response).unwrap();
     let mut out = BytesMut::new();
@@ -39,6 +46,7 @@ async fn respond(stream: &mut TcpStream, correlation_id: i32, error_code: i16) {
     while out.has_remaining() {
         stream.write_buf(&mut out).await.unwrap();
     }
+    stream.flush().await.unwrap();
 }
 
 async fn call(peers: Arc<Peers>, timeout: Duration) -> Result<i16, PeerError> {
@@ -100,25 +108,33 @@ async fn timeout_and_malformed_frame_close_connection() {
     assert!(matches!(huge.await.unwrap(), Err(PeerError::Closed)));
 }
 
-/// The old address has another node, then none. A peer's hint leads to the new one.
+/// The handshake ends shortly before the first call's deadline, or after it.
 #[tokio::test]
-async fn abandoned_marker_request_closes_connection() {
-    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-    let peers = peers();
-    peers.set_addresses([(2, "127.0.0.1".to_owned(), listener.local_addr().unwrap().port())]);
-    let request = HeartbeatRequest::default();
-    let received = async {
-        let (mut stream, _) = listener.accept().await.unwrap();
-        read_request(&mut stream).await;
-        stream
-    };
-    let mut stream = tokio::select! {
-        response = peers.call(2, Channel::Markers, 4, &request, TIMEOUT) => panic!("{response:?}"),
-        stream = received => stream,
-    };
-    assert!(stream.read_u8().await.is_err());
+async fn next_call_uses_the_connection_of_a_slow_handshake() {
+    let authority = Authority::new("ours");
+    let acceptor = Acceptor::new(&authority.server("a").inline()).unwrap();
+    let keys = authority.client("b").inline();
+    for delay in [700, 1100].map(Duration::from_millis) {
+        let peers = peers_with(LinkSecurity::new(("SSL", SecurityProtocol::Ssl), &keys, ""));
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        peers.set_addresses([(2, "127.0.0.1".to_owned(), listener.local_addr().unwrap().port())]);
+        let first = tokio::spawn(call(peers.clone(), Duration::from_secs(1)));
+        let (socket, _) = listener.accept().await.unwrap();
+        tokio::time::sleep(delay).await;
+        let mut stream = acceptor.accept(socket).await.unwrap().stream;
+        assert!(matches!(first.await.unwrap(), Err(PeerError::TimedOut)));
+
+        tokio::spawn(async move {
+            loop {
+                let correlation_id = read_request(&mut stream).await;
+                respond(&mut stream, correlation_id, 11).await;
+            }
+        });
+        assert_eq!(call(peers, TIMEOUT).await.unwrap(), 11);
+    }
 }
 
+/// The old address has another node, then none. A peer's hint leads to the new one.
 #[tokio::test]
 async fn finds_moved_peer() {
     let old = TcpListener::bind("127.0.0.1:0").await.unwrap();
