@@ -102,6 +102,12 @@ pub trait SinkTask: Send {
         None
     }
 
+    /// Returns whether all topics are written to the same [destination](Self::destination). The
+    /// worker then also reports a data problem if the sink returns to a topic after it read others.
+    fn shares_destination(&self) -> bool {
+        false
+    }
+
     /// Called when partitions are assigned. Returns start offsets that override the committed ones.
     fn open<'a>(
         &'a mut self,

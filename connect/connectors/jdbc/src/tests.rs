@@ -127,5 +127,6 @@ async fn destination_is_the_table_format_in_both_sink_classes() {
         let mut task = sink.task();
         task.start(context, &config(pairs)).await.unwrap();
         assert_eq!(task.destination(), Some("copy"), "{pairs}");
+        assert!(task.shares_destination(), "{pairs}");
     }
 }

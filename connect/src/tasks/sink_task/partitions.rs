@@ -71,6 +71,7 @@ impl SinkLoop {
             let latest = self.read_committed(state, &partitions).await?;
             if latest.as_ref() == Some(&state.committed) {
                 self.report_previous_destinations(state).await;
+                Box::pin(self.mark_removed_topics(state)).await;
                 return Ok(repositioned);
             }
             // Do this even when stopping, or the commit would include records that were never put.

@@ -57,6 +57,10 @@ impl SinkTask for Offsets {
         Some(&self.table)
     }
 
+    fn shares_destination(&self) -> bool {
+        true
+    }
+
     fn put<'a>(&'a mut self, records: &'a [SinkRecord]) -> BoxFuture<'a, Result<(), ConnectError>> {
         records.iter().for_each(|record| append(&self.out, &format!("{}\n", record.offset)));
         Box::pin(async { Ok(()) })
@@ -171,5 +175,23 @@ async fn reports_each_edit_of_the_destination_once() {
         env.wait_until_idle("a").await;
         assert_no_problem(&env).await;
     }
+    env.stop_worker().await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn reports_a_return_to_a_topic_after_another_wrote_the_same_destination() {
+    let mut env = start().await;
+    env.produce("other", &[Some("c")]).await;
+    let config = |topic: &str| Some(json!({ "connector.class": "Offsets", "topics": topic }));
+    assert_eq!(env.put("/connectors/a/config", config("other")).await.0, 200);
+    env.wait_for_lines("out.txt", &["0", "1", "0"]).await;
+    assert_no_problem(&env).await;
+
+    assert_eq!(env.put("/connectors/a/config", config("t")).await.0, 200);
+    let problem = wait_for_problem(&env).await;
+    assert_eq!(problem["reason"], "TargetChanged");
+    assert_eq!(problem["subject"], "t");
+    env.produce("t", &[Some("d")]).await;
+    env.wait_for_lines("out.txt", &["0", "1", "0", "2"]).await;
     env.stop_worker().await;
 }

@@ -141,6 +141,10 @@ impl SinkTask for JdbcSinkTask {
         self.running.as_ref().map(|running| running.settings.table_format())
     }
 
+    fn shares_destination(&self) -> bool {
+        self.destination().is_some_and(|format| !format.contains("${"))
+    }
+
     fn open<'a>(
         &'a mut self,
         partitions: &'a [OpenedPartition],
