@@ -147,6 +147,7 @@ impl Continuity {
                     data_problem::report(NOT_CAPTURED, &name.to_string(), message);
                 } else if state.is_captured()
                     && let Some(last) = previous.last_column
+                    && state.last_column > Some(last)
                     && let Some(column) =
                         filled_column(settings, options, session, &name, &state, last).await?
                 {
