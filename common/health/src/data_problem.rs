@@ -3,7 +3,8 @@
 //! The output stays wrong after the cause is gone, so a problem does not expire, and its owner
 //! stores it across restarts. It ends in one of two ways:
 //!
-//! - The data is corrected: the app is reset or rebuilt, or the connector's offsets are reset.
+//! - The data is corrected: the app is reset or rebuilt, or the connector's offsets are reset. A
+//!   rebuild does not correct repeated results.
 //! - A user dismisses it. If the cause remains, the next occurrence reports it again.
 
 use serde::{Deserialize, Serialize};

@@ -78,13 +78,12 @@ impl Rebuild {
         })
     }
 
-    /// Returns a warning if consumers receive results twice.
-    pub(crate) fn describe_repetition(&self) -> Option<String> {
-        (!self.repeated.is_empty()).then(|| {
+    /// Returns a warning for each topic whose consumers receive results twice.
+    pub(crate) fn describe_repetitions(&self) -> impl Iterator<Item = String> {
+        self.repeated.iter().map(|topic| {
             format!(
                 "a rebuild writes the results of earlier input again, after the records that are \
-                 already in {}",
-                list(&self.repeated)
+                 already in `{topic}`: dismiss this problem once its consumers have handled them"
             )
         })
     }

@@ -164,6 +164,7 @@ impl StreamThread {
         }
         let mut rebuild = next.rebuild.clone();
         if let Some(rebuild) = &mut rebuild {
+            context.keep_lasting_problems(rebuild)?;
             context.wait(delete_obsolete(admin, rebuild, &mut topic, previous))??;
             rebuild.retain_topics(|name| known.get(name).map(|(id, _)| *id));
         }
@@ -333,6 +334,9 @@ async fn exclude_shared(
     is_shared: impl Fn(&Manifest, &str) -> bool,
 ) -> Result<Vec<String>, SessionError> {
     let mut warnings = Vec::new();
+    if tables.is_empty() {
+        return Ok(warnings);
+    }
     for topic in client.admin().list_topics().await? {
         let Some(other) = manifest::owner(&topic.name) else { continue };
         if other == app || tables.is_empty() {

@@ -112,7 +112,8 @@ pub(super) enum SessionError {
     #[error("partitions were added to the topic `{0}`: the worker restarts its tasks")]
     PartitionsAdded(String),
     #[error(
-        "the partitions that the group has assigned do not fit task {0}, which has state: a topic that it reads has got more partitions"
+        "the assigned partitions do not match the inputs of the stateful task {0}: partitions were \
+         added to one of them, or the group still has a member of another version of the app"
     )]
     PartitionsChanged(TaskId),
     #[error(

@@ -2,8 +2,9 @@
 //!
 //! A problem is stored in the metadata of an input's committed offset. It therefore follows the
 //! partition through restarts and rebalances, whether or not its task has state, and it ends when a
-//! reset or a rebuild discards that offset. A problem that no task has found joins the worker's
-//! first input. If the brokers reject such metadata, problems last only as long as the worker.
+//! reset or a rebuild discards that offset. A rebuild records `RepeatedResults` again. A problem that
+//! no task has found joins the worker's first input. If the brokers reject such metadata, problems
+//! last only as long as the worker.
 
 use crate::task::Outlier;
 use client::TopicPartition;

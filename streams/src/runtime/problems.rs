@@ -3,8 +3,10 @@
 use super::context::WorkerContext;
 use super::error::SessionError;
 use super::thread::{Session, StreamThread};
+use crate::manifest::Rebuild;
 use crate::platform::now_ms;
 use crate::task::Reason;
+use crate::task::position::{is_superseded, stored_problems};
 use client::TopicPartition;
 use health::data_problem::DataProblem;
 
@@ -36,6 +38,23 @@ impl WorkerContext {
     /// Like [`WorkerContext::report`], for a message whose first quoted name is its subject.
     pub(super) fn report_described(&self, reason: Reason, message: &str) {
         self.report(reason, message.split('`').nth(1).unwrap_or(&self.application_id), message);
+    }
+
+    /// Takes over the problems that `rebuild` cannot correct from the offsets that it discards.
+    pub(super) fn keep_lasting_problems(&self, rebuild: &Rebuild) -> Result<(), SessionError> {
+        let read = self.admin.committed_offsets_with_metadata(&self.application_id, false);
+        for (id, offset) in self.wait(read)?? {
+            let is_deleted = rebuild.obsolete.contains_key(id.topic.as_str());
+            if !is_deleted && !is_superseded(Some(rebuild), &id, &offset) {
+                continue;
+            }
+            for problem in stored_problems(&offset).problems() {
+                if problem.reason == Reason::RepeatedResults.name() {
+                    self.shared_status.ledger().record(None, problem.clone());
+                }
+            }
+        }
+        Ok(())
     }
 
     /// Reports a problem that can recur with every record. Only its first occurrence is logged.

@@ -62,8 +62,8 @@ impl Replay {
         context.shared_status.set_rebuild(plan.rebuild.as_deref().map(Rebuild::describe));
         let Some(rebuild) = plan.rebuild.clone() else { return Ok(None) };
         tracing::warn!(%app, "{}", rebuild.describe());
-        if let Some(warning) = rebuild.describe_repetition() {
-            context.report(Reason::RepeatedResults, app, &warning);
+        for warning in rebuild.describe_repetitions() {
+            context.report_described(Reason::RepeatedResults, &warning);
         }
         let is_leader = Arc::new(AtomicBool::new(false));
         let mut completion = Completion::new(context, plan, rebuild.clone(), is_leader.clone());

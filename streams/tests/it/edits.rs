@@ -160,7 +160,7 @@ async fn rebuild_retracts_only_outdated_rows_and_repeats_no_event() {
         run(&cluster, &backfilled("", "true")).await;
         put(&cluster, "dana", "asia").await;
         let message = run(&cluster, &backfilled("", "key != 'cyril'")).await;
-        assert!(message.ends_with("already in `out`"), "{message}");
+        assert!(message.contains("already in `out`"), "{message}");
         assert_eq!(rows(&cluster, "out").await, words(&["asia asia asia"]));
         let written = cluster.read("out").await;
         assert_eq!(written.iter().filter(|record| record.value.is_none()).count(), 1);
@@ -168,6 +168,27 @@ async fn rebuild_retracts_only_outdated_rows_and_repeats_no_event() {
 
         assert_eq!(run(&cluster, &backfilled("", "key!='cyril'")).await, "");
         assert_eq!(cluster.read("out").await, written);
+        cluster.shutdown().await;
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn repeated_results_stay_reported_after_another_rebuild() {
+    in_time(async {
+        let cluster = cluster().await;
+        run(&cluster, &backfilled("", "true")).await;
+        run(&cluster, &backfilled("", "key != 'ben'")).await;
+        cluster.configure("out", &[("cleanup.policy", "compact")]).await;
+        assert_eq!(run(&cluster, &backfilled("", "key != 'anna'")).await, "");
+
+        let dir = tempfile::tempdir().unwrap();
+        let worker = cluster.worker("app", &backfilled("", "key != 'anna'"), dir.path()).await;
+        wait_for(&worker, |status| status.state == WorkerState::Running).await;
+        let problems = worker.data_problems();
+        let [problem] = problems.problems() else { panic!("{problems:?}") };
+        assert_eq!((&*problem.reason, &*problem.subject), ("RepeatedResults", "out"));
+        worker.shutdown().await;
         cluster.shutdown().await;
     })
     .await;
@@ -259,7 +280,7 @@ pipelines:
         remove_members(&cluster).await;
 
         let message = run(&cluster, &with("")).await;
-        assert!(message.ends_with("already in `log`"), "{message}");
+        assert!(message.contains("already in `log`"), "{message}");
         assert_eq!(cluster.read("log").await.len(), 2);
         cluster.shutdown().await;
     })
