@@ -135,7 +135,9 @@ async fn execute(platform: &mut Platform, action: &Action) -> Result<(), ApplyEr
             Ok(platform.connect.set_target(name, target(*state)).await?)
         }
         Action::DeleteConnector { name } => Ok(platform.connect.delete(name).await?),
-        Action::StartApp { app } => platform.start_app(app).await.map_err(ApplyError::permanent),
+        Action::StartApp { app } => {
+            platform.start_app(app, None).await.map_err(ApplyError::permanent)
+        }
         Action::StopApp { name } => {
             platform.stop_app(name).await;
             Ok(())

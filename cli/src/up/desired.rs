@@ -93,6 +93,11 @@ impl Desired {
         keys
     }
 
+    /// Returns the errors that no object's status shows.
+    pub(crate) fn errors_without_object(&self) -> impl Iterator<Item = &ValidationError> {
+        self.unidentified.iter().filter(|error| self.rejected.values().all(|other| other != *error))
+    }
+
     /// Returns the object of a valid app.
     pub(crate) fn app_object(&self, name: &str) -> Option<&Declared<StreamsAppSpec>> {
         let compiled = self.apps.get(name).map(|app| &app.declared);

@@ -14,10 +14,11 @@ use super::display::Display;
 use super::failures::Failures;
 use super::files::Files;
 use super::inventory::Inventory;
-use super::object::ObjectKey;
+use super::object::{Kind, ObjectKey};
 use super::plan::{Plan, plan};
 use super::platform::{Platform, PlatformError, stop_with_timeout};
 use super::reconcile::schema_registry::RegistryState;
+use super::reconcile::streams_app::DesiredApp;
 use super::settings::Config;
 use super::sql::SqlServer;
 use super::start::{self, Candidates, Fallback};
@@ -222,7 +223,7 @@ impl Engine {
         for note in &plan.notes {
             self.display.note(note);
         }
-        self.display.report_errors(self.desired.unidentified.iter().map(ToString::to_string));
+        self.display.report_errors(self.desired.errors_without_object().map(ToString::to_string));
         self.display.update(&plan.statuses, |key| self.desired.files.contains_key(key));
         Ok((!is_pending).then_some(plan.statuses))
     }
@@ -272,7 +273,7 @@ impl Engine {
         }
         let platform = self.platform.as_ref()?;
         let is_drained = once::is_drained(platform, &self.desired, statuses).await;
-        is_drained.then_some(stalled + self.desired.unidentified.len())
+        is_drained.then_some(stalled + self.desired.errors_without_object().count())
     }
 
     /// Executes `plan` and adds failures to its statuses. Returns whether an action succeeded or
@@ -345,23 +346,36 @@ impl Engine {
         }
         let Some(platform) = self.platform.take() else { return Ok(Vec::new()) };
         let previous = platform.running.clone();
+        let apps = platform.apps.values().map(|it| (it.app.clone(), it.query_port())).collect();
         let env = platform.stop().await;
         let broker = Candidates::new(broker.clone(), Some(previous.broker));
         let connect = Candidates::new(connect.clone(), Some(previous.connect));
         let (platform, fallbacks) = start::start(env, broker, connect).await?;
         self.platform = Some(platform);
-        self.restore_registry(previous.registry).await;
+        self.restore(previous.registry, apps).await;
         Ok(fallbacks.into_iter().map(|fallback| self.reject_settings(fallback)).collect())
     }
 
-    /// Restores the registry after a restart if its object is invalid or briefly missing, because
-    /// no plan would start it.
-    async fn restore_registry(&mut self, previous: RegistryState) {
-        if let (RegistryState::Running { name, config, .. }, None, Some(platform)) =
-            (previous, &self.desired.registry, &mut self.platform)
+    /// Starts the registry and the apps as they ran before a restart. No plan would start one whose
+    /// object is invalid or briefly missing, or whose edit is rejected.
+    async fn restore(&mut self, registry: RegistryState, apps: Vec<(DesiredApp, Option<u16>)>) {
+        let Some(platform) = &mut self.platform else { return };
+        if let RegistryState::Running { name, config, .. } = registry
             && let Err(error) = platform.start_registry(&name, &config).await
         {
             self.display.note(&error.to_string());
+        }
+        for (app, query_port) in apps {
+            // Another server may have taken the registry's port.
+            if platform.registry.is_none()
+                && self.desired.registry_apps.contains(&app.declared.name)
+            {
+                continue;
+            }
+            if let Err(error) = platform.start_app(&app, query_port).await {
+                let key = ObjectKey::new(Kind::StreamsApp, &app.declared.name);
+                self.display.note(&format!("{key} failed to start again: {error}"));
+            }
         }
     }
 

@@ -411,7 +411,7 @@ fn report_exit(
             let statuses = display.statuses().values();
             let stalled = statuses.filter(|status| matches!(status.state, State::Stalled(_)));
             lines.extend(stalled.map(|status| format!("  {}", status.detail)));
-            lines.extend(desired.unidentified.iter().map(|error| format!("  {error}")));
+            lines.extend(desired.errors_without_object().map(|error| format!("  {error}")));
             lines.push(format!("correct the cause, then run: {}", command_line(None)));
             display.finish(&lines.join("\n"));
             ExitCode::FAILURE

@@ -81,6 +81,12 @@ pub(crate) struct RunningApp {
     pub(crate) worker: streams::WorkerHandle,
 }
 
+impl RunningApp {
+    pub(crate) fn query_port(&self) -> Option<u16> {
+        self.worker.query_addr().map(|addr| addr.port())
+    }
+}
+
 pub(crate) struct Platform {
     pub(crate) env: Environment,
     pub(crate) running: Running,
@@ -158,10 +164,15 @@ impl Platform {
     }
 
     /// Starts `app`. A running version is stopped first because both use the same state.
+    /// Without `query_port`, a queryable app listens on the next free one.
     ///
     /// # Errors
     /// If the worker fails to start.
-    pub(crate) async fn start_app(&mut self, app: &DesiredApp) -> anyhow::Result<()> {
+    pub(crate) async fn start_app(
+        &mut self,
+        app: &DesiredApp,
+        query_port: Option<u16>,
+    ) -> anyhow::Result<()> {
         self.stop_app(&app.declared.name).await;
         let config = streams::WorkerConfig {
             bootstrap: self.running.broker_address.clone(),
@@ -172,8 +183,9 @@ impl Platform {
             admin_listen: Some((Ipv4Addr::LOCALHOST, 0).into()),
         };
         let is_queryable = app.topology.queryable_stores().next().is_some();
+        let ports = query_port.map_or_else(|| self.query_ports(), |port| (port, port));
         let listener = match is_queryable {
-            true => Some(query_listener(self.env.bind, self.query_ports()).await?),
+            true => Some(query_listener(self.env.bind, ports).await?),
             false => None,
         };
         let worker = streams::Worker::start_with_listener(config, listener).await?;
@@ -187,10 +199,8 @@ impl Platform {
     /// Returns the first and last port that the next queryable app may listen on.
     fn query_ports(&self) -> (u16, u16) {
         let Some(first) = self.env.query_port else { return (FIRST_QUERY_PORT, LAST_QUERY_PORT) };
-        let used = || self.apps.values().filter_map(|app| app.worker.query_addr());
-        let port = (first..=u16::MAX)
-            .find(|port| used().all(|addr| addr.port() != *port))
-            .unwrap_or(first);
+        let is_free = |port: &u16| self.apps.values().all(|app| app.query_port() != Some(*port));
+        let port = (first..=u16::MAX).find(is_free).unwrap_or(first);
         (port, port)
     }
 

@@ -16,7 +16,7 @@ pub(super) fn errors(
     inventory: &Inventory,
     is_once: bool,
 ) -> Vec<ValidationError> {
-    let mut errors = desired.unidentified.clone();
+    let mut errors: Vec<_> = desired.errors_without_object().cloned().collect();
     errors.extend(desired.rejected.values().cloned());
     errors.extend(cluster_errors(desired));
     errors.extend(topic_errors(desired, inventory));
@@ -25,8 +25,6 @@ pub(super) fn errors(
         errors.extend(once_errors(desired, inventory));
     }
     errors.sort_by_key(|error| (error.location.file.to_path_buf(), error.location.at.line));
-    // A duplicate is both rejected and unidentified.
-    errors.dedup();
     errors
 }
 

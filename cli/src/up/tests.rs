@@ -50,10 +50,7 @@ fn errors(text: &str, actual: &Actual) -> Vec<String> {
         State::Stalled(error) => Some(error.to_string()),
         _ => None,
     });
-    // A duplicate is both rejected and unidentified.
-    let is_rejected = |error| desired.rejected.values().any(|rejected| rejected == error);
-    let unidentified = desired.unidentified.iter().filter(|error| !is_rejected(*error));
-    stalled.chain(unidentified.map(ToString::to_string)).collect()
+    stalled.chain(desired.errors_without_object().map(ToString::to_string)).collect()
 }
 
 fn actions(plan: &Plan) -> Vec<String> {

@@ -51,6 +51,19 @@ fn once_ends_with_open_problems_of_this_and_earlier_runs() {
 }
 
 #[test]
+fn prints_the_status_of_a_ready_app_when_it_has_a_new_problem() {
+    let example = Example::copy("wordcount");
+    example.write("app.yaml", APP);
+    example.write("lines.txt", "");
+    let up = Process::up(["-f", example.dir(), "--ephemeral"]);
+    up.wait_for("all 7 objects ready");
+    let before = up.line_count();
+    example.append("lines.txt", "one\ntwo\nthree\n");
+    let (_, line) = up.wait_for_from(before, "StreamsApp/keys Ready: ");
+    assert!(line.contains("data problem: NullKeys"), "{line}");
+}
+
+#[test]
 fn dismiss_suggests_connector_flag_for_connect_worker() {
     let up = Process::up(["--ephemeral"]);
     let line = up.wait_for("Connect http://");

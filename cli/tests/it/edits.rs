@@ -86,6 +86,23 @@ fn invalid_edit_is_rejected_and_pipeline_keeps_running() {
 }
 
 #[test]
+fn app_with_invalid_edit_keeps_running_after_the_broker_restarts() {
+    let example = Example::copy("wordcount");
+    let up = Process::up(["-f", example.dir(), "--ephemeral"]);
+    up.wait_for("all 7 objects ready");
+    let app = example.read("app.yaml");
+    example.write("app.yaml", &app.replace("where: value != ''", "where: valeu != ''"));
+    up.wait_for(&format!("error: {}:", example.path("app.yaml").display()));
+
+    let before = up.line_count();
+    let config = "  config:\n    num.partitions: \"2\"\n  brokers:\n";
+    example.write("cluster.yaml", &example.read("cluster.yaml").replace("  brokers:\n", config));
+    up.wait_for_from(before, "Cluster/demo Reconciling: restart");
+    example.append("lines.txt", "quicksilver\n");
+    example.wait_for_line(&up, "counts.txt", "quicksilver\t1");
+}
+
+#[test]
 fn without_backfill_rejects_incompatible_edit_until_step_is_renamed() {
     let example = Example::copy("wordcount");
     example.write("lines.txt", "quicksilver\n");

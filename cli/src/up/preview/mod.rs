@@ -54,7 +54,7 @@ pub(crate) async fn preview(files: &[PathBuf], client: &Client) -> anyhow::Resul
         let outcome = outcome(&desired, &observed, &key);
         report.add(key.to_string(), outcome);
     }
-    for validation_error in &desired.unidentified {
+    for validation_error in desired.errors_without_object() {
         report.add_unidentified(validation_error.to_string());
     }
     Ok(report)

@@ -227,7 +227,7 @@ pub(crate) fn plan(
     let Some(current) = current else { return start(app, actual, notes) };
     let tasks = count(current.tasks as u64, "task");
     let details = status_details(current);
-    Step::idle(match &current.state {
+    let status = match &current.state {
         AppState::Starting => Status::reconciling(current.note.as_deref().unwrap_or("starting")),
         AppState::Running if current.lag == 0 => {
             Status::ready(format!("{tasks}, caught up{details}"))
@@ -239,7 +239,15 @@ pub(crate) fn plan(
             let message = format!("the app failed: {reason}; it is retried once you correct it");
             Status::stalled(app.declared.reject(&[], message))
         }
-    })
+    };
+    Step::idle(Status { note: problem_names(current), ..status })
+}
+
+/// Names the app's data problems without their counts, so that only a new one prints a line.
+fn problem_names(current: &ActualApp) -> Option<String> {
+    let problems = current.data_problems.problems().iter();
+    let names: Vec<_> = problems.map(|it| format!("{} in {}", it.reason, it.subject)).collect();
+    (!names.is_empty()).then(|| names.join(", "))
 }
 
 /// Starts the app unless its worker would reject it, in which case the current version keeps
