@@ -108,6 +108,24 @@ async fn timeout_and_malformed_frame_close_connection() {
     assert!(matches!(huge.await.unwrap(), Err(PeerError::Closed)));
 }
 
+#[tokio::test]
+async fn abandoned_marker_request_closes_connection() {
+    let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+    let peers = peers();
+    peers.set_addresses([(2, "127.0.0.1".to_owned(), listener.local_addr().unwrap().port())]);
+    let request = HeartbeatRequest::default();
+    let received = async {
+        let (mut stream, _) = listener.accept().await.unwrap();
+        read_request(&mut stream).await;
+        stream
+    };
+    let mut stream = tokio::select! {
+        response = peers.call(2, Channel::Markers, 4, &request, TIMEOUT) => panic!("{response:?}"),
+        stream = received => stream,
+    };
+    assert!(stream.read_u8().await.is_err());
+}
+
 /// The handshake ends shortly before the first call's deadline, or after it.
 #[tokio::test]
 async fn next_call_uses_the_connection_of_a_slow_handshake() {
