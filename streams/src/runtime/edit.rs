@@ -153,6 +153,9 @@ impl StreamThread {
                  or repeat records";
             context.report(Reason::MissedInput, &input, message);
         }
+        if let Some(rebuild) = &next.rebuild {
+            context.keep_lasting_problems(rebuild)?;
+        }
         let mut previous = None;
         if next.rebuild_id != stored.rebuild_id {
             if self.cross_session.lock().has_applied_edit {
@@ -164,7 +167,6 @@ impl StreamThread {
         }
         let mut rebuild = next.rebuild.clone();
         if let Some(rebuild) = &mut rebuild {
-            context.keep_lasting_problems(rebuild)?;
             context.wait(delete_obsolete(admin, rebuild, &mut topic, previous))??;
             rebuild.retain_topics(|name| known.get(name).map(|(id, _)| *id));
         }
