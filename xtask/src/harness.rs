@@ -22,6 +22,8 @@ use crate::workspace::{self, Package};
 const CONCURRENT_EXECUTABLES: usize = 3;
 /// Most tests wait for timers and sockets, so one test per core would leave the CPU idle.
 const MIN_TEST_THREADS: usize = 4;
+/// These tests have dozens of busy threads, which would starve the `laptop` stage next to them.
+const NICENESS: &str = "5";
 
 /// The compiled tests of one Cargo target.
 #[derive(Debug, Clone)]
@@ -34,7 +36,10 @@ pub(crate) struct Executable {
 impl Executable {
     /// Returns a command with the directory and the package variables that Cargo would set.
     pub(crate) fn command(&self) -> Command {
-        let mut command = Command::new(&self.path);
+        self.in_package(Command::new(&self.path))
+    }
+
+    fn in_package(&self, mut command: Command) -> Command {
         command
             .current_dir(&self.package.dir)
             .env("CARGO_MANIFEST_DIR", &self.package.dir)
@@ -49,7 +54,8 @@ impl Executable {
         // A pipe would stay open as long as any process that a failed test left behind.
         let mut log = tempfile::tempfile()?;
         let start = Instant::now();
-        let mut command = self.command();
+        let mut command = self.in_package(Command::new("nice"));
+        command.args(["-n", NICENESS]).arg(&self.path);
         command.args(["--quiet", &format!("--test-threads={threads}")]).stdin(Stdio::null());
         let status = command.stdout(log.try_clone()?).stderr(log.try_clone()?).status();
         let status = status.with_context(|| format!("cannot start {name}"))?;
