@@ -151,6 +151,12 @@ pub(crate) trait Dialect: Send + Sync + std::fmt::Debug {
     /// `VIEW` and so on.
     fn list_tables_query(&self) -> &'static str;
 
+    /// Returns a query whose parameters are a quoted table and a new comment. If the user may change
+    /// the table's comment, its row has the current one and a statement that sets the new one.
+    fn table_comment_query(&self) -> Option<&'static str> {
+        None
+    }
+
     /// Returns a statement that limits the duration of the session's queries.
     fn set_query_timeout(&self, timeout: Duration) -> String;
 

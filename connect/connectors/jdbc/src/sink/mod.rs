@@ -7,7 +7,6 @@
 
 mod catalog;
 mod debezium;
-mod empty_target;
 mod field;
 mod keys;
 mod layout;
@@ -16,6 +15,7 @@ mod statements;
 mod task;
 mod truncates;
 mod unavailable;
+mod view_table;
 mod writer;
 
 use connect_api::config::{Config, ConfigDef, ConfigProblem};

@@ -12,10 +12,10 @@ use futures_util::future::BoxFuture;
 use tokio::time::Instant;
 
 use super::catalog::KnownTables;
-use super::empty_target::EmptyTargetCheck;
 use super::keys::RETRIES;
 use super::settings::{KeyMode, Settings};
 use super::truncates::PartitionedTopics;
+use super::view_table::ViewTableCheck;
 use super::writer::{Job, WriteError, Writer};
 use crate::error::DbError;
 
@@ -43,7 +43,7 @@ struct Running {
     retry_state: RetryState,
     partitioned_topics: PartitionedTopics,
     known_tables: KnownTables,
-    empty_target: EmptyTargetCheck,
+    view_table: ViewTableCheck,
 }
 
 #[derive(Default)]
@@ -74,12 +74,13 @@ impl Running {
                     .map_err(|failure| self.pause(failure, self.settings.database.backoff))?,
             ),
         };
+        self.view_table.recheck_if_due(Instant::now());
         let mut job = Job {
             settings: &self.settings,
             errant: &*self.errant,
             partitioned_topics: &self.partitioned_topics,
             known_tables: &mut self.known_tables,
-            empty_target: &mut self.empty_target,
+            view_table: &mut self.view_table,
             completed_offsets: &mut self.retry_state.completed_offsets,
         };
         match writer.write(&mut job, records).await {
@@ -127,7 +128,7 @@ impl SinkTask for JdbcSinkTask {
                 retry_state: RetryState::default(),
                 partitioned_topics: PartitionedTopics::default(),
                 known_tables: KnownTables::default(),
-                empty_target: EmptyTargetCheck::new(config),
+                view_table: ViewTableCheck::new(context.connector.name, config),
             });
             Ok(())
         })
@@ -150,7 +151,7 @@ impl SinkTask for JdbcSinkTask {
         partitions: &'a [OpenedPartition],
     ) -> BoxFuture<'a, Result<SinkOffsets, ConnectError>> {
         if let Some(running) = &mut self.running {
-            running.empty_target.open(partitions);
+            running.view_table.open(partitions);
             // The change events of one topic can name several tables, including new ones.
             if running.settings.events.is_none() {
                 running.known_tables.add_resumed(partitions);

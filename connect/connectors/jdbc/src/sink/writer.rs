@@ -8,12 +8,12 @@ use connect_api::{
 };
 
 use super::catalog::{Catalog, KnownTables, PassedChecks};
-use super::empty_target::EmptyTargetCheck;
 use super::layout::Layout;
 use super::settings::{Action, Settings};
 use super::statements::{self, Change};
 use super::truncates::PartitionedTopics;
 use super::unavailable;
+use super::view_table::ViewTableCheck;
 use crate::cell::Cell;
 use crate::database::with_timeout;
 use crate::dialect::Session;
@@ -40,7 +40,7 @@ pub(super) struct Job<'a> {
     pub(super) errant: &'a dyn ErrantRecordReporter,
     pub(super) partitioned_topics: &'a PartitionedTopics,
     pub(super) known_tables: &'a mut KnownTables,
-    pub(super) empty_target: &'a mut EmptyTargetCheck,
+    pub(super) view_table: &'a mut ViewTableCheck,
     /// The offset after the records that are committed or reported, so that another try does not
     /// write them again.
     pub(super) completed_offsets: &'a mut SinkOffsets,
@@ -125,11 +125,10 @@ impl Writer {
             .layout(settings, &mut **session, passed_checks, job.known_tables, &flat.record, action)
             .await?;
         if let Ok(Some(layout)) = &resolved
-            && job.empty_target.is_unchecked(record)
+            && job.view_table.is_unchecked(record)
         {
             // Boxed to keep the per-record future small.
-            Box::pin(job.empty_target.check(settings, &mut **session, &layout.table, record))
-                .await?;
+            Box::pin(job.view_table.check(settings, &mut **session, &layout.table, record)).await?;
         }
         Ok(resolved.and_then(|layout| {
             let Some(layout) = layout else { return Ok(None) };

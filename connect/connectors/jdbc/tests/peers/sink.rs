@@ -83,6 +83,49 @@ async fn reports_table_that_it_creates_for_a_resumed_topic(db: Database) {
     assert_eq!(run("second", Some(1)).await, ["TargetRecreated"]);
 }
 
+fn item_with_key_schema(name: &str) -> ConnectRecord {
+    let schema = SchemaBuilder::structure().name(name).field("id", Schema::int32()).build();
+    let key = Struct::new(schema.clone(), vec![Value::Int32(1)]).unwrap();
+    let key = SchemaAndValue::new(schema, Value::Struct(key));
+    ConnectRecord { key, ..item(1, Some("a")) }
+}
+
+#[tokio::test]
+async fn reports_that_another_sink_has_written_the_table_of_a_view() {
+    let db = Database::postgres().await;
+    let run = async |name: &str, committed| {
+        let mut sink = Sink::start_named(name, &db.config(BY_KEY)).await;
+        let opened = OpenedPartition { partition: TopicPartition::new("items", 0), committed };
+        sink.task.open(&[opened]).await.unwrap();
+        let record = item_with_key_schema("vltava.sql.items.Key");
+        let problems = data_problem::Collector::default();
+        assert_eq!(problems.scope(sink.put([record])).await, []);
+        problems.take().iter().map(|report| report.reason).collect::<Vec<_>>()
+    };
+    assert!(run("old", None).await.is_empty());
+    assert!(run("old", Some(1)).await.is_empty());
+    db.run("DELETE FROM items").await;
+    assert!(run("it's new", None).await.is_empty());
+    assert_eq!(run("old", Some(1)).await, ["TargetChanged"]);
+    assert!(run("old", Some(1)).await.is_empty());
+
+    // A sink that has written and then waits, as during a pause, checks again.
+    let mut paused = Sink::start_named("old", &db.config(BY_KEY)).await;
+    let opened = OpenedPartition { partition: TopicPartition::new("items", 0), committed: Some(1) };
+    paused.task.open(&[opened]).await.unwrap();
+    let record = item_with_key_schema("vltava.sql.items.Key");
+    assert_eq!(paused.put([record.clone()]).await, []);
+    assert_eq!(run("it's new", Some(1)).await, ["TargetChanged"]);
+    tokio::time::sleep(std::time::Duration::from_secs(10)).await;
+    let problems = data_problem::Collector::default();
+    assert_eq!(problems.scope(paused.put([record])).await, []);
+    assert_eq!(problems.take()[0].reason, "TargetChanged");
+
+    db.run("COMMENT ON TABLE items IS 'shared'").await;
+    assert!(run("it's new", Some(1)).await.is_empty());
+    assert_eq!(db.run("SELECT obj_description('items'::regclass)").await, ["shared"]);
+}
+
 async fn reports_rows_that_precede_a_view(db: Database) {
     // The name of the key's schema, further options, and the offset of each opened partition.
     let run = async |name: &str, pairs: &str, offsets: &[(i32, Option<i64>)]| {
@@ -92,10 +135,7 @@ async fn reports_rows_that_precede_a_view(db: Database) {
             committed,
         });
         sink.task.open(&opened.collect::<Vec<_>>()).await.unwrap();
-        let schema = SchemaBuilder::structure().name(name).field("id", Schema::int32()).build();
-        let key = Struct::new(schema.clone(), vec![Value::Int32(1)]).unwrap();
-        let key = SchemaAndValue::new(schema, Value::Struct(key));
-        let record = ConnectRecord { key, ..item(1, Some("a")) };
+        let record = item_with_key_schema(name);
         let problems = data_problem::Collector::default();
         for _ in 0..2 {
             assert_eq!(problems.scope(sink.put([record.clone()])).await, []);

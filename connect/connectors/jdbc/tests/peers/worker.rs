@@ -168,14 +168,24 @@ impl Sink {
         Sink::start_task(JdbcSinkConnector.task(), config).await
     }
 
-    pub(crate) async fn start_task(mut task: Box<dyn SinkTask>, config: &Config) -> Sink {
+    pub(crate) async fn start_task(task: Box<dyn SinkTask>, config: &Config) -> Sink {
+        Sink::start_in(context(), task, config).await
+    }
+
+    pub(crate) async fn start_named(name: &str, config: &Config) -> Sink {
+        let connector = ConnectorContext::new(name, Path::new("/"));
+        Sink::start_in(connector, JdbcSinkConnector.task(), config).await
+    }
+
+    async fn start_in(
+        connector: ConnectorContext,
+        mut task: Box<dyn SinkTask>,
+        config: &Config,
+    ) -> Sink {
         let reported = Arc::new(Reported::default());
-        task.start(
-            SinkTaskContext { connector: context(), task: 0, errant: reported.clone() },
-            config,
-        )
-        .await
-        .unwrap();
+        task.start(SinkTaskContext { connector, task: 0, errant: reported.clone() }, config)
+            .await
+            .unwrap();
         Sink { task, reported, next: 0 }
     }
 

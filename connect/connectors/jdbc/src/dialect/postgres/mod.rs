@@ -105,6 +105,16 @@ impl Dialect for Postgres {
          WHERE c.relkind IN ('r', 'p', 'v', 'm', 'f') AND n.nspname !~ '^pg_' AND n.nspname <> 'information_schema'"
     }
 
+    /// The statement gives up on a table that is being vacuumed or indexed.
+    fn table_comment_query(&self) -> Option<&'static str> {
+        Some(
+            "SELECT obj_description(oid, 'pg_class'),
+                    format('SET LOCAL lock_timeout = 2000; COMMENT ON TABLE %s IS %L', oid::regclass, $2::text)
+             FROM pg_class
+             WHERE oid = to_regclass($1::text) AND relkind IN ('r', 'p') AND pg_has_role(relowner, 'USAGE')",
+        )
+    }
+
     fn set_query_timeout(&self, timeout: Duration) -> String {
         format!("SET statement_timeout = {}", timeout.as_millis())
     }

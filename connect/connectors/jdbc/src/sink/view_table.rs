@@ -1,0 +1,180 @@
+//! Reports a table that may have rows which the SQL view that is copied into it lacks.
+//!
+//! The view's topic has no tombstones for the rows of another writer, so the table would keep them.
+//! There are two checks before a task writes its first record of a topic:
+//!
+//! - A sink without offsets expects an empty table. Only a sink with one task checks that, because
+//!   otherwise another task can have written the rows.
+//! - Any other sink expects that it was the table's last writer. With `auto.create`, sinks store
+//!   their name in the table's comment, unless it has another comment. This check is repeated, because
+//!   the sink can have been paused, or have failed to store its name.
+
+use std::collections::{HashMap, HashSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use connect_api::config::Config;
+use connect_api::logical::VIEW_NAMESPACE;
+use connect_api::{OpenedPartition, Schema, SinkRecord, data_problem};
+use protocol::Str;
+use tokio::time::Instant;
+
+use super::settings::{Action, Settings};
+use crate::cell::Cell;
+use crate::database::with_timeout;
+use crate::dialect::Session;
+use crate::error::DbError;
+use crate::table::TableName;
+
+/// Precedes the sink's name in the comment of a table.
+const WRITER_PREFIX: &str = "Written by the Vltava connector ";
+const RECHECK_INTERVAL: Duration = Duration::from_secs(10);
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Expected {
+    Empty,
+    SameWriter,
+}
+
+#[derive(Debug)]
+pub(super) struct ViewTableCheck {
+    connector: Arc<str>,
+    is_only_task: bool,
+    /// The opened topics whose table is yet to be checked.
+    unchecked: HashMap<Str, Expected>,
+    /// The topics whose table's comment was checked since `recheck_at` was set.
+    claimed: HashSet<Str>,
+    recheck_at: Instant,
+    /// The topic for which each table was checked. Other topics that share the table find its rows.
+    first_topics: HashMap<TableName, Str>,
+}
+
+impl ViewTableCheck {
+    pub(super) fn new(connector: Arc<str>, config: &Config) -> Self {
+        let is_only_task = config.get("tasks.max").is_none_or(|tasks| tasks.trim() == "1");
+        Self {
+            connector,
+            is_only_task,
+            unchecked: HashMap::new(),
+            claimed: HashSet::new(),
+            recheck_at: Instant::now(),
+            first_topics: HashMap::new(),
+        }
+    }
+
+    pub(super) fn open(&mut self, opened: &[OpenedPartition]) {
+        for OpenedPartition { partition, .. } in opened {
+            // Partitions that are added to a topic have no offsets either, but partition 0 is not new.
+            if self.is_only_task && partition.partition == 0 {
+                self.unchecked.insert(partition.topic.clone(), Expected::Empty);
+            } else {
+                self.unchecked.entry(partition.topic.clone()).or_insert(Expected::SameWriter);
+            }
+        }
+        for opened in opened.iter().filter(|opened| opened.committed.is_some()) {
+            self.unchecked.insert(opened.partition.topic.clone(), Expected::SameWriter);
+        }
+    }
+
+    /// Makes the next record of each view check its table's comment again, if that is due.
+    pub(super) fn recheck_if_due(&mut self, now: Instant) {
+        if now < self.recheck_at {
+            return;
+        }
+        self.recheck_at = now + RECHECK_INTERVAL;
+        for topic in self.claimed.drain() {
+            self.unchecked.entry(topic).or_insert(Expected::SameWriter);
+        }
+    }
+
+    pub(super) fn is_unchecked(&self, record: &SinkRecord) -> bool {
+        self.unchecked.contains_key(&record.original.topic)
+    }
+
+    /// Checks `table` before an [unchecked](Self::is_unchecked) record is written to it.
+    pub(super) async fn check(
+        &mut self,
+        settings: &Settings,
+        session: &mut dyn Session,
+        table: &TableName,
+        record: &SinkRecord,
+    ) -> Result<(), DbError> {
+        let topic = &record.original.topic;
+        // An upsert already requires the SELECT privilege.
+        if settings.action == Action::Upsert && is_from_updating_view(record) {
+            let expected = self.unchecked[topic];
+            if expected == Expected::Empty
+                && self.first_topics.entry(table.clone()).or_insert(topic.clone()) == topic
+            {
+                check_empty(settings, session, table, topic).await?;
+            }
+            if settings.auto_create {
+                // Only a timeout leaves the session in doubt. Other failures must not stop the sink.
+                let claim = async { Ok(self.claim(settings, session, table, expected).await) };
+                if let Err(error) = with_timeout(settings.timeout(), claim).await? {
+                    tracing::warn!(%table, %error, "cannot store the sink's name in the comment");
+                }
+                self.claimed.insert(topic.clone());
+            }
+        }
+        self.unchecked.remove(topic);
+        Ok(())
+    }
+
+    /// Stores the sink's name in the table's comment, and reports an unexpected previous writer.
+    async fn claim(
+        &self,
+        settings: &Settings,
+        session: &mut dyn Session,
+        table: &TableName,
+        expected: Expected,
+    ) -> Result<(), DbError> {
+        let dialect = settings.database.dialect;
+        let Some(query) = dialect.table_comment_query() else { return Ok(()) };
+        let parameters = [dialect.table(table), format!("{WRITER_PREFIX}{}", self.connector)];
+        let rows = session.rows(query, &parameters.map(|text| Cell::Text(text.into()))).await?;
+        let Some([comment, Cell::Text(replace)]) = rows.first().map(Vec::as_slice) else {
+            return Ok(());
+        };
+        if let Some(comment) = comment.text() {
+            let Some(writer) = comment.strip_prefix(WRITER_PREFIX) else { return Ok(()) };
+            if writer == &*self.connector {
+                return Ok(());
+            }
+            if expected == Expected::SameWriter {
+                let message = format!(
+                    "the connector {writer} wrote this table last, so it can have rows that the view \
+                     lacks. If the table is correct, dismiss this problem. Otherwise, stop both \
+                     sinks, empty the table and reset this sink's offsets"
+                );
+                data_problem::report("TargetChanged", &table.to_string(), message);
+            }
+        }
+        session.run(replace).await
+    }
+}
+
+async fn check_empty(
+    settings: &Settings,
+    session: &mut dyn Session,
+    table: &TableName,
+    topic: &str,
+) -> Result<(), DbError> {
+    let sql = format!("SELECT 1 FROM {} LIMIT 1", settings.database.dialect.table(table));
+    let rows = with_timeout(settings.timeout(), session.rows(&sql, &[])).await;
+    let rows = rows.map_err(|error| error.context(format_args!("read the table {table}")))?;
+    if !rows.is_empty() {
+        let message = format!(
+            "the table had rows before the sink had offsets for {topic}, so it can keep rows that \
+             the view lacks. If an earlier pipeline wrote them, stop the sink, delete these rows and \
+             reset the sink's offsets. Otherwise, dismiss this problem"
+        );
+        data_problem::report("TargetNotEmpty", &table.to_string(), message);
+    }
+    Ok(())
+}
+
+fn is_from_updating_view(record: &SinkRecord) -> bool {
+    let name = record.record.key.schema.as_ref().and_then(Schema::name);
+    name.is_some_and(|name| name.starts_with(VIEW_NAMESPACE) && name.ends_with(".Key"))
+}
