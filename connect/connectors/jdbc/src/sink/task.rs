@@ -150,17 +150,20 @@ impl SinkTask for JdbcSinkTask {
         &'a mut self,
         partitions: &'a [OpenedPartition],
     ) -> BoxFuture<'a, Result<SinkOffsets, ConnectError>> {
-        if let Some(running) = &mut self.running {
-            running.view_table.open(partitions);
-            // The change events of one topic can name several tables, including new ones.
-            if running.settings.events.is_none() {
-                running.known_tables.add_resumed(partitions);
+        Box::pin(async move {
+            if let Some(running) = &mut self.running {
+                running.view_table.open(partitions);
+                running.view_table.check_resumed(&running.settings, partitions).await;
+                // The change events of one topic can name several tables, including new ones.
+                if running.settings.events.is_none() {
+                    running.known_tables.add_resumed(partitions);
+                }
+                if running.settings.applies_truncates() {
+                    running.partitioned_topics.add(partitions);
+                }
             }
-            if running.settings.applies_truncates() {
-                running.partitioned_topics.add(partitions);
-            }
-        }
-        Box::pin(std::future::ready(Ok(SinkOffsets::new())))
+            Ok(SinkOffsets::new())
+        })
     }
 
     fn put<'a>(&'a mut self, records: &'a [SinkRecord]) -> BoxFuture<'a, Result<(), ConnectError>> {

@@ -6,8 +6,9 @@
 //! - A sink without offsets expects an empty table. Only a sink with one task checks that, because
 //!   otherwise another task can have written the rows.
 //! - Any other sink expects that it was the table's last writer. With `auto.create`, sinks store
-//!   their name in the table's comment, unless it has another comment. This check is repeated, because
-//!   the sink can have been paused, or have failed to store its name.
+//!   their name in the table's comment, unless it has another comment. This check also runs when a
+//!   topic is opened, because the view can be idle. It is repeated, because the sink can have been
+//!   paused, or have failed to store its name.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -29,17 +30,23 @@ use crate::table::TableName;
 /// Precedes the sink's name in the comment of a table.
 const WRITER_PREFIX: &str = "Written by the Vltava connector ";
 const RECHECK_INTERVAL: Duration = Duration::from_secs(10);
+/// Time after which a task starts without the check, which its first record then makes.
+const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Expected {
     Empty,
     SameWriter,
+    /// No record has shown yet that the topic is a view, so a table without a comment gets none.
+    SameWriterIfAny,
 }
 
 #[derive(Debug)]
 pub(super) struct ViewTableCheck {
     connector: Arc<str>,
     is_only_task: bool,
+    /// Whether a transformation can give a record another topic, and so another table.
+    may_route: bool,
     /// The opened topics whose table is yet to be checked.
     unchecked: HashMap<Str, Expected>,
     /// The topics whose table's comment was checked since `recheck_at` was set.
@@ -55,6 +62,7 @@ impl ViewTableCheck {
         Self {
             connector,
             is_only_task,
+            may_route: config.get("transforms").is_some_and(|names| !names.trim().is_empty()),
             unchecked: HashMap::new(),
             claimed: HashSet::new(),
             recheck_at: Instant::now(),
@@ -73,6 +81,34 @@ impl ViewTableCheck {
         }
         for opened in opened.iter().filter(|opened| opened.committed.is_some()) {
             self.unchecked.insert(opened.partition.topic.clone(), Expected::SameWriter);
+        }
+    }
+
+    /// Checks the comments of the tables of the topics that have offsets.
+    pub(super) async fn check_resumed(&self, settings: &Settings, opened: &[OpenedPartition]) {
+        let stores_name = settings.auto_create
+            && settings.action == Action::Upsert
+            && settings.events.is_none()
+            && settings.database.dialect.table_comment_query().is_some();
+        if !stores_name || (self.may_route && settings.table_format().contains("${topic}")) {
+            return;
+        }
+        let resumed = opened.iter().filter(|opened| opened.committed.is_some());
+        let tables: HashSet<TableName> =
+            resumed.filter_map(|opened| settings.table(&opened.partition.topic).ok()).collect();
+        if tables.is_empty() {
+            return;
+        }
+        let check = async {
+            let mut session = settings.database.connect().await?;
+            for table in &tables {
+                self.claim(settings, &mut *session, table, Expected::SameWriterIfAny).await?;
+            }
+            session.close().await;
+            Ok::<_, DbError>(())
+        };
+        if !matches!(tokio::time::timeout(OPEN_TIMEOUT, check).await, Ok(Ok(()))) {
+            tracing::warn!("cannot check yet whether another sink has written the tables");
         }
     }
 
@@ -141,7 +177,7 @@ impl ViewTableCheck {
             if writer == &*self.connector {
                 return Ok(());
             }
-            if expected == Expected::SameWriter {
+            if expected != Expected::Empty {
                 let message = format!(
                     "the connector {writer} wrote this table last, so it can have rows that the view \
                      lacks. If the table is correct, dismiss this problem. Otherwise, stop both \
@@ -149,6 +185,8 @@ impl ViewTableCheck {
                 );
                 data_problem::report("TargetChanged", &table.to_string(), message);
             }
+        } else if expected == Expected::SameWriterIfAny {
+            return Ok(());
         }
         session.run(replace).await
     }

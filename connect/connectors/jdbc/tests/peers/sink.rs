@@ -96,10 +96,13 @@ async fn reports_that_another_sink_has_written_the_table_of_a_view() {
     let run = async |name: &str, committed| {
         let mut sink = Sink::start_named(name, &db.config(BY_KEY)).await;
         let opened = OpenedPartition { partition: TopicPartition::new("items", 0), committed };
-        sink.task.open(&[opened]).await.unwrap();
-        let record = item_with_key_schema("vltava.sql.items.Key");
         let problems = data_problem::Collector::default();
-        assert_eq!(problems.scope(sink.put([record])).await, []);
+        problems.scope(sink.task.open(&[opened])).await.unwrap();
+        // A resumed sink is idle, and must not need a record to report the other sink.
+        if committed.is_none() {
+            let record = item_with_key_schema("vltava.sql.items.Key");
+            assert_eq!(problems.scope(sink.put([record])).await, []);
+        }
         problems.take().iter().map(|report| report.reason).collect::<Vec<_>>()
     };
     assert!(run("old", None).await.is_empty());
