@@ -30,15 +30,15 @@ use crate::table::TableName;
 /// Precedes the sink's name in the comment of a table.
 const WRITER_PREFIX: &str = "Written by the Vltava connector ";
 const RECHECK_INTERVAL: Duration = Duration::from_secs(10);
-/// Time after which a task starts without the check, which its first record then makes.
-const OPEN_TIMEOUT: Duration = Duration::from_secs(5);
+/// Exceeds the time for which the statement that sets a comment waits for its lock.
+const COMMENT_TIMEOUT: Duration = Duration::from_secs(5);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Expected {
     Empty,
     SameWriter,
-    /// No record has shown yet that the topic is a view, so a table without a comment gets none.
-    SameWriterIfAny,
+    /// The sink has no record yet, and may be paused, so it leaves the comment as it is.
+    SameWriterAtOpen,
 }
 
 #[derive(Debug)]
@@ -102,13 +102,13 @@ impl ViewTableCheck {
         let check = async {
             let mut session = settings.database.connect().await?;
             for table in &tables {
-                self.claim(settings, &mut *session, table, Expected::SameWriterIfAny).await?;
+                self.claim(settings, &mut *session, table, Expected::SameWriterAtOpen).await?;
             }
             session.close().await;
-            Ok::<_, DbError>(())
+            Ok(())
         };
-        if !matches!(tokio::time::timeout(OPEN_TIMEOUT, check).await, Ok(Ok(()))) {
-            tracing::warn!("cannot check yet whether another sink has written the tables");
+        if let Err(error) = with_timeout(COMMENT_TIMEOUT, check).await {
+            tracing::warn!(%error, "cannot check yet whether another sink has written the tables");
         }
     }
 
@@ -147,7 +147,9 @@ impl ViewTableCheck {
             if settings.auto_create {
                 // Only a timeout leaves the session in doubt. Other failures must not stop the sink.
                 let claim = async { Ok(self.claim(settings, session, table, expected).await) };
-                if let Err(error) = with_timeout(settings.timeout(), claim).await? {
+                if let Err(error) =
+                    with_timeout(settings.timeout().max(COMMENT_TIMEOUT), claim).await?
+                {
                     tracing::warn!(%table, %error, "cannot store the sink's name in the comment");
                 }
                 self.claimed.insert(topic.clone());
@@ -185,7 +187,8 @@ impl ViewTableCheck {
                 );
                 data_problem::report("TargetChanged", &table.to_string(), message);
             }
-        } else if expected == Expected::SameWriterIfAny {
+        }
+        if expected == Expected::SameWriterAtOpen {
             return Ok(());
         }
         session.run(replace).await

@@ -93,39 +93,37 @@ fn item_with_key_schema(name: &str) -> ConnectRecord {
 #[tokio::test]
 async fn reports_that_another_sink_has_written_the_table_of_a_view() {
     let db = Database::postgres().await;
-    let run = async |name: &str, committed| {
+    let problems = data_problem::Collector::default();
+    let reasons = || problems.take().iter().map(|report| report.reason).collect::<Vec<_>>();
+    let open = async |name: &str, committed| {
         let mut sink = Sink::start_named(name, &db.config(BY_KEY)).await;
         let opened = OpenedPartition { partition: TopicPartition::new("items", 0), committed };
-        let problems = data_problem::Collector::default();
         problems.scope(sink.task.open(&[opened])).await.unwrap();
-        // A resumed sink is idle, and must not need a record to report the other sink.
-        if committed.is_none() {
-            let record = item_with_key_schema("vltava.sql.items.Key");
-            assert_eq!(problems.scope(sink.put([record])).await, []);
-        }
-        problems.take().iter().map(|report| report.reason).collect::<Vec<_>>()
+        sink
     };
-    assert!(run("old", None).await.is_empty());
-    assert!(run("old", Some(1)).await.is_empty());
+    let write = async |sink: &mut Sink| {
+        let record = item_with_key_schema("vltava.sql.items.Key");
+        assert_eq!(problems.scope(sink.put([record])).await, []);
+        reasons()
+    };
+    assert!(write(&mut open("old", None).await).await.is_empty());
+    let mut paused = open("old", Some(1)).await;
+    assert!(write(&mut paused).await.is_empty());
     db.run("DELETE FROM items").await;
-    assert!(run("it's new", None).await.is_empty());
-    assert_eq!(run("old", Some(1)).await, ["TargetChanged"]);
-    assert!(run("old", Some(1)).await.is_empty());
+    assert!(write(&mut open("it's new", None).await).await.is_empty());
 
-    // A sink that has written and then waits, as during a pause, checks again.
-    let mut paused = Sink::start_named("old", &db.config(BY_KEY)).await;
-    let opened = OpenedPartition { partition: TopicPartition::new("items", 0), committed: Some(1) };
-    paused.task.open(&[opened]).await.unwrap();
-    let record = item_with_key_schema("vltava.sql.items.Key");
-    assert_eq!(paused.put([record.clone()]).await, []);
-    assert_eq!(run("it's new", Some(1)).await, ["TargetChanged"]);
+    // An idle sink reports the other one, and does not take the table from it.
+    open("old", Some(1)).await;
+    assert_eq!(reasons(), ["TargetChanged"]);
+    assert!(write(&mut open("it's new", Some(1)).await).await.is_empty());
+
+    // A sink that was not restarted checks again after an interval.
     tokio::time::sleep(std::time::Duration::from_secs(10)).await;
-    let problems = data_problem::Collector::default();
-    assert_eq!(problems.scope(paused.put([record])).await, []);
-    assert_eq!(problems.take()[0].reason, "TargetChanged");
+    assert_eq!(write(&mut paused).await, ["TargetChanged"]);
+    assert!(write(&mut open("old", Some(1)).await).await.is_empty());
 
     db.run("COMMENT ON TABLE items IS 'shared'").await;
-    assert!(run("it's new", Some(1)).await.is_empty());
+    assert!(write(&mut open("it's new", Some(1)).await).await.is_empty());
     assert_eq!(db.run("SELECT obj_description('items'::regclass)").await, ["shared"]);
 }
 
