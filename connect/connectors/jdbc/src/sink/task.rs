@@ -56,6 +56,11 @@ struct RetryState {
 
 impl Running {
     async fn put(&mut self, records: &[SinkRecord]) -> Result<(), ConnectError> {
+        // The call that `wakes_at` has requested.
+        if records.is_empty() && self.view_table.retry_at().is_some() {
+            self.view_table.retry(&self.settings).await;
+            return Ok(());
+        }
         if let Some((failure, until)) = &self.retry_state.pause {
             tokio::time::sleep_until((*until).min(Instant::now() + MAX_WAIT)).await;
             if Instant::now() < *until {
@@ -174,6 +179,10 @@ impl SinkTask for JdbcSinkTask {
                 .put(records)
                 .await
         })
+    }
+
+    fn wakes_at(&self) -> Option<std::time::Instant> {
+        self.running.as_ref()?.view_table.retry_at().map(Instant::into_std)
     }
 
     /// `put` has already committed everything.

@@ -52,6 +52,8 @@ pub(super) struct ViewTableCheck {
     /// The topics whose table's comment was checked since `recheck_at` was set.
     claimed: HashSet<Str>,
     recheck_at: Instant,
+    /// The tables of resumed topics whose check has failed, and when to repeat it.
+    retry: Option<(HashSet<TableName>, Instant)>,
     /// The topic for which each table was checked. Other topics that share the table find its rows.
     first_topics: HashMap<TableName, Str>,
 }
@@ -66,6 +68,7 @@ impl ViewTableCheck {
             unchecked: HashMap::new(),
             claimed: HashSet::new(),
             recheck_at: Instant::now(),
+            retry: None,
             first_topics: HashMap::new(),
         }
     }
@@ -85,7 +88,7 @@ impl ViewTableCheck {
     }
 
     /// Checks the comments of the tables of the topics that have offsets.
-    pub(super) async fn check_resumed(&self, settings: &Settings, opened: &[OpenedPartition]) {
+    pub(super) async fn check_resumed(&mut self, settings: &Settings, opened: &[OpenedPartition]) {
         let stores_name = settings.auto_create
             && settings.action == Action::Upsert
             && settings.events.is_none()
@@ -96,9 +99,24 @@ impl ViewTableCheck {
         let resumed = opened.iter().filter(|opened| opened.committed.is_some());
         let tables: HashSet<TableName> =
             resumed.filter_map(|opened| settings.table(&opened.partition.topic).ok()).collect();
-        if tables.is_empty() {
-            return;
+        if !tables.is_empty() {
+            self.check_comments(settings, tables).await;
         }
+    }
+
+    /// Returns when to call [`Self::retry`].
+    pub(super) fn retry_at(&self) -> Option<Instant> {
+        self.retry.as_ref().map(|(_, at)| *at)
+    }
+
+    /// Repeats a failed [`Self::check_resumed`].
+    pub(super) async fn retry(&mut self, settings: &Settings) {
+        if let Some((tables, _)) = self.retry.take() {
+            self.check_comments(settings, tables).await;
+        }
+    }
+
+    async fn check_comments(&mut self, settings: &Settings, tables: HashSet<TableName>) {
         let check = async {
             let mut session = settings.database.connect().await?;
             for table in &tables {
@@ -109,6 +127,7 @@ impl ViewTableCheck {
         };
         if let Err(error) = with_timeout(COMMENT_TIMEOUT, check).await {
             tracing::warn!(%error, "cannot check yet whether another sink has written the tables");
+            self.retry = Some((tables, Instant::now() + RECHECK_INTERVAL));
         }
     }
 

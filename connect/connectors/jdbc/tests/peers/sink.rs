@@ -117,6 +117,19 @@ async fn reports_that_another_sink_has_written_the_table_of_a_view() {
     assert_eq!(reasons(), ["TargetChanged"]);
     assert!(write(&mut open("it's new", Some(1)).await).await.is_empty());
 
+    // A check that fails at the start is repeated without a record.
+    let allow = async |is_allowed: bool| {
+        let system = Database { name: "postgres".to_owned(), ..db };
+        system.run(&format!("ALTER DATABASE {} ALLOW_CONNECTIONS {is_allowed}", db.name)).await;
+    };
+    allow(false).await;
+    let mut idle = open("old", Some(1)).await;
+    assert!(reasons().is_empty() && idle.task.wakes_at().is_some());
+    allow(true).await;
+    problems.scope(idle.task.put(&[])).await.unwrap();
+    assert_eq!(reasons(), ["TargetChanged"]);
+    assert_eq!(idle.task.wakes_at(), None);
+
     // A sink that was not restarted checks again after an interval.
     tokio::time::sleep(std::time::Duration::from_secs(10)).await;
     assert_eq!(write(&mut paused).await, ["TargetChanged"]);
