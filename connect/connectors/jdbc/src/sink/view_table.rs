@@ -117,6 +117,7 @@ impl ViewTableCheck {
     }
 
     async fn check_comments(&mut self, settings: &Settings, tables: HashSet<TableName>) {
+        self.retry = None;
         let check = async {
             let mut session = settings.database.connect().await?;
             for table in &tables {
@@ -175,6 +176,11 @@ impl ViewTableCheck {
             }
         }
         self.unchecked.remove(topic);
+        // A retry would need a second connection, which the database may not have.
+        if let Some((tables, _)) = &mut self.retry {
+            tables.remove(table);
+        }
+        self.retry.take_if(|(tables, _)| tables.is_empty());
         Ok(())
     }
 
