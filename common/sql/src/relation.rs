@@ -98,6 +98,8 @@ pub struct Source {
 #[derive(Clone, Debug, PartialEq)]
 pub struct Inferred {
     pub schema_id: i32,
+    /// The highest id of the subject's recent versions. It is above `schema_id` after a rollback.
+    pub highest_id: i32,
     pub columns: Vec<Field>,
     /// How the type of a column differs from that in the source database, by column name.
     pub differences: BTreeMap<String, &'static str>,

@@ -114,8 +114,8 @@ fn problem_of_report(problem: Problem, subject: &str, now_ms: i64) -> DataProble
         Problem::MissingColumn => (
             Reason::MissingColumn,
             "this column is null in the rows whose schema lacks it: if it was renamed or dropped, \
-             edit the SQL; if it is new and the database has values in those rows, signal a \
-             snapshot of the table, and then dismiss this problem",
+             edit the SQL; if it is new or was restored, and the database has values in those rows, \
+             signal a snapshot of the table, and then dismiss this problem",
         ),
     };
     reason.problem(subject, message, now_ms)

@@ -1,5 +1,6 @@
 //! Registry requests used by serializers and deserializers.
 
+use futures_util::future::try_join_all;
 use http_client::rest::Request;
 use http_client::rest::registry::{self as requests, Reference, Schema};
 use serde::Deserialize;
@@ -16,6 +17,9 @@ pub const MAX_REFERENCES: usize = requests::MAX_REFERENCES;
 
 /// Schema type of a client that reads all types and registers none.
 pub const ANY_TYPE: &str = "*";
+
+/// The number of versions that [`RegistryClient::recent_ids`] fetches.
+const RECENT_VERSIONS: usize = 3;
 
 /// A registered schema with its references resolved.
 #[derive(Clone, Debug)]
@@ -105,6 +109,25 @@ impl RegistryClient {
         let response: Schema = self.transport.request(requests::version(subject, &version)).await?;
         let no_id = || RegistryError::Unusable("the registry's response has no id".to_owned());
         Ok((response.id.ok_or_else(no_id)?, self.resolve(response).await?))
+    }
+
+    /// Returns the IDs of the subject's last three versions other than `except`, including
+    /// soft-deleted ones.
+    pub async fn recent_ids(
+        &self,
+        subject: &str,
+        except: Option<i32>,
+    ) -> Result<Vec<i32>, RegistryError> {
+        let with_deleted = |request: Request| request.with_query(&[("deleted", "true")]);
+        let list = with_deleted(Request::get(&["subjects", subject, "versions"]));
+        let mut versions: Vec<i32> = self.transport.request(list).await?;
+        versions.retain(|version| Some(*version) != except);
+        versions.sort_unstable();
+        let requests: Vec<_> = (versions.iter().rev().take(RECENT_VERSIONS))
+            .map(|version| with_deleted(requests::version(subject, &version.to_string())))
+            .map(|request| self.transport.request::<IdResponse>(request))
+            .collect();
+        Ok(try_join_all(requests).await?.into_iter().map(|response| response.id).collect())
     }
 
     pub async fn schema(&self, id: SchemaId) -> Result<Registered, RegistryError> {

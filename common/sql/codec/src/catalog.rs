@@ -119,6 +119,8 @@ async fn latest_of_topic(
 /// The latest version of a subject.
 struct Latest {
     id: i32,
+    /// The highest id of the recent versions, including deleted ones.
+    highest_id: i32,
     format: Format,
     schema: Schema,
 }
@@ -128,8 +130,14 @@ async fn latest(registry: &Registry, subject: &str) -> Result<Option<Latest>, Re
         Err(RegistryError::Refused { status: NOT_FOUND, .. }) => return Ok(None),
         response => response?,
     };
+    // Without these ids, a record whose schema was rolled back only stops its reader.
+    let recent = registry.client().recent_ids(subject, registered.version).await;
+    let recent = recent.inspect_err(|error| {
+        tracing::warn!(subject, %error, "cannot check the subject for a rolled-back version");
+    });
+    let highest_id = recent.into_iter().flatten().fold(id, i32::max);
     let described = WriterSchema::new(&registered)
-        .and_then(|it| Ok(Latest { id, format: it.format, schema: it.schema? }));
+        .and_then(|it| Ok(Latest { id, highest_id, format: it.format, schema: it.schema? }));
     described.map(Some).map_err(|error| RegistryError::Unusable(error.to_string()))
 }
 
@@ -212,7 +220,7 @@ fn inferred(latest: &Latest, columns: &[(Field, Origin)]) -> Inferred {
     let differences = fields(row)
         .filter_map(|(_, field)| Some((field.name.to_string(), difference(&field.schema)?)))
         .collect();
-    Inferred { schema_id: latest.id, columns, differences }
+    Inferred { schema_id: latest.id, highest_id: latest.highest_id, columns, differences }
 }
 
 /// Returns the fields of a record, or else one column with this name and origin.

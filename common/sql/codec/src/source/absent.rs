@@ -127,7 +127,7 @@ impl AbsentColumns {
                 && find_field(&previous, name).is_some()
                 && find_field(schema, name).is_none();
             if self.has_events && (is_removed || is_added_with_values(name, &previous, schema)) {
-                self.missing.push(format!("{}.{name}", self.relation));
+                self.missing.push(name.clone());
             } else if is_removed && !is_settled.swap(true, Ordering::Relaxed) {
                 warnings.push(format!(
                     "column \"{name}\" of \"{}\" is null, because the schema of the records no \
@@ -267,7 +267,7 @@ mod tests {
         absent.change_schema(1, &new, &[None]);
         assert!(absent.take_missing().is_empty());
         absent.change_schema(0, &new, &[None]);
-        assert_eq!(absent.take_missing(), ["orders.amount"]);
+        assert_eq!(absent.take_missing(), ["amount"]);
     }
 
     #[test]

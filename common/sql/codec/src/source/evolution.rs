@@ -2,12 +2,19 @@
 //!
 //! | The record's schema | Lacks a column | Has a type that the column may not hold |
 //! |---|---|---|
-//! | Has a higher id | The task stops | The task stops |
-//! | Is any other | The column is null | The record fails if its value would change |
+//! | Is newer | The task stops | The task stops |
+//! | Was rolled back | The column is null, and is reported | The record fails if its value would change |
+//! | Is older | The column is null | The record fails if its value would change |
 //!
-//! A restart compiles the app with the subject's latest schema. The record that stopped it is then
-//! in the second row, unless that schema has a lower id, as after a deleted version. A declared
-//! column is never checked. Each schema is compared once. Only the last case adds work per record.
+//! A restart compiles the app with the subject's latest schema, so the record that stopped it is
+//! then no longer newer. A schema that was rolled back keeps its id if the migration is repeated, so
+//! it counts as newer in the records that are written after the start.
+//!
+//! A declared column is never checked. Each schema is compared once. Only the check of values adds
+//! work per record.
+
+use std::mem;
+use std::time::{SystemTime, UNIX_EPOCH};
 
 use connect_api::Schema;
 use connect_formats::wire::{self, SchemaId};
@@ -29,12 +36,27 @@ use crate::{Slice, in_column, invalid_data};
 pub(super) struct SchemaCheck {
     /// The id of the schema with which the app was compiled.
     compiled_id: i32,
+    /// The highest id that the subject had by then.
+    highest_id: i32,
+    started_ms: i64,
     /// The inferred columns that views read.
     columns: Vec<Field>,
     /// Whether they are fields. Otherwise, the only one holds the whole key or value.
     has_fields: bool,
     parser: Parser,
-    outcomes: Recent<SchemaId, Outcome>,
+    outcomes: Recent<(SchemaId, Age), Outcome>,
+    /// The columns that a schema which was rolled back lacks, until they are reported.
+    missing: Vec<String>,
+}
+
+/// How a record's schema relates to the one with which the app was compiled.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Age {
+    Older,
+    /// It has a higher id, but the subject returned from it before the app was compiled.
+    RolledBack,
+    /// It was registered, or used again, after the app was compiled.
+    Newer,
 }
 
 #[derive(Clone, Debug)]
@@ -64,13 +86,21 @@ impl SchemaCheck {
         parser: &Parser,
     ) -> Option<Self> {
         let columns: Vec<_> = inferred.columns.iter().filter(|it| is_read(it)).cloned().collect();
+        let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
         (!columns.is_empty()).then(|| Self {
             compiled_id: inferred.schema_id,
+            highest_id: inferred.highest_id,
+            started_ms: now.as_millis().try_into().unwrap_or(i64::MAX),
             columns,
             has_fields,
             parser: parser.clone(),
             outcomes: Recent::default(),
+            missing: Vec::new(),
         })
+    }
+
+    pub(super) fn take_missing(&mut self) -> Vec<String> {
+        mem::take(&mut self.missing)
     }
 
     /// Returns the reason to stop before this key or value, if there is one.
@@ -79,39 +109,56 @@ impl SchemaCheck {
     ///
     /// If its schema is older, and a column cannot hold one of its values exactly.
     #[inline]
-    pub(super) fn check(&mut self, bytes: Slice<'_>, settings: &Settings) -> Result<Option<Error>> {
+    pub(super) fn check(
+        &mut self,
+        bytes: Slice<'_>,
+        timestamp_ms: i64,
+        settings: &Settings,
+    ) -> Result<Option<Error>> {
         if bytes.starts_with(&wire::prefix(self.compiled_id)) {
             return Ok(None);
         }
-        self.check_other_schema(bytes, settings)
+        self.check_other_schema(bytes, timestamp_ms, settings)
+    }
+
+    fn age(&self, id: SchemaId, timestamp_ms: i64) -> Age {
+        match id {
+            SchemaId::Id(id) if id > self.compiled_id => {
+                let is_past = id <= self.highest_id && timestamp_ms <= self.started_ms;
+                if is_past { Age::RolledBack } else { Age::Newer }
+            }
+            _ => Age::Older,
+        }
     }
 
     fn check_other_schema(
         &mut self,
         bytes: Slice<'_>,
+        timestamp_ms: i64,
         settings: &Settings,
     ) -> Result<Option<Error>> {
-        let Self { compiled_id, columns, has_fields, parser, outcomes } = self;
         // The readers report a missing id or schema, if they need it.
-        let (Some(registry), Ok((id, _))) = (parser.registry(), wire::read_id(&bytes)) else {
+        let (Some(registry), Ok((id, _))) = (self.parser.registry(), wire::read_id(&bytes)) else {
             return Ok(None);
         };
+        let age = self.age(id, timestamp_ms);
+        let Self { columns, has_fields, outcomes, missing, .. } = self;
         let create = || -> Result<_> {
-            let is_newer = matches!(id, SchemaId::Id(number) if number > *compiled_id);
             let writer = registry.schema(id)?;
             let outcome = match &writer.schema {
-                Ok(schema) => compare(schema, is_newer, columns, *has_fields),
+                Ok(schema) => compare(schema, age, columns, *has_fields, missing),
                 // A recursive schema has no column types.
                 Err(_) => Outcome::Readable,
             };
-            Ok((id, outcome))
+            Ok(((id, age), outcome))
         };
-        let (narrowed, is_event) = match outcomes.get_or_insert(|other| *other == id, create) {
+        let (narrowed, is_event) = match outcomes.get_or_insert(|other| *other == (id, age), create)
+        {
             Ok((_, Outcome::Readable)) | Err(_) => return Ok(None),
             Ok((_, Outcome::Stop(error))) => return Ok(Some(error.clone())),
             Ok((_, Outcome::Narrowed { columns, is_event })) => (columns, *is_event),
         };
-        let payload = parser.parse(bytes)?;
+        let payload = self.parser.parse(bytes)?;
         let check = |row: &Payload<'_>| {
             narrowed.iter().try_for_each(|column| column.check(row, *has_fields, &bytes, settings))
         };
@@ -124,7 +171,15 @@ impl SchemaCheck {
     }
 }
 
-fn compare(schema: &Schema, is_newer: bool, columns: &[Field], has_fields: bool) -> Outcome {
+/// Decides how to read the records of `schema`, and adds the columns to report to `missing`.
+fn compare(
+    schema: &Schema,
+    age: Age,
+    columns: &[Field],
+    has_fields: bool,
+    missing: &mut Vec<String>,
+) -> Outcome {
+    let is_newer = age == Age::Newer;
     let row = changed_row(schema);
     let whole = column_of("", row.unwrap_or(schema));
     let mut narrowed = Vec::new();
@@ -134,6 +189,10 @@ fn compare(schema: &Schema, is_newer: bool, columns: &[Field], has_fields: bool)
             Type::Record(fields) => position(fields, &inferred.name).map(|index| &fields[index]),
             _ => None,
         };
+        let lacks_field = |it: &Field| holds(inferred, it, false) && !holds(inferred, it, true);
+        if age == Age::RolledBack && written.is_none_or(lacks_field) {
+            missing.push(inferred.name.clone());
+        }
         match written {
             Some(written) if holds(inferred, written, is_newer) => {}
             Some(_) if is_newer => return Outcome::Stop(changed_type(inferred)),
@@ -251,7 +310,8 @@ fn is_unchanged(written: (&Datum, &Type), converted: (&Datum, &Type), zone: &Zon
 fn changed_type(column: &Field) -> Error {
     let message = format!("a new schema has changed the type of column \"{}\"", column.name);
     Error::new(SqlState::DatatypeMismatch, message).with_hint(
-        "restart the app, which compiles it with the latest schema, or declare the column next to *",
+        "restart the app, which compiles it with the latest schema, or declare the column next to *. \
+         If the change was rolled back, first soft-delete its version from the schema registry",
     )
 }
 
@@ -261,6 +321,7 @@ fn removed(column: &Field) -> Error {
     Error::new(SqlState::UndefinedColumn, message).with_hint(
         "remove or rename the column in the SQL, and restart the app, which compiles it with the \
          latest schema; or declare the column next to *. Earlier records lack a column's new name, \
-         so also signal a snapshot of a captured table",
+         so also signal a snapshot of a captured table. If the change was rolled back, soft-delete its \
+         version from the schema registry instead, and restart the app",
     )
 }

@@ -100,9 +100,14 @@ impl SourceDecoder {
         self
     }
 
-    /// Returns a warning for each column that none of the records so far has had a field for.
+    /// Returns a warning for each column that none of the records so far has had a field for, or
+    /// that some have wrongly lacked.
     pub fn take_warnings(&mut self, is_whole_input: bool) -> Vec<String> {
-        self.rows.absent.finish(is_whole_input)
+        let mut warnings = self.rows.absent.finish(is_whole_input);
+        warnings.extend(self.take_missing_columns().into_iter().map(|column| {
+            format!("column {column} is null in the records whose schema was rolled back")
+        }));
+        warnings
     }
 
     /// Returns the requests that fetch the schemas of a record before it is decoded.
@@ -144,10 +149,13 @@ impl SourceDecoder {
         self.rows.is_table.then_some(&self.relation)
     }
 
-    /// Returns the qualified names of the columns that change events have wrongly lacked since the
-    /// last call.
+    /// Returns the qualified names of the columns that records have wrongly lacked since the last
+    /// call.
     pub fn take_missing_columns(&mut self) -> Vec<String> {
-        self.rows.absent.take_missing()
+        let checks = self.key_check.iter_mut().chain(&mut self.value_check);
+        let columns =
+            checks.flat_map(SchemaCheck::take_missing).chain(self.rows.absent.take_missing());
+        columns.map(|column| format!("{}.{column}", self.relation)).collect()
     }
 
     /// Returns the reason to stop, if a new schema does not suit the inferred columns.
@@ -155,7 +163,8 @@ impl SourceDecoder {
     fn check_schemas(&mut self, record: &Record<'_>) -> Result<Option<Error>> {
         for part in [(&mut self.value_check, record.value), (&mut self.key_check, record.key)] {
             if let (Some(check), Some(bytes)) = part
-                && let Some(reason) = check.check(bytes, &self.rows.settings)?
+                && let Some(reason) =
+                    check.check(bytes, record.timestamp_ms, &self.rows.settings)?
             {
                 return Ok(Some(reason));
             }

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use sql::Program;
 
 use super::registry::{read, start};
-use super::{Reader, record};
+use super::{Input, Reader, record};
 use crate::{RegistryCatalog, Schemas};
 
 const INFERRED: &str = "CREATE TABLE orders (*, PRIMARY KEY (id))";
@@ -37,16 +37,23 @@ fn nested(name: &str, ty: &str) -> Value {
 /// `field` is the Avro encoding of its second field.
 async fn insert(sql: &str, schemas: &[Value; 2], compiled: u8, field: &[u8]) -> String {
     let subject = |id: u8| if id == compiled { "orders-value" } else { "other-value" };
-    let registry =
-        start(&[(subject(0), schemas[0].clone()), (subject(1), schemas[1].clone())]).await;
+    let subjects = [(subject(0), schemas[0].clone()), (subject(1), schemas[1].clone())];
+    read(&mut reader(sql, &subjects).await, &insertion(1 - compiled, field)).await
+}
+
+async fn reader(sql: &str, subjects: &[(&str, Value)]) -> Reader {
+    let registry = start(subjects).await;
     let catalog = RegistryCatalog::load(&registry, |catalog| _ = Program::compile(sql, catalog));
     let program = Program::compile(sql, &catalog.await.unwrap()).unwrap();
     let table = Arc::clone(&program.relations[0]);
-    let mut reader = Reader::of(table, &Schemas::Registry(registry)).unwrap();
-    let mut value = vec![0, 0, 0, 0, 1 - compiled, 0, 2, 14];
+    Reader::of(table, &Schemas::Registry(registry)).unwrap()
+}
+
+fn insertion(schema_id: u8, field: &[u8]) -> Input {
+    let mut value = vec![0, 0, 0, 0, schema_id, 0, 2, 14];
     value.extend_from_slice(field);
     value.extend_from_slice(b"\0\x02c");
-    read(&mut reader, &record(None, Some(&value))).await
+    record(None, Some(&value))
 }
 
 #[tokio::test]
@@ -106,6 +113,41 @@ async fn renamed_column_stops_the_app_and_is_null_in_older_records() {
     let found = insert(INFERRED, &schemas, 0, &[2]).await;
     assert!(found.starts_with("stop: a new schema has no column \"amount\""), "{found}");
     assert_eq!(insert(INFERRED, &schemas, 1, &[2]).await, "+7|NULL");
+}
+
+#[tokio::test]
+async fn schema_that_was_rolled_back_does_not_stop_the_app() {
+    let int = || events("amount", &json!("int"));
+    let too_large = [0x80, 0x80, 0x80, 0x80, 0x20];
+    for (current, abandoned, field, expected, is_reported) in [
+        (int(), events("price", &json!("int")), &[2_u8][..], "+7|NULL", true),
+        (int(), events("amount", &json!("long")), &[2][..], "+7|1", false),
+        (int(), events("amount", &json!("long")), &too_large[..], INEXACT, false),
+        (
+            events("amount", &nested("a", "int")),
+            events("amount", &nested("b", "int")),
+            &[2][..],
+            "+7|()",
+            true,
+        ),
+    ] {
+        let subjects = [("orders-value", current), ("deleted-orders-value", abandoned)];
+        let mut reader = reader(INFERRED, &subjects).await;
+        let found = read(&mut reader, &insertion(1, field)).await;
+        assert!(found.starts_with(expected), "{subjects:?}: {found}");
+        let missing = reader.decoder.take_missing_columns();
+        assert_eq!(missing, Vec::from_iter(is_reported.then_some("orders.amount")));
+    }
+}
+
+#[tokio::test]
+async fn migration_that_is_repeated_after_its_rollback_stops_the_app() {
+    let [current, abandoned] = ["amount", "price"].map(|name| events(name, &json!("int")));
+    let subjects = [("orders-value", current), ("deleted-orders-value", abandoned)];
+    let mut reader = reader(INFERRED, &subjects).await;
+    assert_eq!(read(&mut reader, &insertion(1, &[2])).await, "+7|NULL");
+    let found = read(&mut reader, &Input { timestamp_ms: i64::MAX, ..insertion(1, &[2]) }).await;
+    assert!(found.starts_with("stop: a new schema has no column \"amount\""), "{found}");
 }
 
 #[tokio::test]

@@ -2,7 +2,7 @@ use std::sync::Arc;
 
 use axum::extract::{Path, State};
 use axum::http::header::AUTHORIZATION;
-use axum::http::{HeaderMap, HeaderValue, StatusCode};
+use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri};
 use axum::routing::{get, post};
 use axum::{Json, Router};
 use parking_lot::Mutex;
@@ -43,6 +43,27 @@ async fn latest(State(versions): State<Versions>, Path(subject): Path<String>) -
     response(&versions, versions.iter().rposition(|(name, _)| *name == subject))
 }
 
+/// Lists the ids as version numbers. Those under `deleted-SUBJECT` stand for deleted versions.
+async fn list(
+    State(versions): State<Versions>,
+    Path(subject): Path<String>,
+    uri: Uri,
+) -> Json<Vec<usize>> {
+    assert_eq!(uri.query(), Some("deleted=true"));
+    let versions = versions.lock();
+    let is_listed = |id: &usize| versions[*id].0.trim_start_matches("deleted-") == subject;
+    Json((0..versions.len()).filter(is_listed).collect())
+}
+
+async fn by_version(
+    versions: State<Versions>,
+    Path((_, id)): Path<(String, usize)>,
+    uri: Uri,
+) -> Response {
+    assert_eq!(uri.query(), Some("deleted=true"));
+    by_id(versions, Path(id)).await
+}
+
 async fn by_id(State(versions): State<Versions>, Path(id): Path<usize>) -> Response {
     response(&versions.lock(), Some(id))
 }
@@ -53,7 +74,8 @@ pub(super) async fn start(subjects: &[(&str, Value)]) -> Registry {
         .map(|(subject, schema)| (String::from(*subject), json!({"schema": schema.to_string()})));
     let versions: Versions = Arc::new(Mutex::new(versions.collect()));
     let router: Router = Router::new()
-        .route("/subjects/{subject}/versions", post(register))
+        .route("/subjects/{subject}/versions", post(register).get(list))
+        .route("/subjects/{subject}/versions/{version}", get(by_version))
         .route("/subjects/{subject}/versions/latest", get(latest))
         .route("/schemas/ids/{id}", get(by_id))
         .with_state(versions);
