@@ -17,6 +17,7 @@ mod truncates;
 mod unavailable;
 mod view_table;
 mod writer;
+mod writer_comment;
 
 use connect_api::config::{Config, ConfigDef, ConfigProblem};
 use connect_api::{ConnectError, Connector, SinkConnector, SinkTask};

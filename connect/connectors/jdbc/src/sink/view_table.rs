@@ -21,14 +21,12 @@ use protocol::Str;
 use tokio::time::Instant;
 
 use super::settings::{Action, Settings};
-use crate::cell::Cell;
+use super::writer_comment::WriterComment;
 use crate::database::with_timeout;
 use crate::dialect::Session;
 use crate::error::DbError;
 use crate::table::TableName;
 
-/// Precedes the sink's name in the comment of a table.
-const WRITER_PREFIX: &str = "Written by the Vltava connector ";
 const RECHECK_INTERVAL: Duration = Duration::from_secs(10);
 /// Exceeds the time for which the statement that sets a comment waits for its lock.
 const COMMENT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -37,8 +35,6 @@ const COMMENT_TIMEOUT: Duration = Duration::from_secs(5);
 enum Expected {
     Empty,
     SameWriter,
-    /// The sink has no record yet, and may be paused, so it leaves the comment as it is.
-    SameWriterAtOpen,
 }
 
 #[derive(Debug)]
@@ -120,8 +116,13 @@ impl ViewTableCheck {
         self.retry = None;
         let check = async {
             let mut session = settings.database.connect().await?;
+            let dialect = settings.database.dialect;
             for table in &tables {
-                self.claim(settings, &mut *session, table, Expected::SameWriterAtOpen).await?;
+                // The sink has no record yet, and may be paused, so it leaves the comment as it is.
+                let read = WriterComment::read(dialect, &mut *session, table, &self.connector);
+                if let Some(comment) = read.await? {
+                    comment.report_writer(table);
+                }
             }
             session.close().await;
             Ok(())
@@ -157,8 +158,10 @@ impl ViewTableCheck {
     ) -> Result<(), DbError> {
         let topic = &record.original.topic;
         // An upsert already requires the SELECT privilege.
-        if settings.action == Action::Upsert && is_from_updating_view(record) {
-            let expected = self.unchecked[topic];
+        if let Some(&expected) = self.unchecked.get(topic)
+            && settings.action == Action::Upsert
+            && is_from_updating_view(record)
+        {
             if expected == Expected::Empty
                 && self.first_topics.entry(table.clone()).or_insert(topic.clone()) == topic
             {
@@ -192,31 +195,12 @@ impl ViewTableCheck {
         table: &TableName,
         expected: Expected,
     ) -> Result<(), DbError> {
-        let dialect = settings.database.dialect;
-        let Some(query) = dialect.table_comment_query() else { return Ok(()) };
-        let parameters = [dialect.table(table), format!("{WRITER_PREFIX}{}", self.connector)];
-        let rows = session.rows(query, &parameters.map(|text| Cell::Text(text.into()))).await?;
-        let Some([comment, Cell::Text(replace)]) = rows.first().map(Vec::as_slice) else {
-            return Ok(());
-        };
-        if let Some(comment) = comment.text() {
-            let Some(writer) = comment.strip_prefix(WRITER_PREFIX) else { return Ok(()) };
-            if writer == &*self.connector {
-                return Ok(());
-            }
-            if expected != Expected::Empty {
-                let message = format!(
-                    "the connector {writer} wrote this table last, so it can have rows that the view \
-                     lacks. If the table is correct, dismiss this problem. Otherwise, stop both \
-                     sinks, empty the table and reset this sink's offsets"
-                );
-                data_problem::report("TargetChanged", &table.to_string(), message);
-            }
+        let read = WriterComment::read(settings.database.dialect, session, table, &self.connector);
+        let Some(comment) = read.await? else { return Ok(()) };
+        if expected == Expected::SameWriter {
+            comment.report_writer(table);
         }
-        if expected == Expected::SameWriterAtOpen {
-            return Ok(());
-        }
-        session.run(replace).await
+        comment.replace(session).await
     }
 }
 
