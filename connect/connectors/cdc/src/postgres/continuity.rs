@@ -1,5 +1,6 @@
 //! Reports changes to captured tables that the log does not show: a table is replaced, gains or
-//! loses rows with a partition, gets a column with values, or leaves the publication.
+//! loses rows with a partition, gets a column with values, has a column replaced, or leaves the
+//! publication.
 //!
 //! Each table's offset has a [`TableState`], which is compared with the catalog on connection and
 //! periodically. It omits the table's file, because `VACUUM FULL` changes that too. A rewrite by
@@ -8,7 +9,7 @@
 //! The check runs between reads of the stream, so its catalog queries must not lock any table.
 //! `pg_publication_tables` and `pg_partition_tree` can do that.
 
-use std::collections::{BTreeSet, HashMap};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::time::{Duration, Instant};
 
 use connect_api::data_problem;
@@ -45,6 +46,10 @@ struct TableState {
     memberships: BTreeSet<u32>,
     /// The number of the last column, even if it was dropped.
     last_column: Option<u32>,
+    /// The number of the last captured column that had each name. Former names remain, because
+    /// records in the topic still have their values.
+    #[serde(default)]
+    columns: BTreeMap<String, u32>,
 }
 
 impl TableState {
@@ -70,6 +75,23 @@ impl TableState {
             }
             _ => None,
         }
+    }
+
+    /// Adds the column names that only `previous` has.
+    fn keep_former_columns(&mut self, previous: &TableState) {
+        if self.id != previous.id {
+            return;
+        }
+        for (name, number) in &previous.columns {
+            self.columns.entry(name.clone()).or_insert(*number);
+        }
+    }
+
+    /// Returns a name that belonged to another column in `previous`.
+    fn replaced_column(&self, previous: &TableState) -> Option<&str> {
+        (self.columns.iter())
+            .find(|(name, number)| previous.columns.get(*name).is_some_and(|old| old != *number))
+            .map(|(name, _)| name.as_str())
     }
 }
 
@@ -126,37 +148,21 @@ impl Continuity {
             tables = table_states(settings, &publication, session).await?;
         }
         session.run("COMMIT").await?;
-        for (name, state) in tables {
+        for (name, mut state) in tables {
             let previous: Option<TableState> = output
                 .table_offset(&name)
                 .and_then(|offset| serde_json::from_str(offset.get(STATE)?.as_str()?).ok());
+            if let Some(previous) = &previous {
+                state.keep_former_columns(previous);
+            }
             if previous.as_ref().map_or(!state.is_captured(), |previous| *previous == state) {
                 continue;
             }
-            if let Some(previous) = previous.filter(|_| !is_first_start) {
-                let mut gap = state.gap_since(&previous);
-                let added = &state.partitions - &previous.partitions;
-                if gap.is_none()
-                    && state.is_captured()
-                    && has_attached_rows(settings, options, session, &added).await?
-                {
-                    gap = Some("has a partition that was attached with existing rows");
-                }
-                if let Some(gap) = gap {
-                    let message = format!("{name} {gap}, so its topic can lack changes; {REPAIR}");
-                    data_problem::report(NOT_CAPTURED, &name.to_string(), message);
-                } else if state.is_captured()
-                    && let Some(last) = previous.last_column
-                    && state.last_column > Some(last)
-                    && let Some(column) =
-                        filled_column(settings, options, session, &name, &state, last).await?
-                {
-                    let message = format!(
-                        "{name}: adding the column {column} may have given the existing rows a \
-                         value without change events; signal a snapshot of the table"
-                    );
-                    data_problem::report(NOT_CAPTURED, &name.to_string(), message);
-                }
+            if let Some(previous) = previous.filter(|_| !is_first_start)
+                && let Some(message) =
+                    describe_gap(settings, options, session, &name, &previous, &state).await?
+            {
+                data_problem::report(NOT_CAPTURED, &name.to_string(), message);
             }
             output.update_table_offset(&name, STATE, json!(state).to_string());
         }
@@ -186,6 +192,44 @@ impl Continuity {
         }
         self.unpublished = unpublished;
     }
+}
+
+/// Describes the changes to a table between two states that the log does not show, if there are any.
+async fn describe_gap(
+    settings: &Settings,
+    options: &Options,
+    session: &mut Connection,
+    name: &TableName,
+    previous: &TableState,
+    state: &TableState,
+) -> Result<Option<String>, CdcError> {
+    let lacks_changes = |gap| format!("{name} {gap}, so its topic can lack changes; {REPAIR}");
+    if let Some(gap) = state.gap_since(previous) {
+        return Ok(Some(lacks_changes(gap)));
+    }
+    if !state.is_captured() {
+        return Ok(None);
+    }
+    let added = &state.partitions - &previous.partitions;
+    if has_attached_rows(settings, options, session, &added).await? {
+        return Ok(Some(lacks_changes("has a partition that was attached with existing rows")));
+    }
+    if let Some(column) = state.replaced_column(previous) {
+        return Ok(Some(format!(
+            "{name}: another column has taken the name {column}, and the topic can still have the \
+             values of the previous one; signal a snapshot of the table"
+        )));
+    }
+    let Some(last) = previous.last_column.filter(|last| state.last_column > Some(*last)) else {
+        return Ok(None);
+    };
+    let column = filled_column(settings, options, session, name, state, last).await?;
+    Ok(column.map(|column| {
+        format!(
+            "{name}: adding the column {column} may have given the existing rows a value without \
+             change events; signal a snapshot of the table"
+        )
+    }))
 }
 
 struct Publication {
@@ -313,10 +357,39 @@ async fn table_states(
             publication: publication.id,
             memberships,
             last_column: Some(table.last_column),
+            columns: BTreeMap::new(),
         };
         states.push((table.name.clone(), state));
     }
+    let ids: Vec<_> = states.iter().map(|(_, state)| state.id).collect();
+    let mut columns = column_numbers(session, &ids).await?;
+    for (table, state) in &mut states {
+        for (column, number) in columns.remove(&state.id).unwrap_or_default() {
+            if settings.selection.has_column(table, &column)? {
+                state.columns.insert(column, number);
+            }
+        }
+    }
     Ok(states)
+}
+
+/// Returns the names and numbers of the columns that the server can send, by table.
+async fn column_numbers(
+    session: &mut Connection,
+    tables: &[u32],
+) -> Result<HashMap<u32, Vec<(String, u32)>>, CdcError> {
+    let sql = format!(
+        "SELECT attrelid, attname, attnum FROM pg_attribute
+         WHERE attrelid = ANY ('{{{}}}'::oid[]) AND attnum > 0 AND NOT attisdropped
+             AND (attgenerated = '' OR attgenerated = 's' AND {})",
+        list(tables),
+        session.version().await? >= 18,
+    );
+    let mut columns: HashMap<u32, Vec<_>> = HashMap::new();
+    for [table, name, column] in session.rows(&sql).await? {
+        columns.entry(number(&table)?).or_default().push((name, number(&column)?));
+    }
+    Ok(columns)
 }
 
 /// Returns whether any of the new `partitions` had rows before it was attached. Creating an empty

@@ -46,6 +46,8 @@ fn reports_each_unlogged_change_once() {
         "ALTER TABLE p ADD COLUMN constant int DEFAULT 5",
         "ALTER TABLE p ADD COLUMN \"Volatile\" float DEFAULT random()",
         "ALTER TABLE p ADD COLUMN dropped int DEFAULT 5; ALTER TABLE p ALTER dropped DROP DEFAULT",
+        "ALTER TABLE p DROP constant; ALTER TABLE p ADD COLUMN constant int",
+        "ALTER TABLE p RENAME constant TO c; ALTER TABLE p RENAME dropped TO constant; ALTER TABLE p RENAME c TO dropped",
         "DROP TABLE p1",
         "ALTER PUBLICATION dbz_publication DROP TABLE p; ALTER PUBLICATION dbz_publication ADD TABLE p",
         "DROP TABLE p; CREATE TABLE p (id int PRIMARY KEY); ALTER PUBLICATION dbz_publication ADD TABLE p",
@@ -85,11 +87,28 @@ fn new_columns_without_captured_values_are_not_data_problems() {
         "ALTER TABLE p ADD COLUMN later int; ALTER TABLE p ALTER later SET DEFAULT 5",
         "ALTER TABLE p ADD COLUMN filled int; UPDATE p SET filled = 1; ALTER TABLE p ALTER filled SET NOT NULL",
         "ALTER TABLE p ADD COLUMN excluded int DEFAULT 5",
+        "ALTER TABLE p DROP excluded; ALTER TABLE p ADD COLUMN excluded int",
+        "ALTER TABLE p ADD COLUMN unsent int GENERATED ALWAYS AS (id) STORED",
+        "ALTER TABLE p DROP unsent; ALTER TABLE p ADD COLUMN unsent int GENERATED ALWAYS AS (-id) STORED",
+        "ALTER TABLE p RENAME filled TO renamed",
+        "ALTER TABLE p RENAME renamed TO filled",
     ];
     for (id, sql) in (0..).zip(changes) {
         db.run(sql);
         assert!(resume(&db, pairs, &mut offset, id).is_empty(), "{sql}");
     }
+}
+
+#[test]
+fn reports_column_that_takes_a_name_which_was_unused_at_the_last_check() {
+    let (db, _turn) = shared(Engine::Postgres);
+    db.with_table().run(PARTITIONED);
+    db.run("ALTER TABLE p ADD COLUMN amount int");
+    let (_, mut offset) = Task::from_now(&db, "");
+    db.run("ALTER TABLE p DROP amount");
+    assert!(resume(&db, "", &mut offset, 1).is_empty());
+    db.run("ALTER TABLE p ADD COLUMN amount int");
+    assert_eq!(resume(&db, "", &mut offset, 2), ["public.p"]);
 }
 
 #[test]
