@@ -14,7 +14,7 @@ use tokio::sync::mpsc;
 
 use crate::envelope::{build_struct, context_headers, named_struct, now_us};
 use crate::error::CdcError;
-use crate::position::{LogPosition, Position};
+use crate::position::{Commit, LogPosition, Position};
 use crate::postgres::key::KEY;
 use crate::selection::TableName;
 use crate::settings::{Settings, SnapshotMode, TABLE};
@@ -128,6 +128,12 @@ impl Output {
     pub(crate) fn set_timeline(&mut self, timeline: Option<u64>) {
         if let Some(position) = &mut self.position {
             position.timeline = timeline;
+        }
+    }
+
+    pub(crate) fn set_last_commit(&mut self, commit: Commit) {
+        if let Some(position) = &mut self.position {
+            position.last_commit = Some(commit);
         }
     }
 

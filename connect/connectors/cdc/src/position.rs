@@ -55,6 +55,18 @@ impl LogPosition {
     }
 }
 
+/// Identifies a PostgreSQL transaction, also among servers that have reused its log position.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Commit {
+    pub(crate) lsn: u64,
+    pub(crate) time_us: i64,
+}
+
+impl Commit {
+    /// Precedes the transactions of a connector that has read none.
+    pub(crate) const INITIAL: Commit = Commit { lsn: 0, time_us: 0 };
+}
+
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) struct Position {
     pub(crate) log_position: LogPosition,
@@ -71,6 +83,9 @@ pub(crate) struct Position {
     pub(crate) xa_prepared: Vec<u64>,
     /// The PostgreSQL timeline whose history includes `log_position`.
     pub(crate) timeline: Option<u64>,
+    /// The last transaction that the server has begun to send. Unknown in an offset of another
+    /// writer.
+    pub(crate) last_commit: Option<Commit>,
     /// The encoded [`Progress`] of incremental snapshots.
     pub(crate) incremental: Option<String>,
     /// The encoded lists that selected the tables. Unknown in an offset of another writer.
@@ -89,6 +104,7 @@ impl Position {
             is_xa_unknown: false,
             xa_prepared,
             timeline: None,
+            last_commit: None,
             incremental: None,
             table_lists: None,
         }
@@ -119,8 +135,7 @@ impl Position {
     }
 
     pub(crate) fn offset(&self) -> OffsetMap {
-        let keys = if matches!(self.log_position, LogPosition::Lsn(_)) { 4 } else { 8 };
-        let mut offset = OffsetMap::with_capacity(keys);
+        let mut offset = OffsetMap::with_capacity(8);
         let mut put = |key: &str, value: Json| offset.insert(key.to_owned(), value);
         match &self.log_position {
             LogPosition::Lsn(lsn) => put("lsn_commit", (*lsn).into()),
@@ -136,6 +151,10 @@ impl Position {
         }
         if let Some(timeline) = self.timeline {
             put("timeline", timeline.into());
+        }
+        if let Some(Commit { lsn, time_us }) = self.last_commit {
+            put("last_commit_lsn", lsn.into());
+            put("last_commit_us", time_us.into());
         }
         if let Some(progress) = &self.incremental {
             put("incremental", progress.as_str().into());
@@ -205,6 +224,7 @@ impl Position {
         if incremental.is_some_and(|text| Progress::decode(text).is_none()) {
             return Err(OffsetError::InvalidIncremental);
         }
+        let last_commit = number("last_commit_lsn")?.zip(number("last_commit_us")?);
         Ok(Position {
             log_position,
             step: number("step")?.unwrap_or(0),
@@ -213,6 +233,7 @@ impl Position {
             is_xa_unknown,
             xa_prepared,
             timeline: number("timeline")?,
+            last_commit: last_commit.map(|(lsn, time)| Commit { lsn, time_us: time.cast_signed() }),
             incremental: incremental.map(str::to_owned),
             table_lists: offset.get("table_lists").and_then(Json::as_str).map(Arc::from),
         })

@@ -3,7 +3,7 @@
 //! * `connect`, `certificate`, `wire`: connections. One replicates, another runs queries. Both get
 //!   values as text.
 //! * `publication`, `filtered`, `slot`: the connector's server-side objects.
-//! * `identity`, `timeline`: checks of replica identities and of the server's history.
+//! * `identity`, `timeline`, `rewind`: checks of replica identities and of the server's history.
 //! * `continuity`: checks for changes that the log does not show.
 //! * `snapshot`, `scan`, `stream`: rows and changes; `pgoutput`: the messages of changes.
 //! * `ordering`: the order of keys in chunks; `deferred`: the order of changes to deferrable keys.
@@ -25,6 +25,7 @@ mod ordering;
 mod pgoutput;
 mod publication;
 mod relation;
+mod rewind;
 mod scan;
 mod slot;
 mod snapshot;
@@ -43,7 +44,7 @@ pub(crate) use self::options::{Options, keys, tls_mode};
 use self::wire::Connection;
 use crate::error::CdcError;
 use crate::output::Output;
-use crate::position::LogPosition;
+use crate::position::{Commit, LogPosition};
 use crate::settings::{Settings, SnapshotMode};
 use crate::{captured, coverage};
 
@@ -101,13 +102,15 @@ async fn read(settings: &Settings, options: &Options, output: &mut Output) -> Re
         let start =
             slot::find_or_create(options, &mut session, &mut replication, &output.shared()).await?;
         output.start_at(LogPosition::Lsn(start.lsn));
+        output.set_last_commit(Commit::INITIAL);
         exported = start.snapshot;
     }
     output.set_timeline(is_primary.then_some(timeline));
     if is_first_start && !output.needs_snapshot() {
         output.heartbeat()?;
     }
-    slot::check(options, &mut session, lsn(output)).await?;
+    let confirmed = slot::check(options, &mut session, lsn(output)).await?;
+    Box::pin(rewind::check(settings, options, confirmed, output.position())).await?;
     let continuity = Continuity::start(options, &mut session, output, is_first_start).await?;
     if output.needs_snapshot() {
         if let (Some(published), None) = (&published, &exported) {

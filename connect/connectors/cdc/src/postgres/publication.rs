@@ -117,7 +117,7 @@ pub(super) async fn selected(
             }
             (_, "u") => Some("it is unlogged (use ALTER TABLE ... SET LOGGED)".to_owned()),
             ("p", _) => Some(format!(
-                "it is partitioned (include its partitions, or set publish_via_partition_root on the publication {publication})"
+                "it is partitioned (include its partitions, or set publish_via_partition_root on the publication {publication}, and signal a snapshot of its rows)"
             )),
             _ => Some(format!(
                 "it is not published (use ALTER PUBLICATION {publication} ADD TABLE, and signal a snapshot of its rows)"

@@ -9,7 +9,7 @@ use connect_api::{Value, data_problem};
 use crate::envelope::Origin;
 use crate::error::CdcError;
 use crate::output::{Change, Output, Part};
-use crate::position::LogPosition;
+use crate::position::{Commit, LogPosition};
 use crate::postgres::continuity::Continuity;
 use crate::postgres::deferred::{DeferredRows, LoggedChange, MAX_HELD_BYTES, RowVersions};
 use crate::postgres::filtered::PublishedTables;
@@ -93,6 +93,7 @@ impl<'a> Transactions<'a> {
         match message {
             Message::Begin { commit_lsn, time_us, id } => {
                 output.move_to(LogPosition::Lsn(commit_lsn));
+                output.set_last_commit(Commit { lsn: commit_lsn, time_us });
                 output.add_streamed(id);
                 output.begin_transaction(|| format!("{id}:{commit_lsn}"), time_us);
                 self.open = Some(OpenTransaction {

@@ -118,3 +118,35 @@ fn failover_resumes_only_from_offset_in_new_history() {
     Task::start(&db, "", Some(&lost)).fails_with("timeline 2 does not include");
     assert_eq!(Task::start(&db, "", Some(&replicated)).summaries(1), ["-1 c -1,new"]);
 }
+
+#[test]
+fn restore_from_a_file_copy_resumes_only_from_offset_in_the_copy() {
+    const REWOUND: &str = "as after a restore from a copy of its files";
+    let mut server = Engine::Postgres.start(&std::env::temp_dir());
+    let db = Database::create(Engine::Postgres, &server);
+    let mut restart = |script: &str| {
+        server.kill().unwrap();
+        e2e::process::run(std::process::Command::new("sh").current_dir(&db.dir), script).unwrap();
+        server.start().unwrap();
+        db.wait_for_server();
+    };
+    let read = |offset| Task::start(&db, "", Some(offset)).take(1).remove(0).source_offset;
+    let start = Task::from_now(db.with_table(), "").1;
+    db.insert(0..1);
+    let copied = read(&start);
+    restart("cp -a data copy");
+    db.insert(1..2);
+    let lost = read(&copied);
+
+    // First the log only passes the offset. Then it also has a captured change before the offset.
+    for change in ["", "INSERT INTO t VALUES (-1, 'new');"] {
+        restart("rm -r data && cp -a copy data");
+        db.run(&format!(
+            "{change} SELECT pg_logical_emit_message(false, 'p', repeat('x', 1000000)); CHECKPOINT"
+        ));
+        for _ in 0..2 {
+            Task::start(&db, "", Some(&lost)).fails_with(REWOUND);
+        }
+    }
+    assert_eq!(Task::start(&db, "", Some(&copied)).summaries(1), ["-1 c -1,new"]);
+}
