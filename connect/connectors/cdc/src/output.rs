@@ -131,6 +131,16 @@ impl Output {
         }
     }
 
+    /// Forgets the last transaction if it is from another publication, which sends other ones.
+    pub(crate) fn set_publication(&mut self, name: &str) {
+        if let Some(position) = &mut self.position
+            && position.publication.as_deref() != Some(name)
+        {
+            position.publication = Some(name.into());
+            position.last_commit = None;
+        }
+    }
+
     pub(crate) fn set_last_commit(&mut self, commit: Commit) {
         if let Some(position) = &mut self.position {
             position.last_commit = Some(commit);

@@ -63,7 +63,7 @@ pub(crate) struct Commit {
 }
 
 impl Commit {
-    /// Precedes the transactions of a connector that has read none.
+    /// Precedes the transactions of a new slot.
     pub(crate) const INITIAL: Commit = Commit { lsn: 0, time_us: 0 };
 }
 
@@ -86,6 +86,8 @@ pub(crate) struct Position {
     /// The last transaction that the server has begun to send. Unknown in an offset of another
     /// writer.
     pub(crate) last_commit: Option<Commit>,
+    /// The publication from which `last_commit` was read.
+    pub(crate) publication: Option<Arc<str>>,
     /// The encoded [`Progress`] of incremental snapshots.
     pub(crate) incremental: Option<String>,
     /// The encoded lists that selected the tables. Unknown in an offset of another writer.
@@ -105,6 +107,7 @@ impl Position {
             xa_prepared,
             timeline: None,
             last_commit: None,
+            publication: None,
             incremental: None,
             table_lists: None,
         }
@@ -155,6 +158,9 @@ impl Position {
         if let Some(Commit { lsn, time_us }) = self.last_commit {
             put("last_commit_lsn", lsn.into());
             put("last_commit_us", time_us.into());
+        }
+        if let Some(publication) = &self.publication {
+            put("publication", (**publication).into());
         }
         if let Some(progress) = &self.incremental {
             put("incremental", progress.as_str().into());
@@ -234,6 +240,7 @@ impl Position {
             xa_prepared,
             timeline: number("timeline")?,
             last_commit: last_commit.map(|(lsn, time)| Commit { lsn, time_us: time.cast_signed() }),
+            publication: offset.get("publication").and_then(Json::as_str).map(Arc::from),
             incremental: incremental.map(str::to_owned),
             table_lists: offset.get("table_lists").and_then(Json::as_str).map(Arc::from),
         })

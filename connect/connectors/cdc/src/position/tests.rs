@@ -43,7 +43,7 @@ proptest! {
         for (database_kind, log_position) in [(DatabaseKind::Postgres, LogPosition::Lsn(pos)), (DatabaseKind::MySql, LogPosition::Binlog { server, file, created, pos })] {
             let tables = if in_snapshot { ids.clone() } else { Vec::new() };
             let xa_prepared = if is_xa_unknown { vec![pos, step] } else { Vec::new() };
-            let position = Position { log_position, step, in_snapshot, tables, is_xa_unknown, xa_prepared, timeline: server, last_commit: created.map(|lsn| Commit { lsn, time_us: 5 }), incremental: None, table_lists: created.map(|_| "{}".into()) };
+            let position = Position { log_position, step, in_snapshot, tables, is_xa_unknown, xa_prepared, timeline: server, publication: server.map(|_| "p".into()), last_commit: created.map(|lsn| Commit { lsn, time_us: 5 }), incremental: None, table_lists: created.map(|_| "{}".into()) };
             prop_assert_eq!(Position::read(database_kind, &position.offset()), Ok(position));
         }
     }

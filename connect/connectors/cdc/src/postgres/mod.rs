@@ -102,15 +102,19 @@ async fn read(settings: &Settings, options: &Options, output: &mut Output) -> Re
         let start =
             slot::find_or_create(options, &mut session, &mut replication, &output.shared()).await?;
         output.start_at(LogPosition::Lsn(start.lsn));
-        output.set_last_commit(Commit::INITIAL);
         exported = start.snapshot;
     }
     output.set_timeline(is_primary.then_some(timeline));
+    output.set_publication(&options.publication);
+    // Only a new slot has no earlier transactions. An existing one moves back after a restart.
+    if exported.is_some() {
+        output.set_last_commit(Commit::INITIAL);
+    }
     if is_first_start && !output.needs_snapshot() {
         output.heartbeat()?;
     }
-    let confirmed = slot::check(options, &mut session, lsn(output)).await?;
-    Box::pin(rewind::check(settings, options, confirmed, output.position())).await?;
+    slot::check(options, &mut session, lsn(output)).await?;
+    Box::pin(rewind::check(settings, options, &mut session, output.position())).await?;
     let continuity = Continuity::start(options, &mut session, output, is_first_start).await?;
     if output.needs_snapshot() {
         if let (Some(published), None) = (&published, &exported) {

@@ -2,26 +2,26 @@
 //!
 //! The copy keeps its timeline and the slot, and reuses the log positions after it. Its slot is
 //! then behind the offset, as it also is after a crash. The transactions between the two tell the
-//! cases apart: after a crash, the last one is the one that the connector delivered last.
+//! cases apart: after a crash, the last one is the one that the connector has read last.
 
-use std::ops::Range;
-
+use connect_api::data_problem;
 use postgres_protocol::escape::{escape_identifier, escape_literal};
 
 use super::catalog::number;
 use super::connect::{self, ConnectionKind};
-use super::slot::write_lsn;
+use super::slot::{self, write_lsn};
+use super::wire::Connection;
 use super::{EPOCH_US, Options};
+use crate::coverage::{NOT_CAPTURED, REPAIR};
 use crate::error::{CdcError, LONG_OPERATION_TIMEOUT};
 use crate::position::{Commit, LogPosition, Position};
 use crate::settings::Settings;
 
-/// Checks that the log between the slot's `confirmed` position and `position` is the one that the
-/// connector has read.
+/// Checks that the log between the slot and `position` is the one that the connector has read.
 pub(super) async fn check(
     settings: &Settings,
     options: &Options,
-    confirmed: u64,
+    session: &mut Connection,
     position: Option<&Position>,
 ) -> Result<(), CdcError> {
     let Some(&Position { log_position: LogPosition::Lsn(lsn), last_commit: Some(last), .. }) =
@@ -30,57 +30,69 @@ pub(super) async fn check(
         return Ok(());
     };
     // A partly delivered transaction has its commit record at `lsn`.
-    let range = confirmed..lsn.max(last.lsn.saturating_add(1));
+    let end = lsn.max(last.lsn.saturating_add(1));
     // If others advance the slot, there is no limit to the log that would be read.
-    if range.is_empty() || !options.advances_slot {
+    if !options.advances_slot
+        || slot::check(options, session, lsn).await? >= end
+        || !has_restarted_since(last, session).await?
+    {
         return Ok(());
     }
-    match is_rewound(settings, options, range, last).await {
-        Ok(false) => Ok(()),
-        Ok(true) => Err(CdcError::LogGap(format!(
-            "the server has other transactions before the connector's offset {} than the connector \
-             has read, as after a restore from a copy of its files",
-            write_lsn(lsn)
-        ))),
+    // The server can reject the query, which makes its connection unusable.
+    let other = connect::connect(&settings.server, options, ConnectionKind::Queries).await?;
+    let is_same_log = match last_commit_before(end, options, other).await {
+        Ok(Some(found)) => found == last,
+        Ok(None) => last.lsn < slot::check(options, session, lsn).await?,
+        Err(error) if slot::is_active(options, session).await? => return Err(error),
         Err(error) => {
-            tracing::warn!(%error, "cannot check whether the server was restored from a copy");
-            Ok(())
+            let message = format!(
+                "cannot check whether the server was restored from a copy of its files: {error}. \
+                 If it was not, dismiss this problem. Otherwise, {REPAIR}"
+            );
+            data_problem::report(NOT_CAPTURED, &options.slot, message);
+            return Ok(());
         }
+    };
+    if is_same_log {
+        return Ok(());
     }
+    Err(CdcError::LogGap(format!(
+        "the server has other transactions before the connector's offset {} than the connector has \
+         read, as after a restore from a copy of its files",
+        write_lsn(lsn)
+    )))
 }
 
-/// Returns whether the transactions that commit in `range` contradict `last`. Uses a separate
-/// connection, because the server can reject the query.
-async fn is_rewound(
-    settings: &Settings,
+async fn has_restarted_since(commit: Commit, session: &mut Connection) -> Result<bool, CdcError> {
+    let sql = format!("SELECT pg_postmaster_start_time() > to_timestamp({} / 1e6)", commit.time_us);
+    Ok(session.value(&sql).await? == "t")
+}
+
+/// Returns the last transaction that the slot would send before `end`. Does not advance the slot.
+async fn last_commit_before(
+    end: u64,
     options: &Options,
-    range: Range<u64>,
-    last: Commit,
-) -> Result<bool, CdcError> {
-    let mut session = connect::connect(&settings.server, options, ConnectionKind::Queries).await?;
-    let sql = format!("SELECT pg_postmaster_start_time() > to_timestamp({} / 1e6)", last.time_us);
-    if session.value(&sql).await? != "t" {
-        return Ok(false);
-    }
+    mut session: Connection,
+) -> Result<Option<Commit>, CdcError> {
     // A `Begin` message has the tag `B`, and then the position and the time of its commit.
     let integer_at =
         |start: u8| format!("('x' || encode(substr(data, {start}, 8), 'hex'))::bit(64)::int8");
     let sql = format!(
         "SELECT * FROM (
-             SELECT CASE WHEN get_byte(data, 0) = ascii('B') THEN {} END AS lsn, {} AS time
+             SELECT {} AS lsn, {} AS time
              FROM pg_logical_slot_peek_binary_changes({}, '{}', NULL, 'proto_version', '1', 'publication_names', {})
-         ) begins WHERE lsn < {} ORDER BY lsn DESC LIMIT 1",
+             WHERE get_byte(data, 0) = ascii('B')
+         ) begins WHERE lsn < {end} ORDER BY lsn DESC LIMIT 1",
         integer_at(2),
         integer_at(10),
         escape_literal(&options.slot),
-        write_lsn(range.end),
+        write_lsn(end),
         escape_literal(&escape_identifier(&options.publication)),
-        range.end,
     );
     let Some([lsn, time]) = session.rows_with_timeout(&sql, LONG_OPERATION_TIMEOUT).await?.pop()
     else {
-        return Ok(range.contains(&last.lsn));
+        return Ok(None);
     };
     let time_us = number::<i64>(&time)?.saturating_add(EPOCH_US);
-    Ok(Commit { lsn: number(&lsn)?, time_us } != last)
+    Ok(Some(Commit { lsn: number(&lsn)?, time_us }))
 }

@@ -150,3 +150,24 @@ fn restore_from_a_file_copy_resumes_only_from_offset_in_the_copy() {
     }
     assert_eq!(Task::start(&db, "", Some(&copied)).summaries(1), ["-1 c -1,new"]);
 }
+
+#[test]
+fn restart_is_not_taken_for_a_restore_after_an_edit_or_with_a_reused_slot() {
+    let mut server = Engine::Postgres.start(&std::env::temp_dir());
+    let db = Database::create(Engine::Postgres, &server);
+    db.with_table()
+        .run("CREATE TABLE u (id int PRIMARY KEY); CREATE PUBLICATION only_t FOR TABLE t");
+    let start = Task::from_now(&db, "").1;
+    db.run("INSERT INTO t VALUES (1); INSERT INTO u VALUES (1)");
+    let edited = Task::start(&db, "", Some(&start)).take(2).remove(1).source_offset;
+    wait_for(&db, "active", "f");
+    // The server does not store this position before the crash.
+    slot(&db, "pg_replication_slot_advance(slot_name, pg_current_wal_lsn())");
+    let reset = Task::from_now(&db, "").1;
+    server.kill().and_then(|()| server.start()).unwrap();
+    db.wait_for_server();
+    db.insert(2..3);
+    for (pairs, offset) in [("publication.name=only_t", &edited), ("", &reset)] {
+        assert_eq!(Task::start(&db, pairs, Some(offset)).summaries(1), ["2 c 2,tea"]);
+    }
+}
