@@ -157,7 +157,7 @@ impl Position {
         }
         if let Some(Commit { lsn, time_us }) = self.last_commit {
             put("last_commit_lsn", lsn.into());
-            put("last_commit_us", time_us.into());
+            put("last_commit_us", time_us.cast_unsigned().into());
         }
         if let Some(publication) = &self.publication {
             put("publication", (**publication).into());

@@ -114,7 +114,7 @@ async fn read(settings: &Settings, options: &Options, output: &mut Output) -> Re
         output.heartbeat()?;
     }
     slot::check(options, &mut session, lsn(output)).await?;
-    Box::pin(rewind::check(settings, options, &mut session, output.position())).await?;
+    Box::pin(rewind::check(&output.shared(), options, &mut session, output.position())).await?;
     let continuity = Continuity::start(options, &mut session, output, is_first_start).await?;
     if output.needs_snapshot() {
         if let (Some(published), None) = (&published, &exported) {

@@ -4,6 +4,8 @@
 //! then behind the offset, as it also is after a crash. The transactions between the two tell the
 //! cases apart: after a crash, the last one is the one that the connector has read last.
 
+use std::time::Duration;
+
 use connect_api::data_problem;
 use postgres_protocol::escape::{escape_identifier, escape_literal};
 
@@ -12,14 +14,20 @@ use super::connect::{self, ConnectionKind};
 use super::slot::{self, write_lsn};
 use super::wire::Connection;
 use super::{EPOCH_US, Options};
-use crate::coverage::{NOT_CAPTURED, REPAIR};
-use crate::error::{CdcError, LONG_OPERATION_TIMEOUT};
+use crate::coverage::NOT_CAPTURED;
+use crate::error::{CdcError, RESPONSE_TIMEOUT, START_AFRESH};
 use crate::position::{Commit, LogPosition, Position};
 use crate::settings::Settings;
+use crate::task::Shared;
+
+/// The slot can still be held by the previous connection, so a failed query is repeated.
+const ATTEMPTS: u32 = 3;
+const RETRY_DELAY: Duration = Duration::from_secs(2);
+const STATEMENT_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Checks that the log between the slot and `position` is the one that the connector has read.
 pub(super) async fn check(
-    settings: &Settings,
+    shared: &Shared,
     options: &Options,
     session: &mut Connection,
     position: Option<&Position>,
@@ -38,16 +46,18 @@ pub(super) async fn check(
     {
         return Ok(());
     }
-    // The server can reject the query, which makes its connection unusable.
-    let other = connect::connect(&settings.server, options, ConnectionKind::Queries).await?;
-    let is_same_log = match last_commit_before(end, options, other).await {
+    shared.set_note(Some("checks that the server was not restored from a copy".to_owned()));
+    let found = last_commit_before(end, &shared.settings, options).await;
+    shared.set_note(None);
+    // This fails if the server is going down, so that the check is repeated on the next connection.
+    let confirmed = slot::check(options, session, lsn).await?;
+    let is_same_log = match found {
         Ok(Some(found)) => found == last,
-        Ok(None) => last.lsn < slot::check(options, session, lsn).await?,
-        Err(error) if slot::is_active(options, session).await? => return Err(error),
+        Ok(None) => last.lsn < confirmed,
         Err(error) => {
             let message = format!(
-                "cannot check whether the server was restored from a copy of its files: {error}. \
-                 If it was not, dismiss this problem. Otherwise, {REPAIR}"
+                "cannot check whether the server was restored from a copy of its files ({error}). \
+                 If it was not, dismiss this problem. Otherwise, {START_AFRESH}"
             );
             data_problem::report(NOT_CAPTURED, &options.slot, message);
             return Ok(());
@@ -71,9 +81,29 @@ async fn has_restarted_since(commit: Commit, session: &mut Connection) -> Result
 /// Returns the last transaction that the slot would send before `end`. Does not advance the slot.
 async fn last_commit_before(
     end: u64,
+    settings: &Settings,
     options: &Options,
-    mut session: Connection,
 ) -> Result<Option<Commit>, CdcError> {
+    let mut result = Ok(None);
+    for _ in 0..ATTEMPTS {
+        result = peek(end, settings, options).await;
+        if result.is_ok() {
+            break;
+        }
+        // Also after the last attempt, because the server releases the slot only after the error.
+        tokio::time::sleep(RETRY_DELAY).await;
+    }
+    result
+}
+
+/// Uses a separate connection, because one that has failed is not used again.
+async fn peek(
+    end: u64,
+    settings: &Settings,
+    options: &Options,
+) -> Result<Option<Commit>, CdcError> {
+    let mut session = connect::connect(&settings.server, options, ConnectionKind::Queries).await?;
+    session.run(&format!("SET statement_timeout = {}", STATEMENT_TIMEOUT.as_millis())).await?;
     // A `Begin` message has the tag `B`, and then the position and the time of its commit.
     let integer_at =
         |start: u8| format!("('x' || encode(substr(data, {start}, 8), 'hex'))::bit(64)::int8");
@@ -89,10 +119,8 @@ async fn last_commit_before(
         write_lsn(end),
         escape_literal(&escape_identifier(&options.publication)),
     );
-    let Some([lsn, time]) = session.rows_with_timeout(&sql, LONG_OPERATION_TIMEOUT).await?.pop()
-    else {
-        return Ok(None);
-    };
+    let mut rows = session.rows_with_timeout(&sql, STATEMENT_TIMEOUT + RESPONSE_TIMEOUT).await?;
+    let Some([lsn, time]) = rows.pop() else { return Ok(None) };
     let time_us = number::<i64>(&time)?.saturating_add(EPOCH_US);
     Ok(Some(Commit { lsn: number(&lsn)?, time_us }))
 }
