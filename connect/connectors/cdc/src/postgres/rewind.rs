@@ -17,15 +17,17 @@ use super::{EPOCH_US, Options};
 use crate::coverage::NOT_CAPTURED;
 use crate::error::{CdcError, RESPONSE_TIMEOUT, START_AFRESH};
 use crate::position::{Commit, LogPosition, Position};
-use crate::settings::Settings;
 use crate::task::Shared;
 
-/// The slot can still be held by the previous connection, so a failed query is repeated.
-const ATTEMPTS: u32 = 3;
+/// The previous connection can have released the slot just after the first attempt.
+const ATTEMPTS: u32 = 2;
 const RETRY_DELAY: Duration = Duration::from_secs(2);
 const STATEMENT_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// Checks that the log between the slot and `position` is the one that the connector has read.
+///
+/// If the server is unavailable or the slot is in use, the error makes the reader connect and check
+/// again. A query that keeps failing is only reported, because streaming may still work.
 pub(super) async fn check(
     shared: &Shared,
     options: &Options,
@@ -47,9 +49,20 @@ pub(super) async fn check(
         return Ok(());
     }
     shared.set_note(Some("checks that the server was not restored from a copy".to_owned()));
-    let found = last_commit_before(end, &shared.settings, options).await;
+    let mut found = Ok(None);
+    for _ in 0..ATTEMPTS {
+        // A connection is not used after a failure, so each attempt has its own.
+        let other = connect::connect(&shared.settings.server, options, ConnectionKind::Queries);
+        found = last_commit_before(end, options, other.await?).await;
+        let Err(error) = &found else { break };
+        tracing::warn!(%error, "cannot read the log before the connector's offset");
+        // The server releases the slot only after it has sent the error.
+        tokio::time::sleep(RETRY_DELAY).await;
+        if slot::is_active(options, session).await? {
+            return Err(CdcError::Retriable(error.to_string()));
+        }
+    }
     shared.set_note(None);
-    // This fails if the server is going down, so that the check is repeated on the next connection.
     let confirmed = slot::check(options, session, lsn).await?;
     let is_same_log = match found {
         Ok(Some(found)) => found == last,
@@ -81,28 +94,9 @@ async fn has_restarted_since(commit: Commit, session: &mut Connection) -> Result
 /// Returns the last transaction that the slot would send before `end`. Does not advance the slot.
 async fn last_commit_before(
     end: u64,
-    settings: &Settings,
     options: &Options,
+    mut session: Connection,
 ) -> Result<Option<Commit>, CdcError> {
-    let mut result = Ok(None);
-    for _ in 0..ATTEMPTS {
-        result = peek(end, settings, options).await;
-        if result.is_ok() {
-            break;
-        }
-        // Also after the last attempt, because the server releases the slot only after the error.
-        tokio::time::sleep(RETRY_DELAY).await;
-    }
-    result
-}
-
-/// Uses a separate connection, because one that has failed is not used again.
-async fn peek(
-    end: u64,
-    settings: &Settings,
-    options: &Options,
-) -> Result<Option<Commit>, CdcError> {
-    let mut session = connect::connect(&settings.server, options, ConnectionKind::Queries).await?;
     session.run(&format!("SET statement_timeout = {}", STATEMENT_TIMEOUT.as_millis())).await?;
     // A `Begin` message has the tag `B`, and then the position and the time of its commit.
     let integer_at =

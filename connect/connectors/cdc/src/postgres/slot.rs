@@ -61,6 +61,13 @@ async fn find(options: &Options, session: &mut Connection) -> Result<Option<Slot
     }))
 }
 
+pub(super) async fn is_active(
+    options: &Options,
+    session: &mut Connection,
+) -> Result<bool, CdcError> {
+    Ok(find(options, session).await?.is_some_and(|slot| slot.is_active))
+}
+
 /// For a connector without an offset. A slot that exists is kept: an earlier attempt may have
 /// delivered rows that were deleted since.
 pub(super) async fn find_or_create(
