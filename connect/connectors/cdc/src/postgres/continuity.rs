@@ -158,10 +158,13 @@ impl Continuity {
             if previous.as_ref().map_or(!state.is_captured(), |previous| *previous == state) {
                 continue;
             }
-            if let Some(previous) = previous.filter(|_| !is_first_start)
-                && let Some(message) =
-                    describe_gap(settings, options, session, &name, &previous, &state).await?
-            {
+            let gap = match &previous {
+                Some(previous) if !is_first_start => {
+                    describe_gap(settings, options, session, &name, previous, &state).await?
+                }
+                _ => None,
+            };
+            if let Some(message) = gap {
                 data_problem::report(NOT_CAPTURED, &name.to_string(), message);
             }
             output.update_table_offset(&name, STATE, json!(state).to_string());
@@ -380,10 +383,9 @@ async fn column_numbers(
 ) -> Result<HashMap<u32, Vec<(String, u32)>>, CdcError> {
     let sql = format!(
         "SELECT attrelid, attname, attnum FROM pg_attribute
-         WHERE attrelid = ANY ('{{{}}}'::oid[]) AND attnum > 0 AND NOT attisdropped
-             AND (attgenerated = '' OR attgenerated = 's' AND {})",
+         WHERE attrelid = ANY ('{{{}}}'::oid[]) AND attnum > 0 AND NOT attisdropped AND {}",
         list(tables),
-        session.version().await? >= 18,
+        is_sent_condition(session).await?,
     );
     let mut columns: HashMap<u32, Vec<_>> = HashMap::new();
     for [table, name, column] in session.rows(&sql).await? {
@@ -441,11 +443,11 @@ async fn filled_column(
                  WHERE attrelid = ANY ('{{{}}}'::oid[]) AND attname = a.attname) m
          WHERE attrelid = {} AND attnum > {last_column} AND NOT attisdropped
              AND (is_constant OR atthasdef OR attidentity <> '')
-             AND (attgenerated = '' OR attgenerated = 's' AND {})
+             AND {}
          ORDER BY attnum",
         list(state.partitions.iter().chain([&state.id])),
         state.id,
-        session.version().await? >= 18,
+        is_sent_condition(session).await?,
     );
     let mut columns = Vec::new();
     let mut queries = Vec::new();
@@ -467,6 +469,12 @@ async fn filled_column(
     }
     let index = sample(settings, options, &queries).await.unwrap_or(Some(0));
     Ok(index.map(|index| columns.swap_remove(index)))
+}
+
+/// Returns a condition on `pg_attribute` that excludes generated columns which the server cannot send.
+async fn is_sent_condition(session: &mut Connection) -> Result<String, CdcError> {
+    let sends_stored = session.version().await? >= 18;
+    Ok(format!("(attgenerated = '' OR attgenerated = 's' AND {sends_stored})"))
 }
 
 fn list<'a>(ids: impl IntoIterator<Item = &'a u32>) -> String {

@@ -113,8 +113,9 @@ async fn read(settings: &Settings, options: &Options, output: &mut Output) -> Re
     if is_first_start && !output.needs_snapshot() {
         output.heartbeat()?;
     }
-    slot::check(options, &mut session, lsn(output)).await?;
-    Box::pin(rewind::check(&output.shared(), options, &mut session, output.position())).await?;
+    let confirmed = slot::check(options, &mut session, lsn(output)).await?;
+    let shared = output.shared();
+    Box::pin(rewind::check(&shared, options, &mut session, confirmed, output.position())).await?;
     let continuity = Continuity::start(options, &mut session, output, is_first_start).await?;
     if output.needs_snapshot() {
         if let (Some(published), None) = (&published, &exported) {

@@ -24,7 +24,8 @@ const ATTEMPTS: u32 = 2;
 const RETRY_DELAY: Duration = Duration::from_secs(2);
 const STATEMENT_TIMEOUT: Duration = Duration::from_secs(600);
 
-/// Checks that the log between the slot and `position` is the one that the connector has read.
+/// Checks that the log between the slot's `confirmed` LSN and `position` is the one that the
+/// connector has read.
 ///
 /// If the server is unavailable or the slot is in use, the error makes the reader connect and check
 /// again. A query that keeps failing is only reported, because streaming may still work.
@@ -32,6 +33,7 @@ pub(super) async fn check(
     shared: &Shared,
     options: &Options,
     session: &mut Connection,
+    confirmed: u64,
     position: Option<&Position>,
 ) -> Result<(), CdcError> {
     let Some(&Position { log_position: LogPosition::Lsn(lsn), last_commit: Some(last), .. }) =
@@ -42,10 +44,7 @@ pub(super) async fn check(
     // A partly delivered transaction has its commit record at `lsn`.
     let end = lsn.max(last.lsn.saturating_add(1));
     // If others advance the slot, there is no limit to the log that would be read.
-    if !options.advances_slot
-        || slot::check(options, session, lsn).await? >= end
-        || !has_restarted_since(last, session).await?
-    {
+    if !options.advances_slot || confirmed >= end || !has_restarted_since(last, session).await? {
         return Ok(());
     }
     shared.set_note(Some("checks that the server was not restored from a copy".to_owned()));
@@ -63,6 +62,7 @@ pub(super) async fn check(
         }
     }
     shared.set_note(None);
+    // The previous connection can have advanced the slot in the meantime.
     let confirmed = slot::check(options, session, lsn).await?;
     let is_same_log = match found {
         Ok(Some(found)) => found == last,

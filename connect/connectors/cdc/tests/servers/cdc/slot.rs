@@ -4,6 +4,7 @@ use std::thread::sleep;
 use std::time::Duration;
 
 use anyhow::ensure;
+use e2e::database::DatabaseServer;
 use e2e::wait;
 
 use super::database::{DEADLINE, Database, Engine, shared};
@@ -20,6 +21,14 @@ fn wait_for(db: &Database, column: &str, expected: &str) {
         Ok(())
     })
     .unwrap();
+}
+
+/// Kills the server, runs a shell script in its directory, and starts it again.
+fn crash_and_run(server: &mut DatabaseServer, db: &Database, script: &str) {
+    server.kill().unwrap();
+    e2e::process::run(std::process::Command::new("sh").current_dir(&db.dir), script).unwrap();
+    server.start().unwrap();
+    db.wait_for_server();
 }
 
 const CONFIRMED: &str = "confirmed_flush_lsn - '0/0'";
@@ -100,12 +109,7 @@ fn unconfirmed_changes_do_not_block_server_shutdown() {
 fn failover_resumes_only_from_offset_in_new_history() {
     let mut server = Engine::Postgres.start(&std::env::temp_dir());
     let db = Database::create(Engine::Postgres, &server);
-    let mut restart = |script: &str| {
-        server.kill().unwrap();
-        e2e::process::run(std::process::Command::new("sh").current_dir(&db.dir), script).unwrap();
-        server.start().unwrap();
-        db.wait_for_server();
-    };
+    let mut restart = |script| crash_and_run(&mut server, &db, script);
     let replicated = Task::from_now(db.with_table(), "").1;
     restart(
         "cp -a data standby && touch standby/standby.signal && chmod a+rw standby/standby.signal",
@@ -124,12 +128,7 @@ fn restore_from_a_file_copy_resumes_only_from_offset_in_the_copy() {
     const REWOUND: &str = "as after a restore from a copy of its files";
     let mut server = Engine::Postgres.start(&std::env::temp_dir());
     let db = Database::create(Engine::Postgres, &server);
-    let mut restart = |script: &str| {
-        server.kill().unwrap();
-        e2e::process::run(std::process::Command::new("sh").current_dir(&db.dir), script).unwrap();
-        server.start().unwrap();
-        db.wait_for_server();
-    };
+    let mut restart = |script| crash_and_run(&mut server, &db, script);
     let read = |offset| Task::start(&db, "", Some(offset)).take(1).remove(0).source_offset;
     let start = Task::from_now(db.with_table(), "").1;
     db.insert(0..1);
