@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use super::error::ConnectError;
 use crate::config::{Config, ConfigDef};
-use crate::{HostPolicy, TopicWriter};
+use crate::{HostPolicy, TopicHistory, TopicWriter};
 
 /// A connector, which validates its configuration and splits work into tasks. It moves no records.
 pub trait Connector: Send + Sync {
@@ -87,6 +87,7 @@ pub struct ConnectorContext {
     reserved_topics: Arc<[String]>,
     host_policy: HostPolicy,
     topic_writer: Option<Arc<dyn TopicWriter>>,
+    topic_history: Option<Arc<dyn TopicHistory>>,
 }
 
 impl ConnectorContext {
@@ -98,6 +99,7 @@ impl ConnectorContext {
             reserved_topics: Arc::default(),
             host_policy: HostPolicy::default(),
             topic_writer: None,
+            topic_history: None,
         }
     }
 
@@ -150,6 +152,18 @@ impl ConnectorContext {
     /// Returns the writer of a sink task whose connector declares [`Uses::topics_written`].
     pub fn topic_writer(&self) -> Option<&Arc<dyn TopicWriter>> {
         self.topic_writer.as_ref()
+    }
+
+    /// Lets a source task check whether its topics were written before.
+    #[must_use]
+    pub fn with_topic_history(mut self, history: Arc<dyn TopicHistory>) -> Self {
+        self.topic_history = Some(history);
+        self
+    }
+
+    /// Returns the history of the topics, which a worker gives to every source task.
+    pub fn topic_history(&self) -> Option<&Arc<dyn TopicHistory>> {
+        self.topic_history.as_ref()
     }
 
     /// Resolves a configured path against the worker's files directory.

@@ -61,6 +61,7 @@ pub mod sink;
 pub mod source;
 mod source_batch;
 mod time_type;
+mod topic_history;
 mod topic_writer;
 pub mod transaction;
 pub mod transformation;
@@ -83,6 +84,7 @@ pub use sink::{
 pub use source::{Gauge, OffsetReader, SourceConnector, SourceTask, SourceTaskContext};
 pub use source_batch::{SourceBatch, SourceOffsets};
 pub use time_type::{TimeKind, TimeType, TimeUnit};
+pub use topic_history::TopicHistory;
 pub use topic_writer::TopicWriter;
 pub use transaction::{
     ExactlyOnceSupport, TransactionContext, TransactionEnd, TransactionRequests,

@@ -50,5 +50,6 @@ mod supervision;
 pub(crate) mod task;
 pub mod tolerance;
 pub mod topic_creation;
+mod topic_history;
 mod topic_writer;
 mod transform;

@@ -1,5 +1,6 @@
 //! Checks the captured tables at the start of each connection, and snapshots those that an edit of
-//! the include or exclude lists has added. Reports those that an earlier edit had removed.
+//! the include or exclude lists has added. Reports those whose topics have a gap, because an
+//! earlier edit had removed them, or because the connector starts at a new position.
 
 use connect_api::{ConnectRecord, data_problem};
 
@@ -11,6 +12,7 @@ use crate::output::Output;
 use crate::position::Position;
 use crate::selection::{TableLists, TableName};
 use crate::settings::Settings;
+use crate::task::Shared;
 
 /// A table that is not published yet is left to the filtered publication, which must be updated
 /// after this call.
@@ -31,6 +33,28 @@ pub(crate) async fn check<B: Backend>(
     if !added.is_empty() {
         // The lists must precede the added tables' offsets, or a restart would report them as returned.
         output.push(ConnectRecord::default());
+    }
+    Ok(())
+}
+
+/// Reports the tables whose topics were written before. Call it before the connector takes a new
+/// position in the log, which does not continue those records.
+pub(crate) async fn report_written_topics<B: Backend>(
+    backend: &B,
+    session: &mut B::Session,
+    shared: &Shared,
+) -> Result<(), CdcError> {
+    let Some(history) = &shared.topic_history else { return Ok(()) };
+    let settings = &shared.settings;
+    let mut tables = coverage::captured(backend, settings, session).await?;
+    tables.retain(|table| !settings.selection.is_signal_table(table));
+    let topics: Vec<_> = tables.iter().map(|table| settings.topic(table)).collect();
+    let written = history.written(&topics).await;
+    for topic in written.map_err(|error| CdcError::Retriable(error.to_string()))? {
+        let message = "the connector has started without an offset, but this topic already had \
+                       records, so rows that were deleted in the meantime remain; use new topics, \
+                       app state and sink tables, or dismiss this problem if no row was deleted";
+        data_problem::report(coverage::NOT_CAPTURED, &topic, message);
     }
     Ok(())
 }

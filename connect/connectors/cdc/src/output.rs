@@ -15,6 +15,7 @@ use tokio::sync::mpsc;
 use crate::envelope::{build_struct, context_headers, named_struct, now_us};
 use crate::error::CdcError;
 use crate::position::{Commit, LogPosition, Position};
+use crate::postgres::RewindAttempts;
 use crate::postgres::key::KEY;
 use crate::selection::TableName;
 use crate::settings::{Settings, SnapshotMode, TABLE};
@@ -49,6 +50,7 @@ pub(crate) struct Output {
     /// The offsets of tables that this task has written, which Kafka may not have yet.
     table_offsets: BTreeMap<TableName, OffsetMap>,
     pub(crate) topic_owners: TopicOwners,
+    pub(crate) rewind_attempts: RewindAttempts,
     snapshots: Snapshots,
     /// The current transaction, if its metadata is enabled.
     transaction: Option<Transaction>,
@@ -88,6 +90,7 @@ impl Output {
             last_heartbeat,
             table_offsets: BTreeMap::new(),
             topic_owners: TopicOwners::default(),
+            rewind_attempts: RewindAttempts::default(),
             bytes: 0,
             sender,
         };

@@ -9,7 +9,7 @@ use std::time::Duration;
 use connect_api::config::Config;
 use connect_api::{
     ConnectError, OffsetMap, OffsetReader, SourceBatch, SourceRecord, SourceTask,
-    SourceTaskContext, data_problem,
+    SourceTaskContext, TopicHistory, data_problem,
 };
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
@@ -40,6 +40,7 @@ pub(crate) enum WarningKind {
 pub(crate) struct Shared {
     pub(crate) settings: Settings,
     offsets: Arc<dyn OffsetReader>,
+    pub(crate) topic_history: Option<Arc<dyn TopicHistory>>,
     has_committed: AtomicBool,
     /// Reason that the reader is waiting.
     note: Mutex<Option<String>>,
@@ -54,6 +55,7 @@ impl Shared {
         Shared {
             settings,
             offsets,
+            topic_history: None,
             has_committed: AtomicBool::new(false),
             note: Mutex::new(None),
             warnings: Mutex::default(),
@@ -138,7 +140,9 @@ impl SourceTask for CdcTask {
             for file in settings.server.files_mut() {
                 *file = context.connector.file(&file.to_string_lossy());
             }
-            let shared = Arc::new(Shared::new(settings, context.offsets));
+            let topic_history = context.connector.topic_history().cloned();
+            let shared =
+                Arc::new(Shared { topic_history, ..Shared::new(settings, context.offsets) });
             let position = shared.stored()?;
             if position.is_none() && shared.settings.snapshot == SnapshotMode::Recovery {
                 return Err(ConnectError::fatal(

@@ -29,6 +29,7 @@ use crate::tasks::source_task::polling::SourceLoop;
 use crate::tasks::supervision::Supervision;
 use crate::tasks::tolerance::{ErrorHandler, ErrorPolicy};
 use crate::tasks::topic_creation::TopicCreation;
+use crate::tasks::topic_history::EndOffsets;
 use crate::tasks::topic_writer::SinkTopicWriter;
 use crate::tasks::{source_offsets, subscription};
 use crate::transforms::{Chain, Scripts};
@@ -253,7 +254,7 @@ impl Setup<'_> {
         );
         let id = &self.start.id;
         let context = SourceTaskContext {
-            connector: self.context(),
+            connector: self.context().with_topic_history(Arc::new(EndOffsets(client.clone()))),
             task: id.task,
             offsets: offsets.reader(&id.connector),
         };

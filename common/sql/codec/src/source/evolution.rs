@@ -10,6 +10,10 @@
 //! then no longer newer. A schema that was rolled back keeps its id if the migration is repeated, so
 //! it counts as newer in the records that are written after the start.
 //!
+//! A table whose migration is rolled back returns to an older schema. A column that an older change
+//! event lacks is therefore reported if the event was written after the start, or if it has a field
+//! that is no longer a column, which suggests a rename.
+//!
 //! A declared column is never checked. Each schema is compared once. Only the check of values adds
 //! work per record.
 
@@ -39,20 +43,30 @@ pub(super) struct SchemaCheck {
     /// The highest id that the subject had by then.
     highest_id: i32,
     started_ms: i64,
-    /// The inferred columns that views read.
-    columns: Vec<Field>,
-    /// Whether they are fields. Otherwise, the only one holds the whole key or value.
-    has_fields: bool,
+    expected: Expected,
     parser: Parser,
     outcomes: Recent<(SchemaId, Age), Outcome>,
-    /// The columns that a schema which was rolled back lacks, until they are reported.
+    /// The columns that records wrongly lack, until they are reported.
     missing: Vec<String>,
+}
+
+/// What the app reads from a key or value.
+#[derive(Clone, Debug)]
+pub(super) struct Expected {
+    /// The inferred columns that views read.
+    pub(super) columns: Vec<Field>,
+    /// Whether they are fields. Otherwise, the only one holds the whole key or value.
+    pub(super) has_fields: bool,
+    /// All columns of the relation.
+    pub(super) relation: Vec<Field>,
 }
 
 /// How a record's schema relates to the one with which the app was compiled.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Age {
     Older,
+    /// It has a lower id, but was used after the app was compiled.
+    OlderInUse,
     /// It has a higher id, but the subject returned from it before the app was compiled.
     RolledBack,
     /// It was registered, or used again, after the app was compiled.
@@ -79,20 +93,13 @@ struct Narrowing {
 
 impl SchemaCheck {
     /// Returns `None` if no inferred column is read.
-    pub(super) fn new(
-        inferred: &Inferred,
-        is_read: impl Fn(&Field) -> bool,
-        has_fields: bool,
-        parser: &Parser,
-    ) -> Option<Self> {
-        let columns: Vec<_> = inferred.columns.iter().filter(|it| is_read(it)).cloned().collect();
+    pub(super) fn new(inferred: &Inferred, expected: Expected, parser: &Parser) -> Option<Self> {
         let now = SystemTime::now().duration_since(UNIX_EPOCH).unwrap_or_default();
-        (!columns.is_empty()).then(|| Self {
+        (!expected.columns.is_empty()).then(|| Self {
             compiled_id: inferred.schema_id,
             highest_id: inferred.highest_id,
             started_ms: now.as_millis().try_into().unwrap_or(i64::MAX),
-            columns,
-            has_fields,
+            expected,
             parser: parser.clone(),
             outcomes: Recent::default(),
             missing: Vec::new(),
@@ -127,6 +134,7 @@ impl SchemaCheck {
                 let is_past = id <= self.highest_id && timestamp_ms <= self.started_ms;
                 if is_past { Age::RolledBack } else { Age::Newer }
             }
+            SchemaId::Id(_) if timestamp_ms > self.started_ms => Age::OlderInUse,
             _ => Age::Older,
         }
     }
@@ -142,11 +150,11 @@ impl SchemaCheck {
             return Ok(None);
         };
         let age = self.age(id, timestamp_ms);
-        let Self { columns, has_fields, outcomes, missing, .. } = self;
+        let Self { expected, outcomes, missing, .. } = self;
         let create = || -> Result<_> {
             let writer = registry.schema(id)?;
             let outcome = match &writer.schema {
-                Ok(schema) => compare(schema, age, columns, *has_fields, missing),
+                Ok(schema) => expected.compare(schema, age, missing),
                 // A recursive schema has no column types.
                 Err(_) => Outcome::Readable,
             };
@@ -160,7 +168,9 @@ impl SchemaCheck {
         };
         let payload = self.parser.parse(bytes)?;
         let check = |row: &Payload<'_>| {
-            narrowed.iter().try_for_each(|column| column.check(row, *has_fields, &bytes, settings))
+            narrowed
+                .iter()
+                .try_for_each(|column| column.check(row, expected.has_fields, &bytes, settings))
         };
         if !is_event {
             check(&payload)?;
@@ -171,42 +181,52 @@ impl SchemaCheck {
     }
 }
 
-/// Decides how to read the records of `schema`, and adds the columns to report to `missing`.
-fn compare(
-    schema: &Schema,
-    age: Age,
-    columns: &[Field],
-    has_fields: bool,
-    missing: &mut Vec<String>,
-) -> Outcome {
-    let is_newer = age == Age::Newer;
-    let row = changed_row(schema);
-    let whole = column_of("", row.unwrap_or(schema));
-    let mut narrowed = Vec::new();
-    for inferred in columns {
-        let written = match &whole.ty {
-            _ if !has_fields => Some(&whole),
-            Type::Record(fields) => position(fields, &inferred.name).map(|index| &fields[index]),
-            _ => None,
+impl Expected {
+    /// Decides how to read the records of `schema`, and adds the columns to report to `missing`.
+    fn compare(&self, schema: &Schema, age: Age, missing: &mut Vec<String>) -> Outcome {
+        let is_newer = age == Age::Newer;
+        let row = changed_row(schema);
+        let whole = column_of("", row.unwrap_or(schema));
+        let mut narrowed = Vec::new();
+        let is_absence_wrong = match age {
+            Age::RolledBack => true,
+            Age::OlderInUse => row.is_some(),
+            Age::Older => row.is_some() && self.has_former_column(&whole.ty),
+            Age::Newer => false,
         };
-        let lacks_field = |it: &Field| holds(inferred, it, false) && !holds(inferred, it, true);
-        if age == Age::RolledBack && written.is_none_or(lacks_field) {
-            missing.push(inferred.name.clone());
-        }
-        match written {
-            Some(written) if holds(inferred, written, is_newer) => {}
-            Some(_) if is_newer => return Outcome::Stop(changed_type(inferred)),
-            Some(written) => {
-                narrowed.push(Narrowing { written: written.clone(), inferred: inferred.clone() });
+        for inferred in &self.columns {
+            let written = match &whole.ty {
+                _ if !self.has_fields => Some(&whole),
+                Type::Record(fields) => {
+                    position(fields, &inferred.name).map(|index| &fields[index])
+                }
+                _ => None,
+            };
+            let lacks_field = |it: &Field| holds(inferred, it, false) && !holds(inferred, it, true);
+            if is_absence_wrong && written.is_none_or(lacks_field) {
+                missing.push(inferred.name.clone());
             }
-            None if is_newer => return Outcome::Stop(removed(inferred)),
-            None => {}
+            match written {
+                Some(written) if holds(inferred, written, is_newer) => {}
+                Some(_) if is_newer => return Outcome::Stop(changed_type(inferred)),
+                Some(written) => {
+                    narrowed
+                        .push(Narrowing { written: written.clone(), inferred: inferred.clone() });
+                }
+                None if is_newer => return Outcome::Stop(removed(inferred)),
+                None => {}
+            }
         }
+        if narrowed.is_empty() {
+            return Outcome::Readable;
+        }
+        Outcome::Narrowed { columns: narrowed, is_event: row.is_some() }
     }
-    if narrowed.is_empty() {
-        return Outcome::Readable;
+
+    fn has_former_column(&self, row: &Type) -> bool {
+        let Type::Record(fields) = row else { return false };
+        fields.iter().any(|field| position(&self.relation, &field.name).is_none())
     }
-    Outcome::Narrowed { columns: narrowed, is_event: row.is_some() }
 }
 
 /// Finds a field as the readers do.

@@ -8,7 +8,7 @@ use sql_types::{Error, Field, Result, SqlState, Zone};
 use super::absent::AbsentColumns;
 use super::change::{DELETED_FIELD, EVENT_FIELDS};
 use super::columns::{FieldReader, WholeReader};
-use super::evolution::SchemaCheck;
+use super::evolution::{Expected, SchemaCheck};
 use super::key::KeyReader;
 use super::metadata::Metadata;
 use super::payload::Parser;
@@ -176,8 +176,12 @@ impl Layout<'_> {
 
     fn schema_check(&self, inferred: Option<&Inferred>, parser: &Parser) -> Option<SchemaCheck> {
         let inferred = inferred?;
-        let has_fields = inferred.columns.iter().all(|column| self.has_field(&column.name));
-        SchemaCheck::new(inferred, |column| self.is_read(column), has_fields, parser)
+        let expected = Expected {
+            columns: inferred.columns.iter().filter(|it| self.is_read(it)).cloned().collect(),
+            has_fields: inferred.columns.iter().all(|column| self.has_field(&column.name)),
+            relation: self.columns.to_vec(),
+        };
+        SchemaCheck::new(inferred, expected, parser)
     }
 
     fn whole_reader(&self, index: usize) -> Option<WholeReader> {

@@ -104,9 +104,11 @@ impl SourceDecoder {
     /// that some have wrongly lacked.
     pub fn take_warnings(&mut self, is_whole_input: bool) -> Vec<String> {
         let mut warnings = self.rows.absent.finish(is_whole_input);
-        warnings.extend(self.take_missing_columns().into_iter().map(|column| {
-            format!("column {column} is null in the records whose schema was rolled back")
-        }));
+        warnings.extend(
+            self.take_missing_columns().into_iter().map(|column| {
+                format!("column {column} is null in the records whose schema lacks it")
+            }),
+        );
         warnings
     }
 

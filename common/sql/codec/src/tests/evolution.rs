@@ -141,6 +141,26 @@ async fn schema_that_was_rolled_back_does_not_stop_the_app() {
 }
 
 #[tokio::test]
+async fn column_that_an_older_event_lacks_is_reported_after_a_rename_or_after_the_start() {
+    let current = events("amount", &json!("int"));
+    let renamed = events("price", &json!("int"));
+    let mut shorter = current.clone();
+    shorter["fields"][0]["type"][1]["fields"].as_array_mut().unwrap().pop();
+    for (older, field, timestamp_ms, is_reported) in [
+        (&renamed, &[2_u8][..], 0, true),
+        (&shorter, &[][..], 0, false),
+        (&shorter, &[][..], i64::MAX, true),
+    ] {
+        let subjects = [("other-value", older.clone()), ("orders-value", current.clone())];
+        let mut reader = reader(INFERRED, &subjects).await;
+        let input = Input { timestamp_ms, ..insertion(0, field) };
+        assert_eq!(read(&mut reader, &input).await, "+7|NULL");
+        let missing = reader.decoder.take_missing_columns();
+        assert_eq!(missing, Vec::from_iter(is_reported.then_some("orders.amount")));
+    }
+}
+
+#[tokio::test]
 async fn migration_that_is_repeated_after_its_rollback_stops_the_app() {
     let [current, abandoned] = ["amount", "price"].map(|name| events(name, &json!("int")));
     let subjects = [("orders-value", current), ("deleted-orders-value", abandoned)];

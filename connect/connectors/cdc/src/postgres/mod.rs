@@ -41,6 +41,7 @@ use self::connect::ConnectionKind;
 use self::continuity::Continuity;
 use self::filtered::PublishedTables;
 pub(crate) use self::options::{Options, keys, tls_mode};
+pub(crate) use self::rewind::RewindAttempts;
 use self::wire::Connection;
 use crate::error::CdcError;
 use crate::output::Output;
@@ -74,6 +75,9 @@ async fn read(settings: &Settings, options: &Options, output: &mut Output) -> Re
     if settings.snapshot == SnapshotMode::InitialOnly {
         captured::check(options, &mut session, output).await?;
         coverage::check(options, &mut session, &output.shared()).await?;
+        if output.position().is_none() {
+            captured::report_written_topics(options, &mut session, &output.shared()).await?;
+        }
         // An unconsumed slot would fill the server's disk.
         output.start_at(LogPosition::Lsn(slot::end_of_log(&mut session).await?));
         return snapshot::read(settings, options, &mut session, None, output).await;
@@ -99,6 +103,9 @@ async fn read(settings: &Settings, options: &Options, output: &mut Output) -> Re
     let mut exported = None;
     let is_first_start = output.position().is_none();
     if is_first_start {
+        if !slot::is_usable(options, &mut session).await? {
+            captured::report_written_topics(options, &mut session, &output.shared()).await?;
+        }
         let start =
             slot::find_or_create(options, &mut session, &mut replication, &output.shared()).await?;
         output.start_at(LogPosition::Lsn(start.lsn));
@@ -114,8 +121,7 @@ async fn read(settings: &Settings, options: &Options, output: &mut Output) -> Re
         output.heartbeat()?;
     }
     let confirmed = slot::check(options, &mut session, lsn(output)).await?;
-    let shared = output.shared();
-    Box::pin(rewind::check(&shared, options, &mut session, confirmed, output.position())).await?;
+    Box::pin(rewind::check(options, &mut session, confirmed, output)).await?;
     let continuity = Continuity::start(options, &mut session, output, is_first_start).await?;
     if output.needs_snapshot() {
         if let (Some(published), None) = (&published, &exported) {

@@ -10,64 +10,88 @@ use connect_api::data_problem;
 use postgres_protocol::escape::{escape_identifier, escape_literal};
 
 use super::catalog::number;
-use super::connect::{self, ConnectionKind};
 use super::slot::{self, write_lsn};
 use super::wire::Connection;
 use super::{EPOCH_US, Options};
 use crate::coverage::NOT_CAPTURED;
 use crate::error::{CdcError, RESPONSE_TIMEOUT, START_AFRESH};
+use crate::output::Output;
 use crate::position::{Commit, LogPosition, Position};
-use crate::task::Shared;
 
-/// The previous connection can have released the slot just after the first attempt.
-const ATTEMPTS: u32 = 2;
-const RETRY_DELAY: Duration = Duration::from_secs(2);
+const MAX_FAILURES: u32 = 3;
 const STATEMENT_TIMEOUT: Duration = Duration::from_secs(600);
 
-/// Checks that the log between the slot's `confirmed` LSN and `position` is the one that the
+/// The outcome of the check since the server started. It outlives connections, so that neither a
+/// failing query nor a proxy that closes idle connections makes the reader repeat it indefinitely.
+#[derive(Debug, Default)]
+pub(crate) struct RewindAttempts {
+    server_start_us: i64,
+    failures: u32,
+    last_error: Option<CdcError>,
+    is_finished: bool,
+}
+
+#[derive(Debug, PartialEq, Eq)]
+enum Step {
+    Skip,
+    Query,
+    GiveUp(CdcError),
+}
+
+impl RewindAttempts {
+    /// Failures that end with a restart of the server do not count.
+    fn next_step(&mut self, server_start_us: i64) -> Step {
+        if server_start_us != self.server_start_us {
+            *self = RewindAttempts { server_start_us, ..RewindAttempts::default() };
+        }
+        if self.is_finished {
+            return Step::Skip;
+        }
+        match self.last_error.take() {
+            Some(error) if self.failures >= MAX_FAILURES => {
+                self.is_finished = true;
+                Step::GiveUp(error)
+            }
+            _ => Step::Query,
+        }
+    }
+
+    fn fail(&mut self, error: CdcError) {
+        self.failures += 1;
+        self.last_error = Some(error);
+    }
+}
+
+/// Checks that the log between the slot's `confirmed` LSN and the position is the one that the
 /// connector has read.
 ///
-/// If the server is unavailable or the slot is in use, the error makes the reader connect and check
-/// again. A query that keeps failing is only reported, because streaming may still work.
+/// After a failed query, the error makes the reader connect and check again. A query that keeps
+/// failing is only reported, because streaming may still work.
 pub(super) async fn check(
-    shared: &Shared,
     options: &Options,
     session: &mut Connection,
     confirmed: u64,
-    position: Option<&Position>,
+    output: &mut Output,
 ) -> Result<(), CdcError> {
     let Some(&Position { log_position: LogPosition::Lsn(lsn), last_commit: Some(last), .. }) =
-        position
+        output.position()
     else {
         return Ok(());
     };
     // A partly delivered transaction has its commit record at `lsn`.
     let end = lsn.max(last.lsn.saturating_add(1));
     // If others advance the slot, there is no limit to the log that would be read.
-    if !options.advances_slot || confirmed >= end || !has_restarted_since(last, session).await? {
+    if !options.advances_slot || confirmed >= end {
         return Ok(());
     }
-    shared.set_note(Some("checks that the server was not restored from a copy".to_owned()));
-    let mut found = Ok(None);
-    for _ in 0..ATTEMPTS {
-        // A connection is not used after a failure, so each attempt has its own.
-        let other = connect::connect(&shared.settings.server, options, ConnectionKind::Queries);
-        found = last_commit_before(end, options, other.await?).await;
-        let Err(error) = &found else { break };
-        tracing::warn!(%error, "cannot read the log before the connector's offset");
-        // The server releases the slot only after it has sent the error.
-        tokio::time::sleep(RETRY_DELAY).await;
-        if slot::is_active(options, session).await? {
-            return Err(CdcError::Retriable(error.to_string()));
-        }
+    let server_start_us = server_start_us(session).await?;
+    if server_start_us <= last.time_us {
+        return Ok(());
     }
-    shared.set_note(None);
-    // The previous connection can have advanced the slot in the meantime.
-    let confirmed = slot::check(options, session, lsn).await?;
-    let is_same_log = match found {
-        Ok(Some(found)) => found == last,
-        Ok(None) => last.lsn < confirmed,
-        Err(error) => {
+    match output.rewind_attempts.next_step(server_start_us) {
+        Step::Query => {}
+        Step::Skip => return Ok(()),
+        Step::GiveUp(error) => {
             let message = format!(
                 "cannot check whether the server was restored from a copy of its files ({error}). \
                  If it was not, dismiss this problem. Otherwise, {START_AFRESH}"
@@ -75,8 +99,23 @@ pub(super) async fn check(
             data_problem::report(NOT_CAPTURED, &options.slot, message);
             return Ok(());
         }
-    };
-    if is_same_log {
+    }
+    // Waiting for a previous connection to release the slot does not count as a failure.
+    if slot::is_active(options, session).await? {
+        return Err(CdcError::Retriable(format!("the slot {} is in use", options.slot)));
+    }
+    let shared = output.shared();
+    shared.set_note(Some("checks that the server was not restored from a copy".to_owned()));
+    let found = last_commit_before(end, options, session).await.map_err(|error| {
+        let message = format!("cannot read the log before the connector's offset: {error}");
+        output.rewind_attempts.fail(error);
+        CdcError::Retriable(message)
+    })?;
+    shared.set_note(None);
+    // The previous connection can have advanced the slot in the meantime.
+    let confirmed = slot::check(options, session, lsn).await?;
+    if found.map_or(last.lsn < confirmed, |found| found == last) {
+        output.rewind_attempts.is_finished = true;
         return Ok(());
     }
     Err(CdcError::LogGap(format!(
@@ -86,18 +125,19 @@ pub(super) async fn check(
     )))
 }
 
-async fn has_restarted_since(commit: Commit, session: &mut Connection) -> Result<bool, CdcError> {
-    let sql = format!("SELECT pg_postmaster_start_time() > to_timestamp({} / 1e6)", commit.time_us);
-    Ok(session.value(&sql).await? == "t")
+async fn server_start_us(session: &mut Connection) -> Result<i64, CdcError> {
+    let sql = "SELECT (extract(epoch FROM pg_postmaster_start_time()) * 1e6)::int8";
+    number(&session.value(sql).await?)
 }
 
 /// Returns the last transaction that the slot would send before `end`. Does not advance the slot.
 async fn last_commit_before(
     end: u64,
     options: &Options,
-    mut session: Connection,
+    session: &mut Connection,
 ) -> Result<Option<Commit>, CdcError> {
-    session.run(&format!("SET statement_timeout = {}", STATEMENT_TIMEOUT.as_millis())).await?;
+    let timeout_ms = STATEMENT_TIMEOUT.as_millis();
+    session.run(&format!("BEGIN; SET LOCAL statement_timeout = {timeout_ms}")).await?;
     // A `Begin` message has the tag `B`, and then the position and the time of its commit.
     let integer_at =
         |start: u8| format!("('x' || encode(substr(data, {start}, 8), 'hex'))::bit(64)::int8");
@@ -114,7 +154,29 @@ async fn last_commit_before(
         escape_literal(&escape_identifier(&options.publication)),
     );
     let mut rows = session.rows_with_timeout(&sql, STATEMENT_TIMEOUT + RESPONSE_TIMEOUT).await?;
+    session.run("COMMIT").await?;
     let Some([lsn, time]) = rows.pop() else { return Ok(None) };
     let time_us = number::<i64>(&time)?.saturating_add(EPOCH_US);
     Ok(Some(Commit { lsn: number(&lsn)?, time_us }))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn gives_up_once_for_each_start_of_the_server() {
+        let error = CdcError::Retriable("closed".to_owned());
+        let mut attempts = RewindAttempts::default();
+        // The first server stops during its last attempt.
+        for server_start_us in [1, 2] {
+            for _ in 0..MAX_FAILURES {
+                assert_eq!(attempts.next_step(server_start_us), Step::Query);
+                attempts.fail(error.clone());
+            }
+        }
+        assert_eq!(attempts.next_step(2), Step::GiveUp(error));
+        assert_eq!(attempts.next_step(2), Step::Skip);
+        assert_eq!(attempts.next_step(3), Step::Query);
+    }
 }

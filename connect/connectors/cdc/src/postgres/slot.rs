@@ -68,6 +68,14 @@ pub(super) async fn is_active(
     Ok(find(options, session).await?.is_some_and(|slot| slot.is_active))
 }
 
+/// Returns whether the slot exists, and still has its changes.
+pub(super) async fn is_usable(
+    options: &Options,
+    session: &mut Connection,
+) -> Result<bool, CdcError> {
+    Ok(find(options, session).await?.is_some_and(|slot| !slot.is_lost))
+}
+
 /// For a connector without an offset. A slot that exists is kept: an earlier attempt may have
 /// delivered rows that were deleted since.
 pub(super) async fn find_or_create(

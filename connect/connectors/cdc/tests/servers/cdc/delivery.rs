@@ -14,9 +14,9 @@ use e2e::link::Link;
 use e2e::platform::{Part, Platform};
 use serde_json::{Value, json};
 
-use super::database::{Database, Engine};
+use super::database::{Database, Engine, shared};
 
-on_all!(each_change_arrives_once);
+on_all!(each_change_arrives_once, new_connector_reports_topics_that_have_records);
 
 pub(crate) const AS_JSON: &str = "key.converter=org.apache.kafka.connect.json.JsonConverter;value.converter=org.apache.kafka.connect.json.JsonConverter";
 
@@ -54,6 +54,29 @@ pub(crate) fn wait_for(platform: &Platform, topic: &str, count: usize) -> Vec<[V
             .context("too few records")
     });
     found.unwrap_or_else(|error| panic!("{error}\n{}", platform.log(Part::Worker)))
+}
+
+fn new_connector_reports_topics_that_have_records(engine: Engine) {
+    let (db, _turn) = shared(engine);
+    db.with_table().insert(0..2);
+    let topic = db.topic("p");
+    let platform = Platform::start().unwrap();
+    let problems = |name: &str| {
+        let status = platform.get(Part::Worker, &format!("/connectors/{name}/status")).unwrap();
+        status["data_problems"]["problems"].clone()
+    };
+    platform.put_connector("first", &json!(db.config(AS_JSON))).unwrap();
+    wait_for(&platform, &topic, 2);
+
+    let own_position = format!("{AS_JSON};slot.name={}_2;database.server.id=987654", db.name);
+    platform.put_connector("second", &json!(db.config(&own_position))).unwrap();
+    let problem = e2e::wait::until("a data problem", e2e::platform::DEADLINE, || {
+        problems("second").get(0).cloned().context("there is none")
+    });
+    let problem = problem.unwrap();
+    assert_eq!([&problem["reason"], &problem["subject"]], ["ChangesNotCaptured", &topic]);
+    wait_for(&platform, &topic, 4);
+    assert_eq!(problems("first"), Value::Null);
 }
 
 struct Capture {

@@ -151,6 +151,21 @@ fn restore_from_a_file_copy_resumes_only_from_offset_in_the_copy() {
 }
 
 #[test]
+fn failing_restore_check_is_reported_and_streaming_continues() {
+    let mut server = Engine::Postgres.start(&std::env::temp_dir());
+    let db = Database::create(Engine::Postgres, &server);
+    let start = Task::from_now(db.with_table(), "").1;
+    db.insert(0..1);
+    let offset = Task::start(&db, "", Some(&start)).take(1).remove(0).source_offset;
+    db.run("ALTER FUNCTION pg_logical_slot_peek_binary_changes RENAME TO unavailable");
+    crash_and_run(&mut server, &db, "true");
+    db.insert(1..2);
+    let mut task = Task::start(&db, "", Some(&offset));
+    task.reports("cannot check whether the server was restored");
+    assert_eq!(task.summaries(1), ["1 c 1,tea"]);
+}
+
+#[test]
 fn restart_is_not_taken_for_a_restore_after_an_edit_or_with_a_reused_slot() {
     let mut server = Engine::Postgres.start(&std::env::temp_dir());
     let db = Database::create(Engine::Postgres, &server);
