@@ -6,7 +6,7 @@ use protocol::ErrorCode;
 
 use crate::api::{ConnectError, TopicHistory};
 
-/// Uses the connector's Kafka identity. The permission to write a topic includes these requests.
+/// Uses the identity of the task's producer. The permission to write a topic includes these requests.
 #[derive(Debug)]
 pub(super) struct EndOffsets(pub(super) Client);
 

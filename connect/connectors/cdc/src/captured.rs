@@ -12,7 +12,6 @@ use crate::output::Output;
 use crate::position::Position;
 use crate::selection::{TableLists, TableName};
 use crate::settings::Settings;
-use crate::task::Shared;
 
 /// A table that is not published yet is left to the filtered publication, which must be updated
 /// after this call.
@@ -37,13 +36,18 @@ pub(crate) async fn check<B: Backend>(
     Ok(())
 }
 
-/// Reports the tables whose topics were written before. Call it before the connector takes a new
-/// position in the log, which does not continue those records.
+/// Reports the topics that were written before, if the connector has no offset. The position that it
+/// takes next does not continue their records.
 pub(crate) async fn report_written_topics<B: Backend>(
     backend: &B,
     session: &mut B::Session,
-    shared: &Shared,
+    output: &Output,
 ) -> Result<(), CdcError> {
+    let shared = output.shared();
+    // `snapshot.mode=when_needed` clears only the position, and reports that itself.
+    if output.position().is_some() || shared.stored().is_ok_and(|stored| stored.is_some()) {
+        return Ok(());
+    }
     let Some(history) = &shared.topic_history else { return Ok(()) };
     let settings = &shared.settings;
     let mut tables = coverage::captured(backend, settings, session).await?;

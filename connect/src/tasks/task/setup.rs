@@ -253,8 +253,9 @@ impl Setup<'_> {
             self.connector_config(),
         );
         let id = &self.start.id;
+        let history = Arc::new(EndOffsets(self.client(Role::Producer)?));
         let context = SourceTaskContext {
-            connector: self.context().with_topic_history(Arc::new(EndOffsets(client.clone()))),
+            connector: self.context().with_topic_history(history),
             task: id.task,
             offsets: offsets.reader(&id.connector),
         };

@@ -12,7 +12,7 @@
 //!
 //! A table whose migration is rolled back returns to an older schema. A column that an older change
 //! event lacks is therefore reported if the event was written after the start, or if it has a field
-//! that is no longer a column, which suggests a rename.
+//! of that type which is no longer a column. That suggests a rename.
 //!
 //! A declared column is never checked. Each schema is compared once. Only the check of values adds
 //! work per record.
@@ -188,10 +188,10 @@ impl Expected {
         let row = changed_row(schema);
         let whole = column_of("", row.unwrap_or(schema));
         let mut narrowed = Vec::new();
-        let is_absence_wrong = match age {
+        let is_absence_wrong = |column: &Field| match age {
             Age::RolledBack => true,
             Age::OlderInUse => row.is_some(),
-            Age::Older => row.is_some() && self.has_former_column(&whole.ty),
+            Age::Older => row.is_some() && self.has_former_name(column, &whole.ty),
             Age::Newer => false,
         };
         for inferred in &self.columns {
@@ -203,7 +203,7 @@ impl Expected {
                 _ => None,
             };
             let lacks_field = |it: &Field| holds(inferred, it, false) && !holds(inferred, it, true);
-            if is_absence_wrong && written.is_none_or(lacks_field) {
+            if written.is_none_or(lacks_field) && is_absence_wrong(inferred) {
                 missing.push(inferred.name.clone());
             }
             match written {
@@ -223,9 +223,11 @@ impl Expected {
         Outcome::Narrowed { columns: narrowed, is_event: row.is_some() }
     }
 
-    fn has_former_column(&self, row: &Type) -> bool {
+    /// Returns whether `row` has a field that is no longer a column, and that `column` could hold.
+    fn has_former_name(&self, column: &Field, row: &Type) -> bool {
         let Type::Record(fields) = row else { return false };
-        fields.iter().any(|field| position(&self.relation, &field.name).is_none())
+        let mut former = fields.iter().filter(|it| position(&self.relation, &it.name).is_none());
+        former.any(|field| holds(column, field, false))
     }
 }
 

@@ -144,10 +144,12 @@ async fn schema_that_was_rolled_back_does_not_stop_the_app() {
 async fn column_that_an_older_event_lacks_is_reported_after_a_rename_or_after_the_start() {
     let current = events("amount", &json!("int"));
     let renamed = events("price", &json!("int"));
+    let unrelated = events("is_paid", &json!("boolean"));
     let mut shorter = current.clone();
     shorter["fields"][0]["type"][1]["fields"].as_array_mut().unwrap().pop();
     for (older, field, timestamp_ms, is_reported) in [
         (&renamed, &[2_u8][..], 0, true),
+        (&unrelated, &[1][..], 0, false),
         (&shorter, &[][..], 0, false),
         (&shorter, &[][..], i64::MAX, true),
     ] {

@@ -178,9 +178,7 @@ async fn read(settings: &Settings, options: &Options, output: &mut Output) -> Re
     if output.needs_snapshot() {
         versioned::check_all(settings, &mut session).await?;
     }
-    if output.position().is_none() {
-        captured::report_written_topics(options, &mut session, &output.shared()).await?;
-    }
+    captured::report_written_topics(options, &mut session, output).await?;
     let is_starting = output.position().is_none() || output.needs_snapshot();
     start::prepare(settings, options, &mut session, output).await?;
     if is_starting {

@@ -75,9 +75,7 @@ async fn read(settings: &Settings, options: &Options, output: &mut Output) -> Re
     if settings.snapshot == SnapshotMode::InitialOnly {
         captured::check(options, &mut session, output).await?;
         coverage::check(options, &mut session, &output.shared()).await?;
-        if output.position().is_none() {
-            captured::report_written_topics(options, &mut session, &output.shared()).await?;
-        }
+        captured::report_written_topics(options, &mut session, output).await?;
         // An unconsumed slot would fill the server's disk.
         output.start_at(LogPosition::Lsn(slot::end_of_log(&mut session).await?));
         return snapshot::read(settings, options, &mut session, None, output).await;
@@ -104,7 +102,7 @@ async fn read(settings: &Settings, options: &Options, output: &mut Output) -> Re
     let is_first_start = output.position().is_none();
     if is_first_start {
         if !slot::is_usable(options, &mut session).await? {
-            captured::report_written_topics(options, &mut session, &output.shared()).await?;
+            captured::report_written_topics(options, &mut session, output).await?;
         }
         let start =
             slot::find_or_create(options, &mut session, &mut replication, &output.shared()).await?;

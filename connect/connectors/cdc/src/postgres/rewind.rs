@@ -19,6 +19,7 @@ use crate::output::Output;
 use crate::position::{Commit, LogPosition, Position};
 
 const MAX_FAILURES: u32 = 3;
+const RETRY_DELAY: Duration = Duration::from_secs(2);
 const STATEMENT_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// The outcome of the check since the server started. It outlives connections, so that neither a
@@ -106,11 +107,15 @@ pub(super) async fn check(
     }
     let shared = output.shared();
     shared.set_note(Some("checks that the server was not restored from a copy".to_owned()));
-    let found = last_commit_before(end, options, session).await.map_err(|error| {
-        let message = format!("cannot read the log before the connector's offset: {error}");
-        output.rewind_attempts.fail(error);
-        CdcError::Retriable(message)
-    })?;
+    let found = match last_commit_before(end, options, session).await {
+        Ok(found) => found,
+        Err(error) => {
+            let message = format!("cannot read the log before the connector's offset: {error}");
+            output.rewind_attempts.fail(error);
+            tokio::time::sleep(RETRY_DELAY).await;
+            return Err(CdcError::Retriable(message));
+        }
+    };
     shared.set_note(None);
     // The previous connection can have advanced the slot in the meantime.
     let confirmed = slot::check(options, session, lsn).await?;
