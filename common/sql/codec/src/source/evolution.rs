@@ -50,7 +50,7 @@ pub(super) struct SchemaCheck {
     missing: Vec<String>,
 }
 
-/// What the app reads from a key or value.
+/// The columns that the app expects in a key or value.
 #[derive(Clone, Debug)]
 pub(super) struct Expected {
     /// The inferred columns that views read.
