@@ -16,7 +16,7 @@ use protocol::messages::{
 use protocol::{ErrorCode, Str};
 use serde::Serialize;
 
-use crate::{RestoreRequest, Status};
+use crate::{RestoreRequest, RoleChange, Status};
 
 /// The resource type of the archive. Kafka's own types are positive.
 pub const RESOURCE_TYPE: i8 = -2;
@@ -24,6 +24,7 @@ pub const BACKUP_PREFIX: &str = "backup/";
 pub const RESTORE_PREFIX: &str = "restore/";
 const FORMER_BACKUP_PREFIX: &str = "former-backup/";
 pub const RESUME_KEY: &str = "resume";
+pub const ROLE_CHANGE_KEY: &str = "role-change";
 const RESOURCE_NAME: &str = "archive";
 const STATUS_KEY: &str = "status";
 const SET: i8 = 0;
@@ -63,6 +64,17 @@ pub fn delete_restore(name: &str) -> IncrementalAlterConfigsRequest {
 /// has no effect once the archive has a point after `sequence`.
 pub fn resume(sequence: u64) -> IncrementalAlterConfigsRequest {
     change(RESUME_KEY.to_owned(), Some(sequence.to_string()))
+}
+
+/// Returns the request for a change of role. It replaces an earlier one, and has no effect if the
+/// cluster already has that role.
+pub fn change_role(role_change: RoleChange) -> IncrementalAlterConfigsRequest {
+    change(ROLE_CHANGE_KEY.to_owned(), Some(json(&role_change)))
+}
+
+/// Returns the request that withdraws a change of role that has not begun.
+pub fn cancel_role_change() -> IncrementalAlterConfigsRequest {
+    change(ROLE_CHANGE_KEY.to_owned(), None)
 }
 
 /// Checks the response to one of the requests above.

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use crate::LocationCheck;
+use crate::{LocationCheck, Role, StandbyStatus};
 
 /// The name of the restore that bootstraps a whole cluster. It is not valid for other restores.
 pub const RECOVERY: &str = "(cluster)";
@@ -55,9 +55,15 @@ pub struct Status {
     pub restores: BTreeMap<String, RestoreStatus>,
     /// The reason that the configured recovery does not run, if any.
     pub skipped_recovery: Option<String>,
+    /// `None` for a primary that has no peer and was never promoted.
+    pub standby: Option<StandbyStatus>,
 }
 
 impl Status {
+    pub fn role(&self) -> Role {
+        self.standby.as_ref().map_or(Role::Primary, |standby| standby.role)
+    }
+
     /// Returns whether the cluster's own archive is at `url`.
     pub fn is_at(&self, url: &str) -> bool {
         self.location.as_deref() == Some(url.trim().trim_end_matches('/'))

@@ -290,6 +290,7 @@ impl<'a> Term<'a> {
             former_backups: newest.former_backups.clone(),
             restores: self.restore_statuses(image),
             skipped_recovery: self.skipped_recovery(image),
+            standby: None,
         }
     }
 

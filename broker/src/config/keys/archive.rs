@@ -30,6 +30,24 @@ configs! {
     ARCHIVE_MIN_FREE_DISK_PERCENT: Int = "archive.min.free.disk.percent",
         Some("10"), Range(0, 99), ReadOnly, Supported,
         "The free space below which a log directory removes the archived segments of tiered topics, regardless of their local retention. Restores leave this much space free, but at most 1 GiB.";
+    ARCHIVE_PEER_ACCESS_KEY_ID: Text = "archive.peer.access.key.id",
+        None, Any, ReadOnly, Supported,
+        "The S3 access key id or the Azure storage account for archive.peer.url.";
+    ARCHIVE_PEER_ENDPOINT: Text = "archive.peer.endpoint",
+        None, Any, ReadOnly, Supported,
+        "The address of the store of archive.peer.url, if it is not the cloud's own.";
+    ARCHIVE_PEER_REGION: Text = "archive.peer.region",
+        None, Any, ReadOnly, Supported,
+        "The region of the S3 bucket of archive.peer.url.";
+    ARCHIVE_PEER_SECRET_KEY: Password = "archive.peer.secret.key",
+        None, Any, ReadOnly, Supported,
+        "The S3 secret key, the Azure account key or the Google service account key (JSON) for archive.peer.url. Without it, the node uses its environment or workload identity.";
+    ARCHIVE_PEER_SSL_TRUSTSTORE_CERTIFICATES: Password = "archive.peer.ssl.truststore.certificates",
+        None, Any, ReadOnly, Supported,
+        "The CAs to trust for archive.peer.url instead of the system's, as PEM.";
+    ARCHIVE_PEER_URL: Text = "archive.peer.url",
+        None, Any, ReadOnly, Supported,
+        "The location of the archive of the cluster in the other region, which is only read. A new cluster starts as a standby that follows it. A primary demotes itself if it finds a later promotion there. Requires archive.url.";
     ARCHIVE_RECOVERY_ACCESS_KEY_ID: Text = "archive.recovery.access.key.id",
         None, Any, ReadOnly, Supported,
         "The S3 access key id or the Azure storage account for archive.recovery.url.";
