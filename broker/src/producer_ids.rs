@@ -8,6 +8,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
+use planted_bugs::planted;
 use protocol::ErrorCode;
 use protocol::messages::AllocateProducerIdsRequest;
 use ring::digest::{SHA256, digest};
@@ -59,20 +60,28 @@ impl ProducerIds {
     /// COORDINATOR_LOAD_IN_PROGRESS, which all producers retry. COORDINATOR_NOT_AVAILABLE would
     /// make a non-transactional one look for a coordinator.
     pub(crate) async fn next(&self, cluster: &Cluster) -> Result<i64, ErrorCode> {
-        self.take(allocate(cluster)).await.map_err(|error| {
+        let image = cluster.image();
+        if image.is_read_only() {
+            return Err(ErrorCode::COORDINATOR_LOAD_IN_PROGRESS);
+        }
+        // Leaders abort the transactions of producer ids from before the last promotion.
+        let first = image.first_producer_id().unwrap_or(0);
+        planted!(ProducerIdBlockKept, first => 0);
+        self.take(first, allocate(cluster)).await.map_err(|error| {
             tracing::error!("cannot allocate producer ids: {error}");
             ErrorCode::COORDINATOR_LOAD_IN_PROGRESS
         })
     }
 
-    /// The next id, from a new block if need be.
+    /// Returns the next id from `first` on, from a new block if necessary.
     async fn take(
         &self,
+        first: i64,
         allocate: impl Future<Output = Result<Range<i64>, ProducerIdsError>>,
     ) -> Result<i64, ProducerIdsError> {
         let requested_at = Instant::now();
         let mut block = self.block.lock().await;
-        if let Some(id) = block.ids.next() {
+        if let Some(id) = block.ids.next().filter(|id| *id >= first) {
             return Ok(id);
         }
         if block.failed_at.is_some_and(|at| at >= requested_at) {
@@ -99,7 +108,7 @@ async fn allocate(cluster: &Cluster) -> Result<Range<i64>, ProducerIdsError> {
 
 /// Returns a cluster's first producer id. It must be the same in every release, or ids could be
 /// assigned twice.
-fn base(cluster_id: &str) -> i64 {
+pub(crate) fn base(cluster_id: &str) -> i64 {
     let hash = digest(&SHA256, cluster_id.as_bytes());
     let number = hash.as_ref().first_chunk().map_or(0, |bytes| u32::from_be_bytes(*bytes));
     MIN_BASE + i64::from(number % BASES) * BASE_DISTANCE
@@ -131,7 +140,7 @@ mod tests {
                 yield_now().await;
                 response.ok_or(ProducerIdsError::Rejected("none"))
             };
-            pool.take(allocate).await.ok()
+            pool.take(0, allocate).await.ok()
         };
         assert_eq!(join_all([None, None, None].map(take)).await, [None; 3]);
         assert_eq!(requests.take(), 1, "a minute without controller is not a minute for each");

@@ -26,9 +26,9 @@ pub struct Bucket {
 }
 
 #[derive(Debug, Serialize, Deserialize)]
-struct Owner {
-    archive_id: String,
-    cluster_id: String,
+pub(crate) struct Owner {
+    pub(crate) archive_id: String,
+    pub(crate) cluster_id: String,
 }
 
 impl Bucket {
@@ -96,7 +96,7 @@ impl Bucket {
 
     /// Returns the owner, and whether its object is damaged. It is the oldest object, so lifecycle rules
     /// move or delete it first. The points have the same ids.
-    async fn owner(&self) -> Result<(Owner, bool), ArchiveError> {
+    pub(crate) async fn owner(&self) -> Result<(Owner, bool), ArchiveError> {
         match self.read(&Key::owner(), None).await {
             Err(error) if error.is_damage() => {
                 let head = self.head_after(&Point::default()).await?.ok_or(error)?;
@@ -174,7 +174,15 @@ impl Bucket {
         key: &Key,
         range: Option<Range<u64>>,
     ) -> Result<T, ArchiveError> {
-        decode(&self.get(key, range).await?).map_err(|error| match error {
+        self.decode(key, &self.get(key, range).await?)
+    }
+
+    pub(crate) fn decode<T: DeserializeOwned>(
+        &self,
+        key: &Key,
+        bytes: &[u8],
+    ) -> Result<T, ArchiveError> {
+        decode(bytes).map_err(|error| match error {
             DecodeError::Version(version) => {
                 ArchiveError::Version { object: self.name(key), version }
             }
@@ -248,7 +256,7 @@ impl Bucket {
     }
 
     /// Returns whether the object now has `content`, as opposed to that of another writer.
-    async fn create(&self, key: &Key, content: Bytes) -> Result<bool, ArchiveError> {
+    pub(crate) async fn create(&self, key: &Key, content: Bytes) -> Result<bool, ArchiveError> {
         match self.store.create(key.path(), content.clone()).await {
             Ok(()) => Ok(true),
             Err(StoreError::AlreadyExists) => self.has_content(key, &content).await,

@@ -140,8 +140,7 @@ impl Chunk {
     /// # Errors
     /// As [`Bucket::read`].
     pub async fn index(&self, bucket: &Bucket) -> Result<ChunkIndex, ArchiveError> {
-        let range = self.bytes..self.bytes.saturating_add(self.index_bytes);
-        let mut index: ChunkIndex = bucket.read(&self.key, Some(range)).await?;
+        let mut index: ChunkIndex = bucket.read(&self.key, Some(self.index_range())).await?;
         if self.crc.is_some_and(|crc| crc != combined_crc(index.blocks.iter())) {
             return Err(bucket.corrupt(&self.key, "it has the content of another chunk"));
         }
@@ -153,12 +152,16 @@ impl Chunk {
         Ok(index)
     }
 
+    pub(crate) fn index_range(&self) -> Range<u64> {
+        self.bytes..self.bytes.saturating_add(self.index_bytes)
+    }
+
     /// Reads the producer snapshot, which has its own checksum.
     ///
     /// # Errors
     /// As [`Bucket::read`].
     pub async fn producers(&self, bucket: &Bucket) -> Result<Bytes, ArchiveError> {
-        let start = self.bytes.saturating_add(self.index_bytes);
+        let start = self.index_range().end;
         bucket.get(&self.key, Some(start..start.saturating_add(self.producer_bytes))).await
     }
 

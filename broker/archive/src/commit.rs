@@ -6,7 +6,7 @@ use archive_api::PointId;
 use planted_bugs::planted;
 use serde::{Deserialize, Serialize};
 
-use crate::{Damage, DeletedTopic, Entry, Key, Point, Tail, Topic, TopicId};
+use crate::{Damage, DeletedTopic, Entry, Key, Point, Tail, Topic, TopicId, Writer};
 
 const MAX_DELETED_TOPICS: usize = 1_000;
 /// Precedes the point's number in the name of a backup with records that a leader has lost.
@@ -73,6 +73,8 @@ pub struct Commit {
     pub restore_sources: BTreeSet<u64>,
     /// The new start of the retained points, if it moves.
     pub oldest: Option<PointId>,
+    /// The cluster's last promotion, with which a new archive begins.
+    pub writer: Writer,
 }
 
 impl Commit {
@@ -117,6 +119,10 @@ impl Commit {
         let used = self.restore_sources.into_iter().filter(|source| previous.retains(*source));
         restore_sources.extend(used.map(|source| (source, sequence)));
 
+        let writers = match sequence {
+            1 => vec![Writer { archive_id: self.archive_id.clone(), since: id, ..self.writer }],
+            _ => previous.writers(),
+        };
         let mut point = Point {
             id,
             archive_id: self.archive_id,
@@ -137,6 +143,11 @@ impl Commit {
             timeline,
             scrubbed_ms: previous.scrubbed_ms,
             damage: Vec::new(),
+            parent: None,
+            writers,
+            resumed_at: previous.resumed_at,
+            is_final: false,
+            followed: None,
         };
         if has_truncated {
             point.keep_as_backup(previous, TRUNCATED_PREFIX);
@@ -173,6 +184,7 @@ fn merge_topics(
         // Once the restore has ended, clients rely on the topic, so a complete point must have it.
         let may_lag = state.is_restoring && before.is_none_or(|topic| topic.is_restoring);
         let mut is_restoring = false;
+        let mut is_behind = false;
         for (partition, at) in (0..).zip(0..state.partitions) {
             let (entry, problem) = match reported.remove(&(state.id, partition)) {
                 Some(report) => (report.entry, report.problem),
@@ -183,6 +195,7 @@ fn merge_topics(
             };
             planted!(LaggingPartitionIgnored, problem => None);
             is_restoring |= may_lag && problem.is_some();
+            is_behind |= problem.is_some();
             if !may_lag && let Some(problem) = problem {
                 first_problem
                     .get_or_insert_with(|| format!("{}-{partition}: {problem}", state.name));
@@ -190,12 +203,14 @@ fn merge_topics(
             }
             partitions.push(entry);
         }
+        let current_ms = before.and_then(|topic| topic.current_ms).unwrap_or(previous.id.time_ms);
         let topic = Topic {
             name: state.name,
             replication_factor: state.replication_factor,
             leader_epoch: state.leader_epoch,
             is_restoring,
             last_complete: before.and_then(|topic| topic.last_complete),
+            current_ms: is_behind.then_some(current_ms),
             partitions,
         };
         topics.insert(state.id, topic);

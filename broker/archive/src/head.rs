@@ -1,11 +1,12 @@
 //! Continues an archive whose newest point cannot be continued by an ordinary round, because it is
-//! damaged or another copy of the cluster wrote it. The controller then first commits a partial point
-//! that only names existing objects.
+//! damaged, or another cluster or another copy of this one wrote it. The controller then first
+//! commits a partial point that only names existing objects.
 
 use archive_api::PointId;
+use planted_bugs::planted;
 
 use crate::commit::deleted_topics;
-use crate::{ArchiveError, Bucket, Damage, Object, Point};
+use crate::{ArchiveError, Bucket, Damage, Object, Point, Writer};
 
 /// The most damaged points that are skipped at the end of an archive.
 const MAX_DAMAGED_POINTS: usize = 64;
@@ -83,15 +84,10 @@ impl Head {
     pub fn take_over(&self, own: Option<&Point>) -> Point {
         let foreign = &self.point;
         let mut point = self.successor("the cluster has resumed from an older state".to_owned());
+        point.resumed_at = point.id.sequence;
         point.keep_as_backup(foreign, SUPERSEDED_PREFIX);
         match own.filter(|own| foreign.retains(own.id.sequence)) {
-            Some(own) => {
-                point.topics.clone_from(&own.topics);
-                point.tails.clone_from(&own.tails);
-                point.metadata.clone_from(&own.metadata);
-                point.restore_sources.insert(own.id.sequence, point.id.sequence);
-                point.deleted_topics = deleted_topics(foreign, &point);
-            }
+            Some(own) => self.return_to(own, &mut point),
             None => {
                 let entries = point.topics.values_mut().flat_map(|topic| &mut topic.partitions);
                 entries.for_each(|entry| entry.is_foreign = true);
@@ -100,9 +96,41 @@ impl Head {
         point
     }
 
+    /// Returns the successor with which a standby becomes the writer. It has the content of `chosen`,
+    /// which must be retained. If that is not the newest point, the newest remains as a backup.
+    pub fn promote(&self, chosen: &Point, writer: Writer) -> Point {
+        let mut point = self.successor("the cluster has been promoted".to_owned());
+        if chosen.id != self.point.id {
+            point.keep_as_backup(&self.point, SUPERSEDED_PREFIX);
+            self.return_to(chosen, &mut point);
+        }
+        for entry in point.topics.values_mut().flat_map(|topic| &mut topic.partitions) {
+            // Only the broker that began a rewrite can continue it.
+            entry.needs_rewrite |= entry.rewrite.take().is_some();
+        }
+        planted!(PromotionNotRecorded, return point);
+        point.add_writer(Writer { since: point.id, continued: Some(chosen.id), ..writer });
+        point
+    }
+
+    /// Gives `successor` the content of an `earlier` point.
+    fn return_to(&self, earlier: &Point, successor: &mut Point) {
+        successor.topics.clone_from(&earlier.topics);
+        successor.tails.clone_from(&earlier.tails);
+        successor.metadata.clone_from(&earlier.metadata);
+        successor.restore_sources.insert(earlier.id.sequence, successor.id.sequence);
+        successor.deleted_topics = deleted_topics(&self.point, successor);
+    }
+
     fn successor(&self, reason: String) -> Point {
         let id = PointId { sequence: self.sequence() + 1, time_ms: self.point.id.time_ms + 1 };
-        let mut point = Point { id, partial_reason: Some(reason), ..self.point.clone() };
+        let mut point = Point {
+            id,
+            partial_reason: Some(reason),
+            is_final: false,
+            followed: None,
+            ..self.point.clone()
+        };
         for damage in &mut point.damage {
             if damage.last_point == self.point.id.sequence {
                 damage.last_point = id.sequence;

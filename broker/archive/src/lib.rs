@@ -25,6 +25,7 @@
 //! | `history` | finds points by number, time or backup |
 //! | `reader`, `verify` | read a partition at a point |
 //! | `inventory` | finds lost chunks without reading them |
+//! | `mirror`, `writer` | copy an archive to another store; compare the histories of two archives |
 //! | `collector` | deletes the objects that no retained point names |
 //!
 //! Nothing here reads a clock or starts a task, except the directory store.
@@ -32,7 +33,8 @@
 //! # Invariants
 //! - Only point `N` can be the first to name an object under `data/N-`.
 //! - A point names only new objects, those of its predecessor, and those of a point that it retains.
-//! - The set of retained points only loses members, apart from the newest.
+//! - The set of retained points only loses members, apart from the newest. A mirror adds a pinned
+//!   point only while no sweep runs.
 //! - Every read verifies a checksum. A missing or corrupt object is an error that names it.
 //! - If a point drops records because a leader lacks them, its predecessor is kept as a backup.
 //! - Only a request removes a backup.
@@ -57,6 +59,7 @@ mod imported;
 mod inventory;
 mod key;
 mod lineage;
+mod mirror;
 mod point;
 mod reader;
 mod scrub;
@@ -66,6 +69,7 @@ mod tail;
 mod tests;
 mod timeline;
 mod verify;
+mod writer;
 
 pub use bucket::Bucket;
 pub use chunk::{Aborted, Block, Chunk, ChunkBuilder, ChunkIndex, EpochStart, Run};
@@ -83,6 +87,7 @@ pub use imported::ImportedPrefix;
 pub use inventory::lost_chunks;
 pub use key::{Key, Kind};
 pub use lineage::Lineage;
+pub use mirror::{Mirror, MirrorError};
 pub use point::{DeletedTopic, Point, Topic, TopicId};
 pub use reader::{Piece, PointReader, Unreadable};
 pub use scrub::{Condition, Scrub, Scrubbed};
@@ -90,3 +95,4 @@ pub use stores::{install_cloud_stores, open_store};
 pub use tail::{Tail, TailBuilder};
 pub use timeline::{CLOCK_TOLERANCE_MS, Timeline, Times};
 pub use verify::{Verified, verify};
+pub use writer::Writer;

@@ -7,7 +7,7 @@ use planted_bugs::planted;
 use protocol::Uuid;
 use serde::{Deserialize, Serialize};
 
-use crate::{Damage, Entry, Key, Tail, Timeline};
+use crate::{Damage, Entry, Key, Tail, Timeline, Writer};
 
 /// The most backups that [`Point::keep_as_backup`] adds to.
 const MAX_BACKUPS: usize = 2_000;
@@ -53,6 +53,23 @@ pub struct Point {
     /// The damaged objects of the retained points, as far as they are known.
     #[serde(default)]
     pub damage: Vec<Damage>,
+    /// The token of the previous point, if this one continues it.
+    #[serde(default)]
+    pub parent: Option<u64>,
+    /// Empty in a point of release 0.3.0. [`Point::writers`] completes it.
+    #[serde(default)]
+    pub writers: Vec<Writer>,
+    /// The last point at which a cluster resumed from an older state, or 0. Equal leader epochs before
+    /// and after it do not imply equal records.
+    #[serde(default)]
+    pub resumed_at: u64,
+    /// Whether the point has everything that its cluster has acknowledged, and that cluster accepts no
+    /// more writes.
+    #[serde(default)]
+    pub is_final: bool,
+    /// In a standby's archive, the point that its replicas had when this one was copied.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub followed: Option<PointId>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -66,6 +83,9 @@ pub struct Topic {
     pub is_restoring: bool,
     /// The last complete point that has the topic.
     pub last_complete: Option<PointId>,
+    /// If a partition is behind, the Unix time of the last point at which none was.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub current_ms: Option<i64>,
     pub partitions: Vec<Entry>,
 }
 

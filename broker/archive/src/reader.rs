@@ -10,7 +10,8 @@ use futures_util::{StreamExt, TryStreamExt};
 use protocol::records::{Batch, batches};
 
 pub use self::lookup::Unreadable;
-use crate::{ArchiveError, Block, Bucket, Chunk, Entry, Key, Point, TopicId};
+use crate::tail::TailBlock;
+use crate::{ArchiveError, Block, Bucket, Chunk, Entry, Key, Point, Tail, TopicId};
 
 /// The number of concurrent requests for the indexes of tails.
 const INDEX_REQUESTS: usize = 16;
@@ -34,6 +35,8 @@ pub struct PointReader {
     tail_blocks: BTreeMap<(TopicId, i32), Vec<(usize, Block)>>,
     /// The tails whose indexes are missing or corrupt, by the number of their point.
     damaged: BTreeMap<u64, ArchiveError>,
+    /// The indexes of the other tails.
+    indexes: BTreeMap<Key, Arc<[TailBlock]>>,
 }
 
 impl PointReader {
@@ -42,11 +45,29 @@ impl PointReader {
     /// # Errors
     /// If the store fails. A damaged tail fails only the partitions that lack its records.
     pub async fn new(bucket: &Bucket, point: Arc<Point>) -> Result<Self, ArchiveError> {
-        let requests: Vec<_> = point.tails.iter().map(|tail| tail.index(bucket)).collect();
-        let mut indexes = stream::iter(requests).buffered(INDEX_REQUESTS).enumerate();
+        Self::with_known(bucket, point, &BTreeMap::new()).await
+    }
+
+    /// Returns a reader of another point, and reads only the indexes that this one lacks.
+    ///
+    /// # Errors
+    /// As [`PointReader::new`].
+    pub async fn move_to(&self, point: Arc<Point>) -> Result<Self, ArchiveError> {
+        Self::with_known(&self.bucket, point, &self.indexes).await
+    }
+
+    async fn with_known(
+        bucket: &Bucket,
+        point: Arc<Point>,
+        known: &BTreeMap<Key, Arc<[TailBlock]>>,
+    ) -> Result<Self, ArchiveError> {
+        let requests: Vec<_> =
+            point.tails.iter().map(|tail| read_index(bucket, tail, known.get(&tail.key))).collect();
+        let mut responses = stream::iter(requests).buffered(INDEX_REQUESTS).enumerate();
+        let mut indexes = BTreeMap::new();
         let mut tail_blocks = BTreeMap::<_, Vec<_>>::new();
         let mut damaged = BTreeMap::new();
-        while let Some((at, index)) = indexes.next().await {
+        while let Some((at, index)) = responses.next().await {
             let sequence = point.tails[at].key.sequence();
             let index = match index {
                 Err(error) if error.is_damage() => {
@@ -55,7 +76,7 @@ impl PointReader {
                 }
                 index => index?,
             };
-            for (topic, partition, block) in index {
+            for &(topic, partition, block) in &*index {
                 let span = point.entry(topic, partition).and_then(|entry| entry.tail);
                 if span
                     .zip(sequence)
@@ -64,9 +85,10 @@ impl PointReader {
                     tail_blocks.entry((topic, partition)).or_default().push((at, block));
                 }
             }
+            indexes.insert(point.tails[at].key.clone(), index);
         }
-        drop(indexes);
-        Ok(Self { bucket: bucket.clone(), point, tail_blocks, damaged })
+        drop(responses);
+        Ok(Self { bucket: bucket.clone(), point, tail_blocks, damaged, indexes })
     }
 
     /// Returns the error of a tail that is missing or corrupt. A new reader may then find more.
@@ -133,6 +155,17 @@ impl PointReader {
                 Piece { batches: batches.collect(), bytes }
             })
             .boxed()
+    }
+}
+
+async fn read_index(
+    bucket: &Bucket,
+    tail: &Tail,
+    known: Option<&Arc<[TailBlock]>>,
+) -> Result<Arc<[TailBlock]>, ArchiveError> {
+    match known {
+        Some(index) => Ok(Arc::clone(index)),
+        None => Ok(tail.index(bucket).await?.into()),
     }
 }
 

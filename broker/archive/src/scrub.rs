@@ -190,7 +190,7 @@ impl Object {
         }
     }
 
-    async fn read(&self, bucket: &Bucket) -> Result<Vec<Self>, ArchiveError> {
+    pub(crate) async fn read(&self, bucket: &Bucket) -> Result<Vec<Self>, ArchiveError> {
         match *self {
             Self::Point(sequence) => return Ok(objects(&bucket.point(sequence).await?)),
             Self::Page { topic, partition, ref page } => {
@@ -223,7 +223,7 @@ impl Object {
 
 /// Returns the objects that a point names directly. Their order is random, so that passes which are
 /// interrupted or have a budget do not always read the same ones.
-fn objects(point: &Point) -> Vec<Object> {
+pub(crate) fn objects(point: &Point) -> Vec<Object> {
     let mut objects: Vec<_> = point.tails.iter().cloned().map(Object::Tail).collect();
     objects.extend((point.id.sequence > 0).then(|| Object::Metadata(point.metadata.clone())));
     for (&topic, state) in &point.topics {

@@ -3,6 +3,8 @@
 //! One request per broker thus brings all its partitions up to a restore point. Only a restore reads
 //! tails. An object holds the batches, and then the list of their partitions and blocks.
 
+use std::ops::Range;
+
 use bytes::Bytes;
 use serde::{Deserialize, Serialize};
 
@@ -29,9 +31,12 @@ impl Tail {
         self.bytes
     }
 
+    pub(crate) fn index_range(&self) -> Range<u64> {
+        self.bytes..self.bytes.saturating_add(self.index_bytes)
+    }
+
     pub(crate) async fn index(&self, bucket: &Bucket) -> Result<Vec<TailBlock>, ArchiveError> {
-        let range = self.bytes..self.bytes.saturating_add(self.index_bytes);
-        let index: Vec<TailBlock> = bucket.read(&self.key, Some(range)).await?;
+        let index: Vec<TailBlock> = bucket.read(&self.key, Some(self.index_range())).await?;
         if self.crc.is_some_and(|crc| crc != combined_crc(index.iter().map(|(.., block)| block))) {
             return Err(bucket.corrupt(&self.key, "it has the content of another tail"));
         }

@@ -59,6 +59,10 @@ pub const SHARE: &str = "share.version";
 #[doc(hidden)]
 pub const ARCHIVE: &str = "archive.version";
 
+/// The level of [`ARCHIVE`] while the cluster is not a primary.
+#[doc(hidden)]
+pub const STANDBY_LEVEL: i16 = 2;
+
 /// Marks the registration of a broker that reports its logs for elections. Its level is always 0, so
 /// it is never finalized and prevents no downgrade.
 #[doc(hidden)]

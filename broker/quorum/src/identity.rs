@@ -204,10 +204,15 @@ fn parse(path: &Path, text: &str) -> Result<Identity, IdentityError> {
             .ok_or_else(|| malformed(format!("`{key}` is missing")))
     };
     let version = get("version")?;
-    let known = [version::FIRST, version::WITH_FEATURES, version::WITH_ARCHIVE_OR_SHARES];
+    let known = [
+        version::FIRST,
+        version::WITH_FEATURES,
+        version::WITH_ARCHIVE_OR_SHARES,
+        version::WITH_STANDBY,
+    ];
     if !known.iter().any(|known| known.to_string() == version) {
         return Err(malformed(format!(
-            "unsupported version {version} (expected 1, 2 or 4): a newer release has used this \
+            "unsupported version {version} (expected 1, 2, 4 or 5): a newer release has used this \
              directory; start that release"
         )));
     }

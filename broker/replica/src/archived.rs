@@ -56,6 +56,14 @@ impl Replica {
         Ok(())
     }
 
+    /// Commits the whole log of a replica without a role, whose records come from a restore point.
+    #[doc(hidden)]
+    pub fn commit_restored(&mut self) {
+        if !self.is_leader() && !self.is_follower() {
+            self.set_high_watermark(self.log.end());
+        }
+    }
+
     /// Moves an empty log to `offset`.
     fn skip_restored(&mut self, offset: i64, wall_ms: i64) -> Result<(), AppendError> {
         if self.is_leader() || self.is_follower() {

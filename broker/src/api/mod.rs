@@ -124,6 +124,7 @@ fn submit_error_response(error: &SubmitError) -> (i16, Option<Str>) {
             tracing::error!(%error, "a metadata change failed");
             ErrorCode::KAFKA_STORAGE_ERROR
         }
+        SubmitError::NotPrimary => ErrorCode::POLICY_VIOLATION,
         SubmitError::Stopping => ErrorCode::BROKER_NOT_AVAILABLE,
     };
     (code.into(), Some(Str::from(error.to_string())))

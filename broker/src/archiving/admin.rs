@@ -3,14 +3,15 @@
 
 use std::collections::HashSet;
 
-use archive_api::admin::{BACKUP_PREFIX, RESTORE_PREFIX, RESUME_KEY};
-use archive_api::{Phase, RECOVERY, RestoreRequest, Source, Status};
+use archive_api::admin::{BACKUP_PREFIX, RESTORE_PREFIX, RESUME_KEY, ROLE_CHANGE_KEY};
+use archive_api::{Phase, RECOVERY, RestoreRequest, Role, Source, Status};
 use protocol::ErrorCode;
 use quorum::MetadataImage;
-use quorum::controller::{ArchiveRowEdit, ConfigOp, EditArchiveRows};
+use quorum::controller::{ArchiveRowEdit, ConfigOp, EditArchiveRows, ReadBarrier};
 
 use super::backups;
 use super::rows::{self, BackupRow, RestoreRow};
+use super::standby::rows::{self as role_rows, RoleError};
 use crate::cluster::{Cluster, SubmitError};
 use crate::config::{BrokerKey, Configs, keys};
 
@@ -28,7 +29,7 @@ pub(crate) enum AdminError {
     UnknownOperation,
     #[error("a name must have 1 to {MAX_NAME_BYTES} letters, digits, dots, dashes and underscores")]
     InvalidName,
-    #[error("the restore cannot be read: {0}")]
+    #[error("the request cannot be read: {0}")]
     Malformed(#[from] serde_json::Error),
     #[error("a restore needs at least one topic")]
     NoTopics,
@@ -44,6 +45,8 @@ pub(crate) enum AdminError {
     Superseded,
     #[error("another request has changed the archive; try again")]
     Conflict,
+    #[error(transparent)]
+    Role(#[from] RoleError),
     #[error(transparent)]
     Submit(#[from] SubmitError),
 }
@@ -68,11 +71,24 @@ pub(crate) async fn alter(
     changes: &[(String, ConfigOp)],
     validate_only: bool,
 ) -> Result<(), AdminError> {
+    // A request that changes nothing would otherwise succeed on an outdated image.
+    cluster.controller.submit(ReadBarrier).await?;
     let image = cluster.image();
     let now_ms = cluster.clock.now_ms();
     let mut edits = Vec::new();
     for (key, op) in changes {
         match (key.strip_prefix(BACKUP_PREFIX), op) {
+            (None, ConfigOp::Set(json)) if key == ROLE_CHANGE_KEY => {
+                let change = Some(serde_json::from_str(json)?);
+                edits.extend(role_rows::request(&cluster.configs, &image, change)?);
+            }
+            (None, ConfigOp::Delete) if key == ROLE_CHANGE_KEY => {
+                edits.extend(role_rows::request(&cluster.configs, &image, None)?);
+            }
+            // A fenced cluster may need to resume its archive for its final point.
+            _ if !is_primary(&cluster.configs, &image) && key != RESUME_KEY => {
+                return Err(SubmitError::NotPrimary.into());
+            }
             (Some(name), ConfigOp::Delete) => edits.extend(backups::delete(&image, name)),
             (Some(_), _) if status.superseded_by.is_some() => return Err(AdminError::Superseded),
             (None, ConfigOp::Set(sequence)) if key == RESUME_KEY => {
@@ -93,14 +109,21 @@ pub(super) fn awaits_recovery(configs: &Configs, image: &MetadataImage) -> bool 
         Some(row) => row.has_more_steps,
         None => {
             image.topics().is_empty()
+                && !image.is_standby()
                 && !configs.static_value(keys::ARCHIVE_RECOVERY_URL).is_empty()
         }
     }
 }
 
-/// Returns the Unix time at which the cluster was recovered from an archive, if it was.
+pub(super) fn is_primary(configs: &Configs, image: &MetadataImage) -> bool {
+    role_rows::role(configs, image) == Role::Primary
+}
+
+/// Returns the Unix time at which the cluster was last recovered from an archive or promoted.
 pub(crate) fn recovered_ms(image: &MetadataImage) -> Option<i64> {
-    rows::get::<RestoreRow>(image, &rows::restore_key(RECOVERY))?.started_ms
+    let recovery = rows::get::<RestoreRow>(image, &rows::restore_key(RECOVERY));
+    let promotion = role_rows::promotion(image).filter(|row| row.followed.is_some());
+    promotion.map(|row| row.promotion.time_ms).or(recovery.and_then(|row| row.started_ms))
 }
 
 fn edit(

@@ -31,6 +31,12 @@ pub(super) fn forget_deletions(image: &MetadataImage) -> Vec<ArchiveRowEdit> {
     deletions(image).map(|name| rows::remove(image, &deletion_key(name))).collect()
 }
 
+/// Returns the edits that remove all rows of backups, because another cluster manages them from now on.
+pub(super) fn forget_all(image: &MetadataImage) -> Vec<ArchiveRowEdit> {
+    let backups = rows::backups(image).map(|(name, _)| rows::remove(image, &key(name)));
+    backups.chain(forget_deletions(image)).collect()
+}
+
 /// Returns the backups of `newest` that have not been deleted, with their requests and points.
 pub(super) fn kept<'a>(
     image: &'a MetadataImage,

@@ -15,6 +15,7 @@ use archive::{ArchiveError, Bucket, Entry, Point, PointReader, TopicId};
 use futures_util::TryStreamExt;
 use parking_lot::Mutex;
 use quorum::MetadataImage;
+use quorum::image::PartitionImage;
 use tokio::sync::Semaphore;
 use tokio::time::{sleep, timeout};
 
@@ -56,7 +57,8 @@ impl Archiver {
         self.partitions.set_known_point(KnownPoint::Unread);
         let committed = rows::lineage(&self.cluster.image()).committed();
         let read = bucket.head_near(committed);
-        let head = read_if_available(read, bucket.is_available(), self.settings.commit_hold).await;
+        let read = read_if_available(read, bucket.is_available(), self.settings.commit_hold);
+        let (head, ()) = tokio::join!(read, self.await_fencing());
         if let Some(Ok(head)) = head {
             // Only the metadata can tell whether the point is this cluster's, which `catch_up` checks.
             let point = head.map_or_default(|head| head.point);
@@ -64,18 +66,37 @@ impl Archiver {
         }
     }
 
-    /// Continues a future leader's log to the end of the newest point, if it is a prefix of the archived one.
-    pub(super) async fn catch_up(
+    /// Prepares a replica of a topic that is not being restored, if it is about to lead.
+    pub(super) async fn prepare_leader(
         self: &Arc<Self>,
         partition: &Arc<Partition>,
         image: &MetadataImage,
     ) -> Result<(), CopyError> {
         let topic = image.topic_by_id(&partition.topic_id);
         let assigned = topic.and_then(|topic| topic.partition(partition.index));
-        let assigned = assigned.filter(|it| it.leader == self.cluster.node_id);
-        let Some((bucket, assigned)) = self.stores.own.as_ref().zip(assigned) else {
+        let Some(assigned) = assigned.filter(|it| it.leader == self.cluster.node_id) else {
             return Ok(());
         };
+        if self.partitions.may_be_behind(partition, assigned) {
+            self.catch_up(partition, image, assigned).await?;
+        }
+        if !partition.has_orphans() {
+            return Ok(());
+        }
+        let replica = Arc::clone(partition);
+        let leader_epoch = assigned.leader_epoch;
+        let now_ms = self.cluster.clock.now_ms();
+        self.write(move || replica.abort_orphans(leader_epoch, now_ms)).await
+    }
+
+    /// Continues a future leader's log to the end of the newest point, if it is a prefix of the archived one.
+    async fn catch_up(
+        self: &Arc<Self>,
+        partition: &Arc<Partition>,
+        image: &MetadataImage,
+        assigned: &PartitionImage,
+    ) -> Result<(), CopyError> {
+        let Some(bucket) = &self.stores.own else { return Ok(()) };
         // The published image, which identifies this cluster's points, may be older.
         self.cluster.image.wait_for_applied(|applied| applied.offset() >= image.offset()).await;
         // An empty mount point or an older copy of the store lacks records too.
@@ -214,7 +235,10 @@ async fn read_if_available<T>(
 
 /// Returns whether the archive begins after the log, or has its last offset in the same leader epoch and
 /// therefore all its records.
-async fn is_prefix(reader: &PointReader, partition: &Partition) -> Result<bool, ArchiveError> {
+pub(super) async fn is_prefix(
+    reader: &PointReader,
+    partition: &Partition,
+) -> Result<bool, ArchiveError> {
     let end = partition.end_offset();
     if end == 0 {
         return Ok(true);

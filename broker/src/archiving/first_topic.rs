@@ -8,8 +8,9 @@ use protocol::ErrorCode;
 use tokio::time::{Instant, sleep};
 
 use super::Archiver;
-use super::admin::awaits_recovery;
+use super::admin::{awaits_recovery, is_primary};
 use super::controller::location::known_occupant;
+use crate::cluster::SubmitError;
 
 /// The longest wait for the controller's first look at the archive. An unavailable store must not
 /// make the cluster unusable.
@@ -23,6 +24,9 @@ impl Archiver {
         if awaits_recovery(&self.cluster.configs, &image) {
             let message = "the cluster is about to be restored from archive.recovery.url";
             return Some((ErrorCode::BROKER_NOT_AVAILABLE, message.to_owned()));
+        }
+        if !is_primary(&self.cluster.configs, &image) {
+            return Some((ErrorCode::POLICY_VIOLATION, SubmitError::NotPrimary.to_string()));
         }
         if !image.topics().is_empty() {
             return None;

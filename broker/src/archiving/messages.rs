@@ -16,6 +16,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
 use super::rows::LostRange;
+use super::standby::follower::FollowReport;
 use crate::cluster::Cluster;
 use crate::peers::Channel;
 
@@ -49,6 +50,11 @@ pub(super) enum Request {
     CheckSpace { replica_bytes: Vec<u64> },
     /// Fails unless the broker's `archive.recovery.url` has this point. The response is empty.
     CheckSource { point: PointId },
+    /// Fails unless the round's cuts have every record that the broker's leaders will ever acknowledge.
+    /// The response is empty.
+    CheckFinal { round: u64 },
+    /// The response is a [`FollowReport`].
+    Followed { metadata_offset: u64 },
 }
 
 /// The order in which topics are cut. Whatever a record refers to is cut after it.
@@ -93,6 +99,7 @@ pub(super) enum Response {
     Time(i64),
     Unrestored(Vec<Unrestored>),
     Shortage(Option<String>),
+    Followed(FollowReport),
 }
 
 #[derive(Debug, thiserror::Error)]

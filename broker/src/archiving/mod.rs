@@ -22,6 +22,7 @@
 //! | [`resume`], [`restorer`], [`catch_up`] | replicas that start or continue from an archive |
 //! | [`rows`], [`backups`], [`admin`] | backups and restores in the cluster's metadata; requests that change them |
 //! | [`report`], [`damage`], [`restore_status`] | findings and metrics; restores as clients see them |
+//! | [`standby`] | clusters that follow another one's archive, and take over from it |
 //! | [`first_topic`] | the creation of topics in a cluster that should be recovered |
 //!
 //! # Invariants
@@ -71,6 +72,7 @@ mod restorer;
 mod resume;
 mod rows;
 mod settings;
+mod standby;
 mod stores;
 mod upload;
 
@@ -90,6 +92,7 @@ use self::participant::Round;
 use self::reads::Reads;
 use self::restorer::Restores;
 use self::settings::Settings;
+use self::standby::follower::Followers;
 pub(crate) use self::stores::Stores;
 use crate::cluster::Cluster;
 use crate::partition::Partitions;
@@ -111,6 +114,7 @@ pub(crate) struct Archiver {
     reads: Reads,
     restores: Restores,
     catch_ups: CatchUps,
+    followers: Followers,
     /// Whether the data directory is a copy, and no controller has claimed the archive since the start.
     may_be_clone: AtomicBool,
     /// The controller's last report.
@@ -141,6 +145,7 @@ impl Archiver {
             retention_checked_at: Mutex::new(Instant::now()),
             restores: Restores::default(),
             catch_ups: CatchUps::default(),
+            followers: Followers::default(),
             may_be_clone: AtomicBool::new(false),
             status: Mutex::default(),
         }

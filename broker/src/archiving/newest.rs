@@ -98,6 +98,10 @@ impl Archiver {
             let announced = self.newest.announced.notified();
             let is_announced =
                 tokio::time::timeout(self.settings.interval, announced).await.is_ok();
+            if self.cluster.image().is_standby() {
+                self.offloads.suspend();
+                continue;
+            }
             let known = self.newest.get().id.sequence;
             if (is_announced || known == 0)
                 && let Err(error) = self.point_after(known).await

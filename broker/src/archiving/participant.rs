@@ -10,6 +10,7 @@ use archive_api::topic_configs::CONTENTS;
 use bytes::Bytes;
 use planted_bugs::planted;
 use tokio::time::{Instant, timeout, timeout_at};
+use transactions::TRANSACTIONS_TOPIC;
 
 use super::messages::{self, Request, Response, Stage};
 use super::stores::NotConfigured;
@@ -22,11 +23,27 @@ use crate::partition::{Cut, Partition};
 pub(super) struct Round {
     id: u64,
     started_at: Instant,
+    /// Whether the coordinators have rejected commits since before the round.
+    is_read_only: bool,
     /// The drained partitions of `__transaction_state`, with their leader epochs.
     coordinators: Vec<(i32, i32)>,
     /// The offsets at the start of the round.
     initial: BTreeMap<(TopicId, i32), Cut>,
     cuts: BTreeMap<(TopicId, i32), (Arc<Partition>, Cut)>,
+}
+
+impl Round {
+    /// Returns whether no partition accepts writes, and each cut is at the end of its log.
+    fn is_final(&self) -> bool {
+        planted!(FinalPointNotChecked, return true);
+        let mut cuts = self.cuts.values().filter(|(it, _)| it.topic != TRANSACTIONS_TOPIC);
+        self.is_read_only
+            && cuts.all(|(partition, cut)| {
+                partition.is_sealed()
+                    && partition.end_offset() == cut.end
+                    && partition.shape().start == cut.start
+            })
+    }
 }
 
 #[derive(Debug, thiserror::Error)]
@@ -47,6 +64,8 @@ enum ParticipantError {
     ReplacedPoint(u64),
     #[error("its archive.recovery.url differs from the controller's")]
     OtherSource,
+    #[error("it may still acknowledge writes")]
+    NotFinal,
     #[error(transparent)]
     NotConfigured(#[from] NotConfigured),
     #[error(transparent)]
@@ -101,6 +120,16 @@ impl Archiver {
                 }
                 Response::Empty
             }
+            Request::CheckFinal { round } => {
+                if !self.with_round(round, |round| round.is_final())? {
+                    return Err(ParticipantError::NotFinal);
+                }
+                Response::Empty
+            }
+            Request::Followed { metadata_offset } => {
+                self.wait_for_metadata(metadata_offset).await?;
+                Response::Followed(self.follow_report())
+            }
             Request::CheckSpace { replica_bytes } => {
                 let checked = self.blocking(move |archiver| archiver.check_space(&replica_bytes));
                 Response::Shortage(checked.await.and_then(Result::err).map(|it| it.to_string()))
@@ -127,6 +156,7 @@ impl Archiver {
             *round = Some(Round {
                 id,
                 started_at,
+                is_read_only: self.cluster.image().is_read_only(),
                 coordinators: Vec::new(),
                 initial,
                 cuts: BTreeMap::new(),

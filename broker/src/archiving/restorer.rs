@@ -108,20 +108,22 @@ pub(super) enum CopyError {
     Log(#[from] RestoreError),
     #[error("the restore began in another archive than {0}: set the location back")]
     OtherSource(String),
+    #[error("its archive.url {0} differs from the controller's")]
+    OtherArchive(String),
     #[error("the broker is stopping")]
     Stopping,
 }
 
 impl CopyError {
     /// Returns whether only an administrator can end the error.
-    fn is_permanent(&self, may_skip: bool) -> bool {
+    pub(super) fn is_permanent(&self, may_skip: bool) -> bool {
         match self {
             Self::Lost(_) => !may_skip,
             Self::Archive(error) => !error.is_transient(),
             Self::NotConfigured(_) | Self::OtherSource(_) | Self::Log(RestoreError::Space(_)) => {
                 true
             }
-            Self::Log(_) | Self::Stopping => false,
+            Self::Log(_) | Self::OtherArchive(_) | Self::Stopping => false,
         }
     }
 }
@@ -170,6 +172,7 @@ impl Archiver {
             }
             if running.is_empty() {
                 self.restores.readers.lock().await.clear();
+                self.followers.clear().await;
             }
             tokio::select! {
                 _ = changes.changed() => {}
@@ -219,6 +222,10 @@ impl Archiver {
         let topic_id = partition.topic_id;
         let mut backoff = Backoff::new(self.settings.tick(), MAX_BACKOFF);
         while partition.is_restoring() {
+            if partition.was_followed() {
+                self.follow(&partition).await;
+                continue;
+            }
             // The published image may be older than the one that opened the replica.
             let image = self.blocking(|archiver| archiver.partitions.applied_image()).await;
             let Some(image) = image else { return };
@@ -228,7 +235,7 @@ impl Archiver {
                 if let Some(row) = &row {
                     self.copy(&partition, row, &image).await?;
                 } else {
-                    self.catch_up(&partition, &image).await?;
+                    self.prepare_leader(&partition, &image).await?;
                 }
                 self.finish(&partition).await
             };

@@ -12,6 +12,8 @@ const BLOCKS_PER_CHUNK: u64 = 16;
 const MAX_SWEEP_INTERVAL: Duration = Duration::from_secs(60 * 60);
 /// An object that stays inaccessible for this many intervals needs an administrator.
 const STALL_INTERVALS: u32 = 3;
+/// A multiple of `archive.commit.hold.ms`, which bounds a round trip to all brokers.
+const PROMOTION_GRACE_HOLDS: u32 = 5;
 
 #[derive(Debug, Clone)]
 pub(super) struct Settings {
@@ -76,6 +78,12 @@ impl Settings {
     /// Returns the time after which an inaccessible object stalls a restore.
     pub(super) fn stall_timeout(&self) -> Duration {
         self.interval * STALL_INTERVALS
+    }
+
+    /// Returns the time for which a failover waits for a last copy from the peer, and a promotion for all
+    /// replicas.
+    pub(super) fn promotion_grace(&self) -> Duration {
+        self.commit_hold * PROMOTION_GRACE_HOLDS
     }
 
     pub(super) fn sweep_interval(&self) -> Duration {

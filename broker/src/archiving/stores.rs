@@ -7,7 +7,9 @@ use std::time::Duration;
 
 use archive::Bucket;
 use archive_api::Source;
-use archive_api::store::{KeyFilter, OPTIONS, Store, StoreError, StoreResult, StoreSettings};
+use archive_api::store::{
+    ACCESS_KEY_ID, ENDPOINT, KeyFilter, OPTIONS, Store, StoreError, StoreResult, StoreSettings,
+};
 use bytes::Bytes;
 
 use crate::config::{BrokerKey, Configs, PropertiesError, keys, list_items};
@@ -16,12 +18,14 @@ use crate::platform;
 const REQUIRED_CONFIGS: BrokerKey<String> = keys::ARCHIVE_REQUIRED_CONFIGS;
 const OWN_PREFIX: &str = "archive.";
 const RECOVERY_PREFIX: &str = "archive.recovery.";
+const PEER_PREFIX: &str = "archive.peer.";
 
 /// The configured archives.
 #[derive(Debug)]
 pub(crate) struct Stores {
     pub(super) own: Option<Bucket>,
     pub(super) recovery: Option<Bucket>,
+    pub(super) peer: Option<Bucket>,
     pub(super) counters: Arc<StoreCounters>,
 }
 
@@ -65,7 +69,15 @@ impl Stores {
         };
         let recovery = open(RECOVERY_PREFIX).transpose()?;
         let own = open(OWN_PREFIX).transpose()?.map(|own| own.with_source(recovery.clone()));
-        Ok((own.is_some() || recovery.is_some()).then_some(Self { own, recovery, counters }))
+        let peer = open(PEER_PREFIX).transpose()?;
+        if let Some(peer) = &peer
+            && own.as_ref().is_none_or(|own| is_same_location(configs, own, peer))
+        {
+            let problem =
+                "archive.peer.url: the cluster also needs its own archive.url, at another location";
+            return Err(PropertiesError(vec![problem.to_owned()]));
+        }
+        Ok((own.is_some() || recovery.is_some()).then_some(Self { own, recovery, peer, counters }))
     }
 
     pub(super) fn get(&self, source: Source) -> Result<&Bucket, NotConfigured> {
@@ -78,10 +90,20 @@ impl Stores {
     }
 }
 
+/// Two stores can have buckets of the same name, and two Azure accounts containers.
+fn is_same_location(configs: &Configs, own: &Bucket, peer: &Bucket) -> bool {
+    let is_same = |option: &str| {
+        let value = |prefix: &str| configs.static_by_name(&format!("{prefix}{option}"));
+        value(OWN_PREFIX) == value(PEER_PREFIX)
+    };
+    own.url() == peer.url() && is_same(ENDPOINT) && is_same(ACCESS_KEY_ID)
+}
+
 /// Returns the required configs that are not set.
 fn missing_configs(configs: &Configs) -> Result<Vec<String>, PropertiesError> {
     let required = configs.static_value(REQUIRED_CONFIGS);
-    let is_known = |key: &str| is_option(key, OWN_PREFIX) || is_option(key, RECOVERY_PREFIX);
+    let is_known =
+        |key: &str| [OWN_PREFIX, RECOVERY_PREFIX, PEER_PREFIX].iter().any(|it| is_option(key, it));
     if let Some(key) = list_items(&required).find(|key| !is_known(key)) {
         let problem = format!("{REQUIRED_CONFIGS}: {key} is not an option of a store");
         return Err(PropertiesError(vec![problem]));

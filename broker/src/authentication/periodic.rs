@@ -34,7 +34,7 @@ pub(crate) async fn store_initial_users(auth: &Authenticator) -> Result<(), Subm
     if users.is_empty() || auth.cluster.image().credentials().has_initial_users() {
         return Ok(());
     }
-    auth.cluster.controller.submit(AddInitialUsers(users.to_vec())).await
+    auth.cluster.controller.submit_on_standby(AddInitialUsers(users.to_vec())).await
 }
 
 async fn add_initial_users(auth: &Authenticator) {

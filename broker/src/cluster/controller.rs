@@ -3,7 +3,9 @@
 
 use std::sync::Arc;
 
-use quorum::controller::Command;
+use planted_bugs::planted;
+use quorum::MetadataImage;
+use quorum::controller::{Command, Controller, Decision, Entropy};
 
 use super::{QuorumHandle, SubmitError};
 use crate::image_cell::ImageCell;
@@ -29,6 +31,18 @@ impl ControllerHandle {
         C: Command + Send + 'static,
         C::Answer: Send + 'static,
     {
+        self.submit_on_standby(OnPrimary(command)).await?
+    }
+
+    /// Like [`Self::submit`], for a command that may change topics and settings in any role.
+    ///
+    /// # Errors
+    /// [`SubmitError`].
+    pub(crate) async fn submit_on_standby<C>(&self, command: C) -> Result<C::Answer, SubmitError>
+    where
+        C: Command + Send + 'static,
+        C::Answer: Send + 'static,
+    {
         let (result, offset) = self.quorum.propose(command).await?;
         self.image.wait_for(|image| image.offset() >= offset).await;
         Ok(result)
@@ -43,6 +57,28 @@ impl ControllerHandle {
         C: Command + Send + 'static,
         C::Answer: Send + 'static,
     {
-        self.quorum.propose(command).await.map(|(result, _)| result)
+        self.quorum.propose(OnPrimary(command)).await?.0
+    }
+}
+
+/// Rejects a command if it changes something that a restore point has, and the cluster is not the
+/// primary. The change would be lost in a switchover.
+struct OnPrimary<C>(C);
+
+impl<C: Command> Command for OnPrimary<C> {
+    type Answer = Result<C::Answer, SubmitError>;
+
+    fn decide(
+        self,
+        controller: &mut Controller,
+        entropy: &mut dyn Entropy,
+    ) -> Decision<Self::Answer> {
+        let Decision { records, answer } = self.0.decide(controller, entropy);
+        let is_read_only = controller.image().is_read_only();
+        planted!(ChangeAcceptedWhileDemoting, is_read_only => false);
+        if is_read_only && records.iter().any(MetadataImage::is_archived) {
+            return Decision { records: Vec::new(), answer: Err(SubmitError::NotPrimary) };
+        }
+        Decision { records, answer: Ok(answer) }
     }
 }

@@ -219,7 +219,7 @@ impl Lifecycle {
         let archive = self.cluster.configs.has_archive().then(|| Feature {
             name: Str::from(quorum::features::ARCHIVE),
             min_supported_version: 1,
-            max_supported_version: 1,
+            max_supported_version: quorum::features::STANDBY_LEVEL,
         });
         let log_reports =
             Feature { name: Str::from(quorum::features::LOG_REPORTS), ..Feature::default() };

@@ -47,6 +47,9 @@ pub(crate) enum SubmitError {
     /// The broker is stopping, or its metadata log failed.
     #[error("the broker is stopping")]
     Stopping,
+    /// The command would change something that a standby copies from its primary.
+    #[error("this cluster is a standby, or is becoming one; make the change on the primary")]
+    NotPrimary,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]

@@ -101,7 +101,9 @@ fn leaderless(image: &MetadataImage) -> impl Iterator<Item = (Key, &PartitionIma
         topic.iter().map(move |(index, partition)| ((topic.id, index), partition))
     });
     all.filter(move |((topic_id, _), partition)| {
-        partition.leader < 0 && image.compares_logs(topic_id, &partition.replicas)
+        partition.leader < 0
+            && !image.is_followed(partition)
+            && image.compares_logs(topic_id, &partition.replicas)
     })
 }
 

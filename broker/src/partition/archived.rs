@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use archive::{Entry, EpochStart};
+use archive_api::PointId;
 use planted_bugs::planted;
 use storage::Log;
 use storage::log::LogSnapshot;
@@ -15,6 +16,7 @@ use super::waiters::{PartitionEvent, Wakeups};
 use crate::platform::{Instant, observe};
 
 #[derive(Debug, Default)]
+#[expect(clippy::struct_excessive_bools, reason = "they change independently")]
 pub(super) struct ArchiveState {
     /// The end of the committed chunks that match this log, if segments may be removed.
     pub(super) archived_end: Option<i64>,
@@ -33,6 +35,14 @@ pub(super) struct ArchiveState {
     /// Whether any attempt of the current catch-up has extended the log.
     pub(super) has_copied: bool,
     pub(super) compaction_paused_until: Option<Instant>,
+    /// Whether the cluster is not the primary, so that the leader rejects writes.
+    pub(super) is_sealed: bool,
+    /// Whether the partition has no leader because the cluster is a standby.
+    pub(super) is_followed: bool,
+    /// Stays set after that, until the log is ready for a role.
+    pub(super) was_followed: bool,
+    /// The copy and the restore point whose records a followed log has.
+    pub(super) followed_point: Option<(u64, PointId)>,
 }
 
 impl ArchiveState {

@@ -8,9 +8,11 @@ use planted_bugs::planted;
 use protocol::Uuid;
 use protocol::records::Batch;
 use quorum::image::PartitionImage;
+use replica::Replica;
 use storage::Log;
 
 use super::archived::{ArchiveState, epochs};
+use super::followed::has_orphans;
 use super::hosted::Partition;
 use super::registry::Partitions;
 use super::restore::{RestoreError, append};
@@ -55,14 +57,27 @@ impl Partitions {
             }
     }
 
-    /// Withholds the role of an open replica that `assigned` elects, if it must catch up.
+    /// Returns whether a replica without a role must read the archive before it leads. After a promotion,
+    /// it may wait only to abort transactions, which needs no store.
+    pub(crate) fn may_be_behind(&self, partition: &Partition, assigned: &PartitionImage) -> bool {
+        let inner = partition.inner.lock();
+        let key = (partition.topic_id, partition.index);
+        partition.settings().first_producer_id.is_none()
+            || inner.archive.has_copied
+            || self.must_catch_up(key, assigned, inner.replica.log(), inner.archive.was_lost)
+    }
+
+    /// Withholds the role of an open replica that `assigned` elects, if it must catch up, or abort the
+    /// transactions of an earlier primary.
     pub(super) fn hold_if_behind(&self, partition: &Partition, assigned: &PartitionImage) {
         let inner = &mut *partition.inner.lock();
         let key = (partition.topic_id, partition.index);
         let log = inner.replica.log();
+        let must_abort =
+            || assigned.leader == self.node_id && has_orphans(log, &partition.settings());
         if !inner.replica.is_leader()
             && !inner.archive.is_restoring
-            && self.must_catch_up(key, assigned, log, inner.archive.was_lost)
+            && (self.must_catch_up(key, assigned, log, inner.archive.was_lost) || must_abort())
         {
             inner.archive.is_restoring = true;
         }
@@ -70,8 +85,8 @@ impl Partitions {
 }
 
 impl Partition {
-    pub(super) fn with_archive_state(self, is_restoring: bool, was_lost: bool) -> Self {
-        self.inner.lock().archive = ArchiveState { is_restoring, was_lost, ..Default::default() };
+    pub(super) fn with_archive_state(self, state: ArchiveState) -> Self {
+        self.inner.lock().archive = state;
         self
     }
 
@@ -142,12 +157,39 @@ impl Partition {
     /// # Errors
     /// [`RestoreError`].
     pub(crate) fn restart_at(self: &Arc<Self>, end: i64, now_ms: i64) -> Result<(), RestoreError> {
-        self.inner.lock().archive.on_truncation(0);
+        self.shorten(0, |replica| {
+            replica.log_mut().reset_to(end, now_ms)?;
+            Ok(replica.start_restored_at(end, now_ms)?)
+        })
+    }
+
+    /// Deletes the records from the batch that has `end`. Blocks.
+    ///
+    /// # Errors
+    /// [`RestoreError`].
+    pub(crate) fn truncate_restored(
+        self: &Arc<Self>,
+        end: i64,
+        now_ms: i64,
+    ) -> Result<(), RestoreError> {
+        self.shorten(end, |replica| {
+            replica.log_mut().truncate_to(end, now_ms)?;
+            Ok(replica.start_restored_at(0, now_ms)?)
+        })
+    }
+
+    /// Runs `truncate` once no checkpoint and no journal entry is beyond `end`.
+    fn shorten(
+        self: &Arc<Self>,
+        end: i64,
+        truncate: impl Fn(&mut Replica) -> Result<(), RestoreError>,
+    ) -> Result<(), RestoreError> {
+        self.inner.lock().archive.on_truncation(end);
         let mut is_reset = false;
         while !is_reset {
             // A crash during the reset must not find the log short of its recovery point.
             self.write_restored(|replica| {
-                replica.log_mut().prepare_truncation(0);
+                replica.log_mut().prepare_truncation(end);
                 Ok(())
             })?;
             let directory = self.directory();
@@ -159,9 +201,8 @@ impl Partition {
                 if has_moved || replica.log().needs_truncation_prepared() {
                     return Ok(());
                 }
-                replica.log_mut().reset_to(end, now_ms)?;
                 is_reset = true;
-                Ok(replica.start_restored_at(end, now_ms)?)
+                truncate(replica)
             })?;
         }
         Ok(())

@@ -4,7 +4,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use bytes::Bytes;
 use parking_lot::{Mutex, RwLock};
 use planted_bugs::planted;
-use protocol::records::{Batch, TimestampType};
+use protocol::records::{Batch, TimestampType, TransactionMarker};
 use protocol::{ErrorCode, Str, Uuid};
 use quorum::image::PartitionImage;
 use replica::{Changed, Replica, Rules, ServeError};
@@ -140,7 +140,11 @@ impl Partition {
         observe!(replica(Opened, (topic_id, index), &replica));
         let mut measurements = Measurements::default();
         measurements.followers.update(&replica);
-        let archive = ArchiveState { is_restoring: settings.is_restoring, ..Default::default() };
+        let archive = ArchiveState {
+            is_restoring: settings.is_restoring,
+            is_sealed: settings.is_sealed,
+            ..Default::default()
+        };
         Self {
             topic,
             topic_id,
@@ -269,7 +273,13 @@ impl Partition {
             return Err(ProduceError::new(ErrorCode::KAFKA_STORAGE_ERROR));
         }
         let log_start_offset = inner_mut.replica.log().start_offset();
+        let is_sealed = inner_mut.archive.is_sealed;
+        planted!(WriteAcceptedWhileDemoting, is_sealed => false);
         match check(inner_mut.replica.log()) {
+            // A commit that was decided before a demotion must still reach its final restore point.
+            Ok(SequenceCheck::Append) if is_sealed && !is_commit(batch) => {
+                return Err(not_primary());
+            }
             Ok(SequenceCheck::Append) => {}
             Ok(SequenceCheck::Duplicate { base_offset, timestamp }) => {
                 let end = base_offset + i64::from(batch.header().last_offset_delta) + 1;
@@ -419,6 +429,7 @@ impl Partition {
             return inner.report(self, &error);
         }
         self.is_read_only.store(settings.is_importing, Ordering::Relaxed);
+        inner.archive.is_sealed = settings.is_sealed;
         let changed = inner.replica.set_rules(rules);
         let wakeups = inner.wakeups_for(changed);
         drop(inner);
@@ -503,6 +514,16 @@ impl std::fmt::Display for Partition {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         write!(f, "{}-{}", self.topic, self.index)
     }
+}
+
+fn is_commit(batch: &Batch) -> bool {
+    TransactionMarker::of(batch).is_some_and(|marker| marker.is_commit)
+}
+
+/// Returns an error that all producers and coordinators retry, since the demotion may be cancelled.
+fn not_primary() -> ProduceError {
+    let message = Some("this cluster is becoming a standby; send writes to the primary".to_owned());
+    ProduceError { message, ..ProduceError::new(ErrorCode::NOT_ENOUGH_REPLICAS) }
 }
 
 fn append_produce_error(error: &AppendError, log_start_offset: i64) -> ProduceError {

@@ -49,7 +49,8 @@ impl Partitions {
             let settings = partition.settings();
             let compaction = settings.compaction;
             let inner = &mut *partition.inner.lock();
-            if inner.archive.is_restoring {
+            // A followed log has no retention limits, but has segments before its start to delete.
+            if inner.archive.is_restoring && !inner.archive.is_followed {
                 continue;
             }
             let high_watermark = inner.replica.high_watermark().offset;

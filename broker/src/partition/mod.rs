@@ -26,6 +26,7 @@
 //! | [`removed`] | logs that a reassignment removes, and the leader's confirmation that they are not needed |
 //! | [`archived`], [`offload`] | a replica's part in the archive; the removal of archived segments |
 //! | [`resume`], [`restore`] | replicas that start from the archive |
+//! | [`followed`] | replicas on a standby |
 //! | [`settings`] | a topic's configs as the partition needs them |
 //! | [`sample`], [`follower_lag`], [`commit_timer`] | measurements for health and latency metrics |
 //! | [`reports`] | disk usage and traffic of the local replicas |
@@ -44,6 +45,7 @@ mod damage;
 mod directories;
 mod discard;
 mod flush;
+mod followed;
 mod follower;
 mod follower_lag;
 mod gaps;
@@ -82,6 +84,7 @@ pub(crate) use directories::{
     Directories, Directory, OfflineDirectory, PlacementFile, PlacementFileError,
 };
 pub(crate) use flush::FlushRequests;
+pub(crate) use followed::LogShape;
 pub(crate) use follower::{PartitionProposal, TruncateError};
 pub(crate) use follower_lag::FollowerLag;
 pub(crate) use gaps::{end_of_gap, slice_of};
@@ -93,6 +96,7 @@ pub(crate) use offload::{DueSegments, FullDirectory};
 pub(crate) use offset_lookups::ClientKey;
 pub(crate) use read::{OffsetQuery, PartitionRead, ReadRequest, Reader, join, read_request_for};
 pub(crate) use registry::{HostedTopic, Partitions, PartitionsView};
+pub(crate) use resignations::is_leader_or_candidate;
 pub(crate) use restore::{RestoreError, placed};
 pub(crate) use resume::ResumeRequest;
 pub(crate) use sample::Appends;

@@ -472,6 +472,9 @@ impl Partition {
         let is_importing = self.settings().accepts_imports();
         let mut inner = self.inner.lock();
         inner.replica.serve(-1).map_err(ServeError::code)?;
+        if inner.archive.is_sealed {
+            return Err(ErrorCode::NOT_LEADER_OR_FOLLOWER);
+        }
         let high_watermark = inner.replica.high_watermark().offset;
         planted!(UncommittedDeleted, high_watermark => inner.replica.log().end_offset());
         let requested = if offset == -1 { high_watermark } else { offset };

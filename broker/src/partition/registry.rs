@@ -33,8 +33,10 @@ use storage::log::{OpenError, RecoveryReport};
 use storage::{DiskError, Folder, Log, LogDir, Writes};
 use tokio::sync::{Notify, watch};
 
+use super::archived::ArchiveState;
 use super::catch_up::KnownPoint;
 use super::directories::{Directories, Directory, Key, Placement};
+use super::followed::{has_origin, has_orphans};
 use super::hosted::Partition;
 use super::housekeeping::RetentionPause;
 use super::lost_files::restore_topic_ids;
@@ -198,10 +200,16 @@ impl Partitions {
         self.for_each_directory(LogDir::checkpoint)?;
         let applied = self.applied.lock();
         for partition in restored {
+            let topic = applied.topic_by_id(&partition.topic_id);
+            let state = topic.and_then(|topic| topic.partition(partition.index));
+            // The metadata may have changed since the replica was prepared for its role.
+            let is_leader = state.is_some_and(|state| state.leader == self.node_id);
+            if partition.was_followed() || (is_leader && partition.has_orphans()) {
+                continue;
+            }
             partition.inner.lock().archive.is_restoring = false;
             partition.set_has_copied(false);
-            let topic = applied.topic_by_id(&partition.topic_id);
-            if let Some(state) = topic.and_then(|topic| topic.partition(partition.index)) {
+            if let Some(state) = state {
                 partition.assign(state, self.clock.monotonic_ms() as i64);
             }
         }
@@ -245,7 +253,7 @@ impl Partitions {
                 (None, _) => {}
             }
         }
-        let topics = if self.broker_configs_differ(applied, image) {
+        let topics = if self.shared_settings_differ(applied, image) {
             image.topics().iter().collect()
         } else {
             changed_or_unopened(&old, &changes, image)
@@ -274,9 +282,13 @@ impl Partitions {
         }
     }
 
-    fn broker_configs_differ(&self, old: &MetadataImage, new: &MetadataImage) -> bool {
+    /// Returns whether the settings of all topics may have changed.
+    fn shared_settings_differ(&self, old: &MetadataImage, new: &MetadataImage) -> bool {
         use quorum::record::ConfigResource::Broker;
-        [Broker(None), Broker(Some(self.node_id))].iter().any(|r| old.configs(r) != new.configs(r))
+        let resources = [Broker(None), Broker(Some(self.node_id))];
+        resources.iter().any(|resource| old.configs(resource) != new.configs(resource))
+            || old.is_read_only() != new.is_read_only()
+            || old.is_standby() != new.is_standby()
     }
 
     /// Stops and removes deleted or reassigned replicas. They stay in the current view and return a
@@ -304,6 +316,7 @@ impl Partitions {
                 let folder = Folder { topic: topic.name.to_string(), partition: index, topic_id };
                 let states = before.partition(index).zip(after.and_then(|it| it.partition(index)));
                 let kept_in_epoch = states
+                    .filter(|(before, _)| !image.is_followed(before))
                     .filter(|(before, after)| may_be_last_intact(self.node_id, before, after))
                     // `after` may be several elections later, if images were skipped.
                     .map(|(before, _)| before.leader_epoch + 1);
@@ -384,6 +397,7 @@ impl Partitions {
             Some(Slot::Online(online)) => {
                 online.configure(Arc::clone(settings), rules(settings, partition));
                 online.set_throttles(throttle_marks);
+                online.set_followed(image.is_followed(partition));
                 self.hold_if_behind(online, partition);
                 online.assign(partition, self.clock.monotonic_ms() as i64);
                 if partition.isr.contains(&self.node_id) {
@@ -419,7 +433,9 @@ impl Partitions {
             return Slot::Lost;
         }
         // A log may lack committed records only if it catches up or is compared before it leads.
+        let is_followed = image.is_followed(partition);
         let may_be_incomplete = match image.compares_logs(&topic.id, &partition.replicas) {
+            _ if is_followed => true,
             true => !partition.isr.contains(&self.node_id),
             false => partition.leader >= 0 && !is_leader_or_candidate(partition, self.node_id),
         };
@@ -433,7 +449,7 @@ impl Partitions {
             return Slot::Offline;
         }
         let is_missing = directory.log_dir.has_lost(&topic.name, index).unwrap_or(false);
-        if is_missing && partition.replicas.len() == 1 {
+        if is_missing && partition.replicas.len() == 1 && !is_followed {
             if self.must_await_log(&directory.log_dir, &topic.name, index) {
                 tracing::error!(
                     topic = %topic.name, partition = index,
@@ -472,7 +488,12 @@ impl Partitions {
                     );
                 }
                 let high_watermark = directory.log_dir.high_watermark(&topic.name, index);
+                let was_followed = is_followed
+                    || (settings.first_producer_id.is_some()
+                        && has_origin(&**directory.log_dir.disk(), &log));
                 let is_restoring = settings.is_restoring
+                    || was_followed
+                    || (partition.leader == self.node_id && has_orphans(&log, settings))
                     || self.must_catch_up((topic.id, index), partition, &log, was_lost);
                 let replica = Replica::open(
                     self.node_id,
@@ -484,10 +505,18 @@ impl Partitions {
                     self.clock.monotonic_ms() as i64,
                 );
                 let name = (topic.name.clone(), topic.id, index);
+                let state = ArchiveState {
+                    is_restoring,
+                    was_lost,
+                    is_followed,
+                    was_followed,
+                    is_sealed: settings.is_sealed,
+                    ..ArchiveState::default()
+                };
                 let settings = Arc::clone(settings);
                 let directory = Arc::clone(directory);
                 let opened = Partition::new(name, replica, settings, directory);
-                Slot::Online(Arc::new(opened.with_archive_state(is_restoring, was_lost)))
+                Slot::Online(Arc::new(opened.with_archive_state(state)))
             }
             Err(error) => {
                 tracing::error!(topic = %topic.name, partition = index, "partition is offline: {error}");

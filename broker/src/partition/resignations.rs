@@ -193,7 +193,7 @@ impl Partitions {
 }
 
 /// Returns whether the replica is the leader or a clean election candidate.
-pub(super) fn is_leader_or_candidate(partition: &PartitionImage, id: i32) -> bool {
+pub(crate) fn is_leader_or_candidate(partition: &PartitionImage, id: i32) -> bool {
     let lists = [&partition.isr, &partition.elr, &partition.last_known_elr];
     partition.leader == id || lists.iter().any(|ids| ids.contains(&id))
 }

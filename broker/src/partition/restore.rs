@@ -12,10 +12,11 @@ use protocol::records::{
     patch_base_offset, patch_partition_leader_epoch,
 };
 use replica::Replica;
-use storage::log::AppendError;
+use storage::log::{AppendError, OpenError};
 use storage::producers::ProducerState;
 use storage::{DiskError, FlushTarget};
 
+use super::followed::{has_orphans, is_orphaned};
 use super::hosted::Partition;
 use super::space::SpaceError;
 
@@ -29,6 +30,8 @@ pub(crate) enum RestoreError {
     Disk(#[from] DiskError),
     #[error(transparent)]
     Batch(#[from] RecordsError),
+    #[error(transparent)]
+    Truncate(#[from] OpenError),
     #[error("{0}; the restore continues when there is space")]
     Space(#[from] SpaceError),
     #[error("the log directory is full or has failed")]
@@ -122,6 +125,34 @@ impl Partition {
             inner.report(self, error);
         }
         appended
+    }
+
+    /// Aborts the transactions that an earlier primary has left open, before the replica leads in
+    /// `leader_epoch`. Blocks.
+    ///
+    /// # Errors
+    /// [`RestoreError`].
+    pub(crate) fn abort_orphans(
+        self: &Arc<Self>,
+        leader_epoch: i32,
+        now_ms: i64,
+    ) -> Result<(), RestoreError> {
+        let settings = self.settings();
+        self.write_restored(|replica| {
+            let open = open_transactions(replica).into_iter();
+            for producer in open.filter(|producer| is_orphaned(producer, &settings)) {
+                let marker = ABORT.batch(producer.producer_id, producer.epoch, now_ms)?;
+                let end = replica.log().end_offset();
+                replica.append_restored(&placed(&marker, end, leader_epoch)?, end, now_ms)?;
+            }
+            Ok(())
+        })?;
+        Ok(self.flush()?)
+    }
+
+    /// Returns whether the log has transactions for [`Partition::abort_orphans`].
+    pub(crate) fn has_orphans(&self) -> bool {
+        has_orphans(self.inner.lock().replica.log(), &self.settings())
     }
 
     /// Aborts the transactions that were open at the restore point, sets the log start offset, and

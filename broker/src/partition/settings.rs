@@ -1,5 +1,6 @@
 use std::hash::{DefaultHasher, Hash, Hasher};
 
+use planted_bugs::planted;
 use protocol::Uuid;
 use protocol::records::{Compression, FROZEN_PREFIX, TimestampType};
 use quorum::MetadataImage;
@@ -52,6 +53,10 @@ pub(crate) struct TopicSettings {
     pub(crate) tiering: Option<Tiering>,
     /// Whether new replicas first copy their records from an archive.
     pub(crate) is_restoring: bool,
+    /// Whether the cluster is not the primary.
+    pub(crate) is_sealed: bool,
+    /// The first producer id since the cluster's promotion, if it had one.
+    pub(crate) first_producer_id: Option<i64>,
     pub(crate) rules: Rules,
     /// `leader.replication.throttled.replicas`.
     pub(crate) throttled_leaders: ThrottledReplicas,
@@ -129,8 +134,11 @@ impl TopicSettings {
         let is_importing = !import_source.is_empty();
         // A partial copy has other segments than its source, so retention could delete records that
         // the source still has. The importer advances the log start offset instead.
-        let retention =
-            |key: TopicKey<i64>| if is_suspended || is_importing { -1 } else { long(key) };
+        // The same holds for a standby, which follows its primary's log start offset.
+        let is_sealed = image.is_read_only() && topic.name != transactions::TRANSACTIONS_TOPIC;
+        let keeps_all = is_suspended || is_importing || is_sealed;
+        planted!(StandbyAppliesRetention, keeps_all => is_suspended || is_importing);
+        let retention = |key: TopicKey<i64>| if keeps_all { -1 } else { long(key) };
         Self {
             log: LogConfig {
                 segment_bytes: long(keys::topic::SEGMENT_BYTES)
@@ -170,6 +178,8 @@ impl TopicSettings {
             is_frozen: import_source.starts_with(FROZEN_PREFIX),
             tiering: is_tiered.then(|| Tiering::resolve(configs, image, topic)),
             is_restoring: image.is_restoring(&topic.id),
+            is_sealed,
+            first_producer_id: image.first_producer_id(),
             throttled_leaders: ThrottledReplicas::parse(&text(
                 keys::topic::LEADER_REPLICATION_THROTTLED_REPLICAS,
             )),
@@ -225,6 +235,8 @@ impl Default for TopicSettings {
             is_frozen: false,
             tiering: None,
             is_restoring: false,
+            is_sealed: false,
+            first_producer_id: None,
             throttled_leaders: ThrottledReplicas::parse(""),
             throttled_followers: ThrottledReplicas::parse(""),
             rules: Rules {

@@ -147,6 +147,13 @@ impl Partition {
                 // A coordinator that is still waiting repeats it on this connection.
                 return Err(ProduceError::new(ErrorCode::REQUEST_TIMED_OUT));
             }
+            if is_commit && self.settings().is_sealed && !has_open_transaction(log, producer_id) {
+                // A repeated marker must not take an offset after the final restore point.
+                return Ok(SequenceCheck::Duplicate {
+                    base_offset: log.end_offset() - 1,
+                    timestamp: now_ms,
+                });
+            }
             Ok(SequenceCheck::Append)
         })
     }
@@ -155,6 +162,11 @@ impl Partition {
     pub(crate) fn producers(&self) -> Vec<ProducerState> {
         self.inner.lock().replica.log().producers().states().collect()
     }
+}
+
+fn has_open_transaction(log: &Log, producer_id: i64) -> bool {
+    let mut producers = log.producers().states();
+    producers.any(|it| it.producer_id == producer_id && it.transaction_start.is_some())
 }
 
 fn sequence_error(error: &SequenceError) -> ErrorCode {

@@ -193,6 +193,10 @@ pub(super) async fn set_config(
     key: &str,
     op: ConfigOp,
 ) -> Result<(), ActionError> {
+    // A standby has its primary's configs, and its moves need no others.
+    if safety.cluster.image().is_standby() {
+        return Ok(());
+    }
     let changes = vec![(key.to_owned(), op)];
     let change = ResourceChange { resource, changes, replace_all: false };
     let command = AlterConfigs { resources: vec![change], validate_only: false };

@@ -246,13 +246,21 @@ impl TransactionCoordinator {
         let hold = &self.inner.hold;
         loop {
             let mut is_held = false;
+            let mut is_rejected = false;
             // The slot's lock orders this check with a drain.
             let response = self.submit(id, |coordinator, reply_to, now| {
                 is_held = end.commit && hold.is_active(now.monotonic_ms);
                 planted!(CommitsNotHeld, is_held = false);
-                if is_held { Vec::new() } else { coordinator.end(id, end, reply_to, now) }
+                is_rejected = end.commit && self.inner.image().is_read_only();
+                planted!(CommitAcceptedWhileDemoting, is_rejected = false);
+                if is_held || is_rejected {
+                    Vec::new()
+                } else {
+                    coordinator.end(id, end, reply_to, now)
+                }
             });
             match response.await {
+                _ if is_rejected => return Err(ErrorCode::COORDINATOR_NOT_AVAILABLE),
                 _ if is_held => hold.ended(&*self.inner.clock).await,
                 Ok(Answer::Ended(ended)) => return ended,
                 Ok(_) => return Err(ErrorCode::UNKNOWN_SERVER_ERROR),

@@ -334,7 +334,7 @@ async fn lost_identity_is_restored_from_its_copy() {
         assert_eq!(Identity::read(&OsDisk, &dir).unwrap(), identity);
     };
 
-    fs::write(&file, "version=5\n").unwrap();
+    fs::write(&file, "version=6\n").unwrap();
     let newer = Repair::plan(&dir, &[], MetadataAction::Keep).unwrap_err();
     assert!(newer.to_string().contains("a newer release"), "{newer}");
     fs::write(&file, "damage").unwrap();

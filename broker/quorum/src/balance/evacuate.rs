@@ -52,6 +52,10 @@ pub fn remaining(image: &MetadataImage, sizes: &Sizes, brokers: &[i32]) -> Remai
             left.moving += usize::from(is_moving);
             left.bytes += size(sizes, topic, index) * count as u64;
             topics.insert(topic.name.clone());
+            if image.is_followed(partition) {
+                // The archive has its records.
+                continue;
+            }
             if partition.is_unelectable() {
                 left.unelectable += count;
                 unelectable_topics.insert(topic.name.clone());

@@ -28,7 +28,7 @@ pub struct ArchiveRowEdit {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct EditArchiveRows(pub Vec<ArchiveRowEdit>);
 
-/// Turns [`ARCHIVE`] on or off, as the topics require.
+/// Sets the level of [`ARCHIVE`] that the topics and the cluster's role require.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct UpdateArchiveFeature;
 
@@ -69,11 +69,11 @@ pub enum RestoreError {
 }
 
 impl ArchiveRowEdit {
-    fn applies_to(&self, image: &MetadataImage) -> bool {
+    pub(super) fn applies_to(&self, image: &MetadataImage) -> bool {
         image.archive_rows().get(&self.key) == self.old.as_ref()
     }
 
-    fn into_record(self) -> MetadataRecord {
+    pub(super) fn into_record(self) -> MetadataRecord {
         match self.new {
             Some(row) => Table::Archive.set(self.key, &row),
             None => Table::Archive.remove(self.key),
@@ -105,16 +105,14 @@ impl Command for UpdateArchiveFeature {
     }
 }
 
-fn update_feature(draft: &mut Draft) -> Result<(), RestoreError> {
-    let level = i16::from(draft.image.needs_archive());
+pub(super) fn update_feature(draft: &mut Draft) -> Result<(), RestoreError> {
+    let level = draft.image.required_archive_level();
     if level == draft.image.feature_level(ARCHIVE) {
         return Ok(());
     }
     let live = draft.image.brokers().filter(|broker| !broker.fenced);
-    let unsupported = live.filter(|it| !it.features.contains_key(ARCHIVE)).map(|it| it.id).min();
-    if level > 0
-        && let Some(broker) = unsupported
-    {
+    let unsupported = live.filter(|it| it.features.get(ARCHIVE).copied().unwrap_or(0) < level);
+    if let Some(broker) = unsupported.map(|it| it.id).min() {
         return Err(RestoreError::Unsupported(broker));
     }
     draft.add(vec![MetadataRecord::FeatureLevel { name: ARCHIVE.to_owned(), level }]);

@@ -113,7 +113,8 @@ impl ElectByLogs {
     ) -> (ElectionOutcome, Option<PartitionChange>) {
         let topic = image.topic_by_id(&reports.topic_id);
         let found = topic.and_then(|topic| Some((topic, topic.partition(reports.partition)?)));
-        let Some((topic, partition)) = found.filter(|(_, partition)| partition.leader < 0) else {
+        let found = found.filter(|(_, it)| it.leader < 0 && !image.is_followed(it));
+        let Some((topic, partition)) = found else {
             return (ElectionOutcome::NotNeeded, None);
         };
         let rules = TopicRules::of(controller, image, topic);

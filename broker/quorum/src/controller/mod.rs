@@ -36,6 +36,7 @@ mod reassign;
 mod rules;
 mod schema;
 mod sessions;
+mod standby;
 mod tokens;
 mod unregister_broker;
 mod update_features;
@@ -80,6 +81,11 @@ pub use producer_ids::{AllocateProducerIds, ProducerIdBlock, ProducerIdError};
 pub use read_barrier::ReadBarrier;
 pub use reassign::{AlterReassignments, ReassignError, Reassignment};
 pub use schema::{ConfigError, ConfigSchema};
+#[doc(hidden)]
+pub use standby::{
+    AssignLeaders, EditRoleRows, FollowPoint, FollowedTopic, ReadyReplicas, StandbyError,
+    WithdrawLeaders,
+};
 pub use tokens::{ChangeToken, CreateToken, RemoveExpiredTokens};
 pub use unregister_broker::{UnregisterBroker, UnregisterError};
 pub use update_features::{FeatureError, FeatureUpdate, UpdateFeatures, UpdateFeaturesUnsafely};

@@ -145,9 +145,13 @@ impl<'a> PartitionEdit<'a> {
 
     /// Returns the record, or `None` if nothing changes.
     pub(super) fn build(mut self) -> Option<PartitionChange> {
-        self.complete_reassignment();
-        self.update_elr();
-        let Elected { leader, isr, elr } = self.elect();
+        let Elected { leader, isr, elr } = if self.image.is_followed(self.before) {
+            self.leave_followed()
+        } else {
+            self.complete_reassignment();
+            self.update_elr();
+            self.elect()
+        };
         self.after.isr = isr;
         self.after.elr = elr;
         if leader >= 0 {
@@ -180,6 +184,16 @@ impl<'a> PartitionEdit<'a> {
             adding_replicas: changed(before.adding, after.adding),
             removing_replicas: changed(before.removing, after.removing),
         })
+    }
+
+    /// Elects no leader on a standby. Its reassignments complete immediately, because new replicas copy
+    /// their records from the archive.
+    fn leave_followed(&mut self) -> Elected {
+        let State { replicas, adding, removing, .. } = &mut self.after;
+        replicas.retain(|id| !removing.contains(id));
+        adding.clear();
+        removing.clear();
+        Elected { leader: -1, isr: Vec::new(), elr: Vec::new() }
     }
 
     /// Completes once all new replicas are in sync and the remaining ISR meets the minimum. Kafka

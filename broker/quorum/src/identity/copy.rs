@@ -123,5 +123,5 @@ fn is_damaged(bytes: &[u8], copy: &Identity) -> bool {
 
 fn is_from_newer_release(text: &str) -> bool {
     let mut versions = text.lines().filter_map(|line| line.strip_prefix("version=")?.parse().ok());
-    versions.any(|found: u32| found > version::WITH_ARCHIVE_OR_SHARES.into())
+    versions.any(|found: u32| found > version::WITH_STANDBY.into())
 }

@@ -4,7 +4,7 @@
 //! prevent that, and only a newer active controller rejects it. Every release does reject an
 //! unknown file version. The file therefore has version 2 from before such a feature's first record
 //! is written until the feature is disabled. Version 4 does the same for tiered storage and share
-//! groups.
+//! groups, and version 5 for a cluster that is not the primary.
 //!
 //! Kafka's tools reject version 2, so [`FOR_KAFKA_TOOLS`] follows it. Java uses the last value of a
 //! key, whereas every Vltava release ignores a line without `=`.
@@ -25,6 +25,8 @@ pub(super) const FIRST: u8 = 1;
 pub(super) const WITH_FEATURES: u8 = 2;
 /// Readable by releases with an archive and share groups. The journal uses version 3.
 pub(super) const WITH_ARCHIVE_OR_SHARES: u8 = 4;
+/// Readable by releases with standby clusters.
+pub(super) const WITH_STANDBY: u8 = 5;
 
 const FOR_KAFKA_TOOLS: [&str; 2] =
     ["# Only Apache Kafka's tools read the next line.", "version: 1"];
@@ -92,6 +94,7 @@ fn required_by_record(record: &MetadataRecord) -> u8 {
 fn required(feature: &str, level: i16) -> u8 {
     match feature {
         _ if level <= 0 => FIRST,
+        features::ARCHIVE if level >= features::STANDBY_LEVEL => WITH_STANDBY,
         features::ARCHIVE | features::SHARE => WITH_ARCHIVE_OR_SHARES,
         _ if features::supported(feature).is_some_and(|known| known.may_be_off) => WITH_FEATURES,
         _ => FIRST,

@@ -53,6 +53,14 @@ impl CredentialsImage {
         Table::Credentials.set(INITIAL_USERS.to_owned(), &true)
     }
 
+    /// Returns whether a record changes a credential of `users`, or the mark of the initial users.
+    pub(crate) fn is_local(record: &MetadataRecord, users: &[String]) -> bool {
+        let MetadataRecord::Config { resource, key, .. } = record else { return false };
+        let user = key.split_once(':').map(|(_, user)| user);
+        Table::of(resource) == Some(Table::Credentials)
+            && user.is_none_or(|user| users.iter().any(|local| local == user))
+    }
+
     /// Applies a record if it changes credentials.
     pub(crate) fn follow(&mut self, record: &MetadataRecord) {
         if let MetadataRecord::Config { resource, key, value } = record

@@ -17,8 +17,11 @@ use protocol::{Str, Uuid};
 use thiserror::Error;
 
 pub use acls::AclsImage;
+pub(crate) use archive::is_restorable;
 #[doc(hidden)]
-pub use archive::{RESTORING_PREFIX, TIERING_CONFIG};
+pub use archive::{
+    DEMOTION_KEY, FIRST_PRODUCER_ID_KEY, RESTORING_PREFIX, STANDBY_KEY, TIERING_CONFIG,
+};
 pub use credentials::CredentialsImage;
 pub use endpoints::{Endpoint, EndpointsImage};
 pub use quotas::QuotasImage;

@@ -136,7 +136,7 @@ impl TopicImage {
         (0..).zip(&self.partitions)
     }
 
-    pub(super) fn to_records(&self, records: &mut Vec<MetadataRecord>) {
+    pub(crate) fn to_records(&self, records: &mut Vec<MetadataRecord>) {
         records.push(MetadataRecord::Topic { name: self.name.to_string(), topic_id: self.id });
         records.extend(self.iter().map(|(partition, state)| {
             MetadataRecord::Partition(state.to_record(self.id, partition))

@@ -103,7 +103,7 @@ fn check_partition(
         *assessment.leaders.entry(partition.leader).or_default() += 1;
     }
     let stopping = partition.replicas.iter().filter(|id| is_stopping(id)).count();
-    if stopping == 0 {
+    if stopping == 0 || image.is_followed(partition) {
         return;
     }
     let min = min_isr(topic, partition);

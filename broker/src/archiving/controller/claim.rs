@@ -41,7 +41,7 @@ impl Term<'_> {
         Ok(identity.archive_id)
     }
 
-    async fn identity(&self) -> Result<Identity, ControllerError> {
+    pub(super) async fn identity(&self) -> Result<Identity, ControllerError> {
         let cluster = &self.archiver.cluster;
         loop {
             let image = cluster.image();
@@ -94,7 +94,7 @@ impl Term<'_> {
     }
 
     /// Returns an image with every committed change, which also confirms that this node still leads.
-    async fn current_image(&self) -> Result<Arc<MetadataImage>, ControllerError> {
+    pub(super) async fn current_image(&self) -> Result<Arc<MetadataImage>, ControllerError> {
         self.archiver.cluster.controller.submit(ReadBarrier).await?;
         Ok(self.archiver.cluster.image())
     }
@@ -176,7 +176,9 @@ impl Term<'_> {
         dated_at: Instant,
     ) -> Result<(), ControllerError> {
         let cluster = &self.archiver.cluster;
-        let point = Point { token: Some(fastrand::u64(..)), ..point };
+        let previous = parent.filter(|parent| parent.id.sequence + 1 == point.id.sequence);
+        let token = Some(fastrand::u64(..));
+        let point = Point { token, parent: previous.and_then(|it| it.token), ..point };
         let image = cluster.image();
         let lineage = self.lineage.with_attempt(parent, &point);
         let edits = EditArchiveRows(vec![rows::set(&image, LINEAGE_KEY, &lineage)]);
@@ -189,7 +191,7 @@ impl Term<'_> {
         Ok(())
     }
 
-    fn set_newest(&mut self, point: Point, dated_at: Instant) {
+    pub(super) fn set_newest(&mut self, point: Point, dated_at: Instant) {
         self.newest = Arc::new(point);
         self.newest_at = dated_at;
         self.scrubber.set_newest(&self.newest);

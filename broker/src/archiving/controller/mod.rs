@@ -8,6 +8,7 @@ pub(super) mod location;
 mod restores;
 mod round;
 mod scrubs;
+mod standby;
 mod steps;
 mod sweeps;
 
@@ -19,20 +20,25 @@ use archive::{ArchiveError, Bucket, Key, Lineage, Point, SelectError, Times};
 use archive_api::admin::RESUME_KEY;
 use archive_api::{LocationCheck, Phase, Status};
 use futures_util::future::join_all;
-use quorum::controller::{EditArchiveRows, RestoreError, UpdateArchiveFeature};
+use planted_bugs::planted;
+use quorum::controller::{EditArchiveRows, RestoreError, StandbyError, UpdateArchiveFeature};
 use quorum::features::ARCHIVE;
 use quorum::{MetadataImage, MetadataRecord};
 use serde::de::DeserializeOwned;
 use tokio::time::Instant;
 
+use self::standby::Demotion;
 use super::messages::{self, CallError, Request, Unrestored};
 use super::rows::{self, IDENTITY_KEY, Identity};
+use super::standby::rows::is_new_standby;
 use super::stores::NotConfigured;
 use super::{Archiver, backups, damage};
 use crate::cluster::SubmitError;
 
 /// The number of partial points or errors in a row that are followed sooner than after an interval.
 const QUICK_RETRIES: u32 = 4;
+/// The same while no cluster accepts writes.
+const QUICK_DEMOTION_RETRIES: u32 = 32;
 /// The share of the interval after which such a retry follows.
 const RETRY_SHARE: u32 = 8;
 
@@ -80,9 +86,29 @@ enum ControllerError {
     DamagedHead(String),
     #[error("another controller has begun a restore point")]
     OtherController,
+    #[error(transparent)]
+    Standby(#[from] StandbyError),
+    #[error(
+        "waiting for {expected} brokers, of which {live} are live; archive.recovery.brokers sets the number"
+    )]
+    TooFewBrokers { live: usize, expected: usize },
+    #[error("the promotion cannot continue, because the archive has changed: {0}")]
+    Promotion(String),
 }
 
-/// The state of one term as the active controller.
+impl ControllerError {
+    /// Returns whether the error can end without an administrator.
+    fn is_transient(&self) -> bool {
+        match self {
+            Self::Archive(error) => error.is_transient(),
+            Self::Standby(error) => !matches!(error, StandbyError::Feature(_)),
+            Self::Metadata(_) | Self::OtherController | Self::TooFewBrokers { .. } => true,
+            _ => false,
+        }
+    }
+}
+
+/// The state of one term as the active controller, in which the cluster is either a standby or not.
 struct Term<'a> {
     archiver: &'a Arc<Archiver>,
     /// The archive's id, once this term has confirmed that it owns it.
@@ -112,6 +138,8 @@ struct Term<'a> {
     /// The last status that was sent, with the offset of its metadata and its time.
     sent: Option<(Status, u64, Instant)>,
     restores: restores::Tracker,
+    is_standby: bool,
+    role: standby::RoleState,
 }
 
 /// Does the work whenever this node is the active controller.
@@ -120,6 +148,8 @@ pub(super) async fn run(archiver: &Arc<Archiver>) {
     loop {
         tokio::time::sleep(archiver.settings.tick()).await;
         if archiver.cluster.quorum.leads() {
+            let is_standby = archiver.cluster.image().is_standby();
+            term.take_if(|term: &mut Term| term.is_standby != is_standby);
             term.get_or_insert_with(|| Term::new(archiver)).step().await;
         } else {
             term = None;
@@ -151,6 +181,8 @@ impl<'a> Term<'a> {
             error: None,
             sent: None,
             restores: restores::Tracker::default(),
+            is_standby: archiver.cluster.image().is_standby(),
+            role: standby::RoleState::default(),
         }
     }
 
@@ -158,6 +190,22 @@ impl<'a> Term<'a> {
         if let Err(error) = self.update_feature().await {
             self.archiver.record_error(&error);
         }
+        let cluster = &self.archiver.cluster;
+        if self.is_standby {
+            self.step_as_standby().await;
+        } else if !is_new_standby(&cluster.configs, &cluster.image()) {
+            self.step_as_primary().await;
+        } else if let Err(error) = self.become_standby().await {
+            self.archiver.record_error(&error);
+        }
+        // The next term reports the new role, together with its restore points.
+        if self.is_standby == cluster.image().is_standby() {
+            self.sync().await;
+        }
+    }
+
+    async fn step_as_primary(&mut self) {
+        self.watch_peer().await;
         if let Some(bucket) = &self.archiver.stores.own {
             if self.archive_id.is_some() {
                 let pending = backups::pending(&self.archiver.cluster.image(), &self.newest);
@@ -170,16 +218,16 @@ impl<'a> Term<'a> {
             }
         }
         let is_claimed = self.archive_id.is_some() || self.archiver.stores.own.is_none();
-        if is_claimed && self.location_check == LocationCheck::Passed {
+        let is_writable = !self.archiver.cluster.image().is_read_only();
+        if is_claimed && is_writable && self.location_check == LocationCheck::Passed {
             self.start_restores().await;
         }
-        self.sync().await;
     }
 
     async fn update_feature(&self) -> Result<(), ControllerError> {
         let cluster = &self.archiver.cluster;
         let image = cluster.image();
-        if image.needs_archive() != (image.feature_level(ARCHIVE) > 0) {
+        if image.required_archive_level() != image.feature_level(ARCHIVE) {
             cluster.controller.submit(UpdateArchiveFeature).await??;
         }
         Ok(())
@@ -200,13 +248,20 @@ impl<'a> Term<'a> {
         let started = Instant::now();
         let interval = self.archiver.settings.interval;
         let result = self.claim_and_take_point(bucket).await;
-        let is_complete = result.is_ok() && self.newest.partial_reason.is_none();
+        let is_demoting = self.archiver.cluster.image().is_read_only();
+        let is_complete = result.is_ok() && self.newest.partial_reason.is_none() && !is_demoting;
         self.failures = if is_complete { 0 } else { self.failures.saturating_add(1) };
-        let is_retry = (1..=QUICK_RETRIES).contains(&self.failures);
+        let retries = if is_demoting { QUICK_DEMOTION_RETRIES } else { QUICK_RETRIES };
+        let is_retry = (1..=retries).contains(&self.failures);
         self.next_round = started + if is_retry { interval / RETRY_SHARE } else { interval };
         self.error = result.as_ref().err().map(ToString::to_string);
         match result {
-            Ok(()) => self.sweeper.start_if_due(bucket, &self.newest, &self.archiver.settings),
+            Ok(()) if self.newest.id.sequence == 0 || self.newest.is_final => {}
+            Ok(()) => self.sweeper.start_if_due(&self.archiver.settings, || {
+                let bucket = bucket.clone();
+                let newest = Arc::clone(&self.newest);
+                async move { archive::sweep(&bucket, &newest).await }
+            }),
             Err(error) => {
                 self.archiver.record_error(&error);
                 // The point may have been written after all.
@@ -226,7 +281,18 @@ impl<'a> Term<'a> {
         if super::admin::awaits_recovery(&cluster.configs, &cluster.image()) {
             return Ok(());
         }
-        self.take_point(bucket, archive_id.clone()).await?;
+        let image = self.current_image().await?;
+        // An earlier controller has finished a demotion or a promotion, and this term ends.
+        if image.is_standby() {
+            return Ok(());
+        }
+        let demotion = Demotion::of(&image);
+        // The peer may already have continued a final point.
+        let is_finished = self.newest.is_final && demotion != Demotion::None;
+        planted!(FinalPointContinued, is_finished => false);
+        if !is_finished {
+            self.take_point(bucket, archive_id.clone(), demotion == Demotion::Finish).await?;
+        }
         let image = cluster.image();
         let mut edits = backups::reconcile(&image, &self.newest);
         edits.extend(Some(rows::remove(&image, RESUME_KEY)).filter(|edit| edit.old.is_some()));
@@ -240,7 +306,7 @@ impl<'a> Term<'a> {
             self.archiver.status.lock().backups = backups;
             cluster.controller.submit(EditArchiveRows(edits)).await?;
         }
-        Ok(())
+        self.continue_demotion(bucket, demotion).await
     }
 
     /// Sends the status to the brokers if it may have changed, and ends the restores that they finished.
@@ -290,7 +356,7 @@ impl<'a> Term<'a> {
             former_backups: newest.former_backups.clone(),
             restores: self.restore_statuses(image),
             skipped_recovery: self.skipped_recovery(image),
-            standby: None,
+            standby: self.standby_status(image),
         }
     }
 

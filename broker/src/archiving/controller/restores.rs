@@ -68,7 +68,7 @@ const USUAL_SHORTFALL_INTERVALS: u32 = 2;
 
 /// Exceeds the elections that a lost cluster had after its restore point. A client that remembers one of
 /// their epochs then sees a newer leader, and detects the truncation (KIP-320).
-const RECOVERY_EPOCH_GAP: i32 = 1 << 16;
+pub(super) const RECOVERY_EPOCH_GAP: i32 = 1 << 16;
 const ALLOW_WITHOUT_ACL: BrokerKey<bool> = keys::ALLOW_EVERYONE_IF_NO_ACL_FOUND;
 
 /// The parts of the restores' status that are not in the metadata.

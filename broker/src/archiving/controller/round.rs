@@ -18,7 +18,7 @@ use transactions::TRANSACTIONS_TOPIC;
 use super::scrubs::may_overflow;
 use super::{ControllerError, Term, live_brokers};
 use crate::archiving::messages::{self, CallError, Request, Stage};
-use crate::archiving::{backups, rows};
+use crate::archiving::{backups, rows, standby};
 
 /// The brokers that still take part in a round.
 struct Participants {
@@ -26,6 +26,8 @@ struct Participants {
     brokers: Vec<i32>,
     /// The first error of each of the others.
     failures: BTreeMap<i32, CallError>,
+    /// Whether all that made their cuts accept no more writes.
+    is_final: bool,
 }
 
 impl Participants {
@@ -49,6 +51,7 @@ impl Term<'_> {
         &mut self,
         bucket: &Bucket,
         archive_id: String,
+        may_be_final: bool,
     ) -> Result<(), ControllerError> {
         let cluster = &self.archiver.cluster;
         let settings = &self.archiver.settings;
@@ -62,7 +65,7 @@ impl Term<'_> {
         }
 
         let ((mut participants, coordinators), clocks) =
-            tokio::join!(self.cut(), self.compare_clocks());
+            tokio::join!(self.cut(may_be_final), self.compare_clocks());
         // Every leader change before the end of the cut is in this image.
         let barrier = cluster.controller.submit(ReadBarrier).await;
         let image = cluster.image();
@@ -98,8 +101,12 @@ impl Term<'_> {
             backups: kept.chain(new).collect(),
             restore_sources,
             oldest: Some(oldest).filter(|point| point.sequence > 0),
+            writer: standby::rows::own_writer(&image).unwrap_or_default(),
         };
         let mut point = commit.apply_to(&previous);
+        point.is_final = participants.is_final
+            && point.partial_reason.is_none()
+            && rows::topics(&image).next().is_none();
         point.scrubbed_ms = self.scrubber.scrubbed_ms(&previous);
         point.inherit_damage(bucket, &previous, damage).await?;
         if let Some(backups) = self.former_backups(&image).await? {
@@ -129,13 +136,13 @@ impl Term<'_> {
     }
 
     /// Returns the brokers that have made their cuts, and the coordinators that held their commits.
-    async fn cut(&self) -> (Participants, BTreeSet<(i32, i32)>) {
+    async fn cut(&self, may_be_final: bool) -> (Participants, BTreeSet<(i32, i32)>) {
         let image = self.archiver.cluster.image();
         let hold = self.archiver.settings.commit_hold;
         let round = fastrand::u64(..);
         let metadata_offset = image.offset();
-        let mut all =
-            Participants { round, brokers: live_brokers(&image), failures: BTreeMap::new() };
+        let brokers = live_brokers(&image);
+        let mut all = Participants { round, brokers, failures: BTreeMap::new(), is_final: false };
         let request = Request::Hold { round, metadata_offset };
         all.keep(self.call_all::<()>(&all.brokers, &request, hold / 2).await);
         let stages = Stage::ALL;
@@ -149,6 +156,11 @@ impl Term<'_> {
         let released =
             self.call_all::<Vec<_>>(&all.brokers, &Request::Release { round }, hold).await;
         let coordinators = all.keep(released).into_iter().flatten().collect();
+        if may_be_final {
+            let checks =
+                self.call_all::<()>(&all.brokers, &Request::CheckFinal { round }, hold).await;
+            all.is_final = checks.values().all(Result::is_ok);
+        }
         (all, coordinators)
     }
 

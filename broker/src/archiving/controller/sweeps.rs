@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use archive::{Bucket, Point};
+use archive::SweepError;
 use parking_lot::Mutex;
 use tokio::task::JoinHandle;
 use tokio::time::Instant;
@@ -35,12 +35,16 @@ impl Sweeper {
         self.outcome.lock().error.clone()
     }
 
-    pub(super) fn start_if_due(
-        &mut self,
-        bucket: &Bucket,
-        newest: &Arc<Point>,
-        settings: &Settings,
-    ) {
+    /// Sets the error of a sweep that another task has run.
+    pub(super) fn set_error(&self, error: Option<String>) {
+        self.outcome.lock().error = error;
+    }
+
+    /// Runs the future of `sweep`, which returns the number of deleted objects.
+    pub(super) fn start_if_due<F>(&mut self, settings: &Settings, sweep: impl FnOnce() -> F)
+    where
+        F: Future<Output = Result<usize, SweepError>> + Send + 'static,
+    {
         // A brief outage must not be reported until the next regular sweep.
         let backoff = match self.outcome.lock().failures {
             0 => settings.sweep_interval(),
@@ -49,10 +53,10 @@ impl Sweeper {
         let pause = backoff.min(settings.sweep_interval());
         let is_due = self.started_at.is_none_or(|started_at| started_at.elapsed() >= pause);
         let is_running = self.task.as_ref().is_some_and(|task| !task.is_finished());
-        if !is_due || is_running || newest.id.sequence == 0 {
+        if !is_due || is_running {
             return;
         }
-        let sweep = sweep(bucket.clone(), Arc::clone(newest), Arc::clone(&self.outcome));
+        let sweep = record(sweep(), Arc::clone(&self.outcome));
         self.started_at = Some(Instant::now());
         self.task = Some(tokio::spawn(sweep));
     }
@@ -66,8 +70,11 @@ impl Drop for Sweeper {
     }
 }
 
-async fn sweep(bucket: Bucket, newest: Arc<Point>, outcome: Arc<Mutex<Outcome>>) {
-    let result = archive::sweep(&bucket, &newest).await;
+async fn record(
+    sweep: impl Future<Output = Result<usize, SweepError>>,
+    outcome: Arc<Mutex<Outcome>>,
+) {
+    let result = sweep.await;
     let mut outcome = outcome.lock();
     match result {
         Ok(deleted) => {
