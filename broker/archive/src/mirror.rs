@@ -282,7 +282,7 @@ impl Mirror {
     async fn copy(&mut self, point: &Point, source_head: &Point) -> Result<PointId, MirrorError> {
         self.check_history(point, source_head).await?;
         let previous = self.head.as_ref().map(|head| &head.point);
-        let plan = adapt::plan(point, source_head, previous, &self.held);
+        let plan = adapt::plan(point, Some(source_head), previous, &self.held);
         let mut copy = adapt::for_archive(plan.point, &self.archive_id);
         copy.followed = self.followed;
 
@@ -303,8 +303,13 @@ impl Mirror {
             Present::Listed { keys: listed.into_iter().collect(), complete: known }
         };
         for &pinned in &plan.missing {
-            let pinned = self.copier.source.point(pinned).await?;
+            let mut pinned = self.copier.source.point(pinned).await?;
             self.copier.copy_point(&pinned, &mut present).await?;
+            if previous.is_none_or(|previous| previous.id.sequence < pinned.id.sequence) {
+                // It is the newest point if the mirror stops here.
+                pinned = adapt::plan(&pinned, None, previous, &self.held).point;
+                self.is_outdated = true;
+            }
             let pinned = adapt::for_archive(pinned, &self.archive_id);
             destination.create(&Key::point(pinned.id.sequence), encode(&pinned)).await?;
         }
@@ -370,6 +375,14 @@ async fn claim_for_copy(source: &Bucket, destination: &Bucket) -> Result<String,
 }
 
 impl Bucket {
+    /// Deletes a point that a mirror has written, and that no other point names.
+    ///
+    /// # Errors
+    /// If the store fails.
+    pub async fn delete_copy(&self, point: &Point) -> Result<(), ArchiveError> {
+        self.delete(&Key::point(point.id.sequence)).await
+    }
+
     /// Returns the archive's id if a new mirror may continue it, because no primary writes to it.
     ///
     /// # Errors

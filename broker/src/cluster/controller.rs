@@ -4,8 +4,8 @@
 use std::sync::Arc;
 
 use planted_bugs::planted;
-use quorum::MetadataImage;
 use quorum::controller::{Command, Controller, Decision, Entropy};
+use quorum::{MetadataImage, MetadataRecord};
 
 use super::{QuorumHandle, SubmitError};
 use crate::image_cell::ImageCell;
@@ -76,7 +76,11 @@ impl<C: Command> Command for OnPrimary<C> {
         let Decision { records, answer } = self.0.decide(controller, entropy);
         let is_read_only = controller.image().is_read_only();
         planted!(ChangeAcceptedWhileDemoting, is_read_only => false);
-        if is_read_only && records.iter().any(MetadataImage::is_archived) {
+        // A read barrier repeats the current value.
+        let next_producer_id = controller.image().next_producer_id();
+        let barrier = MetadataRecord::ProducerIds { next_producer_id };
+        if is_read_only && records.iter().any(|it| *it != barrier && MetadataImage::is_archived(it))
+        {
             return Decision { records: Vec::new(), answer: Err(SubmitError::NotPrimary) };
         }
         Decision { records, answer: Ok(answer) }

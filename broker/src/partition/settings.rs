@@ -137,7 +137,6 @@ impl TopicSettings {
         // The same holds for a standby, which follows its primary's log start offset.
         let is_sealed = image.is_read_only() && topic.name != transactions::TRANSACTIONS_TOPIC;
         let keeps_all = is_suspended || is_importing || is_sealed;
-        planted!(StandbyAppliesRetention, keeps_all => is_suspended || is_importing);
         let retention = |key: TopicKey<i64>| if keeps_all { -1 } else { long(key) };
         Self {
             log: LogConfig {

@@ -20,10 +20,10 @@ pub(super) fn named_points(point: &Point) -> BTreeSet<u64> {
 }
 
 /// Plans the copy of `original`. `previous` is the destination's newest point, and `held` has the
-/// numbers of all its points.
+/// numbers of all its points. Without a `source_head`, no other point is copied.
 pub(super) fn plan(
     original: &Point,
-    source_head: &Point,
+    source_head: Option<&Point>,
     previous: Option<&Point>,
     held: &BTreeSet<u64>,
 ) -> Plan {
@@ -31,8 +31,9 @@ pub(super) fn plan(
         sequence == original.id.sequence
             || (held.contains(&sequence) && previous.is_some_and(|it| it.retains(sequence)))
     };
-    let is_readable =
-        |sequence: u64| source_head.retains(sequence) && source_head.damage_of(sequence).is_none();
+    let is_readable = |sequence: u64| {
+        source_head.is_some_and(|head| head.retains(sequence) && head.damage_of(sequence).is_none())
+    };
     let is_available = |sequence: u64| is_held(sequence) || is_readable(sequence);
     let mut point = original.clone();
     point.backups.retain(|_, id| is_available(id.sequence));

@@ -18,6 +18,7 @@ use super::scrubs::Scrubber;
 use super::{ControllerError, Term};
 use crate::archiving::backups;
 use crate::archiving::rows::{self, IDENTITY_KEY, Identity, LINEAGE_KEY};
+use crate::archiving::standby::fencing::is_late_copy;
 use crate::entropy::SystemEntropy;
 
 /// The number of intervals without a new point after which another writer counts as stopped.
@@ -28,8 +29,18 @@ impl Term<'_> {
     pub(super) async fn claim(&mut self, bucket: &Bucket) -> Result<String, ControllerError> {
         let identity = self.identity().await?;
         let exists = self.confirm_ownership(bucket, &identity).await?;
-        self.lineage = rows::lineage(&*self.current_image().await?);
-        match bucket.head_after(&self.newest).await? {
+        let image = self.current_image().await?;
+        self.lineage = rows::lineage(&image);
+        let mut head = bucket.head_after(&self.newest).await?;
+        while let Some(late) = head.take_if(|head| is_late_copy(&image, &head.point)) {
+            tracing::warn!(
+                point = late.point.id.sequence,
+                "deleting a point that was mirrored late"
+            );
+            bucket.delete_copy(&late.point).await?;
+            head = bucket.head_after(&self.newest).await?;
+        }
+        match head {
             Some(head) => self.continue_from(bucket, head).await?,
             None if exists && self.newest.id.sequence == 0 => {
                 return Err(ControllerError::Disappeared(bucket.url().to_owned()));

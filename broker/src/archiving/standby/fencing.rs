@@ -7,7 +7,7 @@ use planted_bugs::planted;
 use quorum::MetadataImage;
 use tokio::time::timeout;
 
-use super::rows::own_writer;
+use super::rows::{own_writer, promotion};
 use crate::archiving::Archiver;
 
 /// The longest time for which a broker that has found a promotion waits for its controller.
@@ -26,6 +26,15 @@ pub(in crate::archiving) fn is_superseded(
     let is_related = peer.was_written_by(&this.archive_id)
         || own.writers.iter().any(|writer| peer.was_written_by(&writer.archive_id));
     is_related && other.archive_id != this.archive_id && other.outranks(&this)
+}
+
+/// Returns whether a mirror's delayed request has written `point` after the cluster's promotion. That is
+/// possible if the mirror has skipped numbers. The peer's archive has the original.
+pub(in crate::archiving) fn is_late_copy(image: &MetadataImage, point: &Point) -> bool {
+    let promoted = promotion(image).and_then(|row| row.followed);
+    point.is_mirrored()
+        && promoted.is_some_and(|promoted| promoted.point.sequence < point.id.sequence)
+        && own_writer(image).is_some_and(|own| own.outranks(&point.writer()))
 }
 
 impl Archiver {

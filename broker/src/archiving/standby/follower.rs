@@ -210,21 +210,23 @@ impl Archiver {
         let is_unchanged = copied
             .as_ref()
             .is_some_and(|it| it.0 == target.origin && has_same_offsets(&it.1, &target.entry));
-        // The chunks of a tiered topic are attached at the promotion.
-        if followed.is_promoted || !(is_unchanged || target.is_tiered) {
+        let is_promoted = followed.is_promoted;
+        if is_promoted || !is_unchanged {
             *copied = None;
             let _slot = self.followers.slots.acquire().await;
             self.align(partition, followed, &target).await?;
-            if !self.copy_records(partition, &target).await? {
-                return Ok(());
+            // The chunks of a tiered topic are attached at the promotion.
+            if is_promoted || !target.is_tiered {
+                if !self.copy_records(partition, &target).await? {
+                    return Ok(());
+                }
+                let replica = Arc::clone(partition);
+                let start = target.entry.start;
+                planted!(FollowedStartIgnored, start => 0);
+                let now_ms = self.cluster.clock.now_ms();
+                self.write(move || replica.end_followed(start, is_promoted, now_ms)).await?;
+                *copied = Some((target.origin, target.entry));
             }
-            let replica = Arc::clone(partition);
-            let start = target.entry.start;
-            planted!(FollowedStartIgnored, start => 0);
-            let is_promoted = followed.is_promoted;
-            let now_ms = self.cluster.clock.now_ms();
-            self.write(move || replica.end_followed(start, is_promoted, now_ms)).await?;
-            *copied = (!target.is_tiered).then_some((target.origin, target.entry));
         }
         partition.set_followed_point(point);
         Ok(())

@@ -25,7 +25,7 @@
 //! - Nothing is acknowledged after the cut of a final point, and only a successor of another point
 //!   cancels a demotion.
 //! - The promotion's point is in the archive before any partition has a leader. It takes the next
-//!   number, so no delayed mirror can add a point.
+//!   number, and the new primary deletes a later point that a delayed mirror writes.
 //! - A standby keeps offsets, leader epochs and producer ids, so its archive needs no conversion.
 //! - Every leader first aborts the open transactions of earlier primaries.
 //! - A standby discards only records that its cluster's archive has had.
