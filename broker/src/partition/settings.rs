@@ -1,6 +1,5 @@
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use planted_bugs::planted;
 use protocol::Uuid;
 use protocol::records::{Compression, FROZEN_PREFIX, TimestampType};
 use quorum::MetadataImage;
