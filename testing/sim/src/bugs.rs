@@ -286,6 +286,38 @@ catalog! {
         RestoredTransactionLeftOpen: "A restore does not abort the transactions that were open.",
     }
 
+    /// Bugs in the mirror, in standbys, and in the changes of role.
+    STANDBY {
+        PointMirroredBeforeObjects: "A mirror commits a point before it copies the objects.",
+        MirroredObjectNotVerified: "A mirror writes an object without verifying it.",
+        OtherHistoryMirrored: "A mirror continues an archive with the points of another history.",
+        UncopiedPointsRetained: "A copy lists the source's older points as restorable.",
+        BackupsNotMirrored: "A mirror omits the backups that precede its first point.",
+        TopicChangesNotFollowed: "A standby keeps the topics of its first point.",
+        RemovedSettingKept: "A standby keeps a setting that the primary has removed.",
+        PartialPointsNotFollowed: "A standby's replicas wait for a complete point without a limit.",
+        FollowedLogNotCompared: "A standby assumes that its log is a prefix of the archived one.",
+        FollowedStartIgnored: "A standby keeps the records that the primary has deleted.",
+        RewriteNotFollowed: "A standby keeps a compacted log whose archive has been rewritten.",
+        LogsOfOtherHistoryKept: "A fenced primary keeps its logs when it gets an empty archive.",
+        WriteAcceptedWhileDemoting: "Partitions accept writes during a demotion.",
+        CommitAcceptedWhileDemoting: "A coordinator commits a transaction during a demotion.",
+        ChangeAcceptedWhileDemoting: "The controller changes topics and settings during a demotion.",
+        FinalPointNotChecked: "A point is final although a log continues after its cut.",
+        FinalPointContinued: "A demotion is cancelled after its final point.",
+        PromotedBeforeFinalPoint: "A switchover does not wait for the final point.",
+        PartialPointPromoted: "A failover uses a partial point without permission.",
+        PromotionNotRecorded: "A promotion's point does not name the new primary.",
+        PromotionIgnoredByPrimary: "A primary continues after it has seen a later promotion.",
+        IncompleteReplicaPromoted: "A replica without the promotion's point joins the first ISR.",
+        LateReplicaNotAligned: "A replica that has missed the promotion keeps its log.",
+        PromotedLogNotFlushed: "A replica reports the promotion's point before it is durable.",
+        PromotedEpochNotRaised: "A promoted cluster uses the former primary's leader epochs.",
+        OrphanedTransactionLeftOpen: "A promoted cluster does not abort the open transactions.",
+        ProducerIdsReusedAfterFailover: "A failover assigns the former primary's producer ids again.",
+        ProducerIdBlockKept: "A former primary uses its old block of producer ids after a promotion.",
+    }
+
     /// Bugs in the Streams runtime, and one in its model of Kafka.
     STREAMS {
         StateOverridesGroup: "A task resumes from its state's position after an edit or rollback.",

@@ -170,10 +170,20 @@ pub(super) fn internal_topics(world: &World) -> impl Iterator<Item = &'static st
 
 /// Returns whether the change was acknowledged.
 fn set_configs(world: &World, resource: (i8, &str), values: &[(&str, impl ToString)]) -> bool {
-    let configs = values.iter().map(|(name, value)| configs::AlterableConfig {
+    let values = values.iter().map(|(name, value)| (*name, Some(value.to_string())));
+    alter_configs(world, resource, values)
+}
+
+/// Like [`set_configs`], and removes the configs without a value.
+fn alter_configs<'a>(
+    world: &World,
+    resource: (i8, &str),
+    values: impl IntoIterator<Item = (&'a str, Option<String>)>,
+) -> bool {
+    let configs = values.into_iter().map(|(name, value)| configs::AlterableConfig {
         name: Str::copy(name),
-        config_operation: 0,
-        value: Some(value.to_string().into()),
+        config_operation: value.is_none().into(),
+        value: value.map(Str::from),
     });
     let resources = vec![configs::AlterConfigsResource {
         resource_type: resource.0,
@@ -234,6 +244,12 @@ pub(super) fn change_min_isr(world: &World) {
     let min_isr = fastrand::usize(world.plan.lowest_min_isr..=3) as u64;
     let resource = pick(&[(TOPIC_RESOURCE, DATA_TOPIC), (BROKER_RESOURCE, "")]);
     set_configs(world, resource, &[("min.insync.replicas", min_isr)]);
+}
+
+/// Sets a config that has no effect on the workload, or removes it.
+pub(super) fn change_topic_config(world: &World) {
+    let value = fastrand::bool().then(|| fastrand::u32(100_000..200_000).to_string());
+    alter_configs(world, (TOPIC_RESOURCE, DATA_TOPIC), [("max.message.bytes", value)]);
 }
 
 pub(super) fn change_transaction_version(world: &World) {

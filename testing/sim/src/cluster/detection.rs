@@ -181,6 +181,7 @@ pub fn detections() -> Vec<Detection> {
         (Transactions, TRANSACTIONS),
         (Queues, QUEUES),
         (RestorePoints, ARCHIVE),
+        (Standby, STANDBY),
     ];
     let detection = |default, bug: Bug| {
         let listed = SCENARIOS.iter().find(|(_, bugs)| bugs.contains(&bug));

@@ -110,6 +110,8 @@ pub(super) enum Fault {
     LostCommittedRecords,
     /// A leader is replaced, and applies that change only seconds later.
     StaleLeader,
+    /// A topic config is set or removed.
+    TopicConfig,
 }
 
 impl Scenario {
@@ -326,6 +328,25 @@ impl Scenario {
                 (Elect, 1),
                 (Resign, 1),
                 (StoreOutage, 1),
+            ],
+            Scenario::Standby => &[
+                (Kill, 3),
+                (KillInCall, 2),
+                (Power, 1),
+                (AllPower, 1),
+                (Split, 2),
+                (Pause, 2),
+                (Stop, 1),
+                (LostDisk, 1),
+                (Reassign, 1),
+                (Elect, 1),
+                (Resign, 1),
+                (MetadataLag, 1),
+                (StoreOutage, 3),
+                (Backup, 2),
+                (Delete, 2),
+                (AddPartition, 1),
+                (TopicConfig, 3),
             ],
             Scenario::UncleanArchive => &[
                 (LostCommittedRecords, 6),

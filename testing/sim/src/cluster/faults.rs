@@ -174,6 +174,7 @@ impl World {
             Fault::Unclean => admin::elect_uncleanly(self),
             Fault::Delete => admin::delete_topic(self),
             Fault::AddPartition => admin::add_partition(self),
+            Fault::TopicConfig => admin::change_topic_config(self),
             Fault::MinIsr => admin::change_min_isr(self),
             Fault::Unregister => self.unregister(id, one_in(3)),
             Fault::Voters => admin::change_voters(self),
@@ -238,7 +239,9 @@ impl World {
         let is_intact = |machine: &Machine| {
             !machine.has_lost_data.get() && machine.controls.lock().unreadable.is_none()
         };
-        let has_copies = image.topics().iter().all(|topic| {
+        // A standby copies its records from the archive, until a promotion is requested.
+        let is_copy = image.is_standby() && checker.roles.requested.is_none();
+        let has_copies = image.topics().iter().filter(|_| !is_copy).all(|topic| {
             topic.iter().all(|(index, partition)| {
                 let mut others = partition.isr.iter().map(|id| *id as usize).filter(|o| *o != id);
                 others.any(|other| checker.replicas.contains_key(&(other, (topic.id, index))))
@@ -434,7 +437,7 @@ impl World {
 
     /// Returns the hosts of the machines and the clients. The administrator reaches every machine.
     pub(super) fn hosts(&self) -> impl Iterator<Item = Ipv4Addr> + use<> {
-        (0..self.machines.len()).map(host).chain(clients::HOSTS)
+        (0..self.machines.len()).map(host).chain(clients::hosts())
     }
 
     /// Drops all packets between two hosts.

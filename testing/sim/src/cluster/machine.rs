@@ -21,11 +21,20 @@ use super::plan::Plan;
 use super::world::{Phase, World};
 use super::{sleep_ms, trace};
 
-const CLUSTER_ID: &str = "c2ltdWxhdGVkLWNsdXN0ZQ";
 const PORT: u16 = 9092;
 
+/// Returns the region of a host. Each cluster has its own, and no packet leaves it.
+pub(super) fn region_of(host: Ipv4Addr) -> u8 {
+    host.octets()[1]
+}
+
+pub(super) fn current_region() -> u8 {
+    region_of(Process::current().host())
+}
+
+/// Returns the host of a machine in the calling process's region.
 pub(super) fn host(machine: usize) -> Ipv4Addr {
-    Ipv4Addr::new(10, 0, 0, machine as u8)
+    Ipv4Addr::new(10, current_region(), 0, machine as u8)
 }
 
 pub(super) fn address(machine: usize) -> SocketAddr {
@@ -35,7 +44,7 @@ pub(super) fn address(machine: usize) -> SocketAddr {
 /// Returns the machine with this host, or `None` for a client.
 pub(super) fn machine_at(host: Ipv4Addr) -> Option<usize> {
     match host.octets() {
-        [10, 0, 0, machine] => Some(machine.into()),
+        [10, _, 0, machine] => Some(machine.into()),
         _ => None,
     }
 }
@@ -206,7 +215,7 @@ impl World {
         properties.extend(self.archive_properties());
         let config = BrokerConfig {
             node_id: id as i32,
-            cluster_id: Some(CLUSTER_ID.to_owned()),
+            cluster_id: Some(self.plan.cluster_id.to_owned()),
             listen: address(id),
             properties,
             ..BrokerConfig::local(data_dir())

@@ -20,6 +20,7 @@
 //! | `resizes` | a lower replication factor, which may remove the last intact replica |
 //! | `clients` | producers, importers, consumers, group members and transactional producers |
 //! | `archiving` | the object store, backups, restores and the recovery from the loss of all disks |
+//! | `standby` | two clusters that exchange their roles |
 //! | `checks` | safety checks after every change of a replica, and liveness checks |
 //! | `detection` | the scenario that exposes each planted bug |
 
@@ -39,6 +40,7 @@ mod report;
 mod resizes;
 mod rollbacks;
 mod scenario;
+mod standby;
 mod world;
 
 pub use detection::{Detection, detections};
@@ -78,7 +80,13 @@ pub fn run(
     bug: Option<Bug>,
     trace: bool,
 ) -> Result<Report, Violation> {
-    crate::simulate_threads(seed, bug, trace, move || world::run(scenario))
+    crate::simulate_threads(seed, bug, trace, move || {
+        let report = match scenario {
+            Scenario::Standby => standby::run(scenario),
+            _ => world::run(scenario),
+        };
+        Report { simulated_ms: sim_runtime::time::elapsed_ms(), ..report }
+    })
 }
 
 fn sleep_ms(ms: u64) {

@@ -15,6 +15,7 @@ use super::{
 };
 
 pub(super) const VOTERS: usize = 3;
+const CLUSTER_IDS: [&str; 2] = ["c2ltdWxhdGVkLWNsdXN0ZQ", "c2ltdWxhdGVkLXN0YW5kYg"];
 
 /// Broker configs that scale Kafka's timeouts and intervals down to a run of seconds.
 const TIMING: &[(&str, u64)] = &[
@@ -61,6 +62,8 @@ const TIMING: &[(&str, u64)] = &[
 #[derive(Debug, Clone)]
 pub(super) struct Plan {
     pub(super) scenario: Scenario,
+    pub(super) region: u8,
+    pub(super) cluster_id: &'static str,
     pub(super) machines: usize,
     /// Number of machines, counted from the first, with the controller role.
     pub(super) controllers: usize,
@@ -157,6 +160,8 @@ impl Plan {
         };
         let plan = Self {
             scenario,
+            region: 0,
+            cluster_id: CLUSTER_IDS[0],
             machines,
             controllers: VOTERS + usize::from(has_spare_controller && fastrand::bool()),
             initial_voters: if one_in(3) { 1 } else { VOTERS },
@@ -194,7 +199,23 @@ impl Plan {
             archive: None,
         };
         let plan = if scenario == Scenario::Damage { plan.with_damage() } else { plan };
-        if scenario.has(&[Fault::StoreOutage]) { plan.with_archive() } else { plan }
+        let plan = if scenario.has(&[Fault::StoreOutage]) { plan.with_archive() } else { plan };
+        if scenario == Scenario::Standby { plan.with_peer() } else { plan }
+    }
+
+    /// Keeps two clusters as small as one.
+    fn with_peer(self) -> Self {
+        Self {
+            machines: VOTERS + usize::from(one_in(3)),
+            churns: fastrand::bool(),
+            groups: Vec::new(),
+            ..self
+        }
+    }
+
+    /// Returns the plan of one cluster of a pair. Both may have the same id.
+    pub(super) fn in_region(&self, region: u8) -> Self {
+        Self { region, cluster_id: pick(&CLUSTER_IDS), ..self.clone() }
     }
 
     /// Keeps every record on three disks, so that each damaged one can be compared with its original.

@@ -55,11 +55,13 @@ pub enum Scenario {
     /// Segments and indexes are damaged while one or all machines are down, and intact replicas are
     /// removed.
     Damage,
+    /// Two clusters switch and fail over, while their machines and stores fail.
+    Standby,
 }
 
 impl Scenario {
     /// All scenarios.
-    pub const ALL: [Scenario; 25] = [
+    pub const ALL: [Scenario; 26] = [
         Scenario::Kills,
         Scenario::PowerLoss,
         Scenario::Partitions,
@@ -85,6 +87,7 @@ impl Scenario {
         Scenario::DamagedArchive,
         Scenario::Queues,
         Scenario::Damage,
+        Scenario::Standby,
     ];
 
     /// Returns the command-line name.
@@ -115,6 +118,7 @@ impl Scenario {
             Scenario::DamagedArchive => "damaged-archive",
             Scenario::Queues => "queues",
             Scenario::Damage => "damage",
+            Scenario::Standby => "standby",
         }
     }
 }

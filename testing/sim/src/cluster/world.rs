@@ -1,8 +1,9 @@
 //! The phases of a run, and the state that its threads share.
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::BTreeSet;
 use std::hash::{DefaultHasher, Hash, Hasher};
+use std::net::Ipv4Addr;
 use std::rc::Rc;
 use std::sync::Arc;
 
@@ -10,6 +11,8 @@ use quorum::MetadataImage;
 use quorum::image::PartitionImage;
 use sim_runtime::Process;
 use sim_runtime::net::{self, Delivery, Packet};
+use sim_runtime::sync::oneshot;
+use sim_runtime::task::block_on;
 use sim_runtime::time::elapsed_ms;
 
 use super::archiving::{self, Archives};
@@ -45,6 +48,8 @@ pub(super) struct World {
     pub(super) machines: Vec<Machine>,
     pub(super) checker: RefCell<Checker>,
     pub(super) archives: Archives,
+    /// The cluster in the other region, if there is one.
+    pub(super) peer: OnceCell<Rc<World>>,
     pub(super) races: Races,
     pub(super) injuries: RefCell<Vec<Injury>>,
     pub(super) resizes: Resizes,
@@ -61,7 +66,7 @@ pub(super) struct World {
 }
 
 pub(super) fn run(scenario: Scenario) -> Report {
-    let world = World::launch(Plan::new(scenario), Archives::default());
+    let world = World::launch(Plan::new(scenario), Archives::of(0));
     let has_archive = world.plan.archive.is_some();
     world.converge(progress::unmet_cluster_condition);
 
@@ -79,8 +84,16 @@ pub(super) fn run(scenario: Scenario) -> Report {
         world.converge(progress::unmet_condition);
         progress::check_final_state(&world);
     }
-    let report = if has_archive { archiving::recovery::run(&world) } else { world.take_report() };
-    Report { simulated_ms: elapsed_ms(), ..report }
+    if has_archive { archiving::recovery::run(&world) } else { world.take_report() }
+}
+
+/// Work that runs in another process.
+pub(super) struct Call(oneshot::Receiver<()>);
+
+impl Call {
+    pub(super) fn wait(self) {
+        block_on(self.0).expect("the process is never killed");
+    }
 }
 
 impl World {
@@ -92,6 +105,7 @@ impl World {
             plan,
             archives,
             checker: RefCell::default(),
+            peer: OnceCell::new(),
             races: Races::default(),
             injuries: RefCell::default(),
             resizes: Resizes::default(),
@@ -143,17 +157,42 @@ impl World {
         }
     }
 
-    /// Runs `work` in parallel with the caller.
+    /// Runs `work` in the cluster's region, in parallel with the caller.
     pub(super) fn spawn(self: &Rc<Self>, work: impl FnOnce(&Rc<World>) + 'static) {
         let world = Rc::clone(self);
-        Process::default().spawn(move || work(&world));
+        let host = Ipv4Addr::new(127, self.plan.region, 0, 1);
+        Process::on_host(host).spawn(move || work(&world));
+    }
+
+    /// Like [`World::spawn`], for work that the caller waits for later.
+    pub(super) fn start_call(self: &Rc<Self>, work: impl FnOnce(&Rc<World>) + 'static) -> Call {
+        let (done, receiver) = oneshot::channel();
+        self.spawn(move |world| {
+            work(world);
+            done.send(()).ok();
+        });
+        Call(receiver)
+    }
+
+    /// Runs `work` in the cluster's region, and waits for it.
+    pub(super) fn call(self: &Rc<Self>, work: impl FnOnce(&Rc<World>) + 'static) {
+        self.start_call(work).wait();
+    }
+
+    pub(super) fn peer(&self) -> &World {
+        self.peer.get().expect("the scenario has two clusters")
+    }
+
+    pub(super) fn stop_clients(&self) {
+        self.client_processes.take().into_iter().for_each(Process::kill);
+        self.busy_clients.take();
     }
 
     pub(super) fn count(&self, event: &'static str) {
         *self.report.borrow_mut().counts.entry(event).or_default() += 1;
     }
 
-    fn deliver(self: &Rc<Self>, packet: &Packet<'_>) -> Delivery {
+    pub(super) fn deliver(self: &Rc<Self>, packet: &Packet<'_>) -> Delivery {
         self.count("packets");
         let mut hasher = DefaultHasher::new();
         (self.report.borrow().digest, elapsed_ms(), packet.to, packet.bytes).hash(&mut hasher);

@@ -37,14 +37,40 @@ pub(super) const TABLE_TOPIC: &str = "table";
 /// The group that consumes [`QUEUE_TOPIC`].
 pub(super) const QUEUE_GROUP: &str = "queue";
 
-const FIRST_URL: &str = "s3://first";
-const RECOVERED_URL: &str = "s3://recovered";
+/// The URLs of two clusters' archives. Each has spare ones for a new start after a failover.
+const URLS: [[&str; 3]; 2] = [
+    ["s3://first", "s3://first/1", "s3://first/2"],
+    ["s3://second", "s3://second/1", "s3://second/2"],
+];
+const FIRST_URL: &str = URLS[0][0];
 
 /// One location in the store. It outlives its cluster.
 #[derive(Debug, Default)]
 pub(super) struct Archive {
     pub(super) objects: Objects,
     pub(super) points: RefCell<Points>,
+    /// The index in [`URLS`].
+    cluster: usize,
+    /// The content of the cluster's earlier locations.
+    former: RefCell<Vec<Objects>>,
+}
+
+impl Archive {
+    fn url(&self) -> &'static str {
+        URLS[self.cluster][self.former.borrow().len()]
+    }
+
+    /// Moves to an empty location.
+    pub(super) fn relocate(&self) {
+        self.former.borrow_mut().push(self.objects.take());
+        self.points.take();
+    }
+
+    /// Returns the objects under `url`, if that is or was this archive's location.
+    fn objects_at(&self, url: &str) -> Option<Objects> {
+        let index = URLS[self.cluster].iter().position(|own| *own == url)?;
+        Some(self.former.borrow().get(index).unwrap_or(&self.objects).clone())
+    }
 }
 
 /// The archives of one cluster.
@@ -64,6 +90,12 @@ pub(super) struct Archives {
 }
 
 impl Archives {
+    /// Returns the empty archive of the first or the second cluster.
+    pub(super) fn of(cluster: u8) -> Self {
+        let own = Rc::new(Archive { cluster: cluster.into(), ..Archive::default() });
+        Self { own, ..Self::default() }
+    }
+
     pub(super) fn get(&self, source: Source) -> &Archive {
         match source {
             Source::Own => &self.own,
@@ -79,14 +111,14 @@ impl Archives {
         (process == Process::current() && sequence > 0).then_some(sequence)
     }
 
-    fn own_url(&self) -> &'static str {
-        if self.source.is_some() { RECOVERED_URL } else { FIRST_URL }
+    pub(super) fn forget_known_points(&self) {
+        self.known_points.take();
     }
 
     /// Returns the cluster's archive without delays and faults.
     pub(super) fn bucket(&self) -> Bucket {
         let source = self.source.as_ref().map(|source| source.objects.bucket(FIRST_URL));
-        self.own.objects.bucket(self.own_url()).with_source(source)
+        self.own.objects.bucket(self.own.url()).with_source(source)
     }
 }
 

@@ -86,7 +86,7 @@ impl World {
     pub(in crate::cluster) fn archive_properties(&self) -> Vec<(String, String)> {
         let Some(plan) = &self.plan.archive else { return Vec::new() };
         let is_misconfigured = self.archives.is_misconfigured.get();
-        let url = if is_misconfigured { FIRST_URL } else { self.archives.own_url() };
+        let url = if is_misconfigured { FIRST_URL } else { self.archives.own.url() };
         let skips_archived = plan.empty_followers_skip_archived;
         let mut properties = vec![
             ("archive.url", url.to_owned()),
@@ -105,6 +105,8 @@ impl World {
             ("log.cleaner.backoff.ms", "200".to_owned()),
             ("log.retention.check.interval.ms", "250".to_owned()),
         ];
+        let peer_url = self.peer.get().map(|peer| peer.archives.own.url().to_owned());
+        properties.extend(peer_url.map(|url| ("archive.peer.url", url)));
         if let Some((target, _)) = &plan.recovery {
             properties.push(("archive.recovery.url", FIRST_URL.to_owned()));
             properties.extend(target.backup.clone().map(|name| ("archive.recovery.backup", name)));

@@ -32,7 +32,7 @@ pub(in crate::cluster) fn run(old: &World) -> Report {
         source: Some(Rc::clone(&old.archives.own)),
         is_misconfigured: Cell::new(one_in(4)),
         restores: Cell::new(MAX_RESTORES),
-        ..Archives::default()
+        ..Archives::of(1)
     };
     let world = World::launch(old.plan.for_recovery(target, sequence), archives);
     form(&world);
@@ -58,7 +58,7 @@ pub(in crate::cluster) fn run(old: &World) -> Report {
 
 fn destroy(world: &World) {
     world.enter(Phase::Destroyed);
-    world.client_processes.take().into_iter().for_each(sim_runtime::Process::kill);
+    world.stop_clients();
     for machine in &world.machines {
         world.stop(machine.id, Crash::Process, u64::MAX, |_| {});
     }

@@ -11,7 +11,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use archive::Bucket;
-use archive_api::Source;
 use archive_api::store::{KeyFilter, Store, StoreError, StoreResult};
 use bytes::Bytes;
 use parking_lot::Mutex;
@@ -20,9 +19,9 @@ use sim_runtime::task::block_on;
 use sim_runtime::thread;
 use sim_runtime::time::elapsed_ms;
 
+use super::URLS;
 use super::hazards::Defect;
 use super::plan::REQUEST_TIMEOUT_MS;
-use super::{FIRST_URL, RECOVERED_URL};
 use crate::cluster::checks::points;
 use crate::cluster::world::{Phase, World};
 use crate::cluster::{one_in, pick, sleep_ms, trace};
@@ -31,6 +30,8 @@ use crate::cluster::{one_in, pick, sleep_ms, trace};
 const MAX_DELAY_MS: u64 = 3_000;
 /// One in this many deletions and commits of points fails during the fault phase.
 const CRITICAL_FAILURE_ODDS: u32 = 10;
+/// One in this many objects that a cluster reads from its peer is corrupt during the fault phase.
+const CORRUPTION_ODDS: u32 = 60;
 /// The position of the flipped bit in a corrupt object.
 const CORRUPT_BYTE: u64 = 12;
 
@@ -46,6 +47,18 @@ enum Operation {
 struct Response {
     content: Bytes,
     keys: Vec<String>,
+}
+
+impl Response {
+    /// Flips a bit of the object, if the response to `range` has it.
+    fn corrupt(&mut self, range: Option<&Range<u64>>) {
+        let mut content = self.content.to_vec();
+        let at = CORRUPT_BYTE.checked_sub(range.map_or(0, |range| range.start));
+        if let Some(byte) = at.and_then(|at| content.get_mut(at as usize)) {
+            *byte ^= 1;
+        }
+        self.content = content.into();
+    }
 }
 
 #[derive(Debug)]
@@ -96,6 +109,11 @@ impl Objects {
 
     pub(in crate::cluster) fn keys(&self) -> Vec<String> {
         self.0.lock().keys().cloned().collect()
+    }
+
+    /// Removes and returns all objects.
+    pub(super) fn take(&self) -> Self {
+        Self(Arc::new(Mutex::new(std::mem::take(&mut self.0.lock()))))
     }
 
     pub(super) fn bucket(&self, url: &str) -> Bucket {
@@ -207,8 +225,8 @@ pub(in crate::cluster) struct Service {
     requests: mpsc::UnboundedSender<Request>,
     receiver: RefCell<Option<mpsc::UnboundedReceiver<Request>>>,
     outages: RefCell<Vec<Outage>>,
-    /// Whether the archive that the cluster is recovered from rejects all requests.
-    pub(super) is_source_offline: Cell<bool>,
+    /// Whether the other cluster's archive rejects all requests.
+    pub(in crate::cluster) is_source_offline: Cell<bool>,
     /// The time by which all delayed requests have taken effect.
     delayed_until_ms: Cell<u64>,
 }
@@ -233,7 +251,7 @@ impl Service {
             let requests = self.requests.clone();
             (url.to_owned(), Arc::new(Endpoint::Remote { machine, url, requests }))
         };
-        [FIRST_URL, RECOVERED_URL].map(store).into()
+        URLS.into_iter().flatten().map(store).collect()
     }
 
     /// Makes the requests of one or all machines fail or hang.
@@ -308,7 +326,7 @@ impl World {
 
     fn fate(&self, request: &Request) -> Fate {
         let service = &self.archives.service;
-        if request.url != self.archives.own_url() && service.is_source_offline.get() {
+        if request.url != self.archives.own.url() && service.is_source_offline.get() {
             return Fate::Rejected;
         }
         let applies = |outage: &Outage| {
@@ -328,14 +346,36 @@ impl World {
         pick(FAILURES)
     }
 
+    /// Reads the source of a recovery, or the peer's archive. The link to a peer can corrupt objects.
+    fn read_other_archive(&self, request: &Request) -> Result<Response, StoreError> {
+        let peer = self.peer.get().map(|peer| &peer.archives.own);
+        let archive = peer.or(self.archives.source.as_ref());
+        let objects = archive.and_then(|archive| archive.objects_at(request.url));
+        let objects = objects.expect("the cluster knows no other URL");
+        let mut response = objects.apply(&request.key, &request.operation)?;
+        if let Operation::Get(range) = &request.operation
+            && (peer.is_some() && self.phase.get() == Phase::Faults && one_in(CORRUPTION_ODDS))
+        {
+            self.count("corrupt copies");
+            response.corrupt(range.as_ref());
+        }
+        Ok(response)
+    }
+
+    pub(in crate::cluster) fn has_object(&self, key: &str) -> bool {
+        self.archives.own.objects.contains(key)
+    }
+
     fn execute(&self, request: &Request) -> Result<Response, StoreError> {
         let Request { machine, key, operation, .. } = request;
         let is_read = matches!(operation, Operation::Get(_) | Operation::List { .. });
-        if request.url != self.archives.own_url() {
+        let Some(objects) = self.archives.own.objects_at(request.url) else {
             assert!(is_read, "broker {machine} changes {key} in the archive of another cluster");
-            return self.archives.get(Source::Recovery).objects.apply(key, operation);
+            return self.read_other_archive(request);
+        };
+        if request.url != self.archives.own.url() {
+            return objects.apply(key, operation);
         }
-        let objects = &self.archives.own.objects;
         let hazards = &self.archives.hazards;
         if matches!(operation, Operation::Put { may_replace: true, .. } | Operation::Delete) {
             hazards.repair(key);
@@ -355,14 +395,7 @@ impl World {
         match (hazards.defect(key), operation) {
             (Some(Defect::Missing), _) => return Err(StoreError::NotFound),
             (Some(Defect::Unreadable), _) => return Err(StoreError::Failed("403".to_owned())),
-            (Some(Defect::Corrupt), Operation::Get(range)) => {
-                let mut content = response.content.to_vec();
-                let at = CORRUPT_BYTE.checked_sub(range.as_ref().map_or(0, |range| range.start));
-                if let Some(byte) = at.and_then(|at| content.get_mut(at as usize)) {
-                    *byte ^= 1;
-                }
-                response.content = content.into();
-            }
+            (Some(Defect::Corrupt), Operation::Get(range)) => response.corrupt(range.as_ref()),
             _ => {}
         }
         match operation {

@@ -10,6 +10,7 @@ use sim_runtime::Process;
 
 use super::contents::Contents;
 use super::keyed::Keyed;
+use super::standby::Promotion;
 
 /// A producer's id and epoch.
 type Producer = (i64, i16);
@@ -60,6 +61,7 @@ pub(in crate::cluster) struct History {
     pub(super) archived_end: i64,
     /// The log start offset at the restore point, if the partition is restored.
     pub(super) restored_start: Option<i64>,
+    pub(super) promotion: Option<Promotion>,
 }
 
 impl History {

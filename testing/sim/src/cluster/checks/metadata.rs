@@ -8,7 +8,7 @@ use quorum::image::PartitionImage;
 use quorum::log::{Frame, MetadataLog};
 use quorum::node::QuorumNode;
 
-use super::{Checker, tiers};
+use super::{Checker, standby, tiers};
 use crate::cluster::world::{Phase, World};
 use crate::cluster::{DATA_TOPIC, Key, Scenario, trace};
 
@@ -24,6 +24,9 @@ pub(super) fn check(world: &World, node: &QuorumNode, image: &Arc<MetadataImage>
         return;
     }
     checker.voters = node.committed_voters().cloned().or(checker.voters.take());
+    if world.peer.get().is_some() {
+        standby::check_image(checker, &previous, image);
+    }
     for topic in image.topics().iter() {
         let may_be_unclean = world.plan.unclean && &*topic.name == DATA_TOPIC;
         // Until a restore ends, its replicas are eligible, but lead only once they have all records.

@@ -14,6 +14,7 @@ pub(super) mod points;
 pub(super) mod progress;
 pub(super) mod queues;
 mod replicas;
+pub(super) mod standby;
 pub(super) mod tiers;
 pub(super) mod transactions;
 
@@ -49,6 +50,7 @@ pub(super) struct Checker {
     pub(super) groups: groups::GroupChecker,
     pub(super) transactions: transactions::TransactionChecker,
     pub(super) queues: queues::QueueChecker,
+    pub(super) roles: standby::RoleChecker,
     pub(super) producer_ids: BTreeSet<i64>,
 }
 

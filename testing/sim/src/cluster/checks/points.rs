@@ -19,7 +19,7 @@ use sim_runtime::time::elapsed_ms;
 
 use super::contents::{Parsed, table, visible};
 use super::history::History;
-use super::{Checker, is_compacted};
+use super::{Checker, is_compacted, standby};
 use crate::cluster::archiving::admin::is_requested;
 use crate::cluster::archiving::{QUEUE_GROUP, QUEUE_TOPIC, hazards};
 use crate::cluster::clients::Payload;
@@ -34,7 +34,8 @@ pub(in crate::cluster) struct Snapshot {
     /// The objects in this archive that it needs, including itself.
     pub(in crate::cluster) named: BTreeSet<String>,
     /// The simulated time of its commit.
-    written_ms: u64,
+    pub(super) written_ms: u64,
+    pub(in crate::cluster) is_mirrored: bool,
 }
 
 /// Every point that an archive has had.
@@ -64,7 +65,12 @@ impl Points {
     }
 
     pub(in crate::cluster) fn get(&self, sequence: u64) -> Rc<Snapshot> {
-        Rc::clone(self.snapshots.get(&sequence).expect("the point was never committed"))
+        Rc::clone(self.find(sequence).expect("the point was never committed"))
+    }
+
+    /// Returns `None` for a point that a mirror has skipped.
+    pub(super) fn find(&self, sequence: u64) -> Option<&Rc<Snapshot>> {
+        self.snapshots.get(&sequence)
     }
 
     /// Returns the names of the topics that any point has had.
@@ -107,7 +113,7 @@ impl Points {
         let pinned = newest.backups.values().chain(&newest.last_complete).map(|id| id.sequence);
         let pinned = pinned.chain(newest.restore_sources.keys().copied());
         let mut retained = (newest.oldest.sequence..=newest.id.sequence).chain(pinned);
-        retained.find(|sequence| self.snapshots[sequence].named.contains(key))
+        retained.find(|sequence| self.find(*sequence).is_some_and(|it| it.named.contains(key)))
     }
 
     async fn read(&mut self, bucket: &Bucket, sequence: u64) -> Result<Snapshot, ArchiveError> {
@@ -132,7 +138,7 @@ impl Points {
         }
         let own = named.iter().filter(|key| !key.is_attached()).map(|key| key.path().to_owned());
         let named = own.chain([format!("points/{sequence:020}")]).collect();
-        Ok(Snapshot { point, partitions, named, written_ms: elapsed_ms() })
+        Ok(Snapshot { point, partitions, named, written_ms: elapsed_ms(), is_mirrored: false })
     }
 
     async fn read_chunks(
@@ -183,19 +189,42 @@ pub(in crate::cluster) fn check_written(world: &World, key: &str) {
     let checker = &mut *world.checker.borrow_mut();
     let points = &mut *archive.points.borrow_mut();
     let next = points.newest().map_or(1, |newest| newest.point.id.sequence + 1);
-    assert!(sequence <= next, "point {sequence} is written before point {next}");
-    if sequence < next {
+    let bucket = world.archives.bucket();
+    let is_mirrored = complete(bucket.point(sequence)).is_ok_and(|it| standby::is_copy(world, &it));
+    assert!(sequence <= next || is_mirrored, "point {sequence} is written before point {next}");
+    let is_promoted = points.newest().is_some_and(|it| !it.is_mirrored && !it.point.is_final);
+    if is_mirrored && is_promoted {
+        // The cluster must delete it, or it cannot take further points.
+        return world.count("points mirrored after a promotion");
+    }
+    if sequence < next && (!is_mirrored || points.find(sequence).is_some()) {
         // A delayed request has reused the number of an expired point.
         return;
     }
-    let snapshot = complete(points.read(&world.archives.bucket(), sequence));
-    let snapshot =
+    let snapshot = complete(points.read(&bucket, sequence));
+    let mut snapshot =
         snapshot.unwrap_or_else(|error| panic!("point {sequence} is unreadable: {error}"));
     let missing = snapshot.named.iter().find(|key| !archive.objects.contains(key));
     assert_eq!(missing, None, "point {sequence} names a missing object");
 
     let point = &snapshot.point;
     trace!("point {sequence}, from {}: {:?}", point.oldest.sequence, point.partial_reason);
+    if is_mirrored {
+        snapshot.is_mirrored = true;
+        snapshot.written_ms = standby::check_mirrored(world, points, &snapshot);
+    } else if standby::is_promotion(points, point) {
+        standby::begin_promotion(world, checker, points, &snapshot);
+    } else {
+        check_taken(world, checker, points, &snapshot);
+    }
+    points.committed_ends = checker.partitions.iter().map(|(key, it)| (*key, it.end)).collect();
+    points.snapshots.insert(sequence, Rc::new(snapshot));
+}
+
+/// Checks a point that the cluster has taken of its own partitions.
+fn check_taken(world: &World, checker: &mut Checker, points: &Points, snapshot: &Snapshot) {
+    let point = &snapshot.point;
+    let sequence = point.id.sequence;
     for (key, batches) in &snapshot.partitions {
         let entry = point.entry(TopicId(key.0), key.1).expect("the snapshot is the point's");
         let topic = &point.topics[&TopicId(key.0)];
@@ -213,7 +242,7 @@ pub(in crate::cluster) fn check_written(world: &World, key: &str) {
     }
     check_retention(world, points, point);
     hazards::check_date(world, &checker.metadata.newest().cloned().unwrap_or_default(), point);
-    hazards::check_point(world, points, &snapshot);
+    hazards::check_point(world, points, snapshot);
     match &point.partial_reason {
         Some(reason) => {
             world.count("partial points");
@@ -231,8 +260,6 @@ pub(in crate::cluster) fn check_written(world: &World, key: &str) {
             }
         }
     }
-    points.committed_ends = checker.partitions.iter().map(|(key, it)| (*key, it.end)).collect();
-    points.snapshots.insert(sequence, Rc::new(snapshot));
 }
 
 fn check_prefix(history: &History, batches: &[Rc<Parsed>], entry: &Entry, name: &String) {
@@ -280,7 +307,9 @@ fn check_retention(world: &World, points: &Points, point: &Point) {
     let age_ms = point.id.time_ms - point.oldest.time_ms;
     let is_misdated = world.plan.scenario == Scenario::DamagedArchive;
     let is_retained = age_ms >= retention_ms || is_misdated;
-    assert!(is_retained || point.oldest.sequence == 1, "point {sequence} retains {age_ms} ms");
+    // The first point of an archive, or of a mirror's copy.
+    let is_first = points.find(point.oldest.sequence - 1).is_none();
+    assert!(is_retained || is_first, "point {sequence} retains {age_ms} ms");
     // The oldest point was cut after the commit of its predecessor. Clocks drift by less than 1%.
     if let Some(expired) = points.snapshots.get(&(point.oldest.sequence - 1)) {
         let age_ms = (elapsed_ms() - expired.written_ms) as i64;

@@ -14,7 +14,7 @@ use storage::log::{Read, ReadError};
 
 use super::history::LogContent;
 use super::queues::{DEAD_LETTER_TOPIC, STATE_TOPIC};
-use super::{durability, is_compacted, tiers};
+use super::{durability, is_compacted, standby, tiers};
 use crate::cluster::archiving::TABLE_TOPIC;
 use crate::cluster::clients::Payload;
 use crate::cluster::world::World;
@@ -52,6 +52,11 @@ pub(super) fn check(
     replica: &Replica,
 ) {
     let log = replica.log();
+    // Such a log is checked in full when it takes a role.
+    if standby::is_followed(world, machine, key, log) {
+        world.checker.borrow_mut().replicas.remove(&(machine, key));
+        return;
+    }
     let state = ReplicaState {
         process: Process::current(),
         leads_in: replica.is_leader().then(|| replica.assignment().leader_epoch),
@@ -84,7 +89,7 @@ pub(super) fn check(
     // Reading may block, so it precedes the checks.
     let continues = before.filter(|before| before.leads_in == leads_in);
     let is_elected = leads_in.is_some() && continues.is_none();
-    let reads_all = is_elected || event != ReplicaEvent::Changed;
+    let reads_all = is_elected || before.is_none() || event != ReplicaEvent::Changed;
     let checked_end = continues.map_or(0, |before| before.high_watermark);
     let range =
         if reads_all { local_start..end } else { checked_end.max(local_start)..high_watermark };
@@ -132,6 +137,7 @@ pub(super) fn check(
                 if before.is_none_or(|before| before.leads_in.is_none()) {
                     tiers::check_caught_up(world, machine, key, &content, &name);
                 }
+                standby::check_leader(history, epoch, &content, &name);
                 history.check_new_leader(epoch, &content, &name);
             }
             assert!(high_watermark >= checked_end, "the high watermark of {name} decreases");

@@ -79,8 +79,26 @@ impl TransactionChecker {
         assert!(self.all[number].read.insert(record), "transaction {number} has {record} twice");
     }
 
+    /// Returns the checker of a promoted cluster, which has committed the transactions in `visible`.
+    pub(super) fn after_promotion(&self, visible: &BTreeSet<usize>) -> Self {
+        let all = self.all.iter().enumerate().map(|(number, transaction)| Transaction {
+            is_committed: Some(visible.contains(&number)),
+            read: BTreeSet::new(),
+            ..*transaction
+        });
+        Self { all: all.collect(), ..Self::default() }
+    }
+
+    /// Checks that a switchover, which has committed those in `visible`, changes no known outcome.
+    pub(super) fn check_kept(&self, visible: &BTreeSet<usize>) {
+        for (number, transaction) in self.all.iter().enumerate() {
+            let is_kept = transaction.is_committed.is_none_or(|it| it == visible.contains(&number));
+            assert!(is_kept, "a switchover changes the outcome of transaction {number}");
+        }
+    }
+
     /// Checks that the consumers have received every committed record.
-    pub(super) fn check_complete(&self) {
+    pub(in crate::cluster) fn check_complete(&self) {
         for (number, transaction) in self.all.iter().enumerate() {
             let is_complete = transaction.read.len() == transaction.records as usize;
             let is_committed = transaction.is_committed == Some(true);

@@ -22,6 +22,7 @@ use std::rc::Rc;
 
 use sim_runtime::Process;
 
+use super::machine::current_region;
 use super::world::World;
 use super::{DATA_TOPIC, Key, Scenario, admin, pick};
 pub(super) use auditor::{check_restored_offsets, read_all};
@@ -29,13 +30,15 @@ pub(super) use connection::Client;
 pub(super) use offsets::fetch_all_offsets;
 pub(super) use payload::Payload;
 
-pub(super) const HOSTS: [Ipv4Addr; 3] =
-    [Ipv4Addr::new(10, 0, 1, 0), Ipv4Addr::new(10, 0, 1, 1), Ipv4Addr::new(10, 0, 1, 2)];
-
 /// The prefix of the names of clients that write to the workload's topics.
 const WRITER: &str = "writer";
 
-pub(super) fn start(world: &Rc<World>) {
+/// Returns the clients' hosts in the calling process's region.
+pub(super) fn hosts() -> [Ipv4Addr; 3] {
+    [0, 1, 2].map(|number| Ipv4Addr::new(10, current_region(), 1, number))
+}
+
+fn start_for_records(world: &Rc<World>) {
     let plan = &world.plan;
     for (topic, partitions) in plan.topics() {
         for index in 0..partitions {
@@ -56,6 +59,11 @@ pub(super) fn start(world: &Rc<World>) {
         let name = format!("{WRITER} {client} of transactions");
         spawn(world, Some(name), move |world| transactor::run(world, client));
     }
+}
+
+pub(super) fn start(world: &Rc<World>) {
+    let plan = &world.plan;
+    start_for_records(world);
     for group in 0..plan.groups.len() {
         offsets::create_group(world, group);
         for number in 0..plan.members {
@@ -91,6 +99,12 @@ pub(super) fn start_in_recovered(world: &Rc<World>) {
     start_for_archive(world);
 }
 
+/// Starts the clients of a cluster that has become the primary.
+pub(super) fn start_in_promoted(world: &Rc<World>) {
+    start_for_records(world);
+    start_for_archive(world);
+}
+
 fn start_for_archive(world: &Rc<World>) {
     spawn(world, Some(format!("{WRITER} of the queue")), archived::run_queue);
     spawn(world, Some(format!("{WRITER} of the table")), archived::run_table);
@@ -101,7 +115,7 @@ fn start_for_archive(world: &Rc<World>) {
 fn spawn(world: &Rc<World>, name: Option<String>, main: impl FnOnce(&World) + 'static) {
     world.busy_clients.borrow_mut().extend(name.clone());
     let world = Rc::clone(world);
-    let process = Process::on_host(pick(&HOSTS));
+    let process = Process::on_host(pick(&hosts()));
     world.client_processes.borrow_mut().push(process);
     process.spawn(move || {
         main(&world);
