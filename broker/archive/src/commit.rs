@@ -63,6 +63,7 @@ pub struct Commit {
     /// The reason that the cut is not consistent, if any.
     pub problem: Option<String>,
     pub brokers: usize,
+    pub features: BTreeMap<String, i16>,
     pub metadata: Key,
     pub topics: Vec<TopicState>,
     pub reports: Vec<Report>,
@@ -135,6 +136,7 @@ impl Commit {
             former_backups: previous.former_backups.clone(),
             restore_sources,
             brokers: self.brokers,
+            features: self.features,
             metadata: self.metadata,
             topics,
             tails,

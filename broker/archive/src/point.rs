@@ -70,6 +70,9 @@ pub struct Point {
     /// In a standby's archive, the point that its replicas had when this one was copied.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub followed: Option<PointId>,
+    /// The levels of the features that an administrator can turn off.
+    #[serde(default)]
+    pub features: BTreeMap<String, i16>,
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]

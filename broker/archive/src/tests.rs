@@ -1,5 +1,6 @@
 //! Points, chunk lists and sweeps over a directory.
 
+mod mirror;
 mod policies;
 mod scrubs;
 mod selection;

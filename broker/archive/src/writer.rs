@@ -93,6 +93,7 @@ impl Point {
             lagging_topics: lagging,
             lagging_count,
             is_final: self.is_final,
+            promotions: self.writer().promotions,
         }
     }
 }

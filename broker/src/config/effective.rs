@@ -84,6 +84,12 @@ impl Configs {
         self.statics.insert(key.to_string(), value);
     }
 
+    /// Returns the static values of `key`, including those for single listeners and mechanisms.
+    pub(crate) fn static_variants<T>(&self, key: BrokerKey<T>) -> impl Iterator<Item = &str> {
+        let variants = self.statics.iter().filter(move |(name, _)| name.ends_with(key.name()));
+        variants.map(|(_, value)| value.as_str())
+    }
+
     /// Returns whether `key` is set in the properties or on the command line.
     pub(crate) fn is_static<T>(&self, key: BrokerKey<T>) -> bool {
         self.statics.contains_key(key.name())

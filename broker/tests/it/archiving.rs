@@ -6,6 +6,7 @@ mod recovery;
 mod restored_producers;
 mod restores;
 mod scrubbing;
+mod standby;
 mod succession;
 mod tiering;
 

@@ -54,6 +54,8 @@ pub struct StandbyStatus {
     pub copied: Copied,
     /// The newest restore point that the replicas of a standby's live brokers have.
     pub applied_point: Option<PointId>,
+    /// On a primary, the reason that a demotion would not begin now.
+    pub demotion_blocker: Option<String>,
     /// The cluster's last promotion.
     pub promotion: Option<Promotion>,
 }
@@ -74,6 +76,8 @@ pub struct Copied {
     pub lagging_count: usize,
     /// Whether the newest point is the last one of a demoted primary.
     pub is_final: bool,
+    /// The number of promotions up to the newest point. The standby's own would have the next number.
+    pub promotions: u64,
 }
 
 /// A topic with a partition that a restore point has only up to an earlier time.

@@ -212,6 +212,14 @@ impl<'a> Term<'a> {
                 self.scrubber.poll(bucket, pending);
             }
             if Instant::now() >= self.next_round || self.is_point_requested() {
+                match self.may_use_location(bucket).await {
+                    Ok(true) => {}
+                    Ok(false) => return,
+                    Err(error) => {
+                        self.error = Some(error.to_string());
+                        return;
+                    }
+                }
                 self.begin_location_check(bucket).await;
                 self.maintain(bucket).await;
                 self.check_location(bucket).await;

@@ -147,6 +147,11 @@ enum StartError {
     UnknownSpace { broker: i32, cause: CallError },
     #[error("broker {broker} cannot read the restore point: {cause}")]
     UnreadableSource { broker: i32, cause: CallError },
+    #[error(
+        "the peer's archive {0} has restore points: remove the recovery to start as its standby, or \
+         remove the peer to recover a primary"
+    )]
+    PeerHasData(String),
     #[error("the selected restore point has expired")]
     Expired,
     #[error("the recovery began in another archive: set archive.recovery.url back to it")]
@@ -265,6 +270,13 @@ impl Term<'_> {
     ) -> Result<(), StartError> {
         let archiver = self.archiver;
         let is_cluster = name == RECOVERY;
+        // A copy of a recovered primary's configs must not start a second primary.
+        if let Some(peer) =
+            archiver.stores.peer.as_ref().filter(|_| is_cluster && status.point.is_none())
+            && peer.has_reached(0).await?
+        {
+            return Err(StartError::PeerHasData(peer.url().to_owned()));
+        }
         let bucket = archiver.stores.get(request.source)?;
         let names: Vec<&str> = request.topics.iter().map(|topic| &*topic.name).collect();
         let selector = Selector::new(bucket).await?;

@@ -95,6 +95,7 @@ impl Term<'_> {
             elapsed_ms: dated_at.saturating_duration_since(self.newest_at).as_millis() as i64,
             problem: unheld_coordinator(&image, &coordinators),
             brokers: image.brokers().len(),
+            features: optional_features(&image),
             metadata: self.write_metadata(bucket, &image, &damaged).await?,
             topics: self.topic_states(&image).await?,
             reports,
@@ -294,4 +295,9 @@ fn unheld_coordinator(image: &MetadataImage, held: &BTreeSet<(i32, i32)>) -> Opt
     Some(format!(
         "the coordinator of {TRANSACTIONS_TOPIC}-{index} did not pause its commits in time"
     ))
+}
+
+fn optional_features(image: &MetadataImage) -> BTreeMap<String, i16> {
+    let optional = quorum::features::SUPPORTED.iter().filter(|feature| feature.may_be_off);
+    optional.map(|feature| (feature.name.to_owned(), image.feature_level(feature.name))).collect()
 }

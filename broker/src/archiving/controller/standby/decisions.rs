@@ -6,7 +6,9 @@ use archive::{Point, Writer};
 use archive_api::{PointId, RoleChange};
 use jiff::Timestamp;
 use planted_bugs::planted;
+use quorum::MetadataImage;
 
+use super::Problem;
 use crate::archiving::standby::rows::Promoting;
 
 /// The number of points by which a standby's replicas may lag when a demotion begins.
@@ -24,8 +26,8 @@ pub(super) enum Wait {
     StandbyBehind,
     #[error("the newest restore point is partial: {0}")]
     Partial(String),
-    #[error("a topic is being restored")]
-    Restoring,
+    #[error("a restore or a backup has not finished")]
+    Unfinished,
     #[error(
         "the primary has not been demoted. Demote it or, if it is lost, force a failover, which loses \
          its latest records"
@@ -128,6 +130,28 @@ pub(super) fn may_demote(newest: &Point, copy: Option<&Point>) -> Result<(), Wai
         Some(followed) if followed.sequence + MAX_LAG_POINTS >= newest.id.sequence => Ok(()),
         _ => Err(Wait::StandbyBehind),
     }
+}
+
+/// Describes the reason that a standby's promotion would stall, or would lack a feature of `point`.
+pub(super) fn promotion_obstacle(image: &MetadataImage, point: &Point) -> Option<Problem> {
+    let mut features = point.features.iter();
+    if let Some((name, level)) = features.find(|(name, level)| image.feature_level(name) < **level)
+    {
+        let message = format!(
+            "the primary has the feature {name}={level}; raise it on the standby with kafka-features.sh"
+        );
+        return Some(Problem { message, is_stalled: true });
+    }
+    image.topics().iter().find_map(|topic| {
+        let mut partitions = topic.iter();
+        let (index, _) =
+            partitions.find(|(_, it)| !it.replicas.iter().any(|id| image.is_active(*id)))?;
+        let name = &topic.name;
+        let message = format!(
+            "no live broker has a replica of {name}-{index}; start one, or reassign the partition"
+        );
+        Some(Problem { message, is_stalled: false })
+    })
 }
 
 /// Returns the writer that succeeds that of `newest`.

@@ -5,11 +5,12 @@
 
 use std::sync::Arc;
 
-use archive::Bucket;
-use archive_api::RoleChange;
+use archive::{Bucket, Point};
 use archive_api::admin::ROLE_CHANGE_KEY;
+use archive_api::{Phase, RoleChange};
 use quorum::MetadataImage;
-use quorum::image::DEMOTION_KEY;
+use quorum::controller::ArchiveRowEdit;
+use quorum::image::{DEMOTION_KEY, STANDBY_KEY};
 use tokio::time::Instant;
 
 use super::Problem;
@@ -58,22 +59,24 @@ impl Term<'_> {
         let start = || PeerWatch::start(Arc::clone(archiver), peer.clone());
         let watch = self.role.watch.get_or_insert_with(start);
         watch.update(&self.newest, request.is_some());
-        let Some((RoleChange::Demote, requested_at)) = request.filter(|_| !image.is_read_only())
-        else {
-            return;
-        };
         let view = watch.view();
-        let decision = if view.read_at < Some(requested_at) || self.archive_id.is_none() {
+        let requested_at = request.filter(|it| it.0 == RoleChange::Demote).map(|(_, time)| time);
+        let is_read = view.read_at.is_some() && view.read_at >= requested_at;
+        let decision = if !is_read || self.archive_id.is_none() {
             Err(Wait::PeerUnread)
-        } else if archive_rows::topics(&image).next().is_some() {
-            Err(Wait::Restoring)
+        } else if has_unfinished_requests(&image, &self.newest) {
+            Err(Wait::Unfinished)
         } else {
             decisions::may_demote(&self.newest, view.copy.as_deref())
         };
-        self.role.waiting_for = decision.as_ref().err().map(|wait| match &self.error {
+        self.role.demotion_blocker = decision.as_ref().err().map(|wait| match &self.error {
             Some(error) => format!("this cluster's archive fails: {error}"),
             None => wait.to_string(),
         });
+        if requested_at.is_none() || image.is_read_only() {
+            return;
+        }
+        self.role.waiting_for.clone_from(&self.role.demotion_blocker);
         if decision.is_ok() {
             let edits = vec![
                 archive_rows::set(&image, ROLE_CHANGE_KEY, &RoleChange::Demote),
@@ -97,23 +100,17 @@ impl Term<'_> {
     ) -> Result<(), ControllerError> {
         let image = self.archiver.cluster.image();
         let Some(row) = rows::demotion(&image) else { return Ok(()) };
-        let request = archive_rows::remove(&image, ROLE_CHANGE_KEY);
-        let mut edits = vec![archive_rows::remove(&image, DEMOTION_KEY)];
         if self.newest.is_final {
             let kept = Some(self.newest.id.sequence);
             let followed =
                 Followed { kept, ..followed(&StandbyRow::default(), bucket, &self.newest) };
             let standby =
                 StandbyRow { followed: Some(followed), promoting: None, is_fenced: row.is_fenced };
-            edits.extend(self.with_location(&image, bucket, &standby));
-            // A cancellation has come too late. As a promotion, it would apply to the peer's next demotion.
-            edits.push(request);
-            edits.extend(backups::forget_all(&image));
-            self.edit_role(edits).await?;
-            tracing::info!(point = self.newest.id.sequence, "the cluster is a standby");
+            self.end_demotion(&image, self.with_location(&image, bucket, &standby)).await?;
         } else if demotion == Demotion::Cancel && Demotion::of(&image) == Demotion::Cancel {
-            edits.push(request);
-            self.edit_role(edits).await?;
+            let removals =
+                [DEMOTION_KEY, ROLE_CHANGE_KEY].map(|it| archive_rows::remove(&image, it));
+            self.edit_role(removals.into()).await?;
             tracing::info!("the demotion is cancelled");
         } else {
             let reason = self.newest.partial_reason.as_deref();
@@ -122,4 +119,59 @@ impl Term<'_> {
         }
         Ok(())
     }
+
+    /// Returns whether the cluster may use its `archive.url` as a primary. A fenced cluster with a new,
+    /// empty location becomes a standby instead, because a final point would give it another history.
+    pub(in crate::archiving::controller) async fn may_use_location(
+        &self,
+        bucket: &Bucket,
+    ) -> Result<bool, ControllerError> {
+        let image = self.archiver.cluster.image();
+        let last_url = archive_rows::identity(&image).and_then(|identity| identity.url);
+        let Some(watch) = &self.role.watch else { return Ok(true) };
+        if last_url.is_none_or(|url| url == bucket.url()) {
+            return Ok(true);
+        }
+        let view = watch.view();
+        // The watch fences the cluster before it updates its view.
+        let image = self.archiver.cluster.image();
+        if !rows::demotion(&image).is_some_and(|row| row.is_fenced) {
+            return Ok(view.read_at.is_some() || view.problem.is_some());
+        }
+        if bucket.has_reached(0).await? {
+            return Ok(true);
+        }
+        let standby = StandbyRow { is_fenced: true, ..StandbyRow::default() };
+        self.end_demotion(&image, vec![archive_rows::set(&image, STANDBY_KEY, &standby)]).await?;
+        Ok(false)
+    }
+
+    /// Applies `edits`, which add the standby's row, and drops the requests of the primary.
+    async fn end_demotion(
+        &self,
+        image: &MetadataImage,
+        mut edits: Vec<ArchiveRowEdit>,
+    ) -> Result<(), ControllerError> {
+        // A cancellation has come too late. As a promotion, it would apply to the peer's next demotion.
+        edits.extend([DEMOTION_KEY, ROLE_CHANGE_KEY].map(|key| archive_rows::remove(image, key)));
+        edits.extend(backups::forget_all(image));
+        for (name, mut row) in archive_rows::restores(image) {
+            if matches!(row.status.phase, Phase::Pending | Phase::Running) {
+                row.status.phase = Phase::Failed;
+                row.status.message = Some("the cluster has become a standby".to_owned());
+                edits.push(archive_rows::set(image, &archive_rows::restore_key(name), &row));
+            }
+        }
+        let topics = archive_rows::topics(image).map(|(id, _)| archive_rows::topic_key(id));
+        edits.extend(topics.map(|key| archive_rows::remove(image, &key)));
+        self.edit_role(edits).await?;
+        tracing::info!(point = self.newest.id.sequence, "the cluster is a standby");
+        Ok(())
+    }
+}
+
+fn has_unfinished_requests(image: &MetadataImage, newest: &Point) -> bool {
+    archive_rows::topics(image).next().is_some()
+        || archive_rows::restores(image).any(|(_, row)| row.status.phase == Phase::Pending)
+        || !backups::pending(image, newest).is_empty()
 }

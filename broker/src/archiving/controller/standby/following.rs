@@ -11,13 +11,14 @@ use quorum::controller::{
 };
 use quorum::image::STANDBY_KEY;
 use quorum::{MetadataImage, MetadataRecord};
+use security::sasl::jaas;
 use security::sasl::scram::InitialUser;
 use serde_json::Value;
 use tokio::time::Instant;
 
 use super::Problem;
 use super::decisions::{self, PeerState};
-use super::mirroring::Mirroring;
+use super::mirroring::{Mirroring, Work};
 use crate::archiving::controller::{ControllerError, Term, live_brokers};
 use crate::archiving::messages::Request;
 use crate::archiving::rows::{self as archive_rows, IDENTITY_KEY, Identity};
@@ -56,6 +57,12 @@ impl Term<'_> {
         }
         self.follow_newest(bucket).await?;
         self.collect_reports().await;
+        let image = archiver.cluster.image();
+        if let Some(obstacle) = decisions::promotion_obstacle(&image, &self.newest) {
+            // The primary then waits with its demotion.
+            self.role.applied_point = None;
+            self.role.problem.get_or_insert(obstacle);
+        }
         Ok(())
     }
 
@@ -90,10 +97,8 @@ impl Term<'_> {
     fn read_mirror(&mut self, bucket: &Bucket, archive_id: &str) -> PeerState {
         let archiver = self.archiver;
         let Some(peer) = &archiver.stores.peer else { return PeerState::Unavailable };
-        let mirroring = self.role.mirroring.get_or_insert_with(|| {
-            let settings = archiver.settings.clone();
-            Mirroring::start(peer.clone(), bucket.clone(), archive_id.to_owned(), settings)
-        });
+        let start = || Mirroring::start(Work::Copy, (peer, bucket), archive_id, &archiver.settings);
+        let mirroring = self.role.mirroring.get_or_insert_with(start);
         mirroring.update(self.role.applied_point, self.role.request.is_some());
         mirroring.repair_objects(self.scrubber.findings().damaged);
         self.scrubber.acknowledge();
@@ -269,8 +274,8 @@ pub(super) fn raw_row(image: &MetadataImage) -> Result<Value, StandbyError> {
     image.archive_rows().get(STANDBY_KEY).cloned().ok_or(StandbyError::Changed)
 }
 
-/// Returns the users of `--add-scram` if the nodes log in with SCRAM. The primary's passwords could
-/// otherwise lock them out of their own cluster.
+/// Returns the users as which the nodes may log in with SCRAM. The primary's passwords could otherwise
+/// lock them out of their own cluster.
 fn local_users(configs: &Configs) -> Vec<String> {
     let mechanisms =
         [keys::SASL_MECHANISM_INTER_BROKER_PROTOCOL, keys::SASL_MECHANISM_CONTROLLER_PROTOCOL];
@@ -278,6 +283,9 @@ fn local_users(configs: &Configs) -> Vec<String> {
     if !mechanisms.into_iter().any(is_scram) {
         return Vec::new();
     }
-    let users = InitialUser::parse_list(&configs.static_value(keys::SASL_SCRAM_INITIAL_USERS));
-    users.unwrap_or_default().into_iter().map(|user| user.name).collect()
+    let logins = configs.static_variants(keys::SASL_JAAS_CONFIG).flat_map(jaas::parse);
+    let logins = logins.filter(|entry| entry.class() == "ScramLoginModule");
+    let initial = InitialUser::parse_list(&configs.static_value(keys::SASL_SCRAM_INITIAL_USERS));
+    let initial = initial.unwrap_or_default().into_iter().map(|user| user.name);
+    logins.filter_map(|mut entry| entry.options.remove("username")).chain(initial).collect()
 }

@@ -17,7 +17,16 @@ use crate::archiving::standby::follower::DamagedRecords;
 /// The number of times per interval that the peer's archive is listed, unless a promotion waits.
 const POLLS_PER_INTERVAL: u32 = 8;
 
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum Work {
+    /// Copies new points, and repairs damaged objects.
+    Copy,
+    /// Adds no points, because a promotion has begun.
+    Repair,
+}
+
 pub(super) struct Mirroring {
+    pub(super) work: Work,
     shared: Arc<Mutex<Shared>>,
     _task: Task,
 }
@@ -52,10 +61,21 @@ struct Shared {
 }
 
 impl Mirroring {
-    pub(super) fn start(peer: Bucket, own: Bucket, archive_id: String, settings: Settings) -> Self {
+    pub(super) fn start(
+        work: Work,
+        (peer, own): (&Bucket, &Bucket),
+        archive_id: &str,
+        settings: &Settings,
+    ) -> Self {
         let shared = Arc::<Mutex<Shared>>::default();
-        let job = Job { shared: Arc::clone(&shared), sweeper: Sweeper::new(None), settings };
-        Self { shared, _task: Task(tokio::spawn(job.run(peer, own, archive_id))) }
+        let job = Job {
+            shared: Arc::clone(&shared),
+            sweeper: Sweeper::new(None),
+            settings: settings.clone(),
+            work,
+        };
+        let task = tokio::spawn(job.run(peer.clone(), own.clone(), archive_id.to_owned()));
+        Self { work, shared, _task: Task(task) }
     }
 
     pub(super) fn state(&self) -> MirrorState {
@@ -81,6 +101,7 @@ impl Mirroring {
 }
 
 struct Job {
+    work: Work,
     shared: Arc<Mutex<Shared>>,
     sweeper: Sweeper,
     settings: Settings,
@@ -96,6 +117,11 @@ impl Job {
             }
             self.pause(true).await;
         };
+        while self.work == Work::Repair {
+            // The reader of the object reports the damage.
+            let is_stalled = self.repair(&mirror).await.is_err();
+            self.pause(is_stalled).await;
+        }
         loop {
             let began = Instant::now();
             mirror.set_followed(self.shared.lock().followed);
@@ -154,7 +180,8 @@ impl Job {
         let records = std::mem::take(&mut self.shared.lock().damaged_records);
         let mut result = Ok(());
         for damage in objects {
-            let is_needed = mirror.newest().is_some_and(|it| it.retains(damage.last_point));
+            let is_needed = self.work == Work::Repair
+                || mirror.newest().is_some_and(|it| it.retains(damage.last_point));
             let repaired = if is_needed { mirror.repair(&damage.object).await } else { Ok(()) };
             if repaired.is_ok() {
                 self.shared.lock().damaged_objects.retain(|listed| *listed != damage);

@@ -17,7 +17,7 @@ use tokio::time::Instant;
 
 pub(super) use self::demotion::Demotion;
 use self::following::Applied;
-use self::mirroring::Mirroring;
+use self::mirroring::{Mirroring, Work};
 use self::watch::PeerWatch;
 use super::{ControllerError, Term};
 use crate::archiving::rows as archive_rows;
@@ -38,6 +38,7 @@ pub(super) struct RoleState {
     promoted_at: Option<Instant>,
     is_demoting: bool,
     waiting_for: Option<String>,
+    demotion_blocker: Option<String>,
     /// The failure of the last step, or of a replica.
     problem: Option<Problem>,
 }
@@ -84,7 +85,7 @@ impl Term<'_> {
     async fn follow_or_promote(&mut self) -> Result<(), ControllerError> {
         let Some(row) = rows::standby(&self.archiver.cluster.image()) else { return Ok(()) };
         let Some(promoting) = row.promoting else { return self.follow_peer().await };
-        self.role.mirroring = None;
+        self.role.mirroring.take_if(|mirroring| mirroring.work == Work::Copy);
         self.promote(promoting).await
     }
 
@@ -145,6 +146,7 @@ impl Term<'_> {
                 || rows::standby(image).is_some_and(|row| row.is_fenced),
             copied,
             applied_point,
+            demotion_blocker: state.demotion_blocker.clone().filter(|_| role == Role::Primary),
             promotion,
         })
     }

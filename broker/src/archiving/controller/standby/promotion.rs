@@ -19,6 +19,7 @@ use tokio::time::Instant;
 
 use super::decisions::{self, PeerState, Start, Wait};
 use super::following::{followed, raw_row};
+use super::mirroring::{Mirroring, Work};
 use crate::archiving::controller::restores::RECOVERY_EPOCH_GAP;
 use crate::archiving::controller::{ControllerError, Term};
 use crate::archiving::rows as archive_rows;
@@ -82,6 +83,12 @@ impl Term<'_> {
     pub(super) async fn promote(&mut self, promoting: Promoting) -> Result<(), ControllerError> {
         let bucket = self.archiver.stores.get(Source::Own)?;
         let archive_id = self.claim_as_standby(bucket).await?;
+        let archiver = self.archiver;
+        if let Some(peer) = &archiver.stores.peer {
+            let start =
+                || Mirroring::start(Work::Repair, (peer, bucket), &archive_id, &archiver.settings);
+            self.role.mirroring.get_or_insert_with(start);
+        }
         let row = rows::standby(&self.archiver.cluster.image()).ok_or(StandbyError::Changed)?;
         if !row.followed.as_ref().is_some_and(|followed| followed.is_promoted) {
             self.commit_promotion(bucket, &archive_id, promoting).await?;
@@ -188,7 +195,8 @@ impl Term<'_> {
         };
         match self.repeat(command).await {
             Err(ControllerError::Standby(error @ StandbyError::NoReplica { .. })) => {
-                self.role.waiting_for = Some(error.to_string());
+                let obstacle = decisions::promotion_obstacle(&image, &Point::default());
+                self.role.waiting_for = Some(obstacle.map_or(error.to_string(), |it| it.message));
                 Ok(false)
             }
             assigned => assigned.map(|()| true),
