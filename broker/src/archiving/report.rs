@@ -1,5 +1,7 @@
 //! The archive's findings and metrics.
 
+mod standby;
+
 use std::fmt::{self, Display};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
@@ -74,7 +76,8 @@ impl Archiver {
         let reported_ms = (self.settings.interval * ERROR_INTERVALS).as_millis() as u64;
         let own_error = self.problems.last_error.lock().clone();
         let own_error = own_error.filter(|(_, at_ms)| now_ms < at_ms + reported_ms);
-        let is_waiting = awaits_recovery(&self.cluster.configs, &self.cluster.image());
+        let image = self.cluster.image();
+        let is_waiting = awaits_recovery(&self.cluster.configs, &image);
         let blocked = match status.restores.get(RECOVERY) {
             Some(recovery) if is_waiting => recovery.message.as_ref(),
             _ => None,
@@ -89,8 +92,9 @@ impl Archiver {
         let uptime = Duration::from_millis(now_ms - self.problems.started_ms);
         let age_ms = status.newest_point.map(|point| self.cluster.clock.now_ms() - point.time_ms);
         let reason = status.partial_reason.map(|it| format!(" The last one is partial: {it}."));
+        // A standby takes no restore points, and reports the age of its copies instead.
         let old = match age_problem(age_ms, uptime, max_age) {
-            Some(state) if self.stores.own.is_some() => {
+            Some(state) if self.stores.own.is_some() && !image.is_standby() => {
                 Some((Cause::RestorePointOld, state + reason.as_deref().unwrap_or_default()))
             }
             _ => None,
@@ -103,13 +107,18 @@ impl Archiver {
             let seconds = error_ms.abs() / 1_000;
             (Cause::ClockSkew, format!("Its clock is {seconds} s {direction} the cluster's."))
         });
-        let suspended = suspended_retention(&self.cluster.image());
+        // Only the primary can resume retention.
+        let suspended = if image.is_standby() { None } else { suspended_retention(&image) };
+        let standby = self.standby_status().map_or_default(|standby| {
+            standby::problems(&standby, self.cluster.clock.now_ms(), uptime, max_age)
+        });
         failing
             .into_iter()
             .chain(damaged)
             .chain(skew)
             .chain(old)
             .chain(suspended)
+            .chain(standby)
             .map(finding)
             .collect()
     }
@@ -157,7 +166,7 @@ impl Archiver {
         ] {
             gauge(out, descriptor, [("", value)].into_iter())?;
         }
-        Ok(())
+        self.standby_status().map_or(Ok(()), |status| standby::encode(out, &status))
     }
 }
 

@@ -57,7 +57,8 @@ impl StateMetrics {
     ) {
         self.has_controller.set(i64::from(has_controller));
         let partitions = image.topics().iter().flat_map(|topic| topic.iter());
-        let leaderless = partitions.filter(|(_, partition)| partition.leader < 0).count();
+        let leaderless =
+            partitions.filter(|(_, it)| it.leader < 0 && !image.is_followed(it)).count();
         self.leaderless.set(i64::try_from(leaderless).unwrap_or(i64::MAX));
         let Some(_reading) = self.reading.try_lock() else { return };
         for (name, space) in volumes {

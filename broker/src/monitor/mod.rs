@@ -115,6 +115,8 @@ impl Monitor {
             is_starting: !latest.is_conclusive,
             findings: latest.findings.clone(),
             repaired_segments: self.metrics.integrity.repairs.get(),
+            has_peer: !self.cluster.configs.static_value(keys::ARCHIVE_PEER_URL).is_empty(),
+            is_standby: self.cluster.image().is_standby(),
         }
     }
 

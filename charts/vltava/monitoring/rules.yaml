@@ -184,6 +184,23 @@ groups:
         annotations:
           summary: 'Cluster {{ $labels.namespace }}/{{ $labels.vltava_cluster }} has no recent complete restore point.'
           runbook_url: docs/guides/operate/alerts.md#vltavarestorepointold
+      - alert: VltavaStandbyFailing
+        expr: group by (namespace, vltava_cluster) (vltava_broker_problems{cause="standby_failing"} > 0)
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Cluster {{ $labels.namespace }}/{{ $labels.vltava_cluster }} cannot follow or check the archive of its peer.'
+          runbook_url: docs/guides/operate/alerts.md#vltavastandbyfailing
+      # Both regions report it, so it also fires if the whole standby is down.
+      - alert: VltavaStandbyBehind
+        expr: |
+          group by (namespace, vltava_cluster) (vltava_broker_problems{cause="standby_behind"} > 0)
+          unless on (namespace, vltava_cluster) ALERTS{alertstate="firing", alertname=~"Vltava(StandbyFailing|RestorePointOld|ArchiveFailing|NoActiveController|OfflinePartitions)"}
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The standby region of Cluster {{ $labels.namespace }}/{{ $labels.vltava_cluster }} has no recent complete restore point.'
+          runbook_url: docs/guides/operate/alerts.md#vltavastandbybehind
       - alert: VltavaHotPartition
         expr: vltava_broker_problems{cause="hot_partition"} > 0
         for: 5m
@@ -304,6 +321,7 @@ groups:
           runbook_url: docs/guides/operate/alerts.md#vltavasharegrouplocksexpiring
   - name: vltava-canary
     rules:
+      # A standby rejects the canary's topic and its records.
       - alert: VltavaCanaryFailing
         expr: |
           group by (namespace, vltava_cluster, broker) (
@@ -312,6 +330,7 @@ groups:
               / sum by (namespace, vltava_cluster, broker) (rate(vltava_canary_probes_total[2m])) > 0.5
               and on (namespace, vltava_cluster, broker) vltava_canary_probed == 1)
           )
+          unless on (namespace, vltava_cluster) (vltava_standby_role{role="standby"} == 1 and ignoring (role) vltava_broker_has_controller == 1)
           unless on (namespace, vltava_cluster, broker) (vltava_broker_fenced == 1 and ignoring (broker) vltava_broker_has_controller == 1)
           unless on (namespace, vltava_cluster) (ALERTS{alertstate="firing", alertname="VltavaNoActiveController"} and on (namespace, vltava_cluster) vltava_broker_has_controller)
         for: 5m

@@ -79,6 +79,8 @@ pub struct TopicHealth {
     pub below_min_isr: usize,
     /// Partitions with a replica that is out of sync or does not respond.
     pub under_replicated: usize,
+    /// Partitions that a standby copies from its archive. The other counts exclude them.
+    pub followed: usize,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -91,6 +93,7 @@ pub enum Subject {
     Principal(String),
     Listener(String),
     Archive,
+    Standby,
 }
 
 /// A problem, with the other observations that it explains.
@@ -123,6 +126,14 @@ impl RootCause {
         let is_lag = matches!(other.kind, Kind::Isolated | Kind::SlowFollower | Kind::OutOfSync);
         match self.kind {
             Kind::NoController | Kind::ArchiveFailing if other.kind == Kind::RestorePointOld => {
+                true
+            }
+            Kind::NoController
+            | Kind::ArchiveFailing
+            | Kind::RestorePointOld
+            | Kind::StandbyFailing
+                if other.kind == Kind::StandbyBehind =>
+            {
                 true
             }
             Kind::NoController => is_lag || other.kind == Kind::BrokerDown,
@@ -160,6 +171,7 @@ impl From<&Finding> for RootCause {
                 | Cause::RetentionSuspended,
                 _,
             ) => Subject::Archive,
+            (Cause::StandbyFailing | Cause::StandbyBehind, _) => Subject::Standby,
             _ => Subject::Broker(finding.broker),
         };
         Self::new(finding.cause.into(), subject, finding.message.clone())
@@ -178,6 +190,30 @@ impl Cluster {
     /// Returns whether every broker in the metadata responds.
     pub fn all_respond(&self) -> bool {
         self.brokers.keys().all(|id| self.responds(*id))
+    }
+
+    /// Returns whether any broker is configured with the archive of another region.
+    pub fn has_peer(&self) -> bool {
+        self.reports_of_brokers().any(|status| status.has_peer)
+    }
+
+    /// Returns whether the cluster is a standby. A broker without a controller may have missed a
+    /// promotion, so its report counts only if no broker has one.
+    pub fn is_standby(&self) -> bool {
+        let roles = self.reports_of_brokers().map(|it| (it.has_controller, it.is_standby));
+        roles.max().is_some_and(|(_, is_standby)| is_standby)
+    }
+
+    /// Returns whether a partition has no leader only because the cluster is a standby.
+    pub fn is_followed(&self, partition: &Partition<'_>) -> bool {
+        partition.leader < 0 && partition.isr.is_empty() && self.is_standby()
+    }
+
+    fn reports_of_brokers(&self) -> impl Iterator<Item = &Status> {
+        self.brokers.values().filter_map(|contact| match contact {
+            Contact::Responded(status) => Some(status),
+            Contact::Failed(_) => None,
+        })
     }
 
     /// Describes the checks of starting brokers, whose reports may still lack problems.
@@ -224,6 +260,10 @@ impl Cluster {
         let mut total = TopicHealth::default();
         let mut has_full_disk = false;
         for partition in partitions {
+            if self.is_followed(&partition) {
+                total.followed += 1;
+                continue;
+            }
             let is_replicated =
                 partition.replicas.iter().all(|id| self.is_working(*id, &partition));
             total.offline += usize::from(!self.responds(partition.leader));
@@ -237,6 +277,8 @@ impl Cluster {
             }
             _ if self.has_lost_quorum() => Health::Unknown,
             TopicHealth { under_replicated: 1.., .. } => Health::Degraded,
+            // The metadata does not show how much a standby's replicas have copied.
+            TopicHealth { followed: 1.., .. } => Health::Unknown,
             // The full directory may be another than the partition's.
             _ if has_full_disk => Health::Unknown,
             _ => Health::Healthy,
@@ -265,7 +307,7 @@ impl Cluster {
         for cause in &mut causes {
             self.add_impact(cause, partitions);
         }
-        for partition in partitions.iter().filter(|it| it.leader < 0) {
+        for partition in partitions.iter().filter(|it| it.leader < 0 && !self.is_followed(it)) {
             if !causes.iter().any(|it| it.unavailable_topics.contains(partition.topic)) {
                 let topic = partition.topic.to_owned();
                 let message = format!("Partition {} has no leader.", partition.index);
@@ -281,6 +323,11 @@ impl Cluster {
     pub fn group_finding(&self, group: &str) -> Option<&Finding> {
         let findings = self.brokers.keys().flat_map(|id| self.findings(*id));
         findings.filter(|it| it.group() == Some(group)).min_by_key(|it| it.cause)
+    }
+
+    /// Returns whether any broker reports `cause`.
+    pub fn has_finding(&self, cause: Cause) -> bool {
+        self.brokers.keys().any(|id| self.reports(*id, cause))
     }
 
     fn findings(&self, broker: i32) -> &[Finding] {
@@ -359,7 +406,7 @@ impl Cluster {
         let mut offline = Vec::new();
         let mut read_only = Vec::new();
         let mut under_replicated = Vec::new();
-        for partition in partitions {
+        for partition in partitions.iter().filter(|it| !self.is_followed(it)) {
             let is_affected = partition.replicas.iter().any(|&id| {
                 [Subject::Quorum, Subject::Broker(id)].contains(&cause.subject)
                     && !self.is_working(id, partition)

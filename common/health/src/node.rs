@@ -42,6 +42,10 @@ pub enum Cause {
     ArchiveDamaged,
     /// The node's clock differs from those of the others.
     ClockSkew,
+    /// A standby cannot follow its peer's archive, or a primary cannot check it.
+    StandbyFailing,
+    /// The newest complete restore point in the standby's region is several intervals old.
+    StandbyBehind,
     /// A share group's delivery state cannot be read or written.
     ShareStateUnavailable,
     /// A share group's dead letters cannot be written.
@@ -78,6 +82,8 @@ impl Cause {
             Self::RetentionSuspended => "retention_suspended",
             Self::ArchiveDamaged => "archive_damaged",
             Self::ClockSkew => "clock_skew",
+            Self::StandbyFailing => "standby_failing",
+            Self::StandbyBehind => "standby_behind",
             Self::ShareStateUnavailable => "share_state_unavailable",
             Self::ShareDeadLettersBlocked => "share_dead_letters_blocked",
             Self::ShareRecordsSkipped => "share_records_skipped",

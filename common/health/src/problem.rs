@@ -66,6 +66,10 @@ kinds! {
         "Synchronize the node's clock.";
     RestorePointOld: Degraded, "Restore point old", Some("VltavaRestorePointOld"),
         "Restore any offline partition, and check that uploads keep up with the producers.";
+    StandbyFailing: Degraded, "Standby failing", Some("VltavaStandbyFailing"),
+        "Check the store of the peer's archive and its credentials, unless the error names another remedy.";
+    StandbyBehind: Degraded, "Standby behind", Some("VltavaStandbyBehind"),
+        "Check that the primary takes complete restore points, and that the standby runs and keeps up.";
     RetentionSuspended: Degraded, "Retention suspended", Some("VltavaRetentionSuspended"),
         "Read the restored records or raise their retention, then run `vltava backup resume-retention`.";
     HotPartition: Degraded, "Hot partition", Some("VltavaHotPartition"),
@@ -161,6 +165,8 @@ impl From<Cause> for Kind {
             Cause::ArchiveDamaged => Self::ArchiveDamaged,
             Cause::ClockSkew => Self::ClockSkew,
             Cause::RestorePointOld => Self::RestorePointOld,
+            Cause::StandbyFailing => Self::StandbyFailing,
+            Cause::StandbyBehind => Self::StandbyBehind,
             Cause::RetentionSuspended => Self::RetentionSuspended,
             Cause::ShareStateUnavailable => Self::QueueBlocked,
             Cause::ShareDeadLettersBlocked => Self::DeadLettersBlocked,

@@ -27,6 +27,10 @@ pub struct Status {
     pub findings: Vec<Finding>,
     /// The number of damaged segments that the node has repaired since it started.
     pub repaired_segments: u64,
+    /// Whether the node is configured with the archive of a cluster in another region.
+    pub has_peer: bool,
+    /// Whether the cluster is a standby, whose partitions have no leader.
+    pub is_standby: bool,
 }
 
 /// The traffic during one sampling interval.

@@ -69,7 +69,9 @@ impl Replication<'_> {
         let mut visible_replicas = 0;
         for partition in self.partitions.iter().filter(|it| it.replicas.contains(&broker)) {
             visible_replicas += 1;
-            self.check_partition(partition, broker, &mut safety);
+            if !self.cluster.is_followed(partition) {
+                self.check_partition(partition, broker, &mut safety);
+            }
         }
         if stored_replicas.is_none_or(|stored| stored > visible_replicas) {
             safety.add(
@@ -127,7 +129,7 @@ impl Replication<'_> {
 mod tests {
     use super::*;
     use crate::cluster::Contact;
-    use crate::cluster::tests::{IN_SYNC, cluster};
+    use crate::cluster::tests::{FOLLOWED, IN_SYNC, cluster, standby};
 
     fn stop_first(cluster: &Cluster, partition: Partition<'_>, stored: Option<usize>) -> Level {
         Replication { cluster, partitions: &[partition] }.check_stop(1, stored).level
@@ -161,6 +163,15 @@ mod tests {
         let mut cluster = Cluster { quorum: Quorum::Unknown, ..cluster(&[]) };
         cluster.brokers.insert(3, Contact::Failed(String::new()));
         assert_eq!(stop_first(&cluster, IN_SYNC, Some(1)), Level::Wait);
+    }
+
+    #[test]
+    fn only_the_quorum_limits_stopping_a_broker_of_a_standby() {
+        assert_eq!(stop_first(&cluster(&[]), FOLLOWED, Some(1)), Level::Wait);
+        let mut standby = standby(&[]);
+        assert_eq!(stop_first(&standby, FOLLOWED, Some(1)), Level::Safe);
+        standby.brokers.insert(3, Contact::Failed(String::new()));
+        assert_eq!(stop_first(&standby, FOLLOWED, Some(1)), Level::Wait);
     }
 
     #[test]

@@ -43,6 +43,47 @@ tests:
       - {series: 'vltava_broker_has_controller{namespace="b", vltava_cluster="shop"}', values: 1+0x15}
     alert_rule_test:
       - {alertname: VltavaRestorePointOld, eval_time: 15m, exp_alerts: *old}
+  # A standby that is behind raises one alert per cluster, unless its cause has one.
+  - interval: 1m
+    input_series:
+      - {series: 'vltava_broker_problems{namespace="a", vltava_cluster="shop", cause="standby_behind", broker="0"}', values: 1+0x20}
+      - {series: 'vltava_broker_problems{namespace="a", vltava_cluster="shop", cause="standby_behind", broker="1"}', values: 1+0x20}
+      - {series: 'vltava_broker_problems{namespace="b", vltava_cluster="shop", cause="standby_behind", broker="0"}', values: 1+0x20}
+      - {series: 'vltava_broker_problems{namespace="b", vltava_cluster="shop", cause="standby_failing", broker="0"}', values: 1+0x20}
+      - {series: 'vltava_broker_problems{namespace="c", vltava_cluster="shop", cause="standby_behind", broker="0"}', values: 1+0x20}
+      - {series: 'vltava_broker_problems{namespace="c", vltava_cluster="shop", cause="restore_point_old", broker="0"}', values: 1+0x20}
+    alert_rule_test:
+      - {alertname: VltavaStandbyFailing, eval_time: 4m}
+      - alertname: VltavaStandbyFailing
+        eval_time: 5m
+        exp_alerts:
+          - exp_labels: {namespace: b, vltava_cluster: shop, severity: warning}
+            exp_annotations:
+              summary: Cluster b/shop cannot follow or check the archive of its peer.
+              runbook_url: docs/guides/operate/alerts.md#vltavastandbyfailing
+      - {alertname: VltavaStandbyBehind, eval_time: 14m}
+      - alertname: VltavaStandbyBehind
+        eval_time: 15m
+        exp_alerts:
+          - exp_labels: {namespace: a, vltava_cluster: shop, severity: warning}
+            exp_annotations:
+              summary: The standby region of Cluster a/shop has no recent complete restore point.
+              runbook_url: docs/guides/operate/alerts.md#vltavastandbybehind
+  # The canary of a standby raises no alert until the promotion.
+  - interval: 1m
+    input_series:
+      - {series: 'vltava_canary_ready{namespace="a", vltava_cluster="shop"}', values: 0+0x20}
+      - {series: 'vltava_broker_has_controller{namespace="a", vltava_cluster="shop", pod="shop-0"}', values: 1+0x20}
+      - {series: 'vltava_standby_role{namespace="a", vltava_cluster="shop", pod="shop-0", role="standby"}', values: 1+0x10 0+0x10}
+    alert_rule_test:
+      - {alertname: VltavaCanaryFailing, eval_time: 15m}
+      - alertname: VltavaCanaryFailing
+        eval_time: 16m
+        exp_alerts:
+          - exp_labels: {namespace: a, vltava_cluster: shop, severity: critical}
+            exp_annotations:
+              summary: The canary cannot write and read through Cluster a/shop.
+              runbook_url: docs/guides/operate/alerts.md#vltavacanaryfailing
   # Damage and clock skew name their broker, and end with the problem.
   - interval: 1m
     input_series:

@@ -10,6 +10,7 @@ pub(crate) const IN_SYNC: Partition<'_> = Partition {
     adding: &[],
     min_isr: Some(2),
 };
+pub(crate) const FOLLOWED: Partition<'_> = Partition { leader: -1, isr: &[], ..IN_SYNC };
 const SHRUNK: Partition<'_> = Partition { isr: &[1, 2], ..IN_SYNC };
 
 /// Returns three brokers that are voters. Each finding has its reporter, cause and culprit.
@@ -33,6 +34,16 @@ pub(crate) fn cluster(findings: &[(i32, Cause, i32)]) -> Cluster {
     };
     let voters = [1, 2, 3].map(|id| Voter { id, lag_records: 0, silence_ms: 0 }).into();
     Cluster { brokers: [1, 2, 3].map(contact).into(), quorum: Quorum::Active { leader: 1, voters } }
+}
+
+pub(crate) fn standby(findings: &[(i32, Cause, i32)]) -> Cluster {
+    let mut cluster = cluster(findings);
+    for contact in cluster.brokers.values_mut() {
+        if let Contact::Responded(status) = contact {
+            status.is_standby = true;
+        }
+    }
+    cluster
 }
 
 fn only_cause(cluster: &Cluster, partitions: &[Partition<'_>]) -> RootCause {
@@ -89,6 +100,45 @@ fn failing_archive_is_one_problem_that_explains_an_old_restore_point() {
     let failing = cluster(&[old, (2, Cause::ArchiveFailing, 2), (3, Cause::ArchiveFailing, 3)]);
     let cause = only_cause(&failing, &[IN_SYNC]);
     assert_eq!((cause.kind, cause.subject), (Kind::ArchiveFailing, Subject::Archive));
+}
+
+#[test]
+fn partitions_of_a_standby_are_neither_offline_nor_healthy() {
+    assert_eq!(only_cause(&cluster(&[]), &[FOLLOWED]).kind, Kind::Leaderless);
+    let standby = standby(&[]);
+    assert!(standby.diagnose(&[FOLLOWED]).is_empty());
+    let expected = TopicHealth { health: Health::Unknown, followed: 1, ..TopicHealth::default() };
+    assert_eq!(standby.topic_health([FOLLOWED]), expected);
+}
+
+#[test]
+fn dead_broker_of_a_standby_affects_no_partition() {
+    let mut standby = standby(&[]);
+    standby.brokers.remove(&3);
+    let cause = only_cause(&standby, &[Partition { offline: &[3], ..FOLLOWED }]);
+    assert_eq!(cause.kind, Kind::BrokerDown);
+    assert!(cause.symptoms.is_empty() && cause.unavailable_topics.is_empty(), "{cause:?}");
+}
+
+#[test]
+fn isolated_broker_that_missed_a_promotion_hides_no_offline_partition() {
+    let mut cluster = cluster(&[]);
+    let stale = Status { is_standby: true, ..Status::default() };
+    cluster.brokers.insert(3, Contact::Responded(stale));
+    assert_eq!(cluster.topic_health([FOLLOWED]).offline, 1);
+    cluster.brokers.retain(|id, _| *id == 3);
+    assert!(cluster.is_standby());
+}
+
+#[test]
+fn standby_that_is_behind_is_one_warning_unless_its_cause_is_known() {
+    let behind = [1, 2, 3].map(|id| (id, Cause::StandbyBehind, id));
+    let cause = only_cause(&cluster(&behind), &[IN_SYNC]);
+    assert_eq!((cause.kind.health(), cause.subject), (Health::Degraded, Subject::Standby));
+    for reason in [Cause::StandbyFailing, Cause::RestorePointOld, Cause::ArchiveFailing] {
+        let cluster = cluster(&[behind[0], (2, reason, 2)]);
+        assert_eq!(only_cause(&cluster, &[IN_SYNC]).kind, reason.into());
+    }
 }
 
 #[test]
