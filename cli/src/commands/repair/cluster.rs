@@ -120,7 +120,11 @@ async fn inspect(admin: &Admin, args: &RepairArgs, probed: &BTreeSet<i32>) -> an
         }
     }
     let topics = retry(READ_TIMEOUT, || describe_topics(admin, &args.topic)).await;
-    plan.add_partitions(topics.context("cannot describe the topics")?, args.partition, &survey)?;
+    let topics = topics.context("cannot describe the topics")?;
+    // A standby's partitions have no leader until its promotion.
+    if !survey.is_standby(admin).await {
+        plan.add_partitions(topics, args.partition, &survey)?;
+    }
     plan.add_findings(&survey);
     // An election for a topic is meant to succeed without the brokers that are lost.
     if args.topic.is_empty() {
@@ -291,6 +295,8 @@ fn concerns_data(cause: Cause) -> bool {
             | Cause::HotPartition
             | Cause::ThrottledClient
             | Cause::CertificateExpiring
+            | Cause::StandbyFailing
+            | Cause::StandbyBehind
     )
 }
 

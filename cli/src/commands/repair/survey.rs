@@ -92,6 +92,13 @@ impl Survey {
         }
     }
 
+    /// Returns whether a ready broker reports that the cluster is a standby.
+    pub(super) async fn is_standby(&self, admin: &Admin) -> bool {
+        let checked = self.brokers.iter().filter(|(_, it)| matches!(it, BrokerState::Checked(_)));
+        let reports = join_all(checked.map(|(id, _)| read_report(admin, *id))).await;
+        reports.into_iter().flatten().flatten().any(|status| status.is_standby)
+    }
+
     fn is_pending(&self) -> bool {
         let mut states = self.brokers.values();
         states.any(|state| matches!(state, BrokerState::NotReady | BrokerState::Unreachable))
@@ -135,14 +142,20 @@ async fn read_state(
     if broker.is_fenced {
         return read_fenced_state(quorum, broker, probed).await;
     }
-    let id = broker.broker_id;
-    let response = timeout(STATUS_TIMEOUT, read_config(admin, id, RESOURCE_TYPE, STATUS_KEY)).await;
-    let Ok(Ok(json)) = response else { return BrokerState::Unreachable };
-    match json.and_then(|json| serde_json::from_str::<Status>(&json).ok()) {
+    let Ok(report) = read_report(admin, broker.broker_id).await else {
+        return BrokerState::Unreachable;
+    };
+    match report {
         Some(status) if status.is_starting || !status.has_controller => BrokerState::NotReady,
         Some(status) => BrokerState::Checked(status.findings),
         None => BrokerState::NoReport,
     }
+}
+
+/// Returns a broker's health report, or `None` if it responds without one.
+async fn read_report(admin: &Admin, id: i32) -> anyhow::Result<Option<Status>> {
+    let json = timeout(STATUS_TIMEOUT, read_config(admin, id, RESOURCE_TYPE, STATUS_KEY)).await??;
+    Ok(json.and_then(|json| serde_json::from_str(&json).ok()))
 }
 
 async fn read_fenced_state(
