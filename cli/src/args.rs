@@ -8,7 +8,7 @@ use clap::{Args, CommandFactory, FromArgMatches, Parser, Subcommand, ValueEnum};
 use crate::commands::{
     app, backup, broker, canary, completions, connect, connect_distributed, connect_standalone,
     console, consume, convert, dismiss, file, group, http, init, kubectl, man, operator, plan,
-    produce, registry, repair, rest, sql_endpoint, streams, topic, up, verify,
+    produce, registry, repair, rest, sql_endpoint, standby, streams, topic, up, verify,
 };
 
 const VERSION: &str = concat!(
@@ -77,6 +77,7 @@ pub(crate) enum Command {
     Sql(Box<crate::commands::sql::SqlArgs>),
     Group(group::GroupArgs),
     Backup(backup::BackupArgs),
+    Standby(standby::StandbyArgs),
     Repair(repair::RepairArgs),
     Verify(verify::VerifyArgs),
     Migrate(crate::commands::migrate::MigrateArgs),

@@ -6,7 +6,10 @@ use clap::Command;
 const GROUPS: [(&str, &[&str]); 5] = [
     ("Pipelines", &["init", "up", "app", "plan", "console"]),
     ("Topics and records", &["topic", "produce", "consume", "sql", "group"]),
-    ("Operations", &["backup", "repair", "verify", "dismiss", "migrate", "convert", "kubectl"]),
+    (
+        "Operations",
+        &["backup", "standby", "repair", "verify", "dismiss", "migrate", "convert", "kubectl"],
+    ),
     (
         "Servers",
         &[

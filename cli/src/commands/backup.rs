@@ -1,21 +1,22 @@
 //! `vltava backup`: inspect an archive, take backups and restore topics.
 //!
-//! `list` and `verify` read the store at a `location`, so they work without a cluster. The other
-//! commands send requests through a `session` with the brokers, which do the work.
+//! `list`, `verify` and `mirror` read the store at a `location`, so they work without a cluster. The
+//! other commands send requests through a `session` with the brokers, which do the work.
 
 mod create;
 mod damage;
 mod delete;
 mod list;
 mod location;
+mod mirror;
 mod progress;
-mod report;
+pub(super) mod report;
 mod restore;
 mod resume;
 mod resume_retention;
-mod session;
+pub(super) mod session;
 mod target;
-mod time;
+pub(super) mod time;
 mod verify;
 
 use std::process::ExitCode;
@@ -29,6 +30,7 @@ const EXAMPLES: &str = "\
 Examples:
   vltava backup list --url s3://backups/prod
   vltava backup verify --url s3://backups/prod --backup before-upgrade
+  vltava backup mirror --url s3://backups/prod --to gs://off-site/prod
   vltava backup create before-upgrade
   vltava backup restore --topic orders      a deleted topic, as of its last restore point
   vltava backup restore --topic orders=orders-old --time 2026-01-31T14:30:00Z
@@ -53,6 +55,8 @@ enum BackupCommand {
     List(list::ListArgs),
     /// Read a restore point and check every checksum; exits with 1 if it cannot be restored
     Verify(verify::VerifyArgs),
+    /// Copy an archive to another store, such as an off-site one; needs no cluster
+    Mirror(mirror::MirrorArgs),
     /// Retain the next complete restore point under a name, and wait for it
     Create(create::CreateArgs),
     /// Let the restore point of a backup expire, or forget a finished restore
@@ -70,6 +74,7 @@ pub(crate) async fn run(args: BackupArgs, terminal: &Terminal) -> anyhow::Result
     match args.command {
         BackupCommand::List(args) => list::run(args, format).await?,
         BackupCommand::Verify(args) => verify::run(args, format, terminal).await?,
+        BackupCommand::Mirror(args) => mirror::run(args, format, terminal).await?,
         BackupCommand::Create(args) => create::run(args, format, terminal).await?,
         BackupCommand::Delete(args) => delete::run(args, terminal).await?,
         BackupCommand::Restore(args) => restore::run(args, format, terminal).await?,

@@ -30,6 +30,7 @@ pub(crate) mod repair;
 pub(crate) mod rest;
 pub(crate) mod sql;
 pub(crate) mod sql_endpoint;
+pub(crate) mod standby;
 pub(crate) mod streams;
 pub(crate) mod topic;
 pub(crate) mod up;
@@ -57,6 +58,7 @@ pub(crate) async fn run(command: Command, terminal: &Terminal) -> anyhow::Result
         Command::Sql(args) => sql::run(*args, terminal).await,
         Command::Group(args) => group::run(args).await,
         Command::Backup(args) => backup::run(args, terminal).await,
+        Command::Standby(args) => standby::run(args, terminal).await,
         Command::Repair(args) => repair::run(args).await,
         Command::Verify(args) => verify::run(args).await,
         Command::Migrate(args) => migrate::run(args).await,

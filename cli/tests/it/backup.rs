@@ -87,12 +87,12 @@ impl Cluster {
     }
 }
 
-fn words(line: &str) -> Vec<&str> {
+pub(crate) fn words(line: &str) -> Vec<&str> {
     line.split(' ').collect()
 }
 
 /// Asserts the exit code and a part of the error, and returns all output.
-fn run_err(line: &str, code: i32, expected: &str) -> String {
+pub(crate) fn run_err(line: &str, code: i32, expected: &str) -> String {
     let output = vltava(&words(line));
     let text = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
     assert!(output.status.code() == Some(code) && text.contains(expected), "{line}: {text}");
@@ -336,4 +336,49 @@ fn restore_keeps_expired_records_until_retention_is_resumed() {
     cluster.run_err("backup resume-retention --topic orders", "is not suspended");
     assert!(cluster.run("backup resume-retention --all").contains("applies to copy again"));
     assert!(cluster.run("backup resume-retention").contains("No topic"));
+}
+
+#[test]
+fn mirrors_backups_to_a_copy_that_needs_no_source() {
+    let cluster = Cluster::start();
+    let copy = cluster.dir.path().join("copy").display().to_string();
+    let mirror = format!("backup mirror --url {} --to {copy} -o json", cluster.url);
+    for backup in ["first", "second"] {
+        cluster.produce("c\n");
+        let created = cluster.json(&format!("backup create {backup}"));
+        let mirrored: Value = serde_json::from_str(&run_ok(&words(&mirror), "")).unwrap();
+        let sequence = |point: &Value| point["sequence"].as_u64().unwrap();
+        assert!(sequence(&mirrored["newest_point"]) >= sequence(&created["point"]), "{mirrored}");
+    }
+    cluster.set_store_available(false);
+    run_err(&mirror, 1, "cannot mirror");
+    for backup in ["first", "second"] {
+        run_ok(&["backup", "verify", "--url", &copy, "--backup", backup], "");
+    }
+}
+
+#[test]
+fn mirror_follows_the_source_through_an_outage_until_a_signal() {
+    let cluster = Cluster::start();
+    let copy = cluster.dir.path().join("copy").display().to_string();
+    let mut command = Command::new(env!("CARGO_BIN_EXE_vltava"));
+    command.args(["backup", "mirror", "--follow", "--url", &cluster.url, "--to", &copy]);
+    let mirror = Process::spawn(command);
+    mirror.wait_for("Copied point");
+    cluster.set_store_available(false);
+    let (line, _) = mirror.wait_for_from(0, "Retrying");
+    cluster.set_store_available(true);
+    mirror.wait_for_from(line, "Copied point");
+    mirror.signal(rustix::process::Signal::TERM);
+    let (status, stderr) = mirror.wait();
+    assert!(status.success(), "{stderr}");
+}
+
+#[test]
+fn mirror_rejects_the_archive_of_a_cluster_as_its_destination() {
+    let cluster = Cluster::start();
+    cluster.run("backup create first");
+    run_err(&format!("backup mirror --url {0} --to {0}", cluster.url), 1, "cannot mirror");
+    run_err("backup mirror --url a --to b --to-ca-file missing", 1, "cannot read --to-ca-file");
+    cluster.run("backup verify --backup first");
 }

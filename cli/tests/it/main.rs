@@ -35,4 +35,5 @@ mod sql;
 mod sql_endpoint;
 #[cfg(feature = "sql")]
 mod sql_queries;
+mod standby;
 mod tools;

@@ -11,12 +11,12 @@ use super::time;
 use crate::output;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, ValueEnum)]
-pub(super) enum Format {
+pub(crate) enum Format {
     Text,
     Json,
 }
 
-pub(super) trait Report: Serialize {
+pub(crate) trait Report: Serialize {
     fn write_text(&self, out: &mut impl Write) -> io::Result<()>;
 
     fn print(&self, format: Format) -> io::Result<()> {
@@ -31,14 +31,14 @@ pub(super) trait Report: Serialize {
 
 /// A restore point in a report.
 #[derive(Debug, Serialize)]
-pub(super) struct PointView {
-    pub(super) sequence: u64,
-    pub(super) time: String,
+pub(crate) struct PointView {
+    pub(crate) sequence: u64,
+    pub(crate) time: String,
     age_seconds: i64,
 }
 
 impl PointView {
-    pub(super) fn age(&self) -> String {
+    pub(crate) fn age(&self) -> String {
         time::duration(self.age_seconds)
     }
 }

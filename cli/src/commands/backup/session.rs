@@ -25,7 +25,7 @@ const CHANGE_TIMEOUT: Duration = Duration::from_secs(60);
 const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(60);
 
 #[derive(Debug, Args)]
-pub(super) struct SessionArgs {
+pub(crate) struct SessionArgs {
     /// Stop waiting after this time, and exit with 1; the cluster continues
     #[arg(long = "timeout", value_name = "SECONDS", value_parser = clap::value_parser!(u32).range(1..))]
     timeout_seconds: Option<u32>,
@@ -51,9 +51,15 @@ impl RequestError {
     }
 }
 
-/// The state of a backup or a restore in one status.
+/// Returns whether an error of [`Session::change`] shows that the cluster has not stored the change.
+pub(crate) fn is_rejection(error: &anyhow::Error) -> bool {
+    let rejected = |it: &RequestError| matches!(it, RequestError::Admin(_)) && !it.is_retriable();
+    error.downcast_ref().is_some_and(rejected)
+}
+
+/// The state of a backup, a restore or a change of role in one status.
 #[derive(Debug)]
-pub(super) enum Observed<T> {
+pub(crate) enum Observed<T> {
     Finished(T),
     /// Holds a description of the progress.
     InProgress(String),
@@ -61,7 +67,7 @@ pub(super) enum Observed<T> {
 }
 
 #[derive(Debug)]
-pub(super) struct Session<'a> {
+pub(crate) struct Session<'a> {
     admin: Admin,
     terminal: &'a Terminal,
     deadline: Option<Instant>,
@@ -70,7 +76,7 @@ pub(super) struct Session<'a> {
 impl<'a> Session<'a> {
     /// Connects, and returns the current status. A wrong address, a missing permission or a cluster
     /// without an archive fails here.
-    pub(super) async fn open(
+    pub(crate) async fn open(
         args: &SessionArgs,
         terminal: &'a Terminal,
     ) -> anyhow::Result<(Self, Status)> {
@@ -91,7 +97,7 @@ impl<'a> Session<'a> {
 
     /// Returns a status that shows whether the backup `name` exists. A new controller omits the backups
     /// that were taken until it has read the archive.
-    pub(super) async fn status_of_backup(&self, name: &str) -> anyhow::Result<Status> {
+    pub(crate) async fn status_of_backup(&self, name: &str) -> anyhow::Result<Status> {
         let observe = |status: Status| {
             // A superseded cluster rejects the request with its own error.
             let is_conclusive = status.oldest_point.is_some()
@@ -108,7 +114,7 @@ impl<'a> Session<'a> {
     }
 
     /// Sends a change, and retries it while the cluster is unavailable.
-    pub(super) async fn change(
+    pub(crate) async fn change(
         &self,
         request: &IncrementalAlterConfigsRequest,
     ) -> anyhow::Result<()> {
@@ -126,7 +132,7 @@ impl<'a> Session<'a> {
     }
 
     /// Polls the status until `observe` finds the work finished. An outage does not end the wait.
-    pub(super) async fn watch<T>(
+    pub(crate) async fn watch<T>(
         &self,
         observe: impl Fn(Status) -> Observed<T>,
     ) -> anyhow::Result<T> {

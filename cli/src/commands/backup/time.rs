@@ -6,7 +6,7 @@ use jiff::civil::DateTime;
 const EXAMPLE: &str = "2026-01-31T14:30:00Z";
 
 #[derive(Debug, PartialEq, Eq, thiserror::Error)]
-pub(super) enum TimeError {
+pub(crate) enum TimeError {
     #[error(
         "it needs a time of day and a zone: end it with Z for UTC, or an offset such as +01:00"
     )]
@@ -17,7 +17,7 @@ pub(super) enum TimeError {
 
 /// Parses an RFC 3339 time to Unix milliseconds. The seconds are optional, a space may replace the `T`
 /// or precede the offset, and `UTC` may replace the `Z`.
-pub(super) fn parse(text: &str) -> Result<i64, TimeError> {
+pub(crate) fn parse(text: &str) -> Result<i64, TimeError> {
     let text = text.to_ascii_uppercase();
     let mut words: Vec<&str> = text.split_whitespace().collect();
     if let [date, time, ..] = words.as_slice()
@@ -40,18 +40,18 @@ pub(super) fn parse(text: &str) -> Result<i64, TimeError> {
 }
 
 /// Formats a Unix time with its milliseconds, so that `--time` with this text selects the same point.
-pub(super) fn format(time_ms: i64) -> String {
+pub(crate) fn format(time_ms: i64) -> String {
     let time = Timestamp::from_millisecond(time_ms);
     time.map_or_else(|_| time_ms.to_string(), |time| format!("{time:.3}"))
 }
 
 /// Returns the seconds since a Unix time, or 0 if it is in the future.
-pub(super) fn age_seconds(time_ms: i64) -> i64 {
+pub(crate) fn age_seconds(time_ms: i64) -> i64 {
     Timestamp::now().as_millisecond().saturating_sub(time_ms).max(0) / 1000
 }
 
 /// Formats a duration, such as `2 h 5 min`.
-pub(super) fn duration(seconds: i64) -> String {
+pub(crate) fn duration(seconds: i64) -> String {
     let minutes = seconds / 60;
     let hours = seconds / 3600;
     let days = seconds / 86_400;
