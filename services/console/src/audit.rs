@@ -34,6 +34,10 @@ const LOGGED_FIELDS: &[&str] = &[
     "task",
     "to",
     "validate",
+    "new_name",
+    "backup",
+    "time",
+    "allow_partial",
 ];
 
 /// A request for a change. It is logged when dropped, since a request that the browser abandons may

@@ -2,6 +2,7 @@
 
 use std::fmt::Display;
 
+use archive_api::admin::AdminError;
 use axum::Extension;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
@@ -96,6 +97,17 @@ impl From<ApiError> for Error {
 impl From<ErrorCode> for Error {
     fn from(code: ErrorCode) -> Self {
         ApiError::new(code).into()
+    }
+}
+
+impl From<AdminError> for Error {
+    fn from(error: AdminError) -> Self {
+        match error {
+            AdminError::Rejected { code, message } => {
+                ApiError { code, message: Some(message) }.into()
+            }
+            error => Self::unavailable(error),
+        }
     }
 }
 

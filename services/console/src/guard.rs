@@ -174,4 +174,4 @@ async fn accept_change(browser: &BrowserRequest, request: &Parts, body: Body) ->
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

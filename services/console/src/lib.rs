@@ -28,6 +28,7 @@
 mod apps;
 mod audit;
 mod auth;
+mod backups;
 mod brokers;
 mod browser_request;
 mod config;
@@ -75,7 +76,7 @@ struct Section {
     files: &'static [File],
 }
 
-static SECTIONS: [Section; 13] = [
+static SECTIONS: [Section; 14] = [
     ui::SECTION,
     auth::SECTION,
     pipeline::SECTION,
@@ -88,5 +89,6 @@ static SECTIONS: [Section; 13] = [
     dead_letters::SECTION,
     schemas::SECTION,
     brokers::SECTION,
+    backups::SECTION,
     users::SECTION,
 ];

@@ -2,13 +2,17 @@
 
 use std::time::Duration;
 
-use archive_api::{Phase, RECOVERY, RestoreStatus, Status, admin};
+use archive_api::admin::{self, AdminError};
+use archive_api::{Phase, RECOVERY, RestoreStatus, Status};
 use client::Client;
 use health::cluster::Contact;
 use jiff::Timestamp;
+use protocol::ErrorCode;
 use serde::Serialize;
 
+use crate::backups::RESTORE_PREFIX;
 use crate::monitor::Observation;
+use crate::{Error, Result};
 
 /// How long the request may delay the page.
 const TIMEOUT: Duration = Duration::from_secs(3);
@@ -31,36 +35,54 @@ pub(super) struct Archive {
 }
 
 #[derive(Serialize)]
-struct Restore {
+pub(crate) struct Restore {
     name: String,
+    /// Whether the console started it, and it is not running.
+    is_removable: bool,
     #[serde(flatten)]
     status: RestoreStatus,
 }
 
-impl Archive {
-    /// Returns `None` if the cluster has no archive, or the user cannot read its status.
-    pub(super) async fn describe(client: &Client, observed: &Observation) -> Option<Self> {
-        let has_controller = |id: &i32| matches!(observed.health.brokers.get(id), Some(Contact::Responded(it)) if it.has_controller);
-        // The health report needs the same permission, and Apache Kafka has neither. Asking only these
-        // brokers keeps denials and errors out of the brokers' logs.
-        let broker = observed.reporting.iter().copied().max_by_key(has_controller)?;
-        let sender = client.admin();
-        let request = admin::describe();
-        let response =
-            tokio::time::timeout(TIMEOUT, sender.request_once(broker, &request, i16::MAX));
-        let status = admin::status(&response.await.ok()?.ok()?).ok()?;
-        Self::new(status, Timestamp::now())
+impl From<(String, RestoreStatus)> for Restore {
+    fn from((name, status): (String, RestoreStatus)) -> Self {
+        Self {
+            is_removable: name.starts_with(RESTORE_PREFIX) && status.phase != Phase::Running,
+            name: if name == RECOVERY { "Whole cluster".to_owned() } else { name },
+            status,
+        }
     }
+}
 
-    fn new(status: Status, now: Timestamp) -> Option<Self> {
+/// Reads the status of the archive. Returns `None` if the cluster has none.
+pub(crate) async fn read_status(client: &Client, observed: &Observation) -> Result<Option<Status>> {
+    let has_controller = |id: &i32| matches!(observed.health.brokers.get(id), Some(Contact::Responded(it)) if it.has_controller);
+    // The health report needs the same permission, and Apache Kafka has neither. Asking only these
+    // brokers keeps denials and errors out of the brokers' logs.
+    let broker =
+        observed.reporting.iter().copied().max_by_key(has_controller).ok_or_else(|| {
+            Error::forbidden("The state of the archive cannot be read.")
+                .with_remedy("This needs Vltava brokers, and DescribeConfigs on the cluster.")
+        })?;
+    let sender = client.admin();
+    let request = admin::describe();
+    let response = tokio::time::timeout(TIMEOUT, sender.request_once(broker, &request, i16::MAX));
+    let Ok(response) = response.await else {
+        return Err(Error::unavailable(format!("Broker {broker} does not respond.")));
+    };
+    match admin::status(&response?) {
+        Ok(status) => Ok(Some(status)),
+        Err(AdminError::Rejected { code: ErrorCode::INVALID_REQUEST, .. }) => Ok(None),
+        Err(error) => Err(error.into()),
+    }
+}
+
+impl Archive {
+    /// Returns `None` if there is nothing to show.
+    pub(super) fn new(status: Status, now: Timestamp) -> Option<Self> {
         let restores = status
             .restores
             .into_iter()
             .filter(|(_, it)| it.phase != Phase::Completed || it.message.is_some());
-        let restores = restores.map(|(name, status)| Restore {
-            name: if name == RECOVERY { "Whole cluster".to_owned() } else { name },
-            status,
-        });
         let newest_time_ms = status.newest_point.map(|point| point.time_ms);
         let age_ms = newest_time_ms.map(|time_ms| now.as_millisecond().saturating_sub(time_ms));
         let archive = Self {
@@ -74,7 +96,7 @@ impl Archive {
             sweep_error: status.sweep_error,
             skipped_recovery: status.skipped_recovery,
             backups: status.backups.len(),
-            restores: restores.collect(),
+            restores: restores.map(Restore::from).collect(),
         };
         let is_empty = archive.location.is_none()
             && archive.error.is_none()

@@ -76,6 +76,7 @@ impl Cluster {
             leaders: replicas.clone().filter(|partition| partition.leader == id).count(),
             out_of_sync: replicas
                 .clone()
+                .filter(|it| !cluster.is_followed(it))
                 .filter(|it| !cluster.is_in_sync(id, it) && !it.adding.contains(&id))
                 .count(),
             replicas: replicas.count(),

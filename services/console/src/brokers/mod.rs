@@ -2,11 +2,12 @@
 //!
 //! A part that the cluster does not support, or denies to the user, is shown as unknown.
 
-mod archive;
+pub(crate) mod archive;
 mod cluster;
 mod config;
 pub(crate) mod disks;
 mod reassignments;
+pub(crate) mod standby;
 pub(crate) mod traffic;
 
 use std::sync::Arc;
@@ -16,6 +17,7 @@ use axum::extract::Path;
 use axum::response::Response;
 use axum::routing::get;
 use health::cluster::{Subject, TopicHealth};
+use jiff::Timestamp;
 use serde::Serialize;
 
 use crate::monitor::problem::Problem;
@@ -25,6 +27,7 @@ use crate::{Context, Error, Result, Section, files};
 use archive::Archive;
 use cluster::{Broker, Cluster};
 use reassignments::Reassignment;
+use standby::Standby;
 use traffic::Traffic;
 
 pub(crate) const SECTION: Section = Section {
@@ -32,6 +35,7 @@ pub(crate) const SECTION: Section = Section {
     files: files![
         "brokers/archive.html",
         "brokers/config.html",
+        "brokers/standby.html",
         "brokers/traffic.html",
         "brokers/detail.html",
         "brokers/list.html",
@@ -55,6 +59,7 @@ struct ListView<'a> {
     problems: Vec<Problem>,
     traffic: Traffic,
     archive: Option<Archive>,
+    standby: Option<Standby>,
     reassignments: Vec<Reassignment>,
     reassignment_error: Option<Error>,
     pager: Pager,
@@ -63,10 +68,12 @@ struct ListView<'a> {
 async fn list(cx: Context, observed: Arc<Observation>) -> Result<Response> {
     let cluster = Cluster::describe(cx.client(), Arc::clone(&observed)).await?;
     let ids = cluster.broker_ids();
-    let (traffic, archive) = tokio::join!(
+    let (traffic, status) = tokio::join!(
         Traffic::of_brokers(cx.client(), &observed, &ids),
-        Archive::describe(cx.client(), &observed)
+        archive::read_status(cx.client(), &observed)
     );
+    let status = status.ok().flatten();
+    let now = Timestamp::now();
     let (mut reassignments, reassignment_error) =
         match reassignments::list(cx.client(), &cluster).await {
             Ok(found) => (found, None),
@@ -80,7 +87,8 @@ async fn list(cx: Context, observed: Arc<Observation>) -> Result<Response> {
         problems: observed.health.diagnose(&partitions).into_iter().map(Problem::from).collect(),
         replication: observed.health.topic_health(partitions),
         traffic,
-        archive,
+        standby: Standby::new(&observed.health, status.as_ref(), now),
+        archive: status.and_then(|status| Archive::new(status, now)),
         pager: cx.listing().page(&mut reassignments),
         reassignments,
         reassignment_error,

@@ -7,33 +7,33 @@ use super::QUERY_PATHS;
 use crate::{Console, ConsoleConfig};
 
 /// A console, and a client that keeps the cookie and the CSRF token as a browser does.
-struct Browser {
+pub(crate) struct Browser {
     console: Console,
     http: reqwest::Client,
-    cookie: String,
+    pub(crate) cookie: String,
     token: String,
 }
 
 impl Browser {
-    async fn new(mut config: ConsoleConfig, trust: &Properties) -> Self {
+    pub(crate) async fn new(mut config: ConsoleConfig, trust: &Properties) -> Self {
         config.listen.set_port(0);
         let http = crate::upstream::http_client(trust, true).unwrap();
         let console = Console::start(config).await.unwrap();
         Self { console, http, cookie: String::new(), token: String::new() }
     }
 
-    fn request(&self, method: Method, path: &str) -> RequestBuilder {
+    pub(crate) fn request(&self, method: Method, path: &str) -> RequestBuilder {
         let request = self.http.request(method, format!("{}{path}", self.console.url()));
         request.header("cookie", &self.cookie).header("x-csrf-token", &self.token)
     }
 
-    async fn open(&mut self, path: &str) {
+    pub(crate) async fn open(&mut self, path: &str) {
         let page = self.request(Method::GET, path).send().await.unwrap().text().await.unwrap();
         let (_, rest) = page.split_once("data-csrf-token=\"").expect(&page);
         self.token = rest.split('"').next().unwrap().to_owned();
     }
 
-    async fn post(&self, path: &str, form: &'static str) -> Response {
+    pub(crate) async fn post(&self, path: &str, form: &'static str) -> Response {
         self.request(Method::POST, path).body(form).send().await.unwrap()
     }
 }

@@ -58,6 +58,7 @@ impl From<RootCause> for Problem {
             Subject::Principal(name) => (name, Some("/brokers#clients".to_owned())),
             Subject::Listener(name) => (format!("Listener {name}"), None),
             Subject::Archive => ("Archive".to_owned(), Some("/brokers#archive".to_owned())),
+            Subject::Standby => ("Standby".to_owned(), Some("/brokers#standby".to_owned())),
         };
         Self { symptoms: cause.symptoms, ..Self::new(cause.kind, subject, cause.message, url) }
     }

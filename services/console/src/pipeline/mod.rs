@@ -29,6 +29,7 @@ use self::stage::Stage;
 use self::status::{Findings, Status};
 use self::survey::Survey;
 use self::view::{Edge, StageNode, TopicNode};
+use crate::brokers::standby::Standby;
 use crate::monitor::problem::Problem;
 use crate::monitor::{Observation, canary, with_cluster};
 use crate::topics::metadata::{self, Topic};
@@ -53,6 +54,7 @@ struct Home<'a> {
     /// Topics that no stage in the graph uses.
     other_topics: Vec<TopicNode<'a>>,
     status: Status,
+    standby: Option<Standby>,
     errors: Vec<Error>,
     topic_count: usize,
     stage_count: usize,
@@ -70,16 +72,18 @@ struct Inspection {
 }
 
 async fn home(cx: Context, cluster: Arc<Observation>) -> Result<Response> {
-    let (all_topics, mut inspection, registry) = tokio::join!(
+    let (all_topics, mut inspection, registry, standby) = tokio::join!(
         metadata::topics(cx.client(), None),
         inspect_stages(&cx, &cluster),
-        check_registry(&cx)
+        check_registry(&cx, &cluster),
+        Standby::describe(cx.client(), &cluster)
     );
     inspection.other_problems.extend(registry);
     let mut all_topics = all_topics?;
     cluster.refine(cx.client(), &mut all_topics).await;
     let writes = canary::unconfirmed_writes(cx.client(), &all_topics, jiff::Timestamp::now()).await;
-    let status = status(&cx, &cluster, &all_topics, &inspection, writes);
+    let unknown = writes.into_iter().chain(standby.as_ref().and_then(Standby::pending_check));
+    let status = status(&cx, &cluster, &all_topics, &inspection, unknown.collect());
 
     let Inspection { mut stages, stage_count, errors, .. } = inspection;
     let filter = cx.listing();
@@ -101,6 +105,7 @@ async fn home(cx: Context, cluster: Arc<Observation>) -> Result<Response> {
         topics,
         other_topics,
         status,
+        standby,
         errors,
         topic_count: all_topics.iter().filter(|topic| !is_auxiliary(topic)).count(),
         stage_count,
@@ -114,14 +119,14 @@ fn status(
     cluster: &Observation,
     topics: &[Topic],
     inspection: &Inspection,
-    unconfirmed_writes: Option<String>,
+    unknown: Vec<String>,
 ) -> Status {
     let survey = cx.state::<Mutex<Survey>>();
     let survey = survey.lock();
     let mut findings = Findings {
         causes: cluster.diagnose(topics),
         other_problems: inspection.other_problems.clone(),
-        unknown: unconfirmed_writes.into_iter().chain(cluster.health.pending_checks()).collect(),
+        unknown: unknown.into_iter().chain(cluster.health.pending_checks()).collect(),
         skipped: cluster.skipped_checks(),
         ..Findings::default()
     };
@@ -140,6 +145,11 @@ fn status(
 }
 
 async fn inspect_stages(cx: &Context, cluster: &Observation) -> Inspection {
+    // A standby has no coordinators, and its workers wait for the promotion.
+    if cluster.health.is_standby() {
+        *cx.state::<Mutex<Survey>>().lock() = Survey::default();
+        return Inspection::default();
+    }
     // Until a failed broker is fenced, the requests for its groups and partitions would hang.
     if !cluster.health.all_respond() {
         let stages = cx.state::<Mutex<Survey>>().lock().outline(&cx.listing(), Instant::now());
@@ -203,7 +213,10 @@ async fn measure<'a>(
 }
 
 /// Reports a schema registry that does not respond. Rejecting the user counts as a response.
-async fn check_registry(cx: &Context) -> Option<Problem> {
+async fn check_registry(cx: &Context, cluster: &Observation) -> Option<Problem> {
+    if cluster.health.is_standby() {
+        return None;
+    }
     let error = cx.registry()?.get::<IgnoredAny>(&["schemas", "types"], &[]).await.err()?;
     let subject = "Schema registry".to_owned();
     let url = Some("/schemas".to_owned());

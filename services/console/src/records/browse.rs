@@ -12,6 +12,7 @@ use super::cursor::Cursor;
 use super::scan::{Direction, Row, Step};
 use super::search::{Search, UntestedRecord};
 use super::selection::{Selection, Start};
+use crate::monitor::with_cluster;
 use crate::topics::Heading;
 use crate::topics::metadata::{self, Topic};
 use crate::{Context, Error, Result};
@@ -28,6 +29,7 @@ struct View {
     topic: Heading,
     start: Start,
     has_registry: bool,
+    is_standby: bool,
     scan: Option<Progress>,
     error: Option<Error>,
 }
@@ -56,9 +58,19 @@ pub(super) async fn page(cx: Context, Path(name): Path<String>) -> Result<Respon
         Ok(progress) => (Some(progress), None),
         Err(error) => (None, Some(error)),
     };
+    let is_standby = is_followed(&cx, &topic).await;
     let topic = Heading::new(&cx, &topic);
     let has_registry = cx.registry().is_some();
-    cx.render("records/browse.html", &View { topic, start, has_registry, scan, error })
+    cx.render("records/browse.html", &View { topic, start, has_registry, is_standby, scan, error })
+}
+
+/// Returns whether the topic is a standby's copy. Probes the brokers only if it looks like one.
+async fn is_followed(cx: &Context, topic: &Topic) -> bool {
+    if topic.partitions.iter().any(|it| it.leader >= 0 || !it.isr.is_empty()) {
+        return false;
+    }
+    let is_standby = with_cluster(cx.clone(), async |_, cluster| Ok(cluster.health.is_standby()));
+    is_standby.await.unwrap_or(false)
 }
 
 async fn step(cx: &Context, topic: &Topic, start: Start) -> Result<Progress> {

@@ -33,6 +33,7 @@ struct PartitionsView<'a> {
 struct Partition<'a> {
     id: i32,
     leader: i32,
+    is_followed: bool,
     replicas: &'a [i32],
     isr: &'a [i32],
     offline: &'a [i32],
@@ -54,6 +55,7 @@ async fn render_partitions(cx: Context, cluster: Arc<Observation>, name: &str) -
     let rows = topic.replication().zip(logs).map(|(partition, log)| Partition {
         id: log.id.partition,
         leader: log.leader,
+        is_followed: cluster.health.is_followed(&partition),
         replicas: partition.replicas,
         isr: partition.isr,
         offline: partition.offline,
