@@ -72,19 +72,19 @@ fn recovers_whole_transactions_after_kills_and_outages() -> Result<()> {
     verify(&second)
 }
 
-fn archiving_cluster(store: &Path, settings: &[&str]) -> Result<Cluster> {
+pub(crate) fn archiving_cluster(store: &Path, settings: &[&str]) -> Result<Cluster> {
     let url = format!("archive.url={}", store.display());
     Cluster::new(SETTINGS.iter().chain(settings).map(ToString::to_string).chain([url]).collect())
 }
 
 /// Replaces a symbolic link atomically.
-fn redirect(link: &Path, target: &str) -> Result<()> {
+pub(crate) fn redirect(link: &Path, target: &str) -> Result<()> {
     let temporary = link.with_extension("new");
     symlink(target, &temporary)?;
     Ok(fs::rename(temporary, link)?)
 }
 
-fn run(cluster: &Cluster, line: &str) -> Result<String> {
+pub(crate) fn run(cluster: &Cluster, line: &str) -> Result<String> {
     cluster.run(&Vec::from_iter(line.split(' ')), "")
 }
 
@@ -96,7 +96,7 @@ fn backup(cluster: &Cluster, prefix: &str) -> Result<()> {
     wait::until("a backup", DEADLINE, create).map(drop)
 }
 
-fn verify(store: &Path) -> Result<()> {
+pub(crate) fn verify(store: &Path) -> Result<()> {
     vltava::run(&["backup", "verify", "--url", &store.to_string_lossy()], "").map(drop)
 }
 

@@ -24,6 +24,7 @@ const SETTINGS: [&str; 8] = [
 
 pub(crate) struct Cluster {
     pub(crate) dir: TempDir,
+    pub(crate) id: &'static str,
     /// The brokers' ports for clients begin here, and those for metrics follow.
     port: u16,
     /// Additions to [`SETTINGS`].
@@ -32,7 +33,8 @@ pub(crate) struct Cluster {
 
 impl Cluster {
     pub(crate) fn new(settings: Vec<String>) -> Result<Self> {
-        Ok(Self { dir: tempfile::tempdir()?, port: vltava::free_ports(2 * BROKERS)?, settings })
+        let port = vltava::free_ports(2 * BROKERS)?;
+        Ok(Self { dir: tempfile::tempdir()?, id: CLUSTER_ID, port, settings })
     }
 
     fn address(&self, index: u16) -> String {
@@ -49,7 +51,7 @@ impl Cluster {
 
     pub(crate) fn broker(&self, id: u16) -> Result<Server> {
         let voters: Vec<_> = (0..BROKERS).map(|id| format!("{id}@{}", self.address(id))).collect();
-        let mut command = vltava::command(["broker", "--cluster-id", CLUSTER_ID])?;
+        let mut command = vltava::command(["broker", "--cluster-id", self.id])?;
         command.args(["--node-id", &id.to_string(), "--admin-listen", &self.address(BROKERS + id)]);
         command.args(["--listen", &self.address(id), "--advertise", &self.address(id)]);
         command.arg("--data-dir").arg(self.dir.path().join(format!("broker-{id}")));

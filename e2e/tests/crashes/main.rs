@@ -2,5 +2,7 @@
 
 mod archive;
 mod cluster;
+mod ledger;
 mod queues;
+mod standby;
 mod streams;
