@@ -30,13 +30,17 @@ impl Fixture {
     /// Starts a cluster, with an archive if there is a `prefix` for it.
     pub(super) fn cluster(&self, mut plan: Plan, prefix: Option<&str>) -> Result<Cluster> {
         if let Some(prefix) = prefix {
-            plan = plan
-                .set("archive.url", format!("s3://{}/{prefix}", s3::BUCKET))
-                .set("archive.endpoint", self.store.url())
-                .set("archive.access.key.id", s3::ACCESS_KEY)
-                .set("archive.secret.key", s3::SECRET_KEY);
+            plan = self.with_store(plan, "archive", prefix);
         }
         Cluster::start(&self.environment, Broker::Vltava, &plan)
+    }
+
+    /// Sets the configs that begin with `key` to the location `prefix` in the store.
+    pub(super) fn with_store(&self, plan: Plan, key: &str, prefix: &str) -> Plan {
+        plan.set(&format!("{key}.url"), format!("s3://{}/{prefix}", s3::BUCKET))
+            .set(&format!("{key}.endpoint"), self.store.url())
+            .set(&format!("{key}.access.key.id"), s3::ACCESS_KEY)
+            .set(&format!("{key}.secret.key"), s3::SECRET_KEY)
     }
 
     /// Connects the Java client. A `rate` of 0 records per second is unlimited.

@@ -30,12 +30,13 @@ pub(crate) struct Plan {
     nodes: usize,
     properties: String,
     has_tls: bool,
+    cluster_id: &'static str,
 }
 
 impl Plan {
     pub(crate) fn new(nodes: usize) -> Self {
         let majority = nodes / 2 + 1;
-        Self { nodes, properties: String::new(), has_tls: false }
+        Self { nodes, properties: String::new(), has_tls: false, cluster_id: CLUSTER_ID }
             .set("default.replication.factor", nodes)
             .set("offsets.topic.replication.factor", nodes)
             .set("min.insync.replicas", majority)
@@ -46,6 +47,10 @@ impl Plan {
     pub(crate) fn set(mut self, key: &str, value: impl std::fmt::Display) -> Self {
         self.properties += &format!("{key}={value}\n");
         self
+    }
+
+    pub(crate) fn cluster_id(self, cluster_id: &'static str) -> Self {
+        Self { cluster_id, ..self }
     }
 
     /// Adds a TLS listener with the key and certificate in a PEM file.
@@ -94,7 +99,13 @@ impl Node {
         if nodes.len() > 1 {
             config = config.set("controller.quorum.voters", voters(nodes, |node| &node.address));
         }
-        command.args(["broker", "--node-id", &self.id.to_string(), "--cluster-id", CLUSTER_ID]);
+        command.args([
+            "broker",
+            "--node-id",
+            &self.id.to_string(),
+            "--cluster-id",
+            plan.cluster_id,
+        ]);
         command.args(["--listen", &self.address, "--data-dir"]).arg(self.directory.join("data"));
         command.arg("--config").arg(self.write_config(config)?);
         Ok(command)
@@ -119,7 +130,7 @@ impl Node {
         let config = self.write_config(config)?;
         let mut format = environment.java(&[])?;
         format.args(["-XX:TieredStopAtLevel=1", "kafka.tools.StorageTool", "format"]);
-        format.args(["-t", CLUSTER_ID, "-c"]).arg(&config);
+        format.args(["-t", plan.cluster_id, "-c"]).arg(&config);
         let output = format.output().context("failed to run java; install a JDK")?;
         ensure!(output.status.success(), "failed to format Kafka's storage: {output:?}");
         let mut command = environment.java(&[])?;
