@@ -143,7 +143,8 @@ impl Region {
         let store = stores.join(name);
         fs::create_dir(&store)?;
         let peer = format!("archive.peer.url={}", link(peer).display());
-        let cluster = Cluster { id, ..archiving_cluster(&store, &[&peer])? };
+        let mut cluster = archiving_cluster(&store, &[&peer])?;
+        cluster.id = id;
         let region = Self { cluster, store, link: link(name) };
         region.set_readable(true)?;
         Ok(region)
