@@ -44,7 +44,7 @@ enum StandbyCommand {
     Demote(SessionArgs),
     /// Make the standby the primary, once its peer has been demoted
     Promote(PromoteArgs),
-    /// Withdraw a change of role that has not begun
+    /// Withdraw a requested change of role, or stop a demotion before its final restore point
     Cancel(SessionArgs),
 }
 

@@ -16,8 +16,8 @@ use crate::terminal::Terminal;
 
 /// How long the status may lack a stored request, since it is the controller's last report.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(30);
-const HOW_TO_CANCEL: &str = "Repeat the command to wait for it, or withdraw it with `vltava standby \
-                             cancel` if it has not begun.";
+const HOW_TO_CANCEL: &str =
+    "Repeat the command to wait for it, or withdraw it with `vltava standby cancel`.";
 
 /// The role that a command has ended with.
 #[derive(Debug, Serialize)]
@@ -92,7 +92,9 @@ pub(super) async fn request(
     let watched = stop.run_until_cancelled(session.watch(observe)).await;
     let after = match watched.unwrap_or_else(|| Err(anyhow!("interrupted"))) {
         Ok(Some(status)) => status,
-        Ok(None) => bail!("another request has withdrawn or replaced the {name}"),
+        Ok(None) => bail!(
+            "the request for the {name} was withdrawn, or another change has overtaken it; see `vltava standby status`"
+        ),
         Err(error) => bail!(
             "{error:#}\nThe request for the {name} is still stored, and the cluster will carry it \
              out when it can. {HOW_TO_CANCEL}"
@@ -105,27 +107,29 @@ pub(super) async fn request(
     })
 }
 
-/// Withdraws the requested change. Fails if it has begun.
+/// Withdraws the requested change, and waits until the cluster is back in its former role.
 pub(super) async fn cancel(args: &SessionArgs, terminal: &Terminal) -> anyhow::Result<Outcome> {
-    let (session, _) = Session::open(args, terminal).await?;
+    let (session, status) = Session::open(args, terminal).await?;
+    let former = match status.role() {
+        Role::Primary | Role::Demoting => Role::Primary,
+        Role::Standby | Role::Promoting => Role::Standby,
+    };
     session.change(&admin::cancel_role_change()).await.context("cannot withdraw the request")?;
     let observe = |status: Status| {
         let status = status.standby.unwrap_or_default();
-        match (status.role, status.requested) {
-            (Role::Primary | Role::Standby, Some(_)) => {
-                Observed::InProgress("Waiting for the controller to report it".to_owned())
-            }
-            (role, _) => Observed::Finished(role),
+        if status.requested.is_some() || status.role == Role::Demoting && !status.is_fenced {
+            return Observed::InProgress("Waiting for the cancellation".to_owned());
         }
+        Observed::Finished(status.role)
     };
-    match session.watch(observe).await.context("cannot confirm the withdrawal")? {
-        Role::Promoting => bail!("the promotion has begun, and cannot be cancelled"),
-        Role::Demoting => bail!(
-            "the demotion has begun; `vltava standby promote` reverts it until the cluster has \
-             written its final restore point, unless it is fenced"
-        ),
-        role => Ok(Outcome { role: role_name(role), copied: None, promotion: None }),
-    }
+    let role = session
+        .watch(observe)
+        .await
+        .context("the request is withdrawn, but the role is unknown")?;
+    ensure!(role != Role::Demoting, "the cluster is fenced, so its demotion cannot be cancelled");
+    let name = role_name(role);
+    ensure!(role == former, "it is too late to cancel the change; the cluster's role is {name}");
+    Ok(Outcome { role: name, copied: None, promotion: None })
 }
 
 fn warn_of_loss(status: &StandbyStatus, allows_partial: bool, terminal: &Terminal) {
@@ -150,8 +154,10 @@ fn target(change: RoleChange) -> Role {
 fn state(change: RoleChange, status: &StandbyStatus) -> State {
     let heading_for = match (status.requested, status.role) {
         (Some(requested), _) => target(requested),
-        (None, Role::Primary | Role::Promoting) => Role::Primary,
-        (None, Role::Standby | Role::Demoting) => Role::Standby,
+        (None, Role::Demoting) if status.is_fenced => Role::Standby,
+        // A demotion without a request is being cancelled.
+        (None, Role::Primary | Role::Promoting | Role::Demoting) => Role::Primary,
+        (None, Role::Standby) => Role::Standby,
     };
     if heading_for != target(change) {
         return State::Absent;
@@ -194,6 +200,7 @@ mod tests {
         assert_eq!(state_of(Demote, Role::Standby, Some(Promote)), State::Absent);
         assert_eq!(state_of(Promote, Role::Standby, None), State::Absent);
         assert_eq!(state_of(Demote, Role::Promoting, None), State::Absent);
+        assert_eq!(state_of(Demote, Role::Demoting, None), State::Absent);
     }
 
     #[test]
@@ -203,7 +210,7 @@ mod tests {
             (Promote, Role::Promoting, None),
             (Promote, Role::Standby, Some(failover)),
             (Promote, Role::Demoting, Some(Promote)),
-            (Demote, Role::Demoting, None),
+            (Demote, Role::Demoting, Some(Demote)),
         ] {
             assert!(matches!(state_of(change, role, requested), State::Waiting(_)), "{role:?}");
         }
