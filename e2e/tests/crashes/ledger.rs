@@ -111,7 +111,7 @@ async fn transfer(producer: &TransactionalProducer, number: i64) -> Result<()> {
 
 impl Content {
     /// Reads the topics until they have the `required` transfers, each whole and once. A commit is
-    /// acknowledged before its markers are written.
+    /// acknowledged before its markers are written. No producer may be running.
     pub(crate) fn read(cluster: &Cluster, required: &Transfers) -> Result<Self> {
         wait::until("balanced topics", DEADLINE, || {
             let content = Self::read_balanced(cluster)?;

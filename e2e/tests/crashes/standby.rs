@@ -71,13 +71,16 @@ fn switch_over(
     (old, old_brokers): (&Region, &mut Brokers),
     (new, new_brokers): (&Region, &mut Brokers),
 ) -> Result<()> {
-    let before = ledger.while_transferring(&old.cluster, || {
+    ledger.while_transferring(&old.cluster, || {
         ledger.await_transfers(BATCH)?;
         new.restart(new_brokers, new.controller()?)?;
         old.restart(old_brokers, (old.controller()? + 1) % BROKERS)?;
-        ledger.await_transfers(BATCH)?;
-        let before = Content::read(&old.cluster, &ledger.acknowledged())?;
+        ledger.await_transfers(BATCH)
+    })?;
+    let before = Content::read(&old.cluster, &ledger.acknowledged())?;
 
+    ledger.while_transferring(&old.cluster, || {
+        ledger.await_transfers(BATCH)?;
         let controller = old.controller()?;
         thread::scope(|scope| {
             let demotion = scope.spawn(|| old.retry("standby demote"));
@@ -99,8 +102,7 @@ fn switch_over(
         // Each run kills the controller at another step.
         thread::sleep(Duration::from_millis(fastrand::u64(..MAX_KILL_DELAY_MS)));
         new.restart(new_brokers, controller)?;
-        new.retry("standby promote")?;
-        Ok(before)
+        new.retry("standby promote")
     })?;
     Content::read(&new.cluster, &ledger.acknowledged())?.ensure_extends(&before)?;
     let status = new.await_status("the new role", |it| it["role"] == "primary")?;
