@@ -247,6 +247,8 @@ impl Partitions {
         for change in &changes {
             match change {
                 (Some(deleted), None) => next.remove(&deleted.id),
+                // A promotion gives leaders to partitions without an ISR, which is not an unclean election.
+                (Some(_), Some(_)) if applied.is_standby() => {}
                 (Some(before), Some(after)) => {
                     self.metrics.leadership.count(self.node_id, before, after);
                 }

@@ -101,6 +101,7 @@ fn reference_lists_every_metric() -> Result<()> {
     let page = fs::read_to_string(repository("docs/reference/metrics.md"))?;
     for (prefix, file) in [
         ("vltava_broker_", "broker/src/archiving/report.rs"),
+        ("vltava_standby_", "broker/src/archiving/report/standby.rs"),
         ("vltava_broker_", "broker/src/lag/report.rs"),
         ("vltava_broker_", "broker/src/metrics.rs"),
         ("vltava_broker_", "broker/src/metrics/connection.rs"),
