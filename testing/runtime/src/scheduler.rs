@@ -201,6 +201,10 @@ impl World {
     }
 
     pub(crate) fn wake_all(&mut self, process: Process) {
+        // A run ends by killing every process that it has had.
+        if self.processes[process.0].threads == 0 {
+            return;
+        }
         for index in 0..self.threads.len() {
             if self.threads[index].as_ref().is_some_and(|thread| thread.process == process) {
                 self.wake(ThreadId(index));
