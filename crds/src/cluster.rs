@@ -15,6 +15,7 @@ pub mod resource;
 pub mod rest_proxy;
 pub mod security;
 pub mod sql_endpoint;
+pub mod standby;
 pub mod tenant;
 
 use kube::KubeSchema;

@@ -40,7 +40,7 @@ pub(crate) enum Set {
 }
 
 /// Modules containing the load tests and the tests exclusive to the long set.
-const SCENARIOS: [&str; 13] = [
+const SCENARIOS: [&str; 14] = [
     "archive::",
     "event_time::",
     "java::",
@@ -52,6 +52,7 @@ const SCENARIOS: [&str; 13] = [
     "scenarios::",
     "schema_registry::",
     "security::",
+    "standby::",
     "streams::",
     "three_brokers::",
 ];

@@ -13,6 +13,7 @@ Examples:
   kubectl vltava console                 open the web console
   kubectl vltava restart cluster/demo    restart the brokers, one at a time
   kubectl vltava drain demo 2            replace broker 2 with a new broker
+  kubectl vltava standby promote demo    make a standby the primary
   kubectl vltava report                  write a support bundle
 
 kubectl finds the plugin through a link to this binary named kubectl-vltava on the PATH.";
@@ -64,7 +65,44 @@ pub(crate) enum Action {
         resource: String,
     },
     Drain(DrainArgs),
+    /// Show or change the role of a Cluster that has a peer in another region
+    #[command(subcommand)]
+    Standby(StandbyAction),
     Report(ReportArgs),
+}
+
+#[derive(Debug, Subcommand)]
+pub(crate) enum StandbyAction {
+    /// Show the role, and the data that a failover would keep
+    Status {
+        /// Name of the Cluster. Optional if the namespace has only one
+        cluster: Option<String>,
+    },
+    /// Make the primary a standby, which is the first step of a switchover
+    Demote(RoleArgs),
+    /// Make a standby the primary, once the other cluster is demoted
+    Promote(PromoteArgs),
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct RoleArgs {
+    /// Name of the Cluster
+    pub(crate) cluster: String,
+    /// How long to wait for the new role. The change continues afterwards
+    #[arg(long, value_name = "SECONDS", default_value_t = 600)]
+    pub(crate) timeout: u64,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct PromoteArgs {
+    #[command(flatten)]
+    pub(crate) role: RoleArgs,
+    /// Fail over without the other cluster, and lose the records after the restore point
+    #[arg(long)]
+    pub(crate) force: bool,
+    /// Use the newest restore point, even if some topics in it are older than the rest
+    #[arg(long, requires = "force")]
+    pub(crate) allow_partial: bool,
 }
 
 /// Move all partitions off a broker, and then remove it

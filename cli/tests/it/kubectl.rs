@@ -215,3 +215,53 @@ fn status_shows_the_newest_restore_point_of_a_failing_archive() {
     let details = "newest restore point 2027-01-01T03:00:00Z; access denied";
     assert!(row.contains("Failing") && row.contains(details), "{output}");
 }
+
+fn paired(standby: Value) -> Value {
+    let mut cluster = cluster();
+    cluster["spec"]["standby"] = json!({"source": {"url": "s3://a/p"}});
+    cluster["status"]["standby"] = standby;
+    cluster
+}
+
+#[test]
+fn standby_commands_report_lagging_topics_and_the_cause_of_a_timeout() {
+    let plugin = Plugin::new(json!({"clusters.vltava.dev": paired(json!({
+        "role": "Standby", "mayForce": true, "message": "the failover waits: no broker",
+        "restorePoint": "2026-01-01T00:00:00Z", "newestRestorePoint": "2026-01-01T01:00:00Z",
+        "partialReason": "t-0 is offline", "laggingTopicCount": 3,
+        "laggingTopics": [{"name": "t", "restorePoint": "2026-01-01T00:00:00Z"}],
+    }))}));
+    let status = plugin.run("standby status demo").unwrap();
+    for part in ["Role:           Standby", "t-0 is offline", "  t  2026-01-01", "and 2 more"] {
+        assert!(status.contains(part), "{part}: {status}");
+    }
+    let error = plugin.run("standby promote demo --force --timeout=0").unwrap_err();
+    assert!(error.contains("the failover waits: no broker"), "{error}");
+    let calls = fs::read_to_string(plugin.0.path().join("calls")).unwrap();
+    assert!(calls.contains(r#""force":true"#), "{calls}");
+    assert!(plugin.run("standby promote demo --allow-partial").unwrap_err().contains("--force"));
+}
+
+#[test]
+fn change_of_role_is_rejected_where_the_operator_would_ignore_it() {
+    let run = |cluster, line| Plugin::new(json!({"clusters.vltava.dev": cluster})).run(line);
+    let error = run(cluster(), "standby promote demo").unwrap_err();
+    assert!(error.contains("has no spec.standby"), "{error}");
+    let error = run(paired(json!({"role": "Primary"})), "standby demote demo").unwrap_err();
+    assert!(error.contains("standby promote demo"), "{error}");
+    let output = run(paired(json!({"role": "Primary"})), "standby promote demo --force").unwrap();
+    assert!(output.contains("is the primary") && !output.contains(r#""force":true"#), "{output}");
+}
+
+#[test]
+fn status_shows_the_age_of_the_standby() {
+    let mut cluster = paired(json!({"role": "Primary", "restorePoint": "2026-01-01T00:00:00Z"}));
+    let behind = json!({"type": "StandbyCurrent", "status": "False", "message": "it is behind"});
+    cluster["status"]["conditions"].as_array_mut().unwrap().push(behind);
+    let plugin = Plugin::new(json!({"vltava": {"items": [cluster]}, "lease": lease(2999)}));
+    let tree = plugin.run("status").unwrap();
+    let row = tree.lines().find(|line| line.contains("standby")).unwrap();
+    for part in ["Failing", "2026-01-01T00:00:00Z (", "s old); it is behind"] {
+        assert!(row.contains(part), "{part}: {row}");
+    }
+}

@@ -6,6 +6,10 @@
 //!
 //! A recovered topic reuses the offsets after its restore point. Sinks therefore receive the id as part
 //! of each topic's id, also after the setting has been removed.
+//!
+//! A failover to a standby has the same effects, but a switchover reuses no offset. The part
+//! `failover-N` of an id therefore means the same in both clusters of a pair, and an id that has only
+//! this part keeps the stored recovery.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -19,6 +23,7 @@ use crate::herder::names::TargetState;
 use crate::kafka::{LogRecord, StoreError, TopicLog};
 
 const RECORD_KEY: &str = "recovery-id";
+const FAILOVER_PREFIX: &str = "failover-";
 
 /// Observes the config topic while a worker starts. Clones share their state.
 #[derive(Clone, Debug)]
@@ -42,7 +47,10 @@ struct IdRecord {
 impl Recovery {
     pub(crate) fn new(configured_id: Option<&str>, cluster_id: &str) -> Self {
         // Two recoveries to the same restore point differ only in their cluster ids.
-        let configured_id = configured_id.map(|id| format!("{id}/{cluster_id}"));
+        let configured_id = configured_id.map(|id| {
+            let (recovery, failover) = split(id);
+            join(recovery.map(|recovery| format!("{recovery}/{cluster_id}")).as_deref(), failover)
+        });
         let observed = Arc::new(Mutex::new(Some(Observed::default())));
         Self { configured_id, observed }
     }
@@ -67,11 +75,23 @@ impl Recovery {
         }
     }
 
+    /// Returns the id to store, if the configured one names another recovery or failover.
+    fn next_id(&self, stored: Option<&str>) -> Option<String> {
+        let (recovery, failover) = split(self.configured_id.as_deref()?);
+        let (stored_recovery, stored_failover) = stored.map(split).unwrap_or_default();
+        let next = match recovery {
+            // A recovered cluster may number its failovers from the beginning.
+            Some(_) if recovery != stored_recovery => join(recovery, failover),
+            _ => join(stored_recovery, failover.or(stored_failover)),
+        };
+        (Some(next.as_str()) != stored).then_some(next)
+    }
+
     /// Stops the connectors unless a worker has done so, and returns the id of the last recovery.
     /// `log` must have been read to its end.
     pub(crate) async fn finish(&self, log: &TopicLog) -> Result<Option<String>, StoreError> {
         let Observed { id, connectors } = self.observed.lock().take().unwrap_or_default();
-        let Some(new_id) = self.configured_id.clone().filter(|new| Some(new) != id.as_ref()) else {
+        let Some(new_id) = self.next_id(id.as_deref()) else {
             return Ok(id);
         };
         if !connectors.is_empty() {
@@ -84,5 +104,45 @@ impl Recovery {
         let value = json!({ "id": new_id }).to_string();
         log.write(vec![(RECORD_KEY.to_owned(), Some(value))]).await?;
         Ok(Some(new_id))
+    }
+}
+
+/// Splits an id of the form `RECOVERY`, `failover-N` or `RECOVERY,failover-N`.
+fn split(id: &str) -> (Option<&str>, Option<&str>) {
+    let (recovery, last) =
+        id.rsplit_once(',').map_or((None, id), |(rest, last)| (Some(rest), last));
+    let is_failover = last.strip_prefix(FAILOVER_PREFIX).is_some_and(|n| n.parse::<u64>().is_ok());
+    if is_failover { (recovery, Some(last)) } else { (Some(id), None) }
+}
+
+fn join(recovery: Option<&str>, failover: Option<&str>) -> String {
+    Vec::from_iter(recovery.into_iter().chain(failover)).join(",")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn failovers_and_recoveries_change_the_id_and_switchovers_do_not() {
+        let mut stored = None;
+        for (configured, cluster, expected) in [
+            ("failover-1", "b", Some("failover-1")),
+            ("failover-1", "a", None),
+            ("noon", "c", Some("noon/c")),
+            ("", "d", None),
+            ("noon", "c", None),
+            ("failover-1", "d", Some("noon/c,failover-1")),
+            ("noon,failover-1", "c", None),
+            ("noon", "c", None),
+            ("noon,failover-4", "c", Some("noon/c,failover-4")),
+            ("failover-4", "d", None),
+            ("noon", "e", Some("noon/e")),
+        ] {
+            let id = (!configured.is_empty()).then_some(configured);
+            let next = Recovery::new(id, cluster).next_id(stored.as_deref());
+            assert_eq!(next.as_deref(), expected, "{configured} in {cluster} after {stored:?}");
+            stored = next.or(stored);
+        }
     }
 }

@@ -85,7 +85,8 @@ pub fn worker_def() -> ConfigDef {
         ))
         .define(ConfigKey::optional(RECOVERY_ID, ConfigType::String).doc(
             Importance::Low,
-            "Identifies a recovery of the cluster. The first worker with a new value stops all connectors.",
+            "Identifies a recovery of the cluster. The first worker with a new value stops all connectors. \
+             After a failover to a standby, it is or ends with `failover-N`, which stays the same in both clusters.",
         ))
         .extend(group_def())
         .extend(task_def())

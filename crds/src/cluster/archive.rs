@@ -6,7 +6,9 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
 
-pub use self::settings::{ArchiveError, BrokerSettings, RECOVERY_BROKERS, RECOVERY_URL, URL};
+pub use self::settings::{
+    ArchiveError, BrokerSettings, PEER_URL, RECOVERY_BROKERS, RECOVERY_URL, URL,
+};
 use super::console::SecretKeyRef;
 use super::optional_time;
 

@@ -77,6 +77,12 @@ macro_rules! cluster {
                 description = "Age of the newest complete restore point; empty without an archive."
             ),
             printcolumn(
+                name = "Role",
+                type_ = "string",
+                json_path = ".status.standby.role",
+                description = "Role in a pair of clusters; empty without spec.standby."
+            ),
+            printcolumn(
                 name = "Age",
                 type_ = "date",
                 json_path = ".metadata.creationTimestamp",

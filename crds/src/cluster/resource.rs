@@ -14,6 +14,7 @@ use super::pool::{Pool, PoolStatus, Role};
 use super::rest_proxy::{RestProxy, RestProxyStatus};
 use super::security::{Security, SecurityStatus};
 use super::sql_endpoint::{SqlEndpoint, SqlEndpointStatus};
+use super::standby::{Standby, StandbyStatus};
 use super::{BrokerStatus, Brokers, ClusterRebalance, OPERATOR_KEYS};
 use crate::config;
 use crate::pod::PodSettings;
@@ -103,6 +104,11 @@ super::kind::cluster! {
         /// The initial content of a new cluster.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         pub bootstrap: Option<Bootstrap>,
+        /// Pairs this cluster with one in another region, and requires `archive`. The standby
+        /// follows the primary's archive and serves no clients. Resources that refer to it wait for
+        /// its promotion, and their workers are stopped.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        pub standby: Option<Standby>,
     }
 }
 
@@ -166,6 +172,9 @@ pub struct ClusterStatus {
     /// Progress of `spec.bootstrap.recovery`.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub recovery: Option<RestoreProgress>,
+    /// The role of a cluster with `spec.standby`, and the data that a failover would keep.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub standby: Option<StandbyStatus>,
 }
 
 impl From<super::ClusterStatus> for ClusterStatus {

@@ -22,9 +22,9 @@ const DEADLINE: Duration = Duration::from_secs(240);
 /// The most data that a disaster may cost, with the default interval of restore points.
 const MAX_LOSS: Duration = Duration::from_secs(60);
 /// Each transaction writes the numbers below this one, spread over the partitions.
-const TRANSACTION_RECORDS: usize = 100;
+pub(crate) const TRANSACTION_RECORDS: usize = 100;
 /// Connects Kafka's tools in a broker's pod.
-const TOOL_FLAGS: &str =
+pub(crate) const TOOL_FLAGS: &str =
     "--bootstrap-server=127.0.0.1:9092 --command-config=/etc/vltava-tls/client.properties";
 const OBJECTS: &str = "\
 apiVersion: vltava.dev/v1alpha1
@@ -50,7 +50,7 @@ spec: {clusterRef: {name: demo}, schedule: '0 3 * * *', immediate: true}
 ";
 
 /// Committed values by partition and offset.
-type Records = BTreeMap<(u32, u64), String>;
+pub(crate) type Records = BTreeMap<(u32, u64), String>;
 
 #[test]
 fn recovers_pipeline_and_deleted_topic() -> Result<()> {
@@ -129,7 +129,7 @@ fn lose_namespace(namespace: &Namespace, store: &Link) -> Result<(usize, usize)>
 }
 
 /// Runs `action` while transactions are committed until one fails. Also returns when each ended.
-fn while_committing<T>(
+pub(crate) fn while_committing<T>(
     namespace: &Namespace,
     action: impl FnOnce() -> Result<T>,
 ) -> (Result<T>, Vec<Result<Instant>>) {
@@ -172,7 +172,7 @@ fn deploy(namespace: &Namespace, store: &Link, mut cluster: Value) -> Result<()>
     namespace.wait_until_ready()
 }
 
-fn resource(kind: &str, name: &str, spec: Value) -> String {
+pub(crate) fn resource(kind: &str, name: &str, spec: Value) -> String {
     json!({"apiVersion": "vltava.dev/v1alpha1", "kind": kind, "metadata": {"name": name}, "spec": spec}).to_string()
 }
 
@@ -202,13 +202,13 @@ fn next_restore_point(namespace: &Namespace, before: &Value) -> Result<Value> {
 }
 
 /// Runs `vltava` in a broker's pod.
-fn vltava(namespace: &Namespace, command: &str, input: &str) -> Result<String> {
+pub(crate) fn vltava(namespace: &Namespace, command: &str, input: &str) -> Result<String> {
     let exec = ["exec", "-i", "demo-0-0", "--", "/vltava"];
     namespace.kubectl(&Vec::from_iter(exec.into_iter().chain(command.split(' '))), input)
 }
 
 /// Writes one transaction, which is open for two seconds.
-fn commit(namespace: &Namespace) -> Result<()> {
+pub(crate) fn commit(namespace: &Namespace) -> Result<()> {
     let command = format!(
         "kafka-producer-perf-test {TOOL_FLAGS} --topic=lines --payload-monotonic --throughput=50 \
          --num-records={TRANSACTION_RECORDS} --transactional-id=numbers \
@@ -217,7 +217,7 @@ fn commit(namespace: &Namespace) -> Result<()> {
     vltava(namespace, &command, "").map(drop)
 }
 
-fn records(namespace: &Namespace, topic: &str) -> Result<Records> {
+pub(crate) fn records(namespace: &Namespace, topic: &str) -> Result<Records> {
     let committed = "--from-beginning --isolation-level=read_committed";
     let count =
         vltava(namespace, &format!("consume {topic} {committed} --exit"), "")?.lines().count();
@@ -238,7 +238,7 @@ fn records(namespace: &Namespace, topic: &str) -> Result<Records> {
 }
 
 /// Returns the number of transactions, and fails if one is split.
-fn whole_transactions(records: &Records) -> Result<usize> {
+pub(crate) fn whole_transactions(records: &Records) -> Result<usize> {
     let transactions = records.len() / TRANSACTION_RECORDS;
     let mut found = Counts::new();
     for value in records.values() {
@@ -254,7 +254,7 @@ fn counts(transactions: usize) -> Counts {
     (0..TRANSACTION_RECORDS).map(|number| (number.to_string(), transactions as u64)).collect()
 }
 
-fn wait_for_counts(namespace: &Namespace, transactions: usize) -> Result<()> {
+pub(crate) fn wait_for_counts(namespace: &Namespace, transactions: usize) -> Result<()> {
     wait::until("the counts", DEADLINE, || {
         let difference = text::difference(&counts(transactions), &namespace.counts(COUNTS)?);
         ensure!(difference.is_none(), "{}", difference.unwrap_or_default());

@@ -31,6 +31,8 @@ mod security;
 mod sql;
 mod sql_endpoint;
 #[cfg(feature = "kubernetes-long")]
+mod standby;
+#[cfg(feature = "kubernetes-long")]
 mod streams;
 mod tenants;
 mod three_brokers;

@@ -8,4 +8,5 @@ pub(crate) mod members;
 pub(crate) mod ports;
 pub(crate) mod recovery;
 pub(crate) mod security_stage;
+pub(crate) mod standby;
 pub(crate) mod token_listener;

@@ -6,6 +6,8 @@ use crds::cluster::resource::Cluster;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
 use k8s_openapi::jiff::Timestamp;
 
+use super::standby::{self, has_started};
+
 /// The worker setting that makes Connect stop the restored connectors.
 pub(crate) const RECOVERY_ID_KEY: &str = "recovery.id";
 /// Reason of the condition `Archiving` until a new cluster has found its location to be free.
@@ -13,8 +15,14 @@ pub(crate) const LOCATION_UNCHECKED: &str = "LocationUnchecked";
 /// Reason of the condition `Archiving` while an empty cluster finds another one's archive.
 pub(crate) const LOCATION_OCCUPIED: &str = "LocationOccupied";
 
-/// Describes the state of a Cluster that nothing may use yet, because it may lack its data.
+/// Describes the state of a Cluster that nothing may use, because it may lack its data or is not the
+/// primary.
 pub(crate) fn hold(cluster: &Cluster) -> Option<&'static str> {
+    awaited_data(cluster).or_else(|| standby::hold(cluster))
+}
+
+/// Describes the state of a Cluster that may lack its data.
+pub(crate) fn awaited_data(cluster: &Cluster) -> Option<&'static str> {
     if is_recovering(cluster) {
         return Some("is recovering from an archive");
     }
@@ -35,11 +43,7 @@ pub(crate) fn awaits_location_check(cluster: &Cluster) -> bool {
 /// Returns whether a Cluster has been available to clients, which may have created topics.
 pub(crate) fn has_served(cluster: &Cluster) -> bool {
     let is_restored = recovery_point(cluster).is_some();
-    has_started(cluster) && (is_restored || hold(cluster).is_none())
-}
-
-fn has_started(cluster: &Cluster) -> bool {
-    cluster.status.as_ref().is_some_and(|it| it.ready_replicas > 0 || it.version.is_some())
+    has_started(cluster) && (is_restored || awaited_data(cluster).is_none())
 }
 
 /// Returns whether a Cluster is not known to have finished its `bootstrap.recovery`. Until it has,
@@ -65,7 +69,7 @@ pub(crate) fn point_time(point: PointId) -> Time {
     whole_seconds(point.time_ms.saturating_add(999) / 1000)
 }
 
-fn whole_seconds(seconds: i64) -> Time {
+pub(crate) fn whole_seconds(seconds: i64) -> Time {
     Time(Timestamp::from_second(seconds).unwrap_or_default())
 }
 

@@ -127,9 +127,9 @@ fn adopt_former(
     in_earlier_archive(status)
 }
 
-/// Deletes the backup, unless it is in an archive that the Cluster no longer uses.
+/// Deletes the backup, unless it is in an archive that the Cluster no longer uses, or only mirrors.
 async fn delete(name: &str, status: &BackupStatus, archive: &Archive<'_>) -> Result<(), Health> {
-    if !is_in(archive, status) {
+    if !is_in(archive, status) || archive.is_standby() {
         return Ok(());
     }
     archive.own_status().await?;

@@ -38,7 +38,9 @@ async fn reconcile(
         return Ok(Outcome::Deleted);
     };
     let mut status = object.status.clone().unwrap_or_default();
-    let health = match Archive::find(ctx, &object, &object.spec.cluster_ref.name).await? {
+    let archive = Archive::find(ctx, &object, &object.spec.cluster_ref.name).await?;
+    let is_standby = archive.as_ref().is_ok_and(Archive::is_standby);
+    let health = match archive {
         Ok(archive) => run(&object, ctx, &archive, &mut status).await?,
         Err(health) => health,
     };
@@ -50,6 +52,10 @@ async fn reconcile(
         }
         _ => RESYNC_INTERVAL,
     };
+    if is_standby {
+        status.next_schedule_time = None;
+        return Ok(Outcome::Reconciled { health, status, requeue });
+    }
     let health = conditions::keep_ready(&status.conditions, object.metadata.generation, health);
     Ok(Outcome::Reconciled { health, status, requeue })
 }

@@ -36,6 +36,7 @@ mod pools;
 mod restore;
 mod schema_registry;
 mod security;
+mod standby;
 mod storage_class;
 mod suspension;
 mod topics;

@@ -7,6 +7,7 @@ use std::sync::{Mutex, PoisonError};
 
 use crds::cluster::archive::ArchiveStatus;
 use crds::cluster::resource::Cluster;
+use crds::cluster::standby::StandbyStatus;
 use kube::ResourceExt as _;
 
 use crate::kubernetes::Guarded;
@@ -39,10 +40,17 @@ pub(crate) fn ignoring_restore_points<T>(
 }
 
 /// Separates the restore points from the rest, without the metadata that every write changes.
-fn split(mut cluster: Cluster) -> (Option<ArchiveStatus>, Cluster) {
+fn split(mut cluster: Cluster) -> ((Option<ArchiveStatus>, Option<StandbyStatus>), Cluster) {
     cluster.metadata.resource_version = None;
     cluster.metadata.managed_fields = None;
-    (cluster.status.as_mut().and_then(|status| status.archive.take()), cluster)
+    let Some(status) = &mut cluster.status else { return ((None, None), cluster) };
+    let points = (status.archive.take(), status.standby.clone());
+    if let Some(standby) = &mut status.standby {
+        standby.restore_point = None;
+        standby.newest_restore_point = None;
+        standby.lagging_topics.clear();
+    }
+    (points, cluster)
 }
 
 #[cfg(test)]
@@ -56,11 +64,12 @@ mod tests {
         let dependents = ignoring_restore_points(|_| vec![()]);
         let is_passed = |version: u8, minute: u8, ready: i32| {
             let archive = json!({"newestRestorePoint": format!("2027-01-01T00:0{minute}:00Z")});
+            let standby = json!({"restorePoint": archive["newestRestorePoint"]});
             let cluster = json!({
                 "apiVersion": crds::API_VERSION, "kind": "Cluster",
                 "metadata": {"name": "demo", "uid": "u", "resourceVersion": version.to_string()},
                 "spec": {"archive": {"url": "s3://b/p"}},
-                "status": {"readyReplicas": ready, "archive": archive}});
+                "status": {"readyReplicas": ready, "archive": archive, "standby": standby}});
             !dependents(serde_json::from_value(cluster).unwrap()).is_empty()
         };
         assert!(is_passed(1, 0, 3));

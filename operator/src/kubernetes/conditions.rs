@@ -2,6 +2,7 @@
 
 use crds::{Condition, ConditionStatus, ConditionType, Reason};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use k8s_openapi::jiff::Timestamp;
 
 /// Maximum length of a condition message, which is displayed in tables.
 const MAX_MESSAGE_CHARS: usize = 512;
@@ -90,6 +91,28 @@ impl Health {
     }
 }
 
+/// The status, reason and message of a condition.
+pub(crate) type ConditionState = (ConditionStatus, &'static str, String);
+
+/// Builds a condition that is independent of the object's health.
+pub(crate) fn independent(
+    before: &[Condition],
+    generation: Option<i64>,
+    type_: &str,
+    (state, reason, message): ConditionState,
+    now: Timestamp,
+) -> Condition {
+    let previous = before.iter().find(|it| it.type_ == type_ && it.status == state.as_str());
+    Condition {
+        type_: type_.to_owned(),
+        status: state.as_str().to_owned(),
+        reason: reason.to_owned(),
+        message: shorten(&message),
+        observed_generation: generation,
+        last_transition_time: previous.map_or(Time(now), |it| it.last_transition_time.clone()),
+    }
+}
+
 /// Returns whether `Ready=True` holds for this generation.
 pub(crate) fn is_ready(conditions: &[Condition], generation: Option<i64>) -> bool {
     conditions.iter().any(|c| {
@@ -131,7 +154,6 @@ pub(crate) fn shorten(message: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use k8s_openapi::jiff::Timestamp;
 
     fn at(second: i64) -> Time {
         Time(Timestamp::from_second(second).unwrap())

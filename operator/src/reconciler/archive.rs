@@ -11,6 +11,7 @@ use protocol::messages::IncrementalAlterConfigsRequest;
 
 use crate::clients::kafka::KafkaError;
 use crate::cluster_info::recovery::hold;
+use crate::cluster_info::standby;
 use crate::kubernetes::{Health, KubeError, api};
 use crate::reconciler::references::missing_reference;
 use crate::reconciler::{Context, remote};
@@ -60,6 +61,11 @@ impl<'a> Archive<'a> {
     pub(crate) fn url(&self) -> Result<&str, Health> {
         let archive = self.cluster.spec.archive.as_ref();
         archive.map(|archive| archive.url.as_str()).ok_or_else(|| self.lacks("spec.archive"))
+    }
+
+    /// Returns whether the cluster is a standby, whose backups and restores are the other region's.
+    pub(crate) fn is_standby(&self) -> bool {
+        standby::is_standby(&self.cluster)
     }
 
     /// Returns the health status for a field that the Cluster needs.

@@ -22,6 +22,7 @@ use std::time::{Duration, Instant};
 
 use crds::cluster::DAMAGED;
 use crds::cluster::archive::ARCHIVING;
+use crds::cluster::standby::{CREDENTIALS_READY, STANDBY_CURRENT};
 use crds::{Condition, ConditionType, Reason};
 use futures_util::{Stream, StreamExt as _};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
@@ -80,6 +81,10 @@ pub(crate) trait Reconcile: Namespaced + Send + Sync + 'static {
     fn while_paused(_: &Self, _: &Context) -> impl Future<Output = Result<(), KubeError>> + Send {
         async { Ok(()) }
     }
+    /// Returns a more specific reason for the condition `Ready` of a ready object.
+    fn ready_reason(_: &Self::Status) -> Option<&'static str> {
+        None
+    }
 }
 
 #[derive(Debug)]
@@ -91,7 +96,10 @@ pub(crate) enum Outcome<S> {
 }
 
 macro_rules! reconciled {
-    ($kind:ident, $status:ident, $module:ident $(, while_paused = $paused:path)?) => {
+    (
+        $kind:ident, $status:ident, $module:ident
+        $(, while_paused = $paused:path)? $(, ready_reason = $reason:path)?
+    ) => {
         impl crate::reconciler::Reconcile for $kind {
             type Status = $status;
             const KIND: &'static str = stringify!($kind);
@@ -122,6 +130,9 @@ macro_rules! reconciled {
                 ctx: &crate::reconciler::Context,
             ) -> Result<(), crate::kubernetes::KubeError> {
                 $paused(object, ctx).await
+            })?
+            $(fn ready_reason(status: &Self::Status) -> Option<&'static str> {
+                $reason(status)
             })?
         }
     };
@@ -304,8 +315,17 @@ async fn write<K: Reconcile>(
     let before = object.status().map_or_default(|s| K::conditions(s).to_vec());
     let generation = object.meta().generation;
     let mut conditions = health.conditions(&before, generation, Time(Timestamp::now()));
+    if matches!(health, Health::Ready(..))
+        && let Some(reason) = K::ready_reason(&status)
+        && let Some(ready) =
+            conditions.iter_mut().find(|c| c.type_ == ConditionType::Ready.as_str())
+    {
+        reason.clone_into(&mut ready.reason);
+    }
     // These conditions are independent of the health, so the reconcile puts them into the status.
-    for type_ in [ARCHIVING, DAMAGED, health::data_problem::CONDITION] {
+    for type_ in
+        [ARCHIVING, DAMAGED, STANDBY_CURRENT, CREDENTIALS_READY, health::data_problem::CONDITION]
+    {
         conditions.extend(K::conditions(&status).iter().find(|c| c.type_ == type_).cloned());
     }
     let readiness_changed = readiness_changed(&before, &conditions);

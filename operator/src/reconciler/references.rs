@@ -9,8 +9,8 @@ use crds::{Condition, Reason};
 use k8s_openapi::jiff::{SignedDuration, Timestamp};
 use kube::{Resource, ResourceExt as _};
 
-use crate::cluster_info::defaults;
 use crate::cluster_info::recovery::{hold, recovery_point};
+use crate::cluster_info::{defaults, standby};
 use crate::kubernetes::{Health, KubeError, api, conditions};
 use crate::reconciler::remote::Remote;
 use crate::reconciler::{Context, remote};
@@ -37,6 +37,10 @@ pub(crate) struct ResolvedCluster {
     pub(crate) hold: Option<&'static str>,
     /// The restore point that it was recovered to.
     pub(crate) recovery_point: Option<Timestamp>,
+    /// Whether it is a standby or changes its role, so that its workers must not run.
+    pub(crate) is_standby: bool,
+    /// The number of the last failover in the history of its data.
+    pub(crate) failover: Option<i64>,
     /// The reason of its `Ready` condition.
     pub(crate) reason: String,
     /// Whether it needs user action, possibly on another object.
@@ -72,6 +76,8 @@ impl ResolvedCluster {
             deleting: api::is_deleted(&found),
             hold,
             recovery_point: recovery_point(&found),
+            is_standby: standby::is_standby(&found),
+            failover: standby::last_failover(&found),
             reason: if is_hibernated { "hibernated".to_owned() } else { ready_reason(conditions) },
             stalled: conditions::is_stalled(conditions),
             default_replicas: defaults::default_replication_factor(&found.spec),
@@ -88,6 +94,10 @@ impl ResolvedCluster {
         let remote = Box::pin(Remote::resolve(&found, ctx)).await?;
         let conditions = found.status.as_ref().map_or_default(|s| s.conditions.as_slice());
         let ready = remote.is_ok() && conditions::is_ready(conditions, found.metadata.generation);
+        let host = match &remote {
+            Ok(_) => None,
+            Err(_) => Box::pin(remote::host(&found, ctx)).await?,
+        };
         let waiting = |cause: Health| {
             let text = format!("waiting for RemoteCluster {name}: {}", cause.message());
             Health::reconciling(Reason::ClusterNotReady, text)
@@ -99,6 +109,8 @@ impl ResolvedCluster {
             deleting: api::is_deleted(&found),
             hold: None,
             recovery_point: remote.as_ref().ok().and_then(|remote| remote.recovery_point),
+            is_standby: host.is_some_and(|(host, _)| standby::is_standby(&host)),
+            failover: remote.as_ref().ok().and_then(|remote| remote.failover),
             reason: ready_reason(conditions),
             stalled: false,
             default_replicas: 1,
@@ -143,6 +155,11 @@ impl ResolvedCluster {
         let text = "spec.autoscaling is not supported with an external cluster: use KEDA";
         Err(Health::stalled(Reason::Unsupported, text))
     }
+}
+
+/// Returns whether `cluster` is a standby.
+pub(crate) fn is_standby(cluster: Option<&ResolvedCluster>) -> bool {
+    cluster.is_some_and(|cluster| cluster.is_standby)
 }
 
 /// Returns whether all brokers serve the current spec. A hibernated cluster is also `Ready`.
@@ -281,6 +298,8 @@ mod tests {
             deleting: false,
             hold: None,
             recovery_point: None,
+            is_standby: false,
+            failover: None,
             reason: "PodsNotReady".into(),
             stalled: false,
             default_replicas: 1,

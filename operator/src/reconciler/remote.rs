@@ -10,6 +10,7 @@ use kube::ResourceExt as _;
 
 use crate::clients::remote_connection::{Connection, InvalidSecret};
 use crate::cluster_info::recovery::{hold, recovery_point};
+use crate::cluster_info::standby::last_failover;
 use crate::kubernetes::labels::REMOTE_CLUSTER_KEY;
 use crate::kubernetes::{Health, KubeError, api};
 use crate::pki::authority::secret_text;
@@ -32,6 +33,8 @@ pub(crate) struct Remote {
     pub(crate) tenant: Option<Tenant>,
     /// The restore point that the host of a tenant was recovered to.
     pub(crate) recovery_point: Option<Timestamp>,
+    /// The number of the last failover of the host of a tenant.
+    pub(crate) failover: Option<i64>,
 }
 
 impl Remote {
@@ -47,6 +50,7 @@ impl Remote {
         let mut secret_name = object.spec.secret_ref.as_ref().map(|secret| secret.name.clone());
         let mut tenant = None;
         let mut point = None;
+        let mut failover = None;
         if let Some(reference) = &object.spec.cluster_ref {
             let Some((host, grant)) = host(object, ctx).await? else {
                 // The message does not reveal whether the Cluster exists.
@@ -63,6 +67,7 @@ impl Remote {
             secret_name = Some(tenant_user_name(&name));
             tenant = Some(grant);
             point = recovery_point(&host);
+            failover = last_failover(&host);
         }
         let mut secret = None;
         if let Some(desired) = &secret_name {
@@ -75,7 +80,7 @@ impl Remote {
                 return missing(Reason::InvalidSpec, text);
             }
         }
-        Ok(Self::connect(object, secret.as_ref(), tenant, point, ctx).map_err(|error| {
+        Ok(Self::connect(object, secret.as_ref(), tenant, point, failover, ctx).map_err(|error| {
             let text = format!("Secret {}: {error}", secret_name.unwrap_or_default());
             Health::invalid_spec(text)
         }))
@@ -86,6 +91,7 @@ impl Remote {
         secret: Option<&Secret>,
         tenant: Option<Tenant>,
         recovery_point: Option<Timestamp>,
+        failover: Option<i64>,
         ctx: &Context,
     ) -> Result<Self, InvalidSecret> {
         let issued = secret.and_then(|secret| secret_text(secret, "bootstrap.servers"));
@@ -95,7 +101,7 @@ impl Remote {
         let secret = secret.map(|secret| {
             (secret.name_any(), connection.fingerprint(&secret.uid().unwrap_or_default()))
         });
-        Ok(Self { name: object.name_any(), connection, secret, tenant, recovery_point })
+        Ok(Self { name: object.name_any(), connection, secret, tenant, recovery_point, failover })
     }
 
     /// Gives a worker's pod the credentials.

@@ -3,17 +3,13 @@
 use std::io::Write as _;
 use std::os::unix::process::CommandExt as _;
 
-use anyhow::{Context as _, Result, bail, ensure};
+use anyhow::{Context as _, Result, ensure};
 use crds::cluster::console::PORT;
-use serde_json::Value;
 
-use super::kubectl::{CANNOT_RUN, CLUSTERS, Kubectl, items, name};
+use super::kubectl::{CANNOT_RUN, Kubectl, name};
 
 pub(super) fn run(kubectl: &Kubectl, cluster: Option<&str>, port: u16) -> Result<()> {
-    let cluster = match cluster {
-        Some(name) => kubectl.get(&[CLUSTERS, name])?,
-        None => only_cluster(kubectl)?,
-    };
+    let cluster = kubectl.cluster(cluster)?;
     let name = name(&cluster);
     let status = &cluster["status"]["console"];
     ensure!(
@@ -42,15 +38,4 @@ pub(super) fn run(kubectl: &Kubectl, cluster: Option<&str>, port: u16) -> Result
     // Replace this process, so that no signal can leave the tunnel open.
     Err(kubectl.command(&["port-forward", &pod, &format!("{port}:{PORT}")]).exec())
         .context(CANNOT_RUN)
-}
-
-fn only_cluster(kubectl: &Kubectl) -> Result<Value> {
-    match items(&kubectl.get(&[CLUSTERS])?["items"]) {
-        [cluster] => Ok(cluster.clone()),
-        [] => bail!("the namespace has no Cluster; select another with --namespace"),
-        all => bail!(
-            "specify one of the Clusters: {}",
-            Vec::from_iter(all.iter().map(name)).join(", ")
-        ),
-    }
 }

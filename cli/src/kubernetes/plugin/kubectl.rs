@@ -2,7 +2,7 @@
 
 use std::process::{Command, Stdio};
 
-use anyhow::{Context as _, Result, ensure};
+use anyhow::{Context as _, Result, bail, ensure};
 use serde_json::Value;
 
 use crate::commands::kubectl::Connection;
@@ -10,6 +10,8 @@ use crate::commands::kubectl::Connection;
 /// The qualified name, because other operators also define a kind named Cluster.
 pub(super) const CLUSTERS: &str = "clusters.vltava.dev";
 pub(super) const MANAGED_SELECTOR: &str = "--selector=app.kubernetes.io/managed-by=vltava-operator";
+/// Flux removes the fields of every manager whose name begins with `kubectl`.
+pub(super) const FIELD_MANAGER: &str = "--field-manager=vltava";
 pub(super) const CANNOT_RUN: &str = "cannot run kubectl; check that it is on the PATH";
 
 pub(super) struct Kubectl(Connection);
@@ -54,6 +56,21 @@ impl Kubectl {
     pub(super) fn get(&self, args: &[&str]) -> Result<Value> {
         let output = self.output(&[&["get"], args, &["--output=json"]].concat())?;
         serde_json::from_str(&output).context("the output of kubectl get is not JSON")
+    }
+
+    /// Returns the named Cluster, or else the only one in the namespace.
+    pub(super) fn cluster(&self, cluster: Option<&str>) -> Result<Value> {
+        if let Some(cluster) = cluster {
+            return self.get(&[CLUSTERS, cluster]);
+        }
+        match items(&self.get(&[CLUSTERS])?["items"]) {
+            [cluster] => Ok(cluster.clone()),
+            [] => bail!("the namespace has no Cluster; select another with --namespace"),
+            all => bail!(
+                "specify one of the Clusters: {}",
+                Vec::from_iter(all.iter().map(name)).join(", ")
+            ),
+        }
     }
 }
 

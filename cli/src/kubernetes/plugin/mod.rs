@@ -8,6 +8,7 @@ mod kubectl;
 mod liveness;
 mod operate;
 mod report;
+mod standby;
 mod status;
 
 use std::process::ExitCode;
@@ -22,6 +23,7 @@ pub(crate) fn run(args: KubectlArgs) -> anyhow::Result<ExitCode> {
         Action::Console { cluster, port } => console::run(&kubectl, cluster.as_deref(), port),
         Action::Restart { resource } => operate::restart(&kubectl, &resource),
         Action::Drain(args) => operate::drain(&kubectl, &args),
+        Action::Standby(action) => standby::run(&kubectl, &action),
         Action::Report(args) => report::run(&kubectl, &args),
     }?;
     Ok(ExitCode::SUCCESS)

@@ -9,12 +9,10 @@ use k8s_openapi::jiff::Timestamp;
 use serde::Deserialize as _;
 use serde_json::{Value, json};
 
-use super::kubectl::{CLUSTERS, Kubectl, items, text};
+use super::kubectl::{CLUSTERS, FIELD_MANAGER, Kubectl, items, text};
 use crate::commands::kubectl::DrainArgs;
 
 const PROGRESS_HINT: &str = "Follow the progress with `kubectl vltava status`.";
-/// Flux removes the fields of every manager whose name begins with `kubectl`.
-const FIELD_MANAGER: &str = "--field-manager=vltava";
 
 pub(super) fn restart(kubectl: &Kubectl, resource: &str) -> Result<()> {
     let (kind, name) = resource.split_once('/').unwrap_or((CLUSTERS, resource));

@@ -6,12 +6,15 @@ use std::time::Duration;
 use anyhow::{Result, ensure};
 use crds::cluster::DAMAGED;
 use crds::cluster::archive::ARCHIVING;
+use crds::cluster::standby::{CREDENTIALS_READY, STANDBY_CURRENT};
 use health::resource::{node_set_health, ready_resource_health};
 use health::{Health, data_problem};
+use k8s_openapi::jiff::Timestamp;
 use serde_json::Value;
 
 use super::kubectl::{Kubectl, items, name, text};
 use super::liveness::Liveness;
+use super::standby::with_age;
 use crate::output::{self, Table};
 
 /// Above this number, a Cluster's ready Backups, Topics or Users are counted instead of listed.
@@ -176,6 +179,7 @@ impl Node {
             node.add_nodes(status, liveness);
             node.add_components(status);
             node.add_archive(status);
+            node.add_standby(status);
             node.add_damage(status);
         }
         if liveness.stale.is_some() {
@@ -257,8 +261,21 @@ impl Node {
     }
 
     fn add_archive(&mut self, status: &Value) {
-        let Some(condition) =
-            items(&status["conditions"]).iter().find(|it| it["type"] == ARCHIVING)
+        let point = status["archive"]["newestRestorePoint"].as_str();
+        let point = point.map(|time| format!("newest restore point {time}"));
+        self.add_condition(status, ARCHIVING, "archive", point);
+    }
+
+    fn add_standby(&mut self, status: &Value) {
+        let point = with_age(&status["standby"]["restorePoint"], Timestamp::now());
+        let point = point.map(|time| format!("a failover keeps the records up to {time}"));
+        self.add_condition(status, STANDBY_CURRENT, "standby", point);
+        self.add_condition(status, CREDENTIALS_READY, "credentials", None);
+    }
+
+    /// Adds a row for a condition, if it exists. Its message follows `details` unless it is true.
+    fn add_condition(&mut self, status: &Value, kind: &str, label: &str, details: Option<String>) {
+        let Some(condition) = items(&status["conditions"]).iter().find(|it| it["type"] == kind)
         else {
             return;
         };
@@ -267,12 +284,10 @@ impl Node {
             "False" => state_name(Health::Failing),
             _ => UNKNOWN,
         };
-        let point = status["archive"]["newestRestorePoint"].as_str();
-        let point = point.map(|time| format!("newest restore point {time}"));
         let problem =
             (condition["status"] != "True").then(|| text(&condition["message"]).to_owned());
-        let details: Vec<_> = point.into_iter().chain(problem).collect();
-        self.children.push(Self::new("archive".to_owned(), state, &details.join("; ")));
+        let details: Vec<_> = details.into_iter().chain(problem).collect();
+        self.children.push(Self::new(label.to_owned(), state, &details.join("; ")));
     }
 
     fn add_damage(&mut self, status: &Value) {

@@ -96,6 +96,11 @@ impl Desired {
 /// Returns the broker configs, with absolute directories. Secrets are not available here, so a
 /// cloud store to recover from gets its credentials from the environment.
 fn broker_config(cluster: &Declared<ClusterSpec>) -> Result<Config, ValidationError> {
+    if cluster.spec.standby.is_some() {
+        let message = "vltava up does not run standby clusters; remove spec.standby, or run plain \
+                       brokers with archive.peer.url and use `vltava standby`";
+        return Err(cluster.reject(&["standby"], message));
+    }
     let rejected = |error: ArchiveError| {
         let message = error.to_string();
         match &error {

@@ -1,4 +1,4 @@
-//! Translates `spec.archive` and `spec.bootstrap.recovery` to broker configs.
+//! Translates `spec.archive`, `spec.bootstrap.recovery` and `spec.standby.source` to broker configs.
 
 use std::collections::BTreeMap;
 use std::path::Path;
@@ -11,11 +11,15 @@ use crate::cluster::resource::ClusterSpec;
 pub const URL: &str = "archive.url";
 /// The broker config with the URL of the archive to recover from.
 pub const RECOVERY_URL: &str = "archive.recovery.url";
-/// The broker config with the number of brokers that a recovery waits for.
+/// The broker config with the URL of the archive of the other cluster in a pair.
+pub const PEER_URL: &str = "archive.peer.url";
+/// The broker config with the number of brokers that a recovery or a new standby waits for.
 pub const RECOVERY_BROKERS: &str = "archive.recovery.brokers";
 
 const PREFIX: &str = "archive.";
 const RECOVERY_PREFIX: &str = "archive.recovery.";
+const PEER_PREFIX: &str = "archive.peer.";
+const PEER_PATH: &str = "spec.standby.source";
 const ARCHIVE_PATH: &str = "spec.archive";
 const SOURCE_PATH: &str = "spec.bootstrap.recovery.source";
 /// The configs after [`PREFIX`] that the fields of `spec.archive` determine.
@@ -32,11 +36,13 @@ const MANAGED_KEYS: [&str; 8] = [
 /// The brokers' default for `archive.interval.ms`.
 const DEFAULT_INTERVAL_MS: i64 = 30_000;
 
-/// An invalid `spec.archive` or `spec.bootstrap`.
+/// An invalid `spec.archive`, `spec.bootstrap` or `spec.standby`.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ArchiveError {
-    #[error("spec.config may not set {0}: use spec.archive or spec.bootstrap.recovery")]
+    #[error(
+        "spec.config may not set {0}: use spec.archive, spec.bootstrap.recovery or spec.standby"
+    )]
     ManagedConfig(String),
     #[error(
         "{0}.url is not valid: write s3://BUCKET/PREFIX, gs://BUCKET/PREFIX, az://CONTAINER/PREFIX \
@@ -58,9 +64,15 @@ pub enum ArchiveError {
          writes to its source: give spec.archive.url a new, empty prefix"
     )]
     SameLocation,
+    #[error("spec.standby requires spec.archive, into which the standby copies its source: add it")]
+    StandbyWithoutArchive,
+    #[error(
+        "spec.standby.source.url equals spec.archive.url: write the other cluster's archive there"
+    )]
+    OwnPeer,
 }
 
-/// The broker configs for a Cluster's archive and recovery.
+/// The broker configs for a Cluster's archive, recovery and peer.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct BrokerSettings {
@@ -99,6 +111,13 @@ impl BrokerSettings {
             }
             settings.add_store(RECOVERY_PREFIX, SOURCE_PATH, source)?;
             recovery.recovery_target.iter().for_each(|target| settings.add_target(target));
+        }
+        if let Some(standby) = &spec.standby {
+            let own = spec.archive.as_ref().ok_or(ArchiveError::StandbyWithoutArchive)?;
+            if own.store().has_location_of(&standby.source) {
+                return Err(ArchiveError::OwnPeer);
+            }
+            settings.add_store(PEER_PREFIX, PEER_PATH, &standby.source)?;
         }
         Ok(settings)
     }
@@ -205,6 +224,7 @@ impl Store {
 
 fn is_managed(key: &str) -> bool {
     key.starts_with(RECOVERY_PREFIX)
+        || key.starts_with(PEER_PREFIX)
         || key.strip_prefix(PREFIX).is_some_and(|key| MANAGED_KEYS.contains(&key))
 }
 
@@ -278,6 +298,27 @@ mod tests {
     }
 
     #[test]
+    fn peer_has_the_same_settings_in_every_role() {
+        let key = json!({"name": "store", "key": "key"});
+        let source = json!({"url": "gs://a/p", "credentials": {"secretKeyRef": key}});
+        let pair = |standby| settings(json!({"archive": {"url": "gs://b/p"}, "standby": standby}));
+        let standby = pair(json!({"source": source})).unwrap();
+        assert_eq!(standby.config[PEER_URL], "gs://a/p");
+        assert_eq!(json!(standby.secrets), json!({"archive.peer.secret.key": key}));
+        let forced =
+            json!({"source": source, "promote": true, "force": true, "allowPartial": true});
+        assert_eq!(pair(forced), Ok(standby));
+    }
+
+    #[test]
+    fn standby_needs_an_archive_other_than_its_source() {
+        let mut spec = json!({"standby": {"source": {"url": "s3://b/p/"}}});
+        assert_eq!(settings(spec.clone()), Err(ArchiveError::StandbyWithoutArchive));
+        spec["archive"] = json!({"url": "s3://b/p"});
+        assert_eq!(settings(spec), Err(ArchiveError::OwnPeer));
+    }
+
+    #[test]
     fn rejects_recovery_from_own_archive() {
         for (own, source) in [("s3://b/p", "s3://b/p/"), ("/mnt/a", "file:///mnt/a")] {
             let spec = recovering(own, json!({"url": source}));
@@ -313,7 +354,7 @@ mod tests {
 
     #[test]
     fn rejects_managed_keys_in_config() {
-        for key in ["archive.url", "archive.secret.key", RECOVERY_BROKERS] {
+        for key in ["archive.url", "archive.secret.key", RECOVERY_BROKERS, PEER_URL] {
             let error = ArchiveError::ManagedConfig(key.to_owned());
             assert_eq!(settings(json!({"config": {key: "x"}})), Err(error));
         }

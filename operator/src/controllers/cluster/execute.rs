@@ -57,7 +57,9 @@ pub(crate) async fn execute(
         Action::Command(
             command @ (Command::Spread | Command::Evacuate(_) | Command::Resize { .. }),
         ) => {
-            return Ok(start_throttled(brokers, desired.bandwidth, command).await);
+            // A standby rejects configs, and its new replicas copy from the archive.
+            let limit = if desired.archive.is_standby { None } else { desired.bandwidth };
+            return Ok(start_throttled(brokers, limit, command).await);
         }
         Action::Command(command) => return Ok(brokers.execute(command).await),
         Action::Decommission(id) => {

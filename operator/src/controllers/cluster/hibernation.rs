@@ -11,6 +11,7 @@ use super::dereference::Live;
 use super::{POLL_INTERVAL, RESYNC_INTERVAL, status};
 use crate::cluster_info::members::POOL;
 use crate::controllers::rollout;
+use crate::kubernetes::labels::Labels;
 use crate::kubernetes::{Health, KubeError, api};
 use crate::names::cluster as names;
 use crate::reconciler::{Context, Outcome};
@@ -39,19 +40,9 @@ pub(super) async fn reconcile(
             requeue: POLL_INTERVAL,
         });
     }
-    for labels in [
-        crate::names::canary::labels(&name),
-        crate::names::console::labels(&name),
-        crate::names::rest_proxy::labels(&name),
-        crate::names::sql_endpoint::labels(&name),
-        names::labels(&name),
-    ] {
-        let owner = labels.owned_by(object.controller_owner_ref(&()));
-        let sets = api::list::<StatefulSet>(&ctx.client, &namespace, &labels.query()).await?;
-        for set in sets.iter().filter(|set| owner.owns(*set)) {
-            rollout::stop(&ctx.client, set).await?;
-        }
-    }
+    stop_clients(object, ctx).await?;
+    stop(object, ctx, crate::names::console::labels(&name)).await?;
+    stop(object, ctx, names::labels(&name)).await?;
     let (health, requeue) = if live.pods.is_empty() {
         (
             Health::ready("hibernated; set spec.hibernate to false to start the brokers"),
@@ -64,6 +55,24 @@ pub(super) async fn reconcile(
         )
     };
     Ok(Outcome::Reconciled { health, status: stopped(live), requeue })
+}
+
+/// Stops the canary, the REST proxy and the SQL endpoint.
+pub(super) async fn stop_clients(object: &Cluster, ctx: &Context) -> Result<(), KubeError> {
+    let name = object.name_any();
+    stop(object, ctx, crate::names::canary::labels(&name)).await?;
+    stop(object, ctx, crate::names::rest_proxy::labels(&name)).await?;
+    stop(object, ctx, crate::names::sql_endpoint::labels(&name)).await
+}
+
+async fn stop(object: &Cluster, ctx: &Context, labels: Labels<'_>) -> Result<(), KubeError> {
+    let namespace = object.namespace().unwrap_or_default();
+    let owner = labels.owned_by(object.controller_owner_ref(&()));
+    let sets = api::list::<StatefulSet>(&ctx.client, &namespace, &labels.query()).await?;
+    for set in sets.iter().filter(|set| owner.owns(*set)) {
+        rollout::stop(&ctx.client, set).await?;
+    }
+    Ok(())
 }
 
 /// Amends the outcome of an ordinary reconcile that ran because the brokers could not stop yet.
@@ -84,23 +93,28 @@ fn stopped(live: &Live) -> ClusterStatus {
     status::refresh_readiness(&mut status, live);
     let outside_pools = live.pods.iter().filter(|pod| !pod.labels().contains_key(POOL));
     status.replicas = i32::try_from(outside_pools.count()).unwrap_or(i32::MAX);
+    mark_clients_stopped(&mut status, "hibernated");
+    if let Some(console) = &mut status.console {
+        console.ready = false;
+        "hibernated".clone_into(&mut console.message);
+    }
+    status
+}
+
+/// Reports the effect of [`stop_clients`].
+pub(super) fn mark_clients_stopped(status: &mut ClusterStatus, message: &str) {
     if let Some(proxy) = &mut status.rest_proxy {
         proxy.ready = false;
         proxy.ready_replicas = 0;
-        proxy.message = "hibernated".to_owned();
+        message.clone_into(&mut proxy.message);
     }
     if let Some(endpoint) = &mut status.sql {
         endpoint.ready = false;
         endpoint.ready_replicas = 0;
-        endpoint.message = "hibernated".to_owned();
+        message.clone_into(&mut endpoint.message);
     }
     if let Some(canary) = &mut status.canary {
         canary.ready = false;
-        canary.message = "hibernated".to_owned();
+        message.clone_into(&mut canary.message);
     }
-    if let Some(console) = &mut status.console {
-        console.ready = false;
-        console.message = "hibernated".to_owned();
-    }
-    status
 }

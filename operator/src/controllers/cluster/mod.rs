@@ -7,7 +7,7 @@
 //! the [`status`]. The [`rest_proxy`], [`canary`], [`console`] and [`sql_endpoint`] come last.
 //! [`hibernation`] replaces all steps. [`preview`] previews edits. [`security`] handles
 //! certificates, listeners and mode transitions, and [`archive`] backups and recovery. [`damage`]
-//! reports what awaits a repair.
+//! reports what awaits a repair, and [`standby`] changes the role of a cluster that has a peer.
 
 mod apply;
 mod archive;
@@ -37,6 +37,7 @@ mod preview;
 mod rest_proxy;
 mod security;
 mod sql_endpoint;
+mod standby;
 mod status;
 mod throttle;
 mod update_strategy;
@@ -60,6 +61,7 @@ use self::validate::Desired;
 use crate::clients::access;
 use crate::clients::safety::Brokers;
 use crate::cluster_info::members::broker_id;
+use crate::cluster_info::standby::is_newly_promoted;
 use crate::controllers::user;
 use crate::kubernetes::{Health, KubeError, api};
 use crate::names::cluster as names;
@@ -69,7 +71,13 @@ use crate::reconciler::{Context, Outcome, reconciled, stuck_pods, volumes};
 use crate::workload::maintenance::DEFERRED_NOTE;
 use crate::workload::ready_for;
 
-reconciled!(Cluster, ClusterStatus, cluster, while_paused = reconcile_paused);
+reconciled!(
+    Cluster,
+    ClusterStatus,
+    cluster,
+    while_paused = reconcile_paused,
+    ready_reason = standby::ready_reason
+);
 
 /// Resync interval for ready clusters, since unreachable brokers cause no event.
 const RESYNC_INTERVAL: Duration = Duration::from_secs(60);
@@ -103,9 +111,12 @@ async fn reconcile(cached: &Cluster, ctx: &Context) -> Result<Outcome<ClusterSta
     if object.spec.hibernate {
         hibernation::report_delay(&mut outcome);
     }
+    let definitions = gateway::Definitions::new(ctx, &object);
+    if Box::pin(standby::suspend_components(&object, ctx, &mut outcome)).await {
+        return Ok(Box::pin(console::reconcile(&object, ctx, &definitions, outcome)).await);
+    }
     let outcome = Box::pin(rest_proxy::reconcile(&object, ctx, outcome)).await;
     let outcome = Box::pin(canary::reconcile(&object, ctx, outcome)).await;
-    let definitions = gateway::Definitions::new(ctx, &object);
     let outcome = Box::pin(console::reconcile(&object, ctx, &definitions, outcome)).await;
     Ok(Box::pin(sql_endpoint::reconcile(&object, ctx, &definitions, outcome)).await)
 }
@@ -269,8 +280,8 @@ async fn converged_health(
     notes.into_iter().fold(health, |health, note| status::with_note(note, health))
 }
 
-/// Revokes principals whose Users are gone, unless the brokers are starting, changing or
-/// recovering. The cluster is not ready before that.
+/// Revokes principals whose Users are gone, unless the brokers are starting, changing,
+/// recovering or a standby. The cluster is not ready before that.
 async fn revoke_deleted_users(
     object: &Cluster,
     ctx: &Context,
@@ -280,7 +291,10 @@ async fn revoke_deleted_users(
     let is_ready = matches!(health, Health::Ready(..));
     let is_stable =
         is_ready || (matches!(health, Health::Stalled(..)) && desired.recorded.bootstrapped);
-    if !is_stable || desired.archive.is_recovering || !desired.security.stage.is_tls() {
+    let is_held = desired.archive.is_recovering
+        || desired.archive.is_standby
+        || is_newly_promoted(object, Timestamp::now());
+    if !is_stable || is_held || !desired.security.stage.is_tls() {
         return health;
     }
     match user::revoke_orphans(object, ctx).await {

@@ -6,14 +6,14 @@ use std::time::Duration;
 use crds::cluster::BrokerStatus;
 use crds::cluster::pool::PoolStatus;
 use crds::cluster::resource::{Cluster, ClusterStatus};
-use crds::{Condition, ConditionStatus, Reason};
-use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
+use crds::{Condition, Reason};
 use k8s_openapi::jiff::Timestamp;
 
 use super::dereference::Live;
 use super::validate::Desired;
 use crate::clients::kafka::KafkaError;
 use crate::cluster_info::members::{Member, POOL, broker_id};
+pub(super) use crate::kubernetes::conditions::ConditionState;
 use crate::kubernetes::labels::ZONE;
 use crate::kubernetes::{Health, api, conditions};
 use crate::names::cluster as names;
@@ -23,26 +23,15 @@ use crate::workload::{PodState, pod_state, set_state};
 /// Poll interval while a component changes. StatefulSet events usually arrive sooner.
 const COMPONENT_POLL_INTERVAL: Duration = Duration::from_secs(5);
 
-/// The status, reason and message of a condition.
-pub(super) type ConditionState = (ConditionStatus, &'static str, String);
-
 /// Builds a condition that is independent of the Cluster's health.
 pub(super) fn condition(
     cluster: &Cluster,
     type_: &str,
-    (state, reason, message): ConditionState,
+    state: ConditionState,
     now: Timestamp,
 ) -> Condition {
-    let mut before = cluster.status.iter().flat_map(|status| &status.conditions);
-    let previous = before.find(|it| it.type_ == type_ && it.status == state.as_str());
-    Condition {
-        type_: type_.to_owned(),
-        status: state.as_str().to_owned(),
-        reason: reason.to_owned(),
-        message: conditions::shorten(&message),
-        observed_generation: cluster.metadata.generation,
-        last_transition_time: previous.map_or(Time(now), |it| it.last_transition_time.clone()),
-    }
+    let before = cluster.status.as_ref().map_or_default(|status| status.conditions.as_slice());
+    conditions::independent(before, cluster.metadata.generation, type_, state, now)
 }
 
 /// Builds the status of all desired and existing nodes from the live objects.

@@ -17,7 +17,7 @@ pub(super) async fn remove(
     live: &Live,
     brokers: &impl Brokers,
 ) -> Result<(), KubeError> {
-    if desired.bandwidth.is_some() || !desired.recorded.has_throttle {
+    if desired.bandwidth.is_some() || !desired.recorded.has_throttle || desired.archive.is_standby {
         return Ok(());
     }
     let Some(config_map) = &live.identity else { return Ok(()) };

@@ -28,9 +28,13 @@ use crate::kubernetes::{Health, KubeError, api};
 use crate::names::connect as names;
 use crate::reconciler::children::Children;
 use crate::reconciler::diagnosis::{self, EventSource};
+use crate::reconciler::references::is_standby;
 use crate::reconciler::volumes::{self, Existing};
 use crate::reconciler::{Context, Outcome, Reconcile as _, reconciled, stuck_pods};
-use crate::workload::{ConfigVersions, PodState, is_observed, is_updating, pod_state, set_state};
+use crate::workload::{
+    ConfigVersions, PodState, is_observed, is_updating, pod_state, replicas_of, set_state,
+    template_config_hash,
+};
 pub(crate) use network_policy::operator_peer;
 
 reconciled!(Connect, ConnectStatus, connect, while_paused = while_paused);
@@ -47,6 +51,7 @@ async fn reconcile(object: &Connect, ctx: &Context) -> Result<Outcome<ConnectSta
         return Ok(Outcome::Deleted);
     }
     let live = dereference::dereference(object, ctx).await?;
+    rollout::stop_on_standby(ctx, live.cluster.as_ref(), live.set.as_ref()).await?;
     let result = execute(object, &live, ctx).await;
     // Do this even if the change is blocked, since existing workers keep running these connectors.
     let deleted = delete_orphans(object, &live, ctx).await;
@@ -61,6 +66,7 @@ async fn reconcile(object: &Connect, ctx: &Context) -> Result<Outcome<ConnectSta
 
 async fn while_paused(object: &Connect, ctx: &Context) -> Result<(), KubeError> {
     let live = dereference::dereference(object, ctx).await?;
+    rollout::stop_on_standby(ctx, live.cluster.as_ref(), live.set.as_ref()).await?;
     restrict_api(object, &live, ctx).await?;
     delete_orphans(object, &live, ctx).await.map(drop)
 }
@@ -81,11 +87,17 @@ async fn execute(
         Ok(admitted) => admitted,
         Err(health) => {
             restrict_api(object, live, ctx).await?;
-            return Ok((health, object.status.clone().unwrap_or_default(), BLOCKED_INTERVAL));
+            let mut status = object.status.clone().unwrap_or_default();
+            if is_standby(live.cluster.as_ref()) {
+                status.replicas = live.set.as_ref().map_or(0, |set| set_state(set).replicas);
+                status.ready_replicas = 0;
+            }
+            return Ok((health, status, BLOCKED_INTERVAL));
         }
     };
     let blocker = Box::pin(plugin_trial::run(ctx, object, (&desired, &children), live)).await?;
-    if live.set.is_none()
+    let needs_new_template = may_lack_failover(live, &children.set);
+    if (live.set.is_none() || needs_new_template)
         && let Some(health) = blocker.clone()
     {
         return Ok((health, object.status.clone().unwrap_or_default(), POLL_INTERVAL));
@@ -94,6 +106,7 @@ async fn execute(
     let cluster = &object.spec.cluster_ref.name;
     let workers = Workers {
         is_third_party: desired.java.is_some(),
+        is_irreversible: needs_new_template,
         blocker,
         ..Workers::of(object, cluster, (live.set.as_ref(), &live.pods[..]), desired.replicas)
     };
@@ -113,6 +126,15 @@ async fn execute(
         (health, _) => health,
     };
     Ok((rollout.report(&applied, &live.pods, health), status, POLL_INTERVAL))
+}
+
+/// Returns whether stopped workers have a configuration that may be from before the last failover.
+/// They must not start with it, since their sinks would not notice reused offsets.
+fn may_lack_failover(live: &Live, next: &StatefulSet) -> bool {
+    live.cluster.as_ref().is_some_and(|cluster| cluster.failover.is_some())
+        && live.set.as_ref().is_some_and(|set| {
+            replicas_of(set) == 0 && template_config_hash(set) != template_config_hash(next)
+        })
 }
 
 /// Deletes earlier versions of the configuration file once no pod can return to them.
@@ -166,7 +188,8 @@ fn event_source(desired: &Desired, live: &Live) -> Option<EventSource> {
 
 /// Deletes connectors whose objects are gone. Returns whether none remain.
 async fn delete_orphans(object: &Connect, live: &Live, ctx: &Context) -> Result<bool, KubeError> {
-    if live.set.as_ref().is_none_or(|set| set_state(set).ready == 0) {
+    let has_workers = live.set.as_ref().is_some_and(|set| set_state(set).ready > 0);
+    if !has_workers || is_standby(live.cluster.as_ref()) {
         return Ok(false);
     }
     let Err(cause) = orphans::delete(object, live, ctx).await? else { return Ok(true) };

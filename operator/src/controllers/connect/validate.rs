@@ -19,7 +19,7 @@ use crate::controllers::user::worker::{Certificates, Login};
 use crate::kubernetes::Health;
 use crate::names::connect as names;
 use crate::names::connect::internal_topics;
-use crate::reconciler::references::{cluster_exists, cluster_serving};
+use crate::reconciler::references::{ResolvedCluster, cluster_exists, cluster_serving};
 use crate::reconciler::remote::Remote;
 use crate::workload::partition::is_partly_updated;
 use crate::workload::{
@@ -93,7 +93,7 @@ pub(crate) fn validate(
     let name = object.name_any();
     let mut config = internal_topics(&name);
     config.insert(GRACEFUL_STOP_KEY.to_owned(), GRACEFUL_STOP_MS.to_owned());
-    config.extend(cluster.recovery_point.map(|at| (RECOVERY_ID_KEY.to_owned(), at.to_string())));
+    config.extend(recovery_id(cluster).map(|id| (RECOVERY_ID_KEY.to_owned(), id)));
     config.extend(spec.config.clone());
     let prefix = cluster.prefix();
     for (key, topic) in &mut config {
@@ -155,6 +155,14 @@ pub(crate) fn validate(
         claims: live_claims(live.set.as_ref()),
         name,
     })
+}
+
+/// Names the cluster's recovery and its last failover. A switchover changes neither.
+fn recovery_id(cluster: &ResolvedCluster) -> Option<String> {
+    let recovery = cluster.recovery_point.map(|at| at.to_string());
+    let failover = cluster.failover.map(|number| format!("failover-{number}"));
+    let parts: Vec<_> = recovery.into_iter().chain(failover).collect();
+    (!parts.is_empty()).then(|| parts.join(","))
 }
 
 /// Returns whether a key would override the User's login and break worker or operator access.

@@ -45,10 +45,11 @@ pub(super) async fn cluster(
     ResolvedCluster::get(ctx, &namespace, &connect.spec.cluster_ref.name).await
 }
 
-/// Returns whether the Connect's cluster was recovered from an archive.
+/// Returns whether the Connect's cluster was recovered from an archive, or has failed over.
 pub(super) fn is_recovered(connect: &Connect, cluster: Option<&ResolvedCluster>) -> bool {
     connect.spec.config.contains_key(RECOVERY_ID_KEY)
-        || cluster.is_some_and(|cluster| cluster.recovery_point.is_some())
+        || cluster
+            .is_some_and(|cluster| cluster.recovery_point.is_some() || cluster.failover.is_some())
 }
 
 /// Returns a health status if the connector cannot work with its Connect's RemoteCluster.

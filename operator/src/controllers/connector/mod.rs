@@ -29,6 +29,7 @@ use kube::ResourceExt as _;
 use crate::clients::connect_rest::{ConnectRest, RestError};
 use crate::kubernetes::{Health, KubeError, api, finalizer};
 use crate::names;
+use crate::reconciler::references::is_standby;
 use crate::reconciler::{Context, Outcome, reconciled};
 
 pub(crate) use self::marker::is_marked;
@@ -191,7 +192,13 @@ async fn delete(object: &Connector, ctx: &Context) -> Result<Outcome<ConnectorSt
     }
     let found = dereference::dereference(object, ctx).await?;
     let has_lost_name = dereference::name_conflict(object, ctx).await?.is_some();
-    let found = found.filter(|_| object.spec.workers.is_none() && !has_lost_name);
+    let mut found = found.filter(|_| object.spec.workers.is_none() && !has_lost_name);
+    if let Some(connect) = &found
+        && is_standby(dereference::cluster(connect, ctx).await?.as_ref())
+    {
+        // The connector runs in the other region, which deletes it.
+        found = None;
+    }
     let namespace = object.namespace().unwrap_or_default();
     if let (Some(_), Err(cause)) = (&found, ctx.check_namespace_managed(&namespace).await?) {
         let status = object.status.clone().unwrap_or_default();

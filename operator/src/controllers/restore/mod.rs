@@ -115,8 +115,8 @@ async fn finish(
 async fn forget(object: &Restore, archive: &Archive<'_>) -> Result<(), Health> {
     let spec = &archive.cluster.spec;
     let is_used = spec.archive.is_some() || spec.recovery().is_some();
-    // No restore is requested during a recovery.
-    if !is_used || recovery::is_recovering(&archive.cluster) {
+    // No restore is requested during a recovery or on a standby.
+    if !is_used || recovery::is_recovering(&archive.cluster) || archive.is_standby() {
         return Ok(());
     }
     let name = plan::name(object);

@@ -7,7 +7,7 @@ use crds::restore::{RestoreSource, RestoredTopic};
 use crds::{Reason, Restore, RestoreSpec};
 use kube::ResourceExt as _;
 
-use crate::cluster_info::recovery;
+use crate::cluster_info::{recovery, standby};
 use crate::kubernetes::Health;
 
 /// Returns the name of the object's restore in the brokers.
@@ -38,7 +38,16 @@ pub(super) fn request(spec: &RestoreSpec) -> RestoreRequest {
 
 /// Skips a Restore that was applied together with a recovering Cluster, as GitOps does after a
 /// disaster. It was written for the previous archive, and the recovery includes its result.
+///
+/// The same holds for one from before a promotion, which the other region has run.
 pub(super) fn skipped(object: &Restore, cluster: &Cluster) -> Option<RestoreProgress> {
+    let promotion = standby::status(cluster).and_then(|status| status.last_promotion.as_ref());
+    if let Some(promoted) = promotion.filter(|it| it.number > 0).and_then(|it| it.time.as_ref())
+        && object.creation_timestamp()? < *promoted
+    {
+        let cause = "this Restore is older than the promotion of its Cluster".to_owned();
+        return Some(recovery::in_phase(RestorePhase::Skipped, Some(cause)));
+    }
     let recovered = cluster.status.as_ref()?.recovery.as_ref()?.completion_time.clone()?;
     let is_older = object.creation_timestamp()? < recovered;
     (object.spec.source == RestoreSource::Archive && is_older).then(|| {

@@ -30,7 +30,7 @@ use kube::ResourceExt as _;
 
 pub(crate) use self::dry_run::{Replacement, failed, skips_preflight};
 pub(crate) use self::trial::Trial;
-pub(crate) use self::workers::{Workers, is_upgrade_due, stop};
+pub(crate) use self::workers::{Workers, is_upgrade_due, stop, stop_on_standby};
 use crate::kubernetes::ownership::Owner;
 use crate::kubernetes::{KubeError, api};
 use crate::reconciler::Context;

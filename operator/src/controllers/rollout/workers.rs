@@ -15,6 +15,7 @@ use crate::kubernetes::labels::CERTIFICATE_HASH;
 use crate::kubernetes::ownership::Owner;
 use crate::kubernetes::{Health, KubeError, api};
 use crate::reconciler::children::{Children, scale};
+use crate::reconciler::references::{ResolvedCluster, is_standby};
 use crate::reconciler::{Context, Reconcile};
 use crate::workload::maintenance::{DEFERRED_NOTE, RestartPolicy};
 use crate::workload::partition::{
@@ -290,6 +291,18 @@ pub(crate) async fn is_upgrade_due(
         return Ok(true);
     }
     Ok(!policy(ctx, &set.namespace().unwrap_or_default(), cluster).await?.defers_upgrades)
+}
+
+/// Stops the workers of a standby, so that they never run in both regions.
+pub(crate) async fn stop_on_standby(
+    ctx: &Context,
+    cluster: Option<&ResolvedCluster>,
+    set: Option<&StatefulSet>,
+) -> Result<(), KubeError> {
+    match set {
+        Some(set) if is_standby(cluster) && replicas_of(set) > 0 => stop(&ctx.client, set).await,
+        _ => Ok(()),
+    }
 }
 
 /// Scales a StatefulSet to zero, and suspends its unfinished update.

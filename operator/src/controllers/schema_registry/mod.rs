@@ -10,11 +10,13 @@ use std::time::Duration;
 
 use crds::{SchemaRegistry, SchemaRegistryStatus};
 
-use crate::controllers::rollout::Workers;
+use crate::controllers::rollout::{self, Workers};
 use crate::controllers::user::worker::{self, Step};
 use crate::kubernetes::{Health, KubeError, api};
+use crate::reconciler::references::is_standby;
 use crate::reconciler::volumes::Existing;
 use crate::reconciler::{Context, Outcome, Reconcile as _, reconciled, stuck_pods};
+use crate::workload::set_state;
 
 reconciled!(SchemaRegistry, SchemaRegistryStatus, registry, while_paused = while_paused);
 
@@ -27,6 +29,7 @@ const BLOCKED_INTERVAL: Duration = Duration::from_secs(5);
 
 async fn while_paused(object: &SchemaRegistry, ctx: &Context) -> Result<(), KubeError> {
     let live = dereference::dereference(object, ctx).await?;
+    rollout::stop_on_standby(ctx, live.cluster.as_ref(), live.set.as_ref()).await?;
     live.login.require_authentication(ctx, live.set.as_ref()).await
 }
 
@@ -38,9 +41,14 @@ async fn reconcile(
         return Ok(Outcome::Deleted);
     }
     let live = dereference::dereference(object, ctx).await?;
+    rollout::stop_on_standby(ctx, live.cluster.as_ref(), live.set.as_ref()).await?;
     let blocked = async |health| {
         live.login.require_authentication(ctx, live.set.as_ref()).await?;
-        let status = object.status.clone().unwrap_or_default();
+        let mut status = object.status.clone().unwrap_or_default();
+        if is_standby(live.cluster.as_ref()) {
+            status.replicas = live.set.as_ref().map_or(0, |set| set_state(set).replicas);
+            status.ready_replicas = 0;
+        }
         Ok::<_, KubeError>(Outcome::Reconciled { health, status, requeue: BLOCKED_INTERVAL })
     };
     let desired = match validate::validate(object, &live, &ctx.config.image) {

@@ -4,6 +4,7 @@ mod build;
 mod dereference;
 mod edit;
 mod events;
+mod failover;
 mod membership;
 mod partitions;
 mod permissions;
@@ -42,6 +43,7 @@ const BLOCKED_INTERVAL: Duration = Duration::from_secs(5);
 
 async fn while_paused(object: &StreamsApp, ctx: &Context) -> Result<(), KubeError> {
     let live = dereference::dereference(object, ctx).await?;
+    rollout::stop_on_standby(ctx, live.cluster.as_ref(), live.set.as_ref()).await?;
     live.login.maintain(ctx, &live.certificates, live.set.as_ref(), &live.pods).await
 }
 
@@ -53,6 +55,7 @@ async fn reconcile(
         return Ok(Outcome::Deleted);
     }
     let live = dereference::dereference(object, ctx).await?;
+    rollout::stop_on_standby(ctx, live.cluster.as_ref(), live.set.as_ref()).await?;
     let blocked = async |health| {
         live.login.maintain(ctx, &live.certificates, live.set.as_ref(), &live.pods).await?;
         // Stopping needs no valid spec.
@@ -128,6 +131,9 @@ async fn admit(
         Ok(desired) => desired,
         Err(health) => return Ok(Err(health)),
     };
+    if let Some(health) = Box::pin(failover::discard_state(ctx, &desired, live)).await? {
+        return Ok(Err(health));
+    }
     let skipped = match (desired.reset, ctx.apps) {
         (Request::Due, Some(library)) => {
             if let Err(health) = partitions::check(ctx, &desired, live).await {

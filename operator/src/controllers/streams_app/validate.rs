@@ -13,7 +13,7 @@ use kube::{Resource as _, ResourceExt as _};
 use serde_json::{Value, json};
 
 use super::dereference::{Live, Topics};
-use super::{recreate, reset};
+use super::{failover, recreate, reset};
 use crate::config::{AppCheck, AppProblem};
 use crate::controllers::user::worker::{Certificates, Login};
 use crate::kubernetes::Health;
@@ -60,6 +60,8 @@ pub(crate) struct Desired {
     pub(crate) reset: reset::Request,
     /// Reset history, including this reset.
     pub(crate) resets: String,
+    /// The number of the last failover, which the local state must not predate.
+    pub(crate) failover: Option<i64>,
     pub(crate) has_own_topology: bool,
     /// Whether the image runs its own command, and has none of the workers' APIs.
     pub(crate) is_external: bool,
@@ -145,6 +147,7 @@ pub(crate) fn validate(
         config_hash,
         reset,
         resets,
+        failover: cluster.failover.or_else(|| failover::recorded(live.set.as_ref()?)),
         has_own_topology,
         is_external: spec.is_external(),
         is_queryable: (has_own_topology && !spec.is_external())

@@ -12,6 +12,7 @@ mod fixture;
 mod logins;
 mod remote;
 mod restored;
+mod standby;
 mod tenancy;
 
 pub(super) const SECRETS: &str = "/api/v1/namespaces/shop/secrets";

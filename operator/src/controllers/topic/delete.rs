@@ -9,6 +9,7 @@ use kube::ResourceExt as _;
 use super::{POLL_INTERVAL, STALLED_INTERVAL, dereference, internal, plan, validate};
 use crate::clients::kafka::KafkaError;
 use crate::kubernetes::{Health, KubeError, api, conditions, finalizer};
+use crate::reconciler::references::{ResolvedCluster, is_standby};
 use crate::reconciler::topics::deletion::{self, DeletionDecision, Successors};
 use crate::reconciler::topics::grace::GRACE;
 use crate::reconciler::{Context, Outcome, publish, remote};
@@ -31,7 +32,11 @@ pub(super) async fn delete(
         return release(object, ctx).await;
     }
     let topic = object.kafka_name();
-    let target = match Box::pin(target(object, ctx)).await? {
+    let cluster = dereference::dereference(object, ctx).await?.cluster;
+    if is_standby(cluster.as_ref()) {
+        return keep(object, ctx, "its cluster is a standby, which follows the primary").await;
+    }
+    let target = match Box::pin(target(object, cluster, ctx)).await? {
         Some(Ok(target)) if !topic.starts_with(&target.prefix) => {
             return keep(object, ctx, "it does not have the tenant's prefix").await;
         }
@@ -57,10 +62,10 @@ pub(super) async fn delete(
 /// Returns `None` if the cluster is gone or being deleted. The inner error is the reason to wait.
 async fn target(
     object: &Topic,
+    cluster: Option<ResolvedCluster>,
     ctx: &Context,
 ) -> Result<Option<Result<Target, Health>>, KubeError> {
-    let found = dereference::dereference(object, ctx).await?;
-    let Some(cluster) = found.cluster else { return Ok(None) };
+    let Some(cluster) = cluster else { return Ok(None) };
     match (&cluster.remote, cluster.deleting) {
         (None, true) => Ok(None),
         (Some(_), true) => Ok(host_of_tenant(object, ctx).await?.map(Ok)),

@@ -45,6 +45,10 @@ async fn reconcile(object: &Topic, ctx: &Context) -> Result<Outcome<TopicStatus>
     let found = dereference::dereference(object, ctx).await?;
     let health = match validate::validate(object, &found) {
         Ok(cluster) => unready::classify(object, cluster, execute(object, ctx, cluster).await),
+        Err(health) if references::is_standby(found.cluster.as_ref()) => {
+            let status = object.status.clone().unwrap_or_default();
+            return Ok(Outcome::Reconciled { health, status, requeue: RESYNC_INTERVAL });
+        }
         Err(health) => Ok(Observed::only(health)),
     };
     let topics = u32::try_from(ctx.topics.store.len()).unwrap_or(u32::MAX);

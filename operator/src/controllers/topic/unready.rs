@@ -56,6 +56,8 @@ mod tests {
             deleting: false,
             hold: None,
             recovery_point: None,
+            is_standby: false,
+            failover: None,
             reason: "ScalingUp".into(),
             stalled: false,
             default_replicas: 1,

@@ -98,6 +98,8 @@ mod tests {
             deleting: false,
             hold: None,
             recovery_point: None,
+            is_standby: false,
+            failover: None,
             reason: "PodsNotReady".into(),
             stalled: false,
             default_replicas: 1,

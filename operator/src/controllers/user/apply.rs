@@ -95,8 +95,14 @@ fn contents(
 
 /// Reconciles ACLs without a Secret, because clients of an earlier Secret can still authenticate.
 async fn reconcile_acls(object: &User, desired: &Desired<'_>, ctx: &Context) {
-    let has_clients = object.status.as_ref().is_some_and(|status| status.binding.is_some());
-    if has_clients && let Err(health) = change_cluster(object, desired, None, ctx).await {
+    if object.status.as_ref().is_some_and(|status| status.binding.is_some()) {
+        apply_acls(object, desired, ctx).await;
+    }
+}
+
+/// Applies the ACLs and quotas, and leaves the passwords unchanged.
+pub(super) async fn apply_acls(object: &User, desired: &Desired<'_>, ctx: &Context) {
+    if let Err(health) = change_cluster(object, desired, None, ctx).await {
         let namespace = object.namespace();
         let name = object.name_any();
         let cause = health.message();
@@ -227,7 +233,7 @@ async fn limit(
     Ok(tenant::limit(grant, (usage, &reserved), observed, &principal, account))
 }
 
-fn login_probe(
+pub(super) fn login_probe(
     desired: &Desired<'_>,
     account: &PrincipalState<'_>,
 ) -> Result<Option<LoginProbe>, Health> {

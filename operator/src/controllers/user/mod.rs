@@ -4,6 +4,7 @@
 //! [`credential`] and [`password`] compute the Secret's contents. [`plan`] compares the cluster
 //! with those and the spec. [`worker`] manages the Users of the operator's workers. [`guest`] and
 //! [`tenant`] limit Users of other namespaces, and [`orphans`] revokes principals without a User.
+//! [`standby`] checks that a promotion would keep the password.
 
 mod apply;
 mod brokers;
@@ -17,6 +18,7 @@ mod permissions;
 mod plan;
 mod revoke;
 mod secret;
+mod standby;
 mod tenant;
 mod validate;
 pub(crate) mod worker;
@@ -30,6 +32,7 @@ use k8s_openapi::jiff::Timestamp;
 pub(crate) use self::dereference::cluster_namespace;
 pub(crate) use self::orphans::revoke_orphans;
 pub(crate) use self::permissions::Permissions;
+pub(crate) use self::standby::{UncheckedUsers, unchecked_users};
 pub(crate) use self::validate::SCRAM_LISTENER;
 use self::validate::ValidationError;
 use crate::kubernetes::{Health, KubeError, api, conditions, finalizer};
@@ -45,6 +48,8 @@ const APPLYING_INTERVAL: Duration = Duration::from_secs(1);
 const POLL_INTERVAL: Duration = Duration::from_secs(5);
 /// Retry interval while stalled, in case the fix produces no watch event.
 const STALLED_INTERVAL: Duration = Duration::from_secs(15);
+/// Interval of the password checks on a standby. Its promotion triggers a reconcile.
+const STANDBY_INTERVAL: Duration = Duration::from_secs(20);
 
 async fn reconcile(object: &User, ctx: &Context) -> Result<Outcome<UserStatus>, KubeError> {
     let live = dereference::dereference(object, ctx).await?;
@@ -55,6 +60,14 @@ async fn reconcile(object: &User, ctx: &Context) -> Result<Outcome<UserStatus>, 
     let mut status = status_of(object);
     let health = match validate::validate(object, &live) {
         Ok(desired) => {
+            let check = standby::check(object, (&desired, &live), ctx, &mut status);
+            if let Some(health) = Box::pin(check).await {
+                let requeue = match health.reason() {
+                    Reason::Unreachable => APPLYING_INTERVAL,
+                    _ => STANDBY_INTERVAL,
+                };
+                return Ok(Outcome::Reconciled { health, status, requeue });
+            }
             finalizer::set(&ctx.client, object, true).await?;
             status.principal = Some(desired.principal.to_string());
             let (health, credential) = apply::apply(object, &desired, &live, ctx).await?;

@@ -66,7 +66,7 @@ pub(crate) async fn revoke_orphans(cluster: &Cluster, ctx: &Context) -> Result<(
     Ok(())
 }
 
-fn refers_to(user: &DynamicObject, cluster: &Cluster) -> bool {
+pub(super) fn refers_to(user: &DynamicObject, cluster: &Cluster) -> bool {
     let reference = &user.data["spec"]["clusterRef"];
     let namespace = reference["namespace"].as_str().or(user.metadata.namespace.as_deref());
     reference["name"] == cluster.name_any() && namespace == cluster.metadata.namespace.as_deref()

@@ -10,6 +10,7 @@ use super::dereference::Live;
 use super::plan::{self, PrincipalState};
 use super::{secret, validate, worker};
 use crate::clients::kafka::KafkaError;
+use crate::cluster_info::standby::is_standby;
 use crate::kubernetes::{Health, KubeError, api, finalizer};
 use crate::reconciler::Context;
 
@@ -34,10 +35,11 @@ pub(super) async fn revoke_access(
     if !finalizer::has(object) {
         return Ok(None);
     }
-    // Brokers without authentication do not manage ACLs.
+    // Brokers without authentication do not manage ACLs. A standby follows the primary's, and revokes
+    // the principals without a User after its promotion.
     let cluster = live.cluster.as_ref().filter(|cluster| {
         let is_open = validate::security_of(cluster).is_none() && validate::stays_open(cluster);
-        !api::is_deleted(*cluster) && !is_open
+        !api::is_deleted(*cluster) && !is_open && !is_standby(cluster)
     });
     if cluster.is_some_and(|cluster| {
         cluster.spec.hibernate && cluster.status.as_ref().is_none_or(|it| it.ready_replicas == 0)

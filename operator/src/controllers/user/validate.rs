@@ -12,7 +12,7 @@ use security::sasl::scram::Hash;
 
 use super::dereference::{Live, Trust, cluster_namespace};
 use crate::clients::remote_connection::Connection;
-use crate::cluster_info::recovery::hold;
+use crate::cluster_info::recovery::awaited_data;
 use crate::kubernetes::{Health, api, conditions};
 use crate::pki::authority::Authority;
 use crate::reconciler::references::{
@@ -117,7 +117,7 @@ fn managed<'a>(object: &User, live: &'a Live) -> Result<Target<'a>, ValidationEr
     if api::is_deleted(cluster) {
         return Err(waiting("is being deleted"));
     }
-    if let Some(state) = hold(cluster) {
+    if let Some(state) = awaited_data(cluster) {
         return Err(waiting(state));
     }
     let (Some(security), Some(authority)) = (security_of(cluster), &live.authority) else {

@@ -48,6 +48,11 @@ impl CertificateInfo {
         })
     }
 
+    /// Returns a hash of the public key, which a renewal keeps.
+    pub(crate) fn fingerprint(&self) -> String {
+        hex::encode(ring::digest::digest(&ring::digest::SHA256, &self.public_key))
+    }
+
     /// Returns whether less than a third of the lifetime remains.
     pub(super) fn is_due(&self, now: Timestamp) -> bool {
         self.not_after.duration_since(now) < self.not_after.duration_since(self.not_before) / 3

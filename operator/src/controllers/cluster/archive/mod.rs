@@ -1,4 +1,4 @@
-//! `spec.archive` and `spec.bootstrap.recovery`.
+//! `spec.archive`, `spec.bootstrap.recovery` and the stores of `spec.standby`.
 //!
 //! [`validate`] translates them to broker configs. Those that are not secret join the configuration
 //! file, and [`pod`] mounts the others from the user's Secrets. The brokers do all the work, and
@@ -20,8 +20,8 @@ use kube::{Client, ResourceExt as _};
 pub(super) use self::pod::{add_to_pod, added_feature, expects_removed_brokers};
 use self::status::Evidence;
 pub(super) use self::validate::{ArchiveConfig, validate};
-use super::POLL_INTERVAL;
-use crate::cluster_info::recovery::hold;
+use super::{POLL_INTERVAL, standby};
+use crate::cluster_info::recovery::awaited_data;
 use crate::kubernetes::{Health, KubeError, api};
 use crate::reconciler::{Context, Outcome};
 
@@ -43,7 +43,7 @@ pub(super) async fn read_secrets(
     Ok(secrets)
 }
 
-/// Adds the state of the archive and of the recovery to the brokers' outcome.
+/// Adds the state of the archive, of the recovery and of the role to the brokers' outcome.
 pub(super) async fn report(
     cluster: &Cluster,
     ctx: &Context,
@@ -51,7 +51,8 @@ pub(super) async fn report(
 ) -> Outcome<ClusterStatus> {
     let Outcome::Reconciled { health, mut status, mut requeue } = outcome else { return outcome };
     let is_used = cluster.spec.archive.is_some() || cluster.spec.recovery().is_some();
-    let evidence = if is_used && status.ready_replicas > 0 {
+    let has_role = cluster.status.as_ref().is_some_and(|status| status.standby.is_some());
+    let evidence = if (is_used || has_role) && status.ready_replicas > 0 {
         query(cluster, ctx).await
     } else {
         Evidence::Unavailable
@@ -60,10 +61,16 @@ pub(super) async fn report(
     let health = status::withhold_readiness(health, cluster, &status, &evidence);
     if is_used && matches!(health, Health::Stalled(..)) {
         requeue = requeue.min(STALLED_INTERVAL);
-    } else if hold(cluster).is_some() && !cluster.spec.hibernate {
+    } else if awaited_data(cluster).is_some() && !cluster.spec.hibernate {
         requeue = requeue.min(POLL_INTERVAL);
     }
-    Outcome::Reconciled { health, status, requeue }
+    let reported = match evidence {
+        Evidence::Unavailable => None,
+        Evidence::NotConfigured => Some(archive_api::Status::default()),
+        Evidence::Reported(reported) => Some(reported),
+    };
+    let outcome = Outcome::Reconciled { health, status, requeue };
+    Box::pin(standby::reconcile(cluster, ctx, reported.as_ref(), outcome)).await
 }
 
 async fn query(cluster: &Cluster, ctx: &Context) -> Evidence {

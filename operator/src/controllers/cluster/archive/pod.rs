@@ -1,6 +1,6 @@
 //! The archive's additions to a node's pod. No I/O.
 
-use crds::cluster::archive::RECOVERY_BROKERS;
+use crds::cluster::archive::{PEER_URL, RECOVERY_BROKERS};
 use crds::cluster::console::SecretKeyRef;
 use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{
@@ -70,8 +70,12 @@ pub(crate) fn expects_removed_brokers(archive: &ArchiveConfig, set: &StatefulSet
 pub(crate) fn added_feature(desired: &Desired, live: &Live, id: i32) -> Option<&'static str> {
     let image = container(live.set(&names::broker(&desired.name, id))?)?.image.as_ref()?;
     let broker = desired.brokers.iter().find(|broker| broker.id == id)?;
-    (desired.archive.uses_object_store() && *image == broker.image.name)
-        .then_some("spec.archive or spec.bootstrap.recovery")
+    (desired.archive.uses_object_store() && *image == broker.image.name).then_some(
+        match desired.archive.config.contains_key(PEER_URL) {
+            true => "spec.standby",
+            false => "spec.archive or spec.bootstrap.recovery",
+        },
+    )
 }
 
 fn brokers_flag() -> String {

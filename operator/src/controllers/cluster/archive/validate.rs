@@ -2,14 +2,16 @@
 
 use std::collections::BTreeMap;
 
-use crds::cluster::archive::{BrokerSettings, RECOVERY_URL, RestorePhase, URL};
+use crds::cluster::archive::{BrokerSettings, PEER_URL, RECOVERY_URL, RestorePhase, URL};
 use crds::cluster::console::SecretKeyRef;
 use crds::cluster::resource::Cluster;
+use crds::cluster::standby::ClusterRole;
 use k8s_openapi::api::core::v1::Secret;
 use kube::ResourceExt as _;
 use ring::digest::{Context, SHA256};
 
 use crate::cluster_info::recovery::is_recovering;
+use crate::cluster_info::standby;
 use crate::controllers::cluster::pools::{PoolSettings, Pools};
 use crate::kubernetes::Health;
 use crate::kubernetes::labels::Map;
@@ -25,10 +27,12 @@ pub(crate) struct ArchiveConfig {
     pub(super) secrets: BTreeMap<String, SecretKeyRef>,
     /// A hash that changes with those values, if there are any.
     pub(crate) secrets_hash: Option<String>,
-    /// The number of brokers that a recovery waits for.
+    /// The number of brokers that a recovery or a new standby waits for.
     pub(super) recovery_brokers: Option<i32>,
     pub(crate) is_recovering: bool,
-    /// Whether a recovery has yet to place its replicas.
+    /// Whether the brokers may reject changes, because they are not known to be the primary.
+    pub(crate) is_standby: bool,
+    /// Whether a recovery or a new standby has yet to place its replicas.
     pub(super) is_recovery_pending: bool,
 }
 
@@ -52,11 +56,27 @@ pub(crate) fn validate(
     check_directories(&settings, pools)?;
     let progress = cluster.status.as_ref().and_then(|status| status.recovery.as_ref());
     let phase = progress.and_then(|progress| progress.phase).unwrap_or_default();
+    let spec = &cluster.spec;
+    let reported = standby::status(cluster);
+    let role = reported.and_then(|status| status.role);
+    if spec.standby.is_none() && role.is_some_and(|role| role != ClusterRole::Primary) {
+        return Err(Health::invalid_spec(
+            "spec.standby cannot be removed from a standby: add it again, and promote the cluster \
+             first",
+        ));
+    }
+    let is_standby = standby::hold(cluster).is_some();
+    let is_new_standby = is_standby
+        && reported.is_none_or(|it| it.restore_point.is_none() && it.last_promotion.is_none())
+        && role != Some(ClusterRole::Primary);
+    let places_replicas = spec.recovery().is_some() || spec.standby.is_some();
     Ok(ArchiveConfig {
         secrets_hash: hash_secrets(&settings.secrets, secrets)?,
-        recovery_brokers: cluster.spec.recovery().map(|_| cluster.spec.broker_count()),
+        recovery_brokers: places_replicas.then(|| spec.broker_count()),
         is_recovering: is_recovering(cluster),
-        is_recovery_pending: phase == RestorePhase::Pending,
+        is_standby,
+        is_recovery_pending: is_new_standby
+            || (spec.recovery().is_some() && phase == RestorePhase::Pending),
         config: settings.config,
         secrets: settings.secrets,
     })
@@ -64,7 +84,11 @@ pub(crate) fn validate(
 
 /// Rejects a pod-local directory, which is lost with the pod.
 fn check_directories(settings: &BrokerSettings, pools: &Pools) -> Result<(), Health> {
-    for (key, path) in [(URL, "spec.archive"), (RECOVERY_URL, "spec.bootstrap.recovery.source")] {
+    for (key, path) in [
+        (URL, "spec.archive"),
+        (RECOVERY_URL, "spec.bootstrap.recovery.source"),
+        (PEER_URL, "spec.standby.source"),
+    ] {
         let Some(directory) = settings.directory(key) else { continue };
         let is_shared = |pool: &PoolSettings| {
             let volume = pool.pod.volume_at(directory);
@@ -93,9 +117,10 @@ fn hash_secrets(
         let secret = secrets.iter().find(|secret| secret.name_any() == *name);
         let value = secret.and_then(|secret| secret_text(secret, key));
         let Some(value) = value.filter(|value| !value.trim().is_empty()) else {
-            let field = match config.starts_with("archive.recovery.") {
-                true => "spec.bootstrap.recovery.source",
-                false => "spec.archive",
+            let field = match config.split('.').nth(1) {
+                Some("recovery") => "spec.bootstrap.recovery.source",
+                Some("peer") => "spec.standby.source",
+                _ => "spec.archive",
             };
             let text = format!("{field}: there is no Secret {name} with the key {key}; create it");
             return Err(Health::invalid_spec(text));

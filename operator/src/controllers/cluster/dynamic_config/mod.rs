@@ -55,7 +55,8 @@ pub(super) async fn apply(
     is_converged: bool,
 ) -> Result<Option<Health>, KubeError> {
     let has_ready_pod = live.pods.iter().any(|pod| pod_state(pod) == PodState::Ready);
-    if !desired.dynamic_config.has_defaults() || !has_ready_pod {
+    // A standby has the primary's defaults until its promotion.
+    if !desired.dynamic_config.has_defaults() || !has_ready_pod || desired.archive.is_standby {
         return Ok(None);
     }
     let admin = ctx.kafka.admin(&names::bootstrap(&desired.name, &desired.namespace));

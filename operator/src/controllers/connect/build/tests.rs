@@ -27,6 +27,8 @@ fn live(ready: bool) -> Live {
         deleting: false,
         hold: None,
         recovery_point: None,
+        is_standby: false,
+        failover: None,
         reason: "PodsNotReady".into(),
         stalled: false,
         default_replicas: 1,
@@ -61,6 +63,10 @@ fn workers_of_recovered_cluster_get_recovery_id() {
     assert!(!properties(&live).contains("recovery.id"));
     live.cluster.as_mut().unwrap().recovery_point = "2027-01-31T09:30:00Z".parse().ok();
     assert!(properties(&live).contains("recovery.id=2027-01-31T09"), "{}", properties(&live));
+    live.cluster.as_mut().unwrap().failover = Some(2);
+    assert!(properties(&live).contains("Z,failover-2\n"), "{}", properties(&live));
+    live.cluster.as_mut().unwrap().recovery_point = None;
+    assert!(properties(&live).contains("recovery.id=failover-2\n"), "{}", properties(&live));
 }
 
 #[test]

@@ -7,6 +7,7 @@ use k8s_openapi::api::apps::v1::StatefulSet;
 use k8s_openapi::api::core::v1::{EnvVar, EnvVarSource, SecretKeySelector};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 
+use super::super::failover::FAILOVER;
 use super::super::reset::RESETS;
 use super::super::validate::Desired;
 use super::{VOLUME, external};
@@ -70,6 +71,7 @@ pub(super) fn stateful_set(desired: &Desired) -> StatefulSet {
     let mut meta = labels.meta(common.clone(), &desired.namespace, desired.owner.clone());
     let mut annotations = desired.image.annotation();
     annotations.insert(RESETS.to_owned(), desired.resets.clone());
+    annotations.extend(desired.failover.map(|number| (FAILOVER.to_owned(), number.to_string())));
     meta.annotations = Some(annotations);
     let plan = StatefulSetPlan {
         meta,

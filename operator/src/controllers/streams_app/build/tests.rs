@@ -35,6 +35,8 @@ fn live(topics: Topics) -> Live {
         deleting: false,
         hold: None,
         recovery_point: None,
+        is_standby: false,
+        failover: None,
         reason: String::new(),
         stalled: false,
         default_replicas: 1,
