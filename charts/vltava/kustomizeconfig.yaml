@@ -54,6 +54,9 @@ nameReference:
       - {kind: Cluster, path: spec/bootstrap/recovery/source/caSecretRef/name}
       - {kind: Cluster, path: spec/bootstrap/recovery/source/credentials/accessKeyIdRef/name}
       - {kind: Cluster, path: spec/bootstrap/recovery/source/credentials/secretKeyRef/name}
+      - {kind: Cluster, path: spec/standby/source/caSecretRef/name}
+      - {kind: Cluster, path: spec/standby/source/credentials/accessKeyIdRef/name}
+      - {kind: Cluster, path: spec/standby/source/credentials/secretKeyRef/name}
       - {kind: Cluster, path: spec/security/authority/secretName}
       - {kind: Cluster, path: spec/listeners/certificateSecret}
       - {kind: Cluster, path: spec/listeners/clientCaSecret}
