@@ -51,6 +51,10 @@ spec:
       jsonPath: .status.archive.newestRestorePoint
       name: Restore point
       type: date
+    - description: Role in a pair of clusters; empty without spec.standby.
+      jsonPath: .status.standby.role
+      name: Role
+      type: string
     - description: Time since the object was created.
       jsonPath: .metadata.creationTimestamp
       name: Age
@@ -3466,6 +3470,127 @@ spec:
                     minLength: 1
                     type: string
                 type: object
+              standby:
+                description: >-
+                  Pairs this cluster with one in another region, and requires `archive`. The
+                  standby follows the primary's archive and serves no clients. Resources that refer to
+                  it wait for its promotion, and their workers are stopped.
+                properties:
+                  allowPartial:
+                    description: >-
+                      Lets `force` use the newest restore point even if it is partial. The topics in
+                      `status.standby.laggingTopics` are then older than the rest, and transactions can
+                      be split.
+                    type: boolean
+                  force:
+                    description: >-
+                      Promotes a standby without the other cluster, which loses the records after
+                      `status.standby.restorePoint`. It takes effect only if the operator has seen the
+                      standby without it, so a leftover value never takes the role back.
+                    type: boolean
+                  promote:
+                    description: >-
+                      Whether this cluster is or becomes the primary. A standby waits until the other
+                      cluster is demoted, and loses no record. Changing it from true to false demotes
+                      the cluster.
+                    type: boolean
+                  source:
+                    description: >-
+                      The other cluster's archive. It is only read, and must differ from
+                      `spec.archive`. Changes restart the brokers one at a time.
+                    properties:
+                      caSecretRef:
+                        description: The CAs to trust instead of the system's, as PEM.
+                        properties:
+                          key:
+                            description: Key in the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          name:
+                            description: Name of the Secret.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                        required:
+                        - key
+                        - name
+                        type: object
+                      credentials:
+                        description: "Keys in Secrets. Changing their values restarts the brokers one at a time. Default: the workload identity of `spec.pod.serviceAccount`."
+                        properties:
+                          accessKeyIdRef:
+                            description: The ID of an S3 access key.
+                            properties:
+                              key:
+                                description: Key in the Secret.
+                                maxLength: 253
+                                minLength: 1
+                                type: string
+                              name:
+                                description: Name of the Secret.
+                                maxLength: 253
+                                minLength: 1
+                                type: string
+                            required:
+                            - key
+                            - name
+                            type: object
+                          secretKeyRef:
+                            description: >-
+                              The secret of an S3 access key, an Azure account key, or a Google service
+                              account key as JSON.
+                            properties:
+                              key:
+                                description: Key in the Secret.
+                                maxLength: 253
+                                minLength: 1
+                                type: string
+                              name:
+                                description: Name of the Secret.
+                                maxLength: 253
+                                minLength: 1
+                                type: string
+                            required:
+                            - key
+                            - name
+                            type: object
+                        required:
+                        - secretKeyRef
+                        type: object
+                      endpoint:
+                        description: >-
+                          Address of a store that is not the cloud's own, such as
+                          `https://s3.example.com`.
+                        maxLength: 1024
+                        pattern: ^https?://[^@?\s]+$
+                        type: string
+                      region:
+                        description: Region of an S3 bucket.
+                        maxLength: 64
+                        minLength: 1
+                        type: string
+                      storageAccount:
+                        description: Name of an Azure storage account.
+                        maxLength: 64
+                        minLength: 1
+                        type: string
+                      url:
+                        description: "`s3://BUCKET/PREFIX`, `gs://BUCKET/PREFIX`, `az://CONTAINER/PREFIX`, or a directory. On Kubernetes, a directory must be on a volume of `spec.pod` that all nodes share."
+                        maxLength: 1024
+                        minLength: 1
+                        type: string
+                    required:
+                    - url
+                    type: object
+                required:
+                - source
+                type: object
+                x-kubernetes-validations:
+                - message: force requires promote
+                  rule: "!has(self.force) || !self.force || (has(self.promote) && self.promote)"
+                - message: allowPartial requires force
+                  rule: "!has(self.allowPartial) || !self.allowPartial || (has(self.force) && self.force)"
             type: object
           status:
             default:
@@ -3880,6 +4005,106 @@ spec:
                     description: Number of ready instances.
                     format: int32
                     type: integer
+                type: object
+              standby:
+                description: >-
+                  The role of a cluster with `spec.standby`, and the data that a failover would
+                  keep.
+                properties:
+                  demotionStartTime:
+                    description: >-
+                      Time at which the operator began to stop the workloads for a demotion that is
+                      in progress.
+                    format: date-time
+                    type: string
+                  fenced:
+                    description: >-
+                      Whether the cluster gave up the primary role because the other one had been
+                      promoted.
+                    type: boolean
+                  laggingTopicCount:
+                    description: Number of all topics that are behind the newest restore point.
+                    format: int64
+                    type: integer
+                  laggingTopics:
+                    description: The oldest of the topics that are behind the newest restore point.
+                    items:
+                      description: A topic that the newest restore point has only up to an earlier time.
+                      properties:
+                        name:
+                          description: Name of the topic.
+                          type: string
+                        restorePoint:
+                          description: Time of the last restore point that had all its partitions up to date.
+                          format: date-time
+                          type: string
+                      required:
+                      - name
+                      type: object
+                    type: array
+                  lastPromotion:
+                    description: The last promotion of this cluster.
+                    properties:
+                      lastFailover:
+                        description: Number of the last promotion that was a failover, if any.
+                        format: int64
+                        type: integer
+                      number:
+                        description: >-
+                          Number of promotions in both clusters, including this one. 0 for the start of a
+                          new pair.
+                        format: int64
+                        type: integer
+                      possibleLoss:
+                        description: The data that may be lost. Absent after a switchover.
+                        type: string
+                      restorePoint:
+                        description: Time of the restore point that the cluster continued from.
+                        format: date-time
+                        type: string
+                      time:
+                        description: Time at which it began.
+                        format: date-time
+                        type: string
+                    required:
+                    - number
+                    type: object
+                  mayDemote:
+                    description: >-
+                      Whether the operator has seen this primary with `promote`, so that removing it
+                      demotes.
+                    type: boolean
+                  mayForce:
+                    description: >-
+                      Whether the operator has seen this standby without `force`, so that setting it
+                      fails over.
+                    type: boolean
+                  message:
+                    description: The state, or the reason why a change of role is waiting.
+                    type: string
+                  newestRestorePoint:
+                    description: >-
+                      Time of the newest restore point there, which a failover with `allowPartial`
+                      keeps.
+                    format: date-time
+                    type: string
+                  partialReason:
+                    description: Reason why the newest restore point is partial, if it is.
+                    type: string
+                  restorePoint:
+                    description: >-
+                      Time of the newest complete restore point in the standby's region, which a
+                      failover keeps.
+                    format: date-time
+                    type: string
+                  role:
+                    description: "`Primary`, `Demoting`, `Standby` or `Promoting`. Absent until the brokers have reported it."
+                    enum:
+                    - Primary
+                    - Demoting
+                    - Standby
+                    - Promoting
+                    type: string
                 type: object
               version:
                 description: >-

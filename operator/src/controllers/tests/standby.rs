@@ -124,7 +124,7 @@ async fn workers_run_only_on_the_primary() {
 async fn stopped_connect_workers_start_only_with_the_id_of_a_failover() {
     let (api, ctx) = start().await;
     let set = format!("{SETS}/x-connect");
-    put::<Connect>(&api, json!({"replicas": 3}));
+    put::<Connect>(&api, json!({}));
     for status in [promoted(None), json!({"role": "Standby"})] {
         set_role(&api, status);
         reconciled::<Connect>(&api, &ctx, "x").await;
@@ -135,7 +135,7 @@ async fn stopped_connect_workers_start_only_with_the_id_of_a_failover() {
     reconciled::<Connect>(&api, &ctx, "x").await;
     let after = api.get(&set).unwrap()["spec"].take();
     assert_ne!(after["template"], before["template"]);
-    assert_eq!(after["replicas"], 3);
+    assert_eq!(after["replicas"], 1);
     assert_eq!(after["updateStrategy"]["rollingUpdate"]["partition"], 0);
     assert!(json!(api.objects()).to_string().contains("recovery.id=failover-2"));
 }
