@@ -111,13 +111,16 @@ async fn reconcile(cached: &Cluster, ctx: &Context) -> Result<Outcome<ClusterSta
     if object.spec.hibernate {
         hibernation::report_delay(&mut outcome);
     }
-    let definitions = gateway::Definitions::new(ctx, &object);
-    if Box::pin(standby::suspend_components(&object, ctx, &mut outcome)).await {
-        return Ok(Box::pin(console::reconcile(&object, ctx, &definitions, outcome)).await);
+    let is_suspended = Box::pin(standby::suspend_components(&object, ctx, &mut outcome)).await;
+    if !is_suspended {
+        outcome = Box::pin(rest_proxy::reconcile(&object, ctx, outcome)).await;
+        outcome = Box::pin(canary::reconcile(&object, ctx, outcome)).await;
     }
-    let outcome = Box::pin(rest_proxy::reconcile(&object, ctx, outcome)).await;
-    let outcome = Box::pin(canary::reconcile(&object, ctx, outcome)).await;
+    let definitions = gateway::Definitions::new(ctx, &object);
     let outcome = Box::pin(console::reconcile(&object, ctx, &definitions, outcome)).await;
+    if is_suspended {
+        return Ok(outcome);
+    }
     Ok(Box::pin(sql_endpoint::reconcile(&object, ctx, &definitions, outcome)).await)
 }
 

@@ -33,7 +33,8 @@ pub(crate) use self::renewal::Certificates;
 pub(crate) struct WorkerAuth {
     /// Name of the User and of its Secret.
     name: String,
-    cluster: Option<Cluster>,
+    /// Boxed, since each future that reads it would copy it on the stack.
+    cluster: Option<Box<Cluster>>,
     /// The User with this name, regardless of owner.
     pub(crate) user: Option<User>,
 }
@@ -51,7 +52,7 @@ impl WorkerAuth {
             api::get(&ctx.client, namespace, cluster),
             api::get(&ctx.client, namespace, &name),
         )?;
-        Ok(Self { name, cluster, user })
+        Ok(Self { name, cluster: cluster.map(Box::new), user })
     }
 
     /// Returns the workers' login based on the Cluster's status, or `None` for no authentication.
