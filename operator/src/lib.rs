@@ -78,8 +78,8 @@
 //! - Principals of Users carry a marker ACL, so that orphans can be revoked.
 //! - `status.recovery` of a Cluster holds back every resource that refers to it, until the brokers
 //!   report that the recovery has ended.
-//! - `status.standby` holds them back unless the Cluster is the primary. It also records the edits
-//!   that a demotion and a failover need, so that an outdated manifest causes neither.
+//! - `status.standby` holds them back unless the Cluster is the primary. A failover must name its
+//!   number, so that an outdated manifest cannot cause one.
 //! - A Connect receives its NetworkPolicy before its pods mount Secrets.
 
 mod clients;

@@ -226,7 +226,7 @@ fn paired(standby: Value) -> Value {
 #[test]
 fn standby_commands_report_lagging_topics_and_the_cause_of_a_timeout() {
     let plugin = Plugin::new(json!({"clusters.vltava.dev": paired(json!({
-        "role": "Standby", "mayForce": true, "message": "the failover waits: no broker",
+        "role": "Standby", "nextPromotion": 3, "message": "the failover waits: no broker",
         "restorePoint": "2026-01-01T00:00:00Z", "newestRestorePoint": "2026-01-01T01:00:00Z",
         "partialReason": "t-0 is offline", "laggingTopicCount": 3,
         "laggingTopics": [{"name": "t", "restorePoint": "2026-01-01T00:00:00Z"}],
@@ -238,7 +238,7 @@ fn standby_commands_report_lagging_topics_and_the_cause_of_a_timeout() {
     let error = plugin.run("standby promote demo --force --timeout=0").unwrap_err();
     assert!(error.contains("the failover waits: no broker"), "{error}");
     let calls = fs::read_to_string(plugin.0.path().join("calls")).unwrap();
-    assert!(calls.contains(r#""force":true"#), "{calls}");
+    assert!(calls.contains(r#""force":3"#), "{calls}");
     assert!(plugin.run("standby promote demo --allow-partial").unwrap_err().contains("--force"));
 }
 
@@ -250,7 +250,7 @@ fn change_of_role_is_rejected_where_the_operator_would_ignore_it() {
     let error = run(paired(json!({"role": "Primary"})), "standby demote demo").unwrap_err();
     assert!(error.contains("standby promote demo"), "{error}");
     let output = run(paired(json!({"role": "Primary"})), "standby promote demo --force").unwrap();
-    assert!(output.contains("is the primary") && !output.contains(r#""force":true"#), "{output}");
+    assert!(output.contains("is the primary") && !output.contains("may lose"), "{output}");
 }
 
 #[test]

@@ -18,10 +18,10 @@ pub const STANDBY: &str = "Standby";
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(deny_unknown_fields, rename_all = "camelCase")]
 #[schemars(extend("x-kubernetes-validations" = [{
-    "rule": "!has(self.force) || !self.force || (has(self.promote) && self.promote)",
+    "rule": "!has(self.force) || (has(self.promote) && self.promote)",
     "message": "force requires promote",
 }, {
-    "rule": "!has(self.allowPartial) || !self.allowPartial || (has(self.force) && self.force)",
+    "rule": "!has(self.allowPartial) || !self.allowPartial || has(self.force)",
     "message": "allowPartial requires force",
 }]))]
 #[non_exhaustive]
@@ -34,10 +34,11 @@ pub struct Standby {
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub promote: bool,
     /// Promotes a standby without the other cluster, which loses the records after
-    /// `status.standby.restorePoint`. It takes effect only if the operator has seen the standby
-    /// without it, so a leftover value never takes the role back.
-    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub force: bool,
+    /// `status.standby.restorePoint`. It must equal `status.standby.nextPromotion`, so the value of
+    /// an old manifest never forces another failover.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    #[schemars(range(min = 1))]
+    pub force: Option<i64>,
     /// Lets `force` use the newest restore point even if it is partial. The topics in
     /// `status.standby.laggingTopics` are then older than the rest, and transactions can be split.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
@@ -104,9 +105,12 @@ pub struct StandbyStatus {
     /// Whether the operator has seen this primary with `promote`, so that removing it demotes.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub may_demote: bool,
-    /// Whether the operator has seen this standby without `force`, so that setting it fails over.
+    /// The number that a promotion of this standby would have, and that `force` needs.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub next_promotion: Option<i64>,
+    /// Whether the brokers have a request for another role.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
-    pub may_force: bool,
+    pub change_requested: bool,
     /// Time at which the operator began to stop the workloads for a demotion that is in progress.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     #[schemars(schema_with = "optional_time")]

@@ -180,6 +180,7 @@ mod tests {
     #[test]
     fn prints_both_points_and_the_lagging_topics_on_separate_lines() {
         let copied = Copied {
+            promotions: 0,
             complete_point: Some(PointId { sequence: 3, time_ms: 0 }),
             newest_point: Some(PointId { sequence: 9, time_ms: 1 }),
             partial_reason: Some("orders-0\nhas no leader".to_owned()),

@@ -55,7 +55,7 @@ fn demote(kubectl: &Kubectl, args: &RoleArgs) -> Result<()> {
 fn promote(kubectl: &Kubectl, args: &PromoteArgs) -> Result<()> {
     let PromoteArgs { role: target, force, allow_partial } = args;
     let mut out = stdout();
-    let mut cluster = read(kubectl, Some(&target.cluster))?;
+    let cluster = read(kubectl, Some(&target.cluster))?;
     let was_primary = cluster["status"]["standby"]["role"] == "Primary";
     if let Some(problem) =
         condition(&cluster, CREDENTIALS_READY).filter(|it| it["status"] == "False")
@@ -63,18 +63,19 @@ fn promote(kubectl: &Kubectl, args: &PromoteArgs) -> Result<()> {
         writeln!(out, "Warning: {}", text(&problem["message"]))?;
     }
     let unforced = json!({"promote": true, "force": null, "allowPartial": null});
+    let is_promoting = cluster["status"]["standby"]["role"] == "Promoting";
     let is_failover = *force && !was_primary;
-    if is_failover {
+    if is_failover && !is_promoting {
         print_risk(&cluster["status"]["standby"], *allow_partial, Timestamp::now(), &mut out)?;
-        if cluster["status"]["standby"]["mayForce"] != true {
-            // The operator ignores `force` until it has seen the standby without it.
-            patch(kubectl, &cluster, &unforced)?;
-            cluster =
-                wait(kubectl, target, |it| it["mayForce"] == true || it["role"] == "Primary")?;
-        }
-        let forced = json!({"promote": true, "force": true, "allowPartial": allow_partial});
+        let number = &cluster["status"]["standby"]["nextPromotion"];
+        ensure!(
+            number.is_i64(),
+            "Cluster {} is not a standby with a restore point; see `kubectl vltava standby status`",
+            target.cluster
+        );
+        let forced = json!({"promote": true, "force": number, "allowPartial": allow_partial});
         patch(kubectl, &cluster, &forced)?;
-    } else {
+    } else if !is_promoting {
         patch(kubectl, &cluster, &unforced)?;
     }
     let cluster =
@@ -117,7 +118,10 @@ fn wait(kubectl: &Kubectl, args: &RoleArgs, is_done: impl Fn(&Value) -> bool) ->
             "reconciliation is paused"
         } else if cluster["status"]["observedGeneration"] != cluster["metadata"]["generation"] {
             "waiting for the operator"
-        } else if is_done(status) {
+        } else if condition(&cluster, STANDBY_CURRENT).is_some_and(|it| it["reason"] == "NoReport")
+        {
+            "the brokers have not reported their role"
+        } else if is_done(status) && status["changeRequested"] != true {
             return Ok(cluster);
         } else {
             text(&status["message"])

@@ -305,8 +305,7 @@ mod tests {
         let standby = pair(json!({"source": source})).unwrap();
         assert_eq!(standby.config[PEER_URL], "gs://a/p");
         assert_eq!(json!(standby.secrets), json!({"archive.peer.secret.key": key}));
-        let forced =
-            json!({"source": source, "promote": true, "force": true, "allowPartial": true});
+        let forced = json!({"source": source, "promote": true, "force": 1, "allowPartial": true});
         assert_eq!(pair(forced), Ok(standby));
     }
 

@@ -56,6 +56,12 @@ async fn reconcile(
     }
     let found = dereference::dereference(object, ctx).await?;
     let found = workers::apply(object, found, ctx).await?;
+    if let Some(connect) = &found
+        && request::is_annotated(object.annotations())
+        && is_standby(Box::pin(dereference::cluster(connect, ctx)).await?.as_ref())
+    {
+        Box::pin(operations::skip_requests(object, ctx)).await?;
+    }
     let validated = match dereference::name_conflict(object, ctx).await? {
         Some(conflict) => Err(conflict),
         None => validate::validate(object, found.as_ref()),

@@ -20,6 +20,19 @@ use crate::reconciler::Context;
 /// Maximum size of the offsets in a status.
 const MAX_OFFSETS_BYTES: usize = 64 << 10;
 
+/// Records new requests without running them, so that a promotion does not repeat the other region's.
+pub(super) async fn skip_requests(object: &Connector, ctx: &Context) -> Result<(), KubeError> {
+    let Some(mut stored) = StoredDetails::read(object, ctx).await? else { return Ok(()) };
+    let observed =
+        ObservedState { is_new: true, matches_spec: false, state: ConnectorState::Stopped };
+    let mut details = stored.details.clone();
+    request::next(&stored.annotations, &mut details, observed);
+    if details != stored.details {
+        stored.write(object, ctx, &details).await?;
+    }
+    Ok(())
+}
+
 /// Sends at most one request. Returns a health status that replaces the ready status or, if
 /// `Ready`, extends it.
 pub(super) async fn run_requests(

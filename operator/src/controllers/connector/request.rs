@@ -98,6 +98,10 @@ impl RequestKind {
     }
 }
 
+pub(super) fn is_annotated(annotations: &Annotations) -> bool {
+    RequestKind::ALL.into_iter().any(|kind| kind.value(annotations).is_some())
+}
+
 fn id(value: &str) -> String {
     if value.len() <= MAX_ID_BYTES { value.to_owned() } else { hash::of([value]) }
 }

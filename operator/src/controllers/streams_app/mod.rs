@@ -56,6 +56,7 @@ async fn reconcile(
     }
     let live = dereference::dereference(object, ctx).await?;
     rollout::stop_on_standby(ctx, live.cluster.as_ref(), live.set.as_ref()).await?;
+    Box::pin(reset::skip_on_standby(object, ctx, &live)).await?;
     let blocked = async |health| {
         live.login.maintain(ctx, &live.certificates, live.set.as_ref(), &live.pods).await?;
         // Stopping needs no valid spec.
@@ -148,7 +149,7 @@ async fn admit(
     };
     // Record this first, since the edit check may block all applies until the next value.
     if let Some(cause) = skipped {
-        reset::record(ctx, &desired, live).await?;
+        reset::record(ctx, &desired.resets, live).await?;
         AppEvent::ResetSkipped(cause).publish(object, ctx).await;
     }
     let checked = ctx.apps.map_or(Ok(Vec::new()), |library| edit::check(library, &desired, live));

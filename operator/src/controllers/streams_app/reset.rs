@@ -11,12 +11,14 @@ use kube::ResourceExt as _;
 use serde_json::json;
 
 use super::dereference::Live;
+use super::events::AppEvent;
 use super::validate::Desired;
 use super::{edit, recreate};
 use crate::clients::kafka::KafkaError;
 use crate::config::app_library::AppLibrary;
 use crate::kubernetes::{Health, KubeError, api};
 use crate::reconciler::Context;
+use crate::reconciler::references::is_standby;
 use crate::workload::hash;
 
 /// StatefulSet annotation with hashes of handled values, newest first. Operators without reset
@@ -64,10 +66,29 @@ pub(super) fn request(object: &StreamsApp, set: Option<&StatefulSet>) -> (Reques
 }
 
 /// Records a skipped value.
-pub(super) async fn record(ctx: &Context, desired: &Desired, live: &Live) -> Result<(), KubeError> {
+pub(super) async fn record(ctx: &Context, resets: &str, live: &Live) -> Result<(), KubeError> {
     let Some(set) = &live.set else { return Ok(()) };
-    let patch = json!({"metadata": {"annotations": {RESETS: desired.resets}}});
+    let patch = json!({"metadata": {"annotations": {RESETS: resets}}});
     api::merge_patch(&ctx.client, set, "annotate", patch).await
+}
+
+/// Records a new value on a standby, so that a promotion does not repeat the other region's reset.
+pub(super) async fn skip_on_standby(
+    object: &StreamsApp,
+    ctx: &Context,
+    live: &Live,
+) -> Result<(), KubeError> {
+    let (request, resets) = request(object, live.set.as_ref());
+    if !is_standby(live.cluster.as_ref()) || live.set.is_none() || request == Request::Nothing {
+        return Ok(());
+    }
+    // An edit that came with the reset must not be checked against this version.
+    if let Some(config) = &live.config {
+        api::delete(&ctx.client, config).await?;
+    }
+    record(ctx, &resets, live).await?;
+    AppEvent::ResetSkipped("the cluster is not the primary").publish(object, ctx).await;
+    Ok(())
 }
 
 /// Advances a pending reset, returning a health status until it is done. Nothing else may be

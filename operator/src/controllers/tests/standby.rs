@@ -56,9 +56,10 @@ async fn change_of_role_changes_no_pod() {
     let before = api.get(SET).unwrap();
     assert!(before.to_string().contains("archive.peer.secret.key"));
     edit(&api, &path::<Cluster>("demo"), |cluster| {
-        for field in ["promote", "force", "allowPartial"] {
+        for field in ["promote", "allowPartial"] {
             cluster["spec"]["standby"][field] = json!(true);
         }
+        cluster["spec"]["standby"]["force"] = json!(2);
         cluster["status"]["standby"] = promoted(Some(2));
     });
     let cluster = reconciled::<Cluster>(&api, &ctx, "demo").await;
@@ -160,6 +161,29 @@ async fn app_loses_its_volumes_once_per_failover() {
         reconciled::<StreamsApp>(&api, &ctx, "x").await;
         assert_eq!(replicas(&api, "x-streams"), 1);
     }
+}
+
+#[tokio::test]
+async fn reset_in_the_other_region_is_not_repeated() {
+    let (api, ctx) = start().await;
+    let set = format!("{SETS}/x-streams");
+    put::<StreamsApp>(&api, json!({"pipelines": []}));
+    put_empty_set(&api, &set);
+    set_role(&api, promoted(None));
+    reconciled::<StreamsApp>(&api, &ctx, "x").await;
+    let resets = || api.get(&set).unwrap()["metadata"]["annotations"]["vltava.dev/resets"].take();
+    let before = resets();
+
+    set_role(&api, json!({"role": "Standby"}));
+    edit(&api, &path::<StreamsApp>("x"), |app| {
+        app["metadata"]["annotations"] = json!({crds::streams_app::resource::RESET: "1"});
+    });
+    reconciled::<StreamsApp>(&api, &ctx, "x").await;
+    let recorded = resets();
+    assert_ne!(recorded, before);
+    set_role(&api, promoted(None));
+    reconciled::<StreamsApp>(&api, &ctx, "x").await;
+    assert_eq!((resets(), replicas(&api, "x-streams")), (recorded, json!(1)));
 }
 
 #[tokio::test]

@@ -31,6 +31,20 @@ pub(super) fn marker(principal: &Principal) -> Acl {
 /// Removes the passwords, ACLs and quotas of marked principals that have no User.
 pub(crate) async fn revoke_orphans(cluster: &Cluster, ctx: &Context) -> Result<(), KafkaError> {
     let home = cluster.namespace().unwrap_or_default();
+    for principal in find(cluster, ctx).await? {
+        ctx.check_namespace_managed(&home)
+            .await?
+            .map_err(|e| KafkaError::Retriable(e.to_string()))?;
+        revoke::remove_principal(&Brokers::of(ctx, cluster, &principal).await?).await?;
+        let name = cluster.name_any();
+        tracing::info!(namespace = home, cluster = name, %principal, "revoked a principal whose User is gone");
+    }
+    Ok(())
+}
+
+/// Returns the marked principals that have no User.
+pub(super) async fn find(cluster: &Cluster, ctx: &Context) -> Result<Vec<Principal>, KafkaError> {
+    let home = cluster.namespace().unwrap_or_default();
     let address = ctx.kafka.prepare(&ctx.client, &home, &cluster.name_any()).await?;
     let mut markers = AclFilter::exactly(&marker(&Principal::anonymous()));
     markers.principal = None;
@@ -42,6 +56,7 @@ pub(crate) async fn revoke_orphans(cluster: &Cluster, ctx: &Context) -> Result<(
             principal.name().split_once('/').unwrap_or((&home, principal.name()));
         marked.entry(namespace).or_default().push((name, principal));
     }
+    let mut orphans = Vec::new();
     for (namespace, principals) in marked {
         let mut users = BTreeSet::new();
         if validate::admits(cluster, namespace) {
@@ -53,17 +68,10 @@ pub(crate) async fn revoke_orphans(cluster: &Cluster, ctx: &Context) -> Result<(
             })
             .await?;
         }
-        for (name, principal) in principals {
-            if !users.contains(name) {
-                ctx.check_namespace_managed(&home)
-                    .await?
-                    .map_err(|e| KafkaError::Retriable(e.to_string()))?;
-                revoke::remove_principal(&Brokers::of(ctx, cluster, principal).await?).await?;
-                tracing::info!(address, %principal, "revoked a principal whose User is gone");
-            }
-        }
+        let missing = principals.into_iter().filter(|(name, _)| !users.contains(*name));
+        orphans.extend(missing.map(|(_, principal)| principal.clone()));
     }
-    Ok(())
+    Ok(orphans)
 }
 
 pub(super) fn refers_to(user: &DynamicObject, cluster: &Cluster) -> bool {

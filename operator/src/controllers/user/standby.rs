@@ -15,10 +15,11 @@ use super::dereference::Live;
 use super::password::Password;
 use super::plan::{PrincipalState, Slot};
 use super::validate::{Desired, Target};
-use super::{apply, orphans, secret};
+use super::{apply, orphans, secret, worker};
+use crate::clients::kafka::KafkaError;
 use crate::cluster_info::standby;
 use crate::kubernetes::labels::HOLDER_NAMESPACE;
-use crate::kubernetes::{Health, KubeError, api, conditions};
+use crate::kubernetes::{Health, api, conditions};
 use crate::reconciler::Context;
 
 enum Check {
@@ -130,6 +131,9 @@ async fn check_password(
             object.secret_name(),
             cluster.namespace().unwrap_or_default()
         ))
+    } else if observed.has(Slot::Previous) && lacks_rotation(object, live) {
+        // The login may have matched the previous password.
+        Check::Failed(format!("Secret {name} is older than the rotation of its password: {copy}"))
     } else if observed.accepts_password {
         Check::Passed("the password in its Secret is the primary's")
     } else if let Some(cause) = observed.unreachable {
@@ -139,18 +143,31 @@ async fn check_password(
     }
 }
 
+/// Returns whether the Secret of a generated password records no rotation.
+fn lacks_rotation(object: &User, live: &Live) -> bool {
+    let stored = live.secret.as_ref().and_then(secret::read);
+    object.spec.authentication.password_secret.is_none()
+        && stored.is_some_and(|stored| stored.password().is_some_and(Password::is_stable))
+}
+
 /// The Users of a standby that have not passed the check.
 #[derive(Debug, Default)]
 pub(crate) struct UncheckedUsers {
     pub(crate) failing: Vec<String>,
     pub(crate) pending: Vec<String>,
+    /// The primary's Users that this region lacks. A promotion would revoke them.
+    pub(crate) missing: Vec<String>,
 }
 
 pub(crate) async fn unchecked_users(
     cluster: &Cluster,
     ctx: &Context,
-) -> Result<UncheckedUsers, KubeError> {
-    let mut users = UncheckedUsers::default();
+) -> Result<UncheckedUsers, KafkaError> {
+    let orphans = orphans::find(cluster, ctx).await?;
+    let missing = orphans.iter().map(|principal| principal.name().to_owned());
+    // Workers get their Users when they start.
+    let missing = missing.filter(|name| !worker::Kind::may_own(name)).collect();
+    let mut users = UncheckedUsers { missing, ..UncheckedUsers::default() };
     for namespace in standby::client_namespaces(cluster).filter(|it| ctx.config.watches(it)) {
         api::for_each::<User>(&ctx.client, namespace, |user| {
             if !orphans::refers_to(user, cluster) {

@@ -129,6 +129,13 @@ fn state(
             list(&users.failing)
         )
     });
+    let passwords = passwords.or_else(|| {
+        let text = format!(
+            "a promotion would revoke User {}: apply it in this region",
+            list(&users.missing)
+        );
+        (!users.missing.is_empty()).then_some(text)
+    });
     match (has_same_authority, passwords) {
         (Some(false), passwords) => {
             let text = format!(
@@ -171,12 +178,14 @@ mod tests {
     #[test]
     fn credentials_are_ready_only_with_evidence_for_the_ca_and_every_user() {
         let none = UncheckedUsers::default();
-        let pending = UncheckedUsers { pending: vec!["bob".to_owned()], failing: Vec::new() };
-        let failing = UncheckedUsers { failing: vec!["alice".to_owned()], pending: Vec::new() };
+        let pending = UncheckedUsers { pending: vec!["bob".to_owned()], ..Default::default() };
+        let failing = UncheckedUsers { failing: vec!["alice".to_owned()], ..Default::default() };
+        let missing = UncheckedUsers { missing: vec!["carol".to_owned()], ..Default::default() };
         for (has_same_authority, users, reason, part) in [
             (Some(true), &none, "Verified", "all Users"),
             (None, &none, UNVERIFIED, "CA"),
             (Some(true), &pending, UNVERIFIED, "User bob"),
+            (Some(true), &missing, PASSWORDS_MISSING, "revoke User carol"),
             (None, &failing, PASSWORDS_MISSING, "User alice"),
             (Some(false), &none, AUTHORITY_DIFFERS, "demo-authority-key"),
             (Some(false), &failing, AUTHORITY_DIFFERS, "User alice"),

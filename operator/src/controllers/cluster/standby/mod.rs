@@ -42,6 +42,8 @@ use crate::reconciler::{Context, Outcome, publish_event};
 const RESYNC_INTERVAL: Duration = Duration::from_secs(10);
 /// How long a demotion waits for workers, whose pods never end on a lost node.
 const STOP_TIMEOUT: SignedDuration = SignedDuration::from_mins(3);
+/// The time after which the workloads start again if the demotion can no longer begin.
+const RESUME_TIMEOUT: SignedDuration = SignedDuration::from_mins(5);
 
 /// Returns the reason of the condition `Ready` if the cluster is a standby.
 pub(super) fn ready_reason(status: &ClusterStatus) -> Option<&'static str> {
@@ -119,8 +121,7 @@ async fn advance(
 ) -> Health {
     let mut health = status::health(report, intent, currency);
     if intent == Intent::Change(RoleChange::Demote) && next.role == Some(ClusterRole::Primary) {
-        let is_requested = report.requested == Some(RoleChange::Demote);
-        if let Some(cause) = prepare_demotion(cluster, ctx, currency, is_requested, next).await {
+        if let Some(cause) = prepare_demotion(cluster, ctx, (report, currency), next).await {
             health = Health::reconciling(Reason::Applying, format!("the demotion waits: {cause}"));
             intent = Intent::Keep;
         }
@@ -137,18 +138,22 @@ async fn advance(
     }
 }
 
-/// Stops the workloads once the standby is current. Returns the reason to wait, if any.
+/// Stops the workloads once the brokers could begin the demotion. Returns the reason to wait, if any.
 async fn prepare_demotion(
     cluster: &Cluster,
     ctx: &Context,
-    (is_current, _, currency): &ConditionState,
-    is_requested: bool,
+    (report, (is_current, _, currency)): (&Report, &ConditionState),
     next: &mut StandbyStatus,
 ) -> Option<String> {
     let now = Timestamp::now();
+    let is_requested = report.requested == Some(RoleChange::Demote);
+    let is_behind = *is_current != ConditionStatus::True;
+    let blocker = report.demotion_blocker.clone().or_else(|| is_behind.then(|| currency.clone()));
+    next.demotion_start_time
+        .take_if(|start| blocker.is_some() && now.duration_since(start.0) >= RESUME_TIMEOUT);
     let Some(start) = &next.demotion_start_time else {
-        if *is_current != ConditionStatus::True {
-            return Some(currency.clone());
+        if blocker.is_some() {
+            return blocker;
         }
         next.demotion_start_time = Some(whole_seconds(now.as_second()));
         return Some("its connectors and apps stop first".to_owned());

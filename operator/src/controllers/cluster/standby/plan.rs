@@ -1,10 +1,9 @@
 //! Decides which change of role to request. No I/O.
 //!
-//! A manifest describes a state, and can be older than the cluster. The two dangerous changes
-//! therefore need a transition that the operator has seen, which [`remember`] records:
+//! A manifest describes a state, and can be older than the cluster:
 //!
-//! - A demotion needs a primary whose `promote` went from true to false.
-//! - A failover needs a standby whose `force` went from false to true since its last promotion.
+//! - A demotion needs a primary whose `promote` went from true to false, which [`may_demote`] records.
+//! - A failover needs the number of the next promotion in `force`.
 
 use archive_api::RoleChange;
 use crds::cluster::standby::{ClusterRole, Standby, StandbyStatus};
@@ -17,7 +16,7 @@ pub(super) enum Intent {
     Change(RoleChange),
     /// A primary has never had `promote`.
     UnconfirmedDemotion,
-    /// `force` may be left over. The standby waits for a switchover instead.
+    /// `force` names another promotion. The standby waits for a switchover instead.
     UnconfirmedFailover,
 }
 
@@ -28,17 +27,18 @@ pub(super) enum Request {
     Withdraw,
 }
 
-/// Updates `mayDemote` and `mayForce`. `status` has the reported role and promotion.
-pub(super) fn remember(status: &mut StandbyStatus, before: &StandbyStatus, spec: Option<&Standby>) {
-    // The cluster may have been promoted and fenced while the operator was not running.
+/// Returns `mayDemote`. `status` has the reported role and promotion.
+pub(super) fn may_demote(
+    status: &StandbyStatus,
+    before: &StandbyStatus,
+    spec: Option<&Standby>,
+) -> bool {
     let is_same_term = status.last_promotion == before.last_promotion;
-    status.may_demote = spec.is_some_and(|spec| match status.role {
+    spec.is_some_and(|spec| match status.role {
         Some(ClusterRole::Primary) => spec.promote || (before.may_demote && is_same_term),
         Some(ClusterRole::Demoting) => before.may_demote,
         _ => false,
-    });
-    status.may_force = status.role == Some(ClusterRole::Standby)
-        && spec.is_some_and(|spec| !spec.force || (before.may_force && is_same_term));
+    })
 }
 
 pub(super) fn intent(spec: Option<&Standby>, status: &StandbyStatus) -> Intent {
@@ -48,10 +48,12 @@ pub(super) fn intent(spec: Option<&Standby>, status: &StandbyStatus) -> Intent {
         (ClusterRole::Primary, false) => Intent::UnconfirmedDemotion,
         (ClusterRole::Demoting, _) if status.fenced => Intent::Keep,
         (ClusterRole::Demoting, false) => Intent::Change(RoleChange::Demote),
-        (ClusterRole::Standby, true) if spec.force && status.may_force => {
+        (ClusterRole::Standby, true)
+            if spec.force.is_some() && spec.force == status.next_promotion =>
+        {
             Intent::Change(RoleChange::Failover { allows_partial: spec.allow_partial })
         }
-        (ClusterRole::Standby, true) if spec.force => Intent::UnconfirmedFailover,
+        (ClusterRole::Standby, true) if spec.force.is_some() => Intent::UnconfirmedFailover,
         (ClusterRole::Demoting | ClusterRole::Standby, true) => Intent::Change(RoleChange::Promote),
         _ => Intent::Keep,
     }
@@ -93,17 +95,19 @@ mod tests {
 
     impl Passes {
         /// Runs a pass with the number of the last promotion, and the flags that the spec sets.
+        /// `force` names the first promotion.
         fn run(&mut self, role: ClusterRole, promotion: i64, flags: &str) -> Intent {
             let mut spec = Standby::default();
             spec.promote = flags.contains("promote");
-            spec.force = flags.contains("force");
+            spec.force = flags.contains("force").then_some(1);
             spec.allow_partial = flags.contains("allowPartial");
             let before = self.0.clone();
             let mut last = Promotion::default();
             last.number = promotion;
             self.0.role = Some(role);
             self.0.last_promotion = Some(last);
-            remember(&mut self.0, &before, Some(&spec));
+            self.0.next_promotion = Some(promotion + 1);
+            self.0.may_demote = may_demote(&self.0, &before, Some(&spec));
             intent(Some(&spec), &self.0)
         }
     }
@@ -127,7 +131,7 @@ mod tests {
         let mut passes = Passes::default();
         passes.run(Primary, 0, "promote");
         let before = passes.0.clone();
-        remember(&mut passes.0, &before, None);
+        passes.0.may_demote = may_demote(&before, &before, None);
         assert_eq!(passes.run(Primary, 0, ""), Intent::UnconfirmedDemotion);
     }
 
@@ -140,32 +144,15 @@ mod tests {
     }
 
     #[test]
-    fn leftover_force_never_takes_the_role_back() {
+    fn old_manifest_never_forces_another_failover() {
         let mut passes = Passes::default();
-        passes.run(Following, 0, "");
         assert_eq!(passes.run(Following, 0, "promote force"), FAIL_OVER);
-        assert_eq!(passes.run(Following, 0, "promote force"), FAIL_OVER);
+        let partial = Intent::Change(RoleChange::Failover { allows_partial: true });
+        assert_eq!(passes.run(Following, 0, "promote force allowPartial"), partial);
         assert_eq!(passes.run(Promoting, 1, "promote force"), Intent::Keep);
         assert_eq!(passes.run(Primary, 1, "promote force"), Intent::Keep);
-        for _ in 0..2 {
-            assert_eq!(passes.run(Following, 1, "promote force"), Intent::UnconfirmedFailover);
-        }
-        assert_eq!(passes.run(Following, 1, "promote"), PROMOTE);
-        let partial = Intent::Change(RoleChange::Failover { allows_partial: true });
-        assert_eq!(passes.run(Following, 1, "promote force allowPartial"), partial);
-    }
-
-    #[test]
-    fn force_is_spent_by_a_promotion_that_the_operator_missed() {
-        let mut passes = Passes::default();
-        passes.run(Following, 0, "");
-        assert_eq!(passes.run(Following, 0, "promote force"), FAIL_OVER);
-        assert_eq!(passes.run(Following, 1, "promote force"), Intent::UnconfirmedFailover);
-    }
-
-    #[test]
-    fn cluster_created_with_force_does_not_fail_over() {
-        let intent = Passes::default().run(Following, 0, "promote force");
+        assert_eq!(passes.run(Following, 1, ""), Intent::Keep);
+        let intent = passes.run(Following, 1, "promote force");
         assert_eq!(intent, Intent::UnconfirmedFailover);
         let stored = Some(RoleChange::Failover { allows_partial: false });
         let replacement = Some(Request::Send(RoleChange::Promote));

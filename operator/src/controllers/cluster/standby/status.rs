@@ -1,6 +1,6 @@
 //! Computes `status.standby`, the condition `StandbyCurrent` and the health of a role. No I/O.
 
-use archive_api::{Copied, MAX_CLOCK_SKEW_MS, Role, RoleChange, StandbyStatus as Report};
+use archive_api::{Copied, MAX_CLOCK_SKEW_MS, PointId, Role, RoleChange, StandbyStatus as Report};
 use crds::cluster::resource::Cluster;
 use crds::cluster::standby::{ClusterRole, LaggingTopic, Promotion, StandbyStatus};
 use crds::{ConditionStatus, Reason};
@@ -51,8 +51,20 @@ pub(super) fn observe(cluster: &Cluster, before: &StandbyStatus, report: &Report
     if status.role != before.role || !(is_unreadable || is_nearly_same(before, &report.copied)) {
         set_copied(&mut status, &report.copied);
     }
-    plan::remember(&mut status, before, cluster.spec.standby.as_ref());
+    status.change_requested = report.requested.is_some();
+    status.may_demote = plan::may_demote(&status, before, cluster.spec.standby.as_ref());
+    let is_same_term = status.last_promotion == before.last_promotion;
+    let known = before.next_promotion.filter(|_| is_same_term);
+    status.next_promotion =
+        next_promotion(report).or(known).filter(|_| report.role == Role::Standby);
     status
+}
+
+/// Returns `None` until the standby has read a restore point.
+fn next_promotion(report: &Report) -> Option<i64> {
+    report.copied.newest_point?;
+    let own = report.promotion.as_ref().map_or(0, |promotion| promotion.number);
+    i64::try_from(report.copied.promotions.max(own) + 1).ok()
 }
 
 fn is_nearly_same(before: &StandbyStatus, copied: &Copied) -> bool {
@@ -116,7 +128,10 @@ pub(super) fn currency(
     let copied = &report.copied;
     let cause = copied.partial_reason.as_ref().map_or_default(|cause| format!(": {cause}"));
     let has = |what: &str| format!("the standby's region has {what}");
-    match copied.complete_point.map(|point| now.as_millisecond().saturating_sub(point.time_ms)) {
+    let age_ms = |point: PointId| now.as_millisecond().saturating_sub(point.time_ms);
+    let is_applied =
+        report.applied_point.is_some_and(|it| age_ms(it) <= archive.max_point_age_ms());
+    match copied.complete_point.map(age_ms) {
         None => (Unknown, "NoRestorePoint", has(&format!("no complete restore point yet{cause}"))),
         Some(_) if copied.is_final && report.role != Role::Primary => {
             (True, "FinalRestorePoint", has("the final restore point of the former primary"))
@@ -127,6 +142,11 @@ pub(super) fn currency(
         Some(age_ms) if age_ms < -MAX_CLOCK_SKEW_MS => {
             (Unknown, "ClockSkew", has("a restore point that is dated in the future"))
         }
+        Some(_) if !is_applied => (
+            False,
+            "StandbyBehind",
+            "the standby's replicas have yet to copy a recent restore point".to_owned(),
+        ),
         Some(_) => (True, "RestorePointRecent", has("a recent restore point")),
     }
 }
@@ -167,9 +187,9 @@ pub(super) fn health(report: &Report, intent: Intent, currency: &ConditionState)
             ),
         ),
         (Intent::UnconfirmedFailover, ..) => Health::invalid_spec(
-            "spec.standby.force is ignored, because it may be left over from an earlier failover: \
-             remove promote and force to keep this standby. To fail over, remove force, wait for \
-             status.standby.mayForce, and set it again",
+            "spec.standby.force is ignored, because it is not the number of the next promotion: remove \
+             promote and force to keep this standby. To fail over, set it to \
+             status.standby.nextPromotion",
         ),
         (_, Role::Standby, Some(error)) => Health::stalled(Reason::BrokerRefused, error),
         (Intent::Change(RoleChange::Promote), ..) | (_, Role::Promoting, _) => waits("promotion"),
@@ -185,7 +205,6 @@ pub(super) fn health(report: &Report, intent: Intent, currency: &ConditionState)
 
 #[cfg(test)]
 mod tests {
-    use archive_api::PointId;
     use serde_json::json;
 
     use super::*;
@@ -199,7 +218,13 @@ mod tests {
     fn report(role: Role, point_s: Option<i64>) -> Report {
         let point = point_s.map(|second| PointId { sequence: 1, time_ms: second * 1000 });
         let copied = Copied { complete_point: point, newest_point: point, ..Copied::default() };
-        Report { role, peer: Some("s3://a/p".to_owned()), copied, ..Report::default() }
+        Report {
+            role,
+            peer: Some("s3://a/p".to_owned()),
+            copied,
+            applied_point: point,
+            ..Report::default()
+        }
     }
 
     fn state(report: &Report) -> ConditionState {
@@ -211,7 +236,9 @@ mod tests {
         let recent = report(Role::Standby, Some(990));
         let failing = Report { error: Some("access denied".to_owned()), ..recent.clone() };
         let moved = Report { peer: Some("s3://a/old".to_owned()), ..recent.clone() };
+        let copying = Report { applied_point: None, ..recent.clone() };
         for (report, reason) in [
+            (copying, "StandbyBehind"),
             (recent, "RestorePointRecent"),
             (failing, "StandbyFailing"),
             (moved, "NoReport"),
@@ -254,6 +281,17 @@ mod tests {
         assert_eq!(observe(&cluster, &first, &unreadable), first);
         let later = observe(&cluster, &first, &report(Role::Standby, Some(110)));
         assert_eq!(later.restore_point, Some(whole_seconds(110)));
+    }
+
+    #[test]
+    fn next_promotion_follows_the_history_and_the_clusters_own() {
+        let mut report = report(Role::Standby, Some(100));
+        report.copied.promotions = 2;
+        assert_eq!(next_promotion(&report), Some(3));
+        report.promotion = Some(archive_api::Promotion { number: 3, ..Default::default() });
+        assert_eq!(next_promotion(&report), Some(4));
+        report.copied = Copied::default();
+        assert_eq!(next_promotion(&report), None);
     }
 
     #[test]

@@ -46,7 +46,13 @@ fn reported(role: Role, age_s: i64) -> Status {
     let time_ms = Timestamp::now().as_millisecond() - age_s * 1000;
     let point = Some(PointId { sequence: 1, time_ms });
     let copied = Copied { complete_point: point, newest_point: point, ..Copied::default() };
-    let report = Report { role, peer: Some("s3://a/p".to_owned()), copied, ..Report::default() };
+    let report = Report {
+        role,
+        peer: Some("s3://a/p".to_owned()),
+        copied,
+        applied_point: point,
+        ..Report::default()
+    };
     Status { standby: Some(report), ..Status::default() }
 }
 
@@ -107,6 +113,14 @@ async fn demotion_waits_for_the_standby_and_then_for_the_workers() {
     let sent = fixture.pass(Some(&current)).await;
     assert!(sent.message().starts_with("requesting the role"), "{sent:?}");
 
+    let status = fixture.cluster.status.as_mut().unwrap().standby.as_mut().unwrap();
+    status.demotion_start_time = Some(whole_seconds(0));
+    let mut blocked = current.clone();
+    blocked.standby.as_mut().unwrap().demotion_blocker = Some("a restore runs".to_owned());
+    assert!(fixture.pass(Some(&blocked)).await.message().contains("a restore runs"));
+    assert!(!standby::is_standby(&fixture.cluster), "its workloads start again");
+
+    fixture.pass(Some(&current)).await;
     fixture.set_promote(true);
     assert!(matches!(fixture.pass(Some(&current)).await, Health::Ready(..)));
     assert_eq!(standby::hold(&fixture.cluster), None);

@@ -19,6 +19,13 @@ pub(crate) enum Kind {
 }
 
 impl Kind {
+    /// Returns whether a User with this name may be that of workers.
+    pub(crate) fn may_own(user: &str) -> bool {
+        let all =
+            [Self::Connect, Self::StreamsApp, Self::SchemaRegistry, Self::RestProxy, Self::Canary];
+        all.into_iter().any(|kind| user.ends_with(&kind.user_name("")))
+    }
+
     /// The kind and name of the object whose workers log in as this User.
     pub(crate) fn of_user(user: &User) -> Option<(Self, &str)> {
         let (kind, owner) = owner_of(&user.metadata)?;
