@@ -248,8 +248,8 @@ async fn offline_partition_does_not_hold_back_other_topics() {
     write(&primary.client, "offline", 0..5, now_ms()).await;
     standby.catch_up_with(primary).await;
 
-    let host = primary.client.leader(&TopicPartition::new("offline", 0)).await.unwrap();
-    primary.cluster.stop(host as usize).await;
+    let described = primary.client.admin().describe_topics(&["offline".to_owned()]).await.unwrap();
+    primary.cluster.stop(described[0].partitions[0].leader as usize).await;
     write(&primary.client, "online", 0..5, now_ms()).await;
     let written = newest_point(primary.store.path()).await.id.sequence + 1;
     let status = standby

@@ -3488,9 +3488,11 @@ spec:
                   force:
                     description: >-
                       Promotes a standby without the other cluster, which loses the records after
-                      `status.standby.restorePoint`. It takes effect only if the operator has seen the
-                      standby without it, so a leftover value never takes the role back.
-                    type: boolean
+                      `status.standby.restorePoint`. It must equal `status.standby.nextPromotion`, so the
+                      value of an old manifest never forces another failover.
+                    format: int64
+                    minimum: 1
+                    type: integer
                   promote:
                     description: >-
                       Whether this cluster is or becomes the primary. A standby waits until the other
@@ -3591,9 +3593,9 @@ spec:
                 type: object
                 x-kubernetes-validations:
                 - message: force requires promote
-                  rule: "!has(self.force) || !self.force || (has(self.promote) && self.promote)"
+                  rule: "!has(self.force) || (has(self.promote) && self.promote)"
                 - message: allowPartial requires force
-                  rule: "!has(self.allowPartial) || !self.allowPartial || (has(self.force) && self.force)"
+                  rule: "!has(self.allowPartial) || !self.allowPartial || has(self.force)"
             type: object
           status:
             default:
@@ -4014,6 +4016,9 @@ spec:
                   The role of a cluster with `spec.standby`, and the data that a failover would
                   keep.
                 properties:
+                  changeRequested:
+                    description: Whether the brokers have a request for another role.
+                    type: boolean
                   demotionStartTime:
                     description: >-
                       Time at which the operator began to stop the workloads for a demotion that is
@@ -4077,11 +4082,6 @@ spec:
                       Whether the operator has seen this primary with `promote`, so that removing it
                       demotes.
                     type: boolean
-                  mayForce:
-                    description: >-
-                      Whether the operator has seen this standby without `force`, so that setting it
-                      fails over.
-                    type: boolean
                   message:
                     description: The state, or the reason why a change of role is waiting.
                     type: string
@@ -4091,6 +4091,10 @@ spec:
                       keeps.
                     format: date-time
                     type: string
+                  nextPromotion:
+                    description: The number that a promotion of this standby would have, and that `force` needs.
+                    format: int64
+                    type: integer
                   partialReason:
                     description: Reason why the newest restore point is partial, if it is.
                     type: string

@@ -60,6 +60,10 @@ impl Archive {
         URLS[self.cluster][self.former.borrow().len()]
     }
 
+    pub(super) fn newest_number(&self) -> Option<u64> {
+        self.points.borrow().newest().map(|newest| newest.point.id.sequence)
+    }
+
     /// Moves to an empty location.
     pub(super) fn relocate(&self) {
         self.former.borrow_mut().push(self.objects.take());

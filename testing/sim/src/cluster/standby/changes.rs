@@ -8,16 +8,21 @@ use quorum::image::STANDBY_KEY;
 use crate::cluster::admin::send;
 use crate::cluster::checks::{progress, standby as checks};
 use crate::cluster::machine::Crash;
+use crate::cluster::plan::Plan;
 use crate::cluster::world::World;
 use crate::cluster::{one_in, pick, sleep_ms, trace};
 
-/// The time for which a fenced primary sees the archive of another history.
-const FENCED_MS: u64 = 1_500;
+/// The time for which a fenced primary sees later points of another history.
+const FENCED_MS: u64 = 800;
 
-pub(super) fn choose(standby: &World) -> RoleChange {
+/// Returns a switchover, a failover and sometimes a third change, in any order.
+pub(super) fn choose(plan: &Plan) -> Vec<RoleChange> {
     // A partial point may split transactions.
-    let allows_partial = standby.plan.transactional_ids == 0 && one_in(3);
-    pick(&[RoleChange::Promote, RoleChange::Failover { allows_partial }])
+    let allows_partial = plan.transactional_ids == 0 && one_in(3);
+    let mut changes = vec![RoleChange::Promote, RoleChange::Failover { allows_partial }];
+    changes.extend(one_in(3).then_some(pick(&changes)));
+    fastrand::shuffle(&mut changes);
+    changes
 }
 
 pub(super) fn status(world: &World) -> Option<StandbyStatus> {
@@ -75,6 +80,11 @@ pub(super) fn finish(former: &Rc<World>, promoted: &Rc<World>, change: RoleChang
     former.stop_clients();
     let has_diverged = checks::check_change(former, promoted);
     if has_diverged {
+        let last = former.archives.own.newest_number();
+        promoted.converge(|world| {
+            let newest = world.archives.own.newest_number();
+            (newest <= last).then(|| format!("the new primary stays at point {newest:?}"))
+        });
         sleep_ms(FENCED_MS);
         relocate(former, promoted);
     }

@@ -30,9 +30,9 @@ pub(super) fn run(scenario: Scenario) -> Report {
     let plan = Plan::new(scenario);
     let [mut primary, mut standby] = launch(&plan);
     primary.call(|world| changes::request(world, Some(RoleChange::Promote)));
-    for _ in 0..fastrand::u8(2..=3) {
+    for change in changes::choose(&plan) {
         serve(&primary, &standby);
-        change_roles(&primary, &standby);
+        change_roles(&primary, &standby, change);
         std::mem::swap(&mut primary, &mut standby);
     }
     serve(&primary, &standby);
@@ -73,7 +73,7 @@ fn serve(primary: &Rc<World>, standby: &Rc<World>) {
 
 /// Waits until the standby's replicas have a complete point that the primary has yet to take.
 fn await_standby(primary: &World, standby: &Rc<World>) {
-    let newest = primary.archives.own.points.borrow().newest().map(|it| it.point.id.sequence);
+    let newest = primary.archives.own.newest_number();
     standby.call(move |world| {
         world.converge(|world| {
             let status = changes::status(world);
@@ -88,8 +88,7 @@ fn await_standby(primary: &World, standby: &Rc<World>) {
 }
 
 /// Exchanges the roles while both clusters have faults, and waits until that has finished.
-fn change_roles(primary: &Rc<World>, standby: &Rc<World>) {
-    let change = changes::choose(standby);
+fn change_roles(primary: &Rc<World>, standby: &Rc<World>, change: RoleChange) {
     trace!("{change:?} in region {}", standby.plan.region);
     let faults = [primary, standby].map(|world| {
         world.start_call(|world| {
