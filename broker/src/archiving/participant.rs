@@ -128,7 +128,16 @@ impl Archiver {
             }
             Request::Followed { metadata_offset } => {
                 self.wait_for_metadata(metadata_offset).await?;
-                Response::Followed(self.follow_report())
+                let mut report = self.follow_report();
+                // A ready replica may lead after a crash, so its log start offset must be durable.
+                let checkpoint =
+                    |archiver: &Self| archiver.partitions.checkpoint_log_start_offsets();
+                if !report.ready.is_empty()
+                    && !matches!(self.blocking(checkpoint).await, Some(Ok(())))
+                {
+                    report.behind += std::mem::take(&mut report.ready).len();
+                }
+                Response::Followed(report)
             }
             Request::CheckSpace { replica_bytes } => {
                 let checked = self.blocking(move |archiver| archiver.check_space(&replica_bytes));

@@ -129,6 +129,10 @@ impl Partition {
         planted!(PromotedLogNotFlushed, return Ok(()));
         if is_promoted {
             storage::FlushTarget::flush(&**self)?;
+            // A full disk does not fail a flush.
+            if self.inner.lock().replica.needs_flush() {
+                return Err(RestoreError::Unwritable);
+            }
             let log_dir = &self.directory().log_dir;
             log_dir.mark_complete(&self.topic, self.index);
         } else if self.inner.lock().replica.needs_flush() {

@@ -92,6 +92,11 @@ enum ControllerError {
         "waiting for {expected} brokers, of which {live} are live; archive.recovery.brokers sets the number"
     )]
     TooFewBrokers { live: usize, expected: usize },
+    #[error(
+        "this cluster is fenced, and has not saved its last records: set archive.url back to {0} until it \
+         is a standby. If that archive is lost, `vltava standby demote` discards them"
+    )]
+    Unsaved(String),
     #[error("the promotion cannot continue, because the archive has changed: {0}")]
     Promotion(String),
 }
@@ -217,12 +222,14 @@ impl<'a> Term<'a> {
                     Ok(false) => return,
                     Err(error) => {
                         self.error = Some(error.to_string());
+                        self.next_round = Instant::now() + self.archiver.settings.interval;
                         return;
                     }
                 }
                 self.begin_location_check(bucket).await;
                 self.maintain(bucket).await;
                 self.check_location(bucket).await;
+                self.repair_from_peer(bucket);
             }
         }
         let is_claimed = self.archive_id.is_some() || self.archiver.stores.own.is_none();

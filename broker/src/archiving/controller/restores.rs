@@ -152,6 +152,10 @@ enum StartError {
          remove the peer to recover a primary"
     )]
     PeerHasData(String),
+    #[error(
+        "the peer's archive must be empty, and cannot be read; if it is lost, remove the peer: {0}"
+    )]
+    PeerUnreadable(ArchiveError),
     #[error("the selected restore point has expired")]
     Expired,
     #[error("the recovery began in another archive: set archive.recovery.url back to it")]
@@ -182,6 +186,7 @@ impl StartError {
     fn is_transient(&self) -> bool {
         match self {
             Self::Select(error) => error.read_error().is_some_and(ArchiveError::is_transient),
+            Self::PeerUnreadable(error) => error.is_transient(),
             Self::Metadata(_)
             | Self::TooFewBrokers { .. }
             | Self::UnknownSpace { .. }
@@ -273,7 +278,7 @@ impl Term<'_> {
         // A copy of a recovered primary's configs must not start a second primary.
         if let Some(peer) =
             archiver.stores.peer.as_ref().filter(|_| is_cluster && status.point.is_none())
-            && peer.has_reached(0).await?
+            && peer.has_reached(0).await.map_err(StartError::PeerUnreadable)?
         {
             return Err(StartError::PeerHasData(peer.url().to_owned()));
         }

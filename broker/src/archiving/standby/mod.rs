@@ -28,7 +28,8 @@
 //!   number, and the new primary deletes a later point that a delayed mirror writes.
 //! - A standby keeps offsets, leader epochs and producer ids, so its archive needs no conversion.
 //! - Every leader first aborts the open transactions of earlier primaries.
-//! - A standby discards only records that its cluster's archive has had.
+//! - A standby discards only records that its cluster's archive has had, unless an administrator demotes
+//!   a fenced cluster that has lost its archive.
 //!
 //! # Caveats
 //! - Fencing needs the peer's archive. A primary that cannot read it continues to serve.

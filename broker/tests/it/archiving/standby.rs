@@ -211,9 +211,27 @@ async fn former_primary_that_has_lost_its_archive_follows_in_a_new_one() {
     let url = former.store.path().to_owned();
     former.restart_with("archive.url", &url).await;
     promoted.restart_with("archive.peer.url", &url).await;
-    former.until("it is a standby", |status| status.role == Role::Standby).await;
+    let is_waiting = |status: &StandbyStatus| {
+        status.waiting_for.as_ref().is_some_and(|it| it.contains("has not saved its last records"))
+    };
+    former.until("it keeps its records", is_waiting).await;
+    former.change(RoleChange::Demote, Role::Standby).await;
     former.take_over_from(promoted).await;
     assert_eq!(read(&former.cluster, "tiered").await, numbered(0..110));
+    end(regions).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn promoted_cluster_repairs_a_tiered_topic_from_its_peer() {
+    let regions = pair(1, &[]).await;
+    let [primary, standby] = &regions;
+    create(&primary.client, "tiered", &TIERED).await.unwrap();
+    write(&primary.client, "tiered", 0..300, now_ms()).await;
+    standby.catch_up_with(primary).await;
+    let first = objects(standby.store.path(), "chunk").into_iter().min().unwrap();
+    std::fs::remove_file(first).unwrap();
+    standby.take_over_from(primary).await;
+    assert_eq!(read(&standby.cluster, "tiered").await, numbered(0..300));
     end(regions).await;
 }
 

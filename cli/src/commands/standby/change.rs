@@ -16,6 +16,8 @@ use crate::terminal::Terminal;
 
 /// How long the status may lack a stored request, since it is the controller's last report.
 const REPORT_TIMEOUT: Duration = Duration::from_secs(30);
+/// The same, once the request has been reported.
+const WITHDRAWAL_TIMEOUT: Duration = Duration::from_secs(5);
 const HOW_TO_CANCEL: &str =
     "Repeat the command to wait for it, or withdraw it with `vltava standby cancel`.";
 
@@ -71,6 +73,7 @@ pub(super) async fn request(
 
     let copied = RefCell::new(copied);
     let absent_since = Cell::new(None);
+    let absence_limit = Cell::new(REPORT_TIMEOUT);
     let observe = |status: Status| {
         let status = status.standby.unwrap_or_default();
         // A primary reports the points in its peer's region instead.
@@ -81,8 +84,11 @@ pub(super) async fn request(
         let since = absent_since.take().unwrap_or_else(Instant::now);
         match state(change, &status) {
             State::Finished => Observed::Finished(Some(status)),
-            State::Waiting(text) => Observed::InProgress(text),
-            State::Absent if since.elapsed() >= REPORT_TIMEOUT => Observed::Finished(None),
+            State::Waiting(text) => {
+                absence_limit.set(WITHDRAWAL_TIMEOUT);
+                Observed::InProgress(text)
+            }
+            State::Absent if since.elapsed() >= absence_limit.get() => Observed::Finished(None),
             State::Absent => {
                 absent_since.set(Some(since));
                 Observed::InProgress("Waiting for the controller to report the request".to_owned())
@@ -95,6 +101,9 @@ pub(super) async fn request(
         Ok(None) => bail!(
             "the request for the {name} was withdrawn, or another change has overtaken it; see `vltava standby status`"
         ),
+        Err(error) if absent_since.get().is_some() => {
+            bail!("{error:#}\nThe request for the {name} may be stored. {HOW_TO_CANCEL}")
+        }
         Err(error) => bail!(
             "{error:#}\nThe request for the {name} is still stored, and the cluster will carry it \
              out when it can. {HOW_TO_CANCEL}"

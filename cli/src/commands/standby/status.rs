@@ -164,7 +164,10 @@ impl From<Promotion> for PromotionView {
 
 impl PromotionView {
     pub(super) fn lines(&self) -> Vec<String> {
-        let source = self.point.as_ref().map_or_default(|point| format!(", from {point}"));
+        let source = match &self.point {
+            Some(point) => format!(", from {point}"),
+            None => ", as a new, empty cluster, because the peer's archive was empty".to_owned(),
+        };
         let mut lines = vec![field("Last promotion", &format!("{}{source}", self.time))];
         lines.extend(self.loss.as_ref().map(|loss| field("Possible loss", loss)));
         lines

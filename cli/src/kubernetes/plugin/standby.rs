@@ -70,7 +70,7 @@ fn promote(kubectl: &Kubectl, args: &PromoteArgs) -> Result<()> {
         let number = &cluster["status"]["standby"]["nextPromotion"];
         ensure!(
             number.is_i64(),
-            "Cluster {} is not a standby with a restore point; see `kubectl vltava standby status`",
+            "Cluster {} is not a standby with a restore point, or has an old spec.standby.force; see `kubectl vltava standby status`",
             target.cluster
         );
         let forced = json!({"promote": true, "force": number, "allowPartial": allow_partial});

@@ -53,7 +53,7 @@ fn directories_are_relative_to_the_manifest() {
 fn rejects_invalid_archives_with_their_line() {
     for (spec, expected) in [
         ("archive: {url: 's3://b/p'}", "vltava up writes its archive only to a directory"),
-        ("standby: {source: {url: b}}", "use `vltava standby`"),
+        ("standby: {source: {url: b}}", "vltava up does not run standby clusters"),
         ("config: {archive.url: a}", "spec.config may not set archive.url"),
         (
             "archive: {url: a}\n  bootstrap: {recovery: {source: {url: ./a}}}",

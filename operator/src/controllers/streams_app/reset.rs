@@ -83,7 +83,7 @@ pub(super) async fn skip_on_standby(
         return Ok(());
     }
     // An edit that came with the reset must not be checked against this version.
-    if let Some(config) = &live.config {
+    if let Some(config) = live.config.as_ref().filter(|_| request == Request::Due) {
         api::delete(&ctx.client, config).await?;
     }
     record(ctx, &resets, live).await?;

@@ -99,7 +99,7 @@ pub(super) fn may_promote(
     }
     if newest.id.sequence == 0 {
         return match peer {
-            PeerState::Empty if !has_topics => Ok(Start::Empty),
+            PeerState::Empty if !has_topics && change == RoleChange::Promote => Ok(Start::Empty),
             _ => Err(Wait::NoPoint),
         };
     }
@@ -256,8 +256,11 @@ mod tests {
 
     #[test]
     fn starts_empty_only_if_the_peer_is_known_to_be_empty() {
+        let empty = Point::default();
+        let forced = may_promote(FAILOVER, &empty, "b", false, PeerState::Empty);
+        assert_eq!(forced, Err(Wait::NoPoint));
         let start =
-            |has_topics, peer| may_promote(FAILOVER, &Point::default(), "b", has_topics, peer);
+            |has_topics, peer| may_promote(RoleChange::Promote, &empty, "b", has_topics, peer);
         assert_eq!(start(false, PeerState::Empty), Ok(Start::Empty));
         assert_eq!(start(true, PeerState::Empty), Err(Wait::NoPoint));
         assert_eq!(start(false, PeerState::Unavailable), Err(Wait::NoPoint));

@@ -120,27 +120,31 @@ impl Term<'_> {
         Ok(())
     }
 
-    /// Returns whether the cluster may use its `archive.url` as a primary. A fenced cluster with a new,
-    /// empty location becomes a standby instead, because a final point would give it another history.
+    /// Returns whether the cluster may use its `archive.url` as a primary. A fenced cluster must not write
+    /// its final point to a new, empty location, which would then have another history. Without that
+    /// point, it becomes a standby only on request.
     pub(in crate::archiving::controller) async fn may_use_location(
         &self,
         bucket: &Bucket,
     ) -> Result<bool, ControllerError> {
         let image = self.archiver.cluster.image();
         let last_url = archive_rows::identity(&image).and_then(|identity| identity.url);
-        let Some(watch) = &self.role.watch else { return Ok(true) };
-        if last_url.is_none_or(|url| url == bucket.url()) {
+        let last_url = last_url.filter(|url| url != bucket.url());
+        let Some((watch, last_url)) = self.role.watch.as_ref().zip(last_url) else {
             return Ok(true);
-        }
-        let view = watch.view();
-        // The watch fences the cluster before it updates its view.
-        let image = self.archiver.cluster.image();
+        };
         if !rows::demotion(&image).is_some_and(|row| row.is_fenced) {
-            return Ok(view.read_at.is_some() || view.problem.is_some());
+            let view = watch.view();
+            let is_overdue = watch.started_at.elapsed() >= self.archiver.settings.stall_timeout();
+            return Ok(!view.is_superseded && (view.read_at.is_some() || is_overdue));
         }
         if bucket.has_reached(0).await? {
             return Ok(true);
         }
+        if rows::requested(&image) != Some(RoleChange::Demote) {
+            return Err(ControllerError::Unsaved(last_url));
+        }
+        tracing::warn!("discarding the records that only this fenced cluster has");
         let standby = StandbyRow { is_fenced: true, ..StandbyRow::default() };
         self.end_demotion(&image, vec![archive_rows::set(&image, STANDBY_KEY, &standby)]).await?;
         Ok(false)

@@ -21,7 +21,7 @@ const POLLS_PER_INTERVAL: u32 = 8;
 pub(super) enum Work {
     /// Copies new points, and repairs damaged objects.
     Copy,
-    /// Adds no points, because a promotion has begun.
+    /// Adds no points, because the cluster is or becomes the primary.
     Repair,
 }
 

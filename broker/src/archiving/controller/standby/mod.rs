@@ -8,6 +8,7 @@ mod mirroring;
 mod promotion;
 mod watch;
 
+use archive::{Bucket, Object};
 use archive_api::{LocationCheck, PointId, Role, RoleChange, StandbyStatus};
 use quorum::MetadataImage;
 use quorum::controller::{ArchiveRowEdit, Command, EditRoleRows, StandbyError};
@@ -62,7 +63,9 @@ impl Term<'_> {
     /// Records that a new cluster with a peer is a standby.
     pub(super) async fn become_standby(&self) -> Result<(), ControllerError> {
         let image = self.current_image().await?;
-        if rows::is_new_standby(&self.archiver.cluster.configs, &image) {
+        // The first broker's registration enables the features only if none has a level yet.
+        let has_features = !image.features().is_empty();
+        if has_features && rows::is_new_standby(&self.archiver.cluster.configs, &image) {
             self.edit_role(vec![archive_rows::set(&image, STANDBY_KEY, &StandbyRow::default())])
                 .await?;
         }
@@ -87,6 +90,22 @@ impl Term<'_> {
         let Some(promoting) = row.promoting else { return self.follow_peer().await };
         self.role.mirroring.take_if(|mirroring| mirroring.work == Work::Copy);
         self.promote(promoting).await
+    }
+
+    /// Has a primary's damaged objects copied from its peer. No replica may have their records, for
+    /// example in a tiered topic after a promotion.
+    pub(super) fn repair_from_peer(&mut self, own: &Bucket) {
+        let archiver = self.archiver;
+        let mut damage = self.newest.damage.clone();
+        damage.retain(|damage| !matches!(damage.object, Object::Point(_)));
+        let (Some(peer), Some(archive_id), false) =
+            (&archiver.stores.peer, &self.archive_id, damage.is_empty())
+        else {
+            self.role.mirroring = None;
+            return;
+        };
+        let start = || Mirroring::start(Work::Repair, (peer, own), archive_id, &archiver.settings);
+        self.role.mirroring.get_or_insert_with(start).repair_objects(damage);
     }
 
     /// Returns the request, and notes when it has changed.
@@ -134,12 +153,13 @@ impl Term<'_> {
             (archive_api::Copied::default(), None, state.problem.clone())
         };
         let requested = rows::requested(image);
+        let archive_error = self.error.clone().filter(|_| role == Role::Demoting);
         let is_changing = requested.is_some() || matches!(role, Role::Demoting | Role::Promoting);
         Some(StandbyStatus {
             role,
             peer,
             requested,
-            waiting_for: state.waiting_for.clone().filter(|_| is_changing),
+            waiting_for: archive_error.or(state.waiting_for.clone()).filter(|_| is_changing),
             is_stalled: problem.as_ref().is_some_and(|problem| problem.is_stalled),
             error: problem.map(|problem| problem.message),
             is_fenced: rows::demotion(image).is_some_and(|row| row.is_fenced)

@@ -21,6 +21,7 @@ use crate::archiving::{Archiver, rows as archive_rows};
 const POLLS_PER_INTERVAL: u32 = 4;
 
 pub(super) struct PeerWatch {
+    pub(super) started_at: Instant,
     shared: Arc<Shared>,
     _task: Task,
 }
@@ -31,6 +32,8 @@ pub(super) struct PeerView {
     pub(super) copy: Option<Arc<Point>>,
     /// The start of the last successful look.
     pub(super) read_at: Option<Instant>,
+    /// Whether the peer has been promoted in place of this cluster.
+    pub(super) is_superseded: bool,
     pub(super) problem: Option<Problem>,
 }
 
@@ -45,7 +48,7 @@ impl PeerWatch {
     pub(super) fn start(archiver: Arc<Archiver>, peer: Bucket) -> Self {
         let shared = Arc::<Shared>::default();
         let task = tokio::spawn(Arc::clone(&shared).run(archiver, peer));
-        Self { shared, _task: Task(task) }
+        Self { started_at: Instant::now(), shared, _task: Task(task) }
     }
 
     pub(super) fn view(&self) -> PeerView {
@@ -108,7 +111,7 @@ impl Shared {
                 // The next look tries again.
                 archiver.cluster.controller.submit(EditRoleRows(edits)).await.ok();
             }
-            return PeerView::default();
+            return PeerView { is_superseded: true, ..PeerView::default() };
         }
         // The mirror may be ahead of this controller's state.
         let is_copy = own.descends_from(newest) || newest.writer() == own.writer();

@@ -57,6 +57,9 @@ pub(super) fn observe(cluster: &Cluster, before: &StandbyStatus, report: &Report
     let known = before.next_promotion.filter(|_| is_same_term);
     status.next_promotion =
         next_promotion(report).or(known).filter(|_| report.role == Role::Standby);
+    // A value that was there before the number was published is from another history.
+    let force = cluster.spec.standby.as_ref().and_then(|spec| spec.force);
+    status.next_promotion.take_if(|number| force == Some(*number) && known != force);
     status
 }
 
@@ -187,8 +190,8 @@ pub(super) fn health(report: &Report, intent: Intent, currency: &ConditionState)
             ),
         ),
         (Intent::UnconfirmedFailover, ..) => Health::invalid_spec(
-            "spec.standby.force is ignored, because it is not the number of the next promotion: remove \
-             promote and force to keep this standby. To fail over, set it to \
+            "spec.standby.force is ignored, because it may be left over from an earlier failover: remove \
+             promote and force to keep this standby. To fail over, remove force, and then set it to \
              status.standby.nextPromotion",
         ),
         (_, Role::Standby, Some(error)) => Health::stalled(Reason::BrokerRefused, error),
@@ -292,6 +295,17 @@ mod tests {
         assert_eq!(next_promotion(&report), Some(4));
         report.copied = Copied::default();
         assert_eq!(next_promotion(&report), None);
+    }
+
+    #[test]
+    fn cluster_that_is_created_with_force_has_no_next_promotion() {
+        let report = report(Role::Standby, Some(100));
+        let mut forced = cluster();
+        forced.spec.standby.as_mut().unwrap().force = Some(1);
+        let created = observe(&forced, &StandbyStatus::default(), &report);
+        assert_eq!(observe(&forced, &created, &report).next_promotion, None);
+        let unforced = observe(&cluster(), &created, &report);
+        assert_eq!(observe(&forced, &unforced, &report).next_promotion, Some(1));
     }
 
     #[test]
