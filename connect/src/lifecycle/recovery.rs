@@ -78,7 +78,7 @@ impl Recovery {
     /// Returns the id to store, if the configured one names another recovery or failover.
     fn next_id(&self, stored: Option<&str>) -> Option<String> {
         let (recovery, failover) = split(self.configured_id.as_deref()?);
-        let (stored_recovery, stored_failover) = stored.map(split).unwrap_or_default();
+        let (stored_recovery, stored_failover) = stored.map_or_default(split);
         let next = match recovery {
             // A recovered cluster may number its failovers from the beginning.
             Some(_) if recovery != stored_recovery => join(recovery, failover),

@@ -118,7 +118,8 @@ async fn rejects_another_history_a_clusters_archive_and_the_source_itself() {
     other.bucket.claim("b", "cluster").await.unwrap();
     for sequence in 1..=2 {
         let id = archive_api::PointId { sequence, time_ms: 10 };
-        let point = Point { id, archive_id: "b".to_owned(), ..source.newest.clone() };
+        let point =
+            Point { id, archive_id: "b".to_owned(), writers: Vec::new(), ..source.newest.clone() };
         other.bucket.commit(&point).await.unwrap();
         let error = other.mirror_to(&copy).await.unwrap_err();
         assert!(matches!(error, MirrorError::OtherHistory { sequence: 1, .. }), "{error}");

@@ -22,13 +22,6 @@ const RESTORE_POINT: Descriptor = (
 const LAGGING_TOPICS: Descriptor =
     ("lagging_topics", "Topics that are older than the standby's newest restore point");
 
-const ROLES: [(Role, &str); 4] = [
-    (Role::Primary, "primary"),
-    (Role::Demoting, "demoting"),
-    (Role::Standby, "standby"),
-    (Role::Promoting, "promoting"),
-];
-
 impl Archiver {
     /// Returns the state to report, or `None` for a primary without a peer.
     pub(super) fn standby_status(&self) -> Option<StandbyStatus> {
@@ -77,6 +70,12 @@ fn explain_age(copied: &Copied) -> String {
 
 /// Appends the metrics.
 pub(super) fn encode(out: &mut String, status: &StandbyStatus) -> fmt::Result {
+    const ROLES: [(Role, &str); 4] = [
+        (Role::Primary, "primary"),
+        (Role::Demoting, "demoting"),
+        (Role::Standby, "standby"),
+        (Role::Promoting, "promoting"),
+    ];
     let name = describe(out, ROLE)?;
     for (role, text) in ROLES {
         writeln!(out, "{name}{{{}}} {}", label("role", text), u8::from(role == status.role))?;

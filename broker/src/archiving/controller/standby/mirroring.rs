@@ -117,10 +117,12 @@ impl Job {
             }
             self.pause(true).await;
         };
-        while self.work == Work::Repair {
-            // The reader of the object reports the damage.
-            let is_stalled = self.repair(&mirror).await.is_err();
-            self.pause(is_stalled).await;
+        if self.work == Work::Repair {
+            loop {
+                // The reader of the object reports the damage.
+                let is_stalled = self.repair(&mirror).await.is_err();
+                self.pause(is_stalled).await;
+            }
         }
         loop {
             let began = Instant::now();

@@ -120,11 +120,12 @@ async fn advance(
     next: &mut StandbyStatus,
 ) -> Health {
     let mut health = status::health(report, intent, currency);
-    if intent == Intent::Change(RoleChange::Demote) && next.role == Some(ClusterRole::Primary) {
-        if let Some(cause) = prepare_demotion(cluster, ctx, (report, currency), next).await {
-            health = Health::reconciling(Reason::Applying, format!("the demotion waits: {cause}"));
-            intent = Intent::Keep;
-        }
+    if intent == Intent::Change(RoleChange::Demote)
+        && next.role == Some(ClusterRole::Primary)
+        && let Some(cause) = prepare_demotion(cluster, ctx, (report, currency), next).await
+    {
+        health = Health::reconciling(Reason::Applying, format!("the demotion waits: {cause}"));
+        intent = Intent::Keep;
     }
     let Some(request) = plan::request(intent, next.role, report.requested) else { return health };
     match send(cluster, ctx, request).await {
