@@ -167,6 +167,17 @@ const RARE: &[Bug] = &[
     DamagedChunkEvicted,
 ];
 
+/// The bugs of standbys that the first seeds detect. A run of two clusters is too long to search for the
+/// others in the test stage.
+const COMMON_IN_STANDBY: &[Bug] = &[
+    PointMirroredBeforeObjects,
+    MirroredObjectNotVerified,
+    TopicChangesNotFollowed,
+    PromotionNotRecorded,
+    PromotionIgnoredByPrimary,
+    PromotedEpochNotRaised,
+];
+
 /// Returns every bug that the cluster simulation must detect.
 pub fn detections() -> Vec<Detection> {
     let components = [
@@ -186,7 +197,8 @@ pub fn detections() -> Vec<Detection> {
     let detection = |default, bug: Bug| {
         let listed = SCENARIOS.iter().find(|(_, bugs)| bugs.contains(&bug));
         let scenario = listed.map_or(default, |(scenario, _)| *scenario);
-        Detection { bug, scenario, is_rare: RARE.contains(&bug) }
+        let is_slow = scenario == Standby && !COMMON_IN_STANDBY.contains(&bug);
+        Detection { bug, scenario, is_rare: is_slow || RARE.contains(&bug) }
     };
     let all = components
         .into_iter()

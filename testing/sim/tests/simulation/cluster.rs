@@ -42,6 +42,9 @@ fn cluster_invariants_hold() {
         ("audited batches", 500),
         ("store faults", 30),
         ("recoveries", 5),
+        ("mirrored points", 20),
+        ("switchovers", 2),
+        ("failovers", 2),
     ] {
         assert!(total.count(event) >= least, "too few {event}: {total:?}");
     }
