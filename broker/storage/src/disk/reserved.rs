@@ -190,9 +190,8 @@ impl DiskFile for ReservedFile {
     }
 
     fn write_at(&self, bufs: &mut [IoSlice<'_>], offset: u64) -> Result<(), DiskError> {
-        // A partial write advances the slices, so copy them for the retry. Metadata is small.
-        let bytes: Vec<u8> = bufs.iter().flat_map(|buf| buf.iter().copied()).collect();
-        self.reserve.with(|| self.file.write_at(&mut [IoSlice::new(&bytes)], offset))
+        // A partial write advances the slices, so each attempt gets a copy of them.
+        self.reserve.with(|| self.file.write_at(&mut bufs.to_vec(), offset))
     }
 
     fn sync(&self) -> Result<(), DiskError> {

@@ -226,12 +226,19 @@ async fn recovers_more_settings_than_a_metadata_frame_holds() {
     let source = [("archive.recovery.url", store.path().to_str().unwrap())];
     let restored = start(1, new_store.path(), &source).await;
     let client = restored.client();
+    let request = ListConfigResourcesRequest { resource_types: vec![CLIENT_METRICS] };
+    let listed =
+        async || Some(client.admin().request(None, &request).await.ok()?.config_resources.len());
+    // An unoptimised build encodes the settings slowly, so the timeout applies to each step.
+    for count in (1..SUBSCRIPTIONS).step_by(50) {
+        eventually("more settings are recovered", async || {
+            listed().await.filter(|it| *it >= count)
+        })
+        .await;
+    }
     assert_eq!(finished(&client, RECOVERY).await.phase, Phase::Completed);
     assert_eq!(read(&restored, "t").await, numbered(0..3));
-    let resource_types = vec![CLIENT_METRICS];
-    let request = ListConfigResourcesRequest { resource_types };
-    let listed = client.admin().request(None, &request).await.unwrap().config_resources;
-    assert_eq!(listed.len(), SUBSCRIPTIONS);
+    assert_eq!(listed().await, Some(SUBSCRIPTIONS));
     restored.end().await;
 }
 
