@@ -149,6 +149,7 @@ impl Commit {
             writers,
             resumed_at: previous.resumed_at,
             is_final: false,
+            is_fenced: false,
             followed: None,
         };
         if has_truncated {

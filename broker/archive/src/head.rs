@@ -128,6 +128,7 @@ impl Head {
             id,
             partial_reason: Some(reason),
             is_final: false,
+            is_fenced: false,
             followed: None,
             ..self.point.clone()
         };

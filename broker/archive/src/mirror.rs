@@ -39,6 +39,8 @@ pub enum MirrorError {
     Empty { url: String },
     #[error("{source_url} and {url} are the same archive")]
     SameArchive { source_url: String, url: String },
+    #[error("{url} is the archive of a standby; copy to another location")]
+    UsedByStandby { url: String },
     #[error("{source_url} ends at restore point {sequence}, and {url} already has later ones")]
     SourceBehind { source_url: String, url: String, sequence: u64 },
     #[error(
@@ -55,7 +57,9 @@ impl MirrorError {
         match self {
             Self::Archive(error) => error.is_transient(),
             Self::Empty { .. } | Self::SourceBehind { .. } => true,
-            Self::SameArchive { .. } | Self::OtherHistory { .. } => false,
+            Self::SameArchive { .. } | Self::UsedByStandby { .. } | Self::OtherHistory { .. } => {
+                false
+            }
         }
     }
 }
@@ -141,19 +145,19 @@ impl Mirror {
             },
         };
         let next = self.head.as_ref().map_or(0, |head| head.sequence() + 1);
-        let mut copied = None;
-        if (source_head.oldest.sequence..source_head.id.sequence).contains(&next) {
-            copied = match self.copy_next(next, &source_head).await {
-                // The newest point does not need an object that the source has replaced.
-                Err(MirrorError::Archive(error)) if error.is_loss() => None,
-                copied => Some(copied?),
-            };
+        let earlier = source_head.oldest.sequence..source_head.id.sequence;
+        for sequence in attempts(next).take_while(|sequence| earlier.contains(sequence)) {
+            match self.copy_next(sequence, &source_head).await {
+                // A later point does not need an object that the source has replaced.
+                Err(MirrorError::Archive(error)) if error.is_loss() => {}
+                Err(error) => return Err(error),
+                Ok(copied) => {
+                    self.source_head = Some(source_head);
+                    return Ok(Some(copied));
+                }
+            }
         }
-        let Some(copied) = copied else {
-            return self.copy(&source_head, &source_head).await.map(Some);
-        };
-        self.source_head = Some(source_head);
-        Ok(Some(copied))
+        self.copy(&source_head, &source_head).await.map(Some)
     }
 
     /// Deletes the objects that the destination no longer retains, and returns their number. The future
@@ -162,7 +166,7 @@ impl Mirror {
     /// # Errors
     /// As [`sweep`](crate::sweep).
     pub fn sweep(&self) -> impl Future<Output = Result<usize, SweepError>> + Send + use<> {
-        let guard = self.sweeps.try_lock_owned().filter(|_| !self.is_outdated);
+        let guard = if self.is_outdated { None } else { self.sweeps.try_lock_owned() };
         let newest = self.newest().cloned();
         let bucket = self.copier.destination.clone();
         async move {
@@ -184,11 +188,19 @@ impl Mirror {
         }
         let Object::Point(sequence) = *object else { return self.copier.copy(object).await };
         // Any other point may be a gap.
-        if self.newest().is_some_and(|newest| adapt::named_points(newest).contains(&sequence)) {
-            let point = adapt::for_archive(source.point(sequence).await?, &self.archive_id);
-            destination.put(&Key::point(sequence), vec![encode(&point)]).await?;
+        let Some(newest) = self.newest().filter(|it| adapt::named_points(it).contains(&sequence))
+        else {
+            return Ok(());
+        };
+        let point = source.point(sequence).await?;
+        let mut named = newest.backups.values().chain(&newest.last_complete);
+        let is_other = named.any(|id| id.sequence == sequence && *id != point.id);
+        if is_other || !newest.descends_from(&point) {
+            // The source has another history. This returns the error that names the damage.
+            return destination.point(sequence).await.map(drop);
         }
-        Ok(())
+        let point = adapt::for_archive(point, &self.archive_id);
+        destination.put(&Key::point(sequence), vec![encode(&point)]).await
     }
 
     /// Like [`Mirror::repair`], for the objects that may have `offset` of a partition at a point.
@@ -358,6 +370,13 @@ impl Mirror {
     }
 }
 
+/// Returns the points to try while they are lost at the source, starting with `next`. A read can fail
+/// once in transit. Each attempt may list all objects, so the steps grow.
+fn attempts(next: u64) -> impl Iterator<Item = u64> {
+    let steps = (0..u32::BITS).map(|exponent| 1 << exponent);
+    [0, 0].into_iter().chain(steps).map(move |step: u64| next + step)
+}
+
 /// Returns the id of a destination that no cluster owns.
 async fn claim_for_copy(source: &Bucket, destination: &Bucket) -> Result<String, MirrorError> {
     let source_url = source.url().to_owned();
@@ -367,6 +386,10 @@ async fn claim_for_copy(source: &Bucket, destination: &Bucket) -> Result<String,
     };
     if destination.check_owner(&owner.archive_id).await.is_ok() {
         return Err(MirrorError::SameArchive { source_url, url: destination.url().to_owned() });
+    }
+    // A second mirror would sweep the objects that the standby has copied and not yet committed.
+    if destination.head_near(0).await?.is_some_and(|head| head.point.followed.is_some()) {
+        return Err(MirrorError::UsedByStandby { url: destination.url().to_owned() });
     }
     let new_id = || format!("{:032x}", fastrand::u128(..));
     let archive_id = destination.reusable_id().await?.unwrap_or_else(new_id);

@@ -67,6 +67,9 @@ pub struct Point {
     /// more writes.
     #[serde(default)]
     pub is_final: bool,
+    /// Whether its cluster took it after finding that the peer had been promoted.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_fenced: bool,
     /// In a standby's archive, the point that its replicas had when this one was copied.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub followed: Option<PointId>,

@@ -214,8 +214,8 @@ async fn deposed_controller_cannot_commit_even_an_expired_number() {
     assert_eq!(archive.bucket.commit(&first).await, Err(ArchiveError::Superseded { sequence: 1 }));
 }
 
-#[tokio::test]
-async fn any_damaged_object_is_named() {
+/// Damages each object of a small archive in several ways, and passes its name to `check`.
+async fn for_each_damage(check: impl AsyncFn(&Archive, &str)) {
     let mut archive = Archive::new().await;
     archive.add_chunk(3).await;
     archive.add_tail().await;
@@ -231,15 +231,20 @@ async fn any_damaged_object_is_named() {
                 false => damaged.truncate(at),
             }
             std::fs::write(&path, damaged).unwrap();
-            let verified = verify(&archive.bucket, archive.newest.clone().into(), |_| true).await;
-            let error = verified.map_or_else(|error| error, |mut it| it.failures.remove(0).1);
-            assert!(
-                error.to_string().contains(path.file_name().unwrap().to_str().unwrap()),
-                "{error}"
-            );
+            check(&archive, path.file_name().unwrap().to_str().unwrap()).await;
         }
         std::fs::write(&path, original).unwrap();
     }
+}
+
+#[tokio::test]
+async fn any_damaged_object_is_named() {
+    for_each_damage(async |archive, name| {
+        let verified = verify(&archive.bucket, archive.newest.clone().into(), |_| true).await;
+        let error = verified.map_or_else(|error| error, |mut it| it.failures.remove(0).1);
+        assert!(error.to_string().contains(name), "{error}");
+    })
+    .await;
 }
 
 #[tokio::test]

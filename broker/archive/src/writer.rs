@@ -57,11 +57,13 @@ impl Point {
         self.writer().archive_id != self.archive_id
     }
 
-    /// Returns whether the cluster that took `earlier` was this history's writer at that point.
+    /// Returns whether the cluster that took `earlier` was this history's writer at that point, and had
+    /// not resumed from another state.
     pub fn descends_from(&self, earlier: &Self) -> bool {
         let sequence = earlier.id.sequence;
         let writer = self.writers().into_iter().rfind(|it| it.since.sequence <= sequence);
-        sequence <= self.id.sequence && writer == Some(earlier.writer())
+        let has_diverged = self.resumed_at <= sequence && self.resumed_at != earlier.resumed_at;
+        sequence <= self.id.sequence && writer == Some(earlier.writer()) && !has_diverged
     }
 
     /// Returns whether the cluster with this archive has ever been a writer of the history.

@@ -9,8 +9,8 @@ use std::time::Duration;
 use archive::TopicId;
 use archive_api::{Phase, RECOVERY, RestoreStatus, Source, Status};
 
-use super::Archiver;
 use super::rows::{self, RestoreRow};
+use super::{Archiver, standby};
 use crate::cluster::to_controller;
 
 /// Shorter than the timeouts of the console and the operator.
@@ -20,6 +20,11 @@ impl Archiver {
     /// Returns the status for a client. It is unknown if this broker cannot confirm its results.
     pub(crate) async fn describe(&self) -> Status {
         let mut status = self.status();
+        // A broker that was fenced has missed the controller's reports.
+        let role = standby::rows::role(&self.cluster.configs, &self.cluster.image());
+        if status.standby.as_ref().is_some_and(|reported| reported.role != role) {
+            return Status::default();
+        }
         let results: Vec<_> =
             status.restores.extract_if(.., |name, it| can_be_outdated(name, it)).collect();
         if results.is_empty() {

@@ -82,29 +82,57 @@ async fn second_run_copies_only_new_objects() {
 
 #[tokio::test]
 async fn damaged_object_is_named_and_its_point_is_not_copied() {
+    for_each_damage(async |source, name| {
+        let copy = Archive::empty();
+        let error = source.mirror_to(&copy).await.unwrap_err();
+        assert!(error.to_string().contains(name) && !error.is_transient(), "{error}");
+        assert_eq!(copy.bucket.points_after(0).await, Ok(Vec::new()));
+    })
+    .await;
+}
+
+#[tokio::test]
+async fn skips_only_the_point_that_the_source_has_lost() {
     let mut source = Archive::new().await;
-    source.add_chunk(3).await;
-    source.add_tail().await;
-    source.commit(None, 0).await;
-    let mut random = fastrand::Rng::with_seed(1);
-    for path in source.files("data") {
-        let original = std::fs::read(&path).unwrap();
-        for _ in 0..20 {
-            let mut damaged = original.clone();
-            let at = random.usize(..original.len());
-            match random.bool() {
-                true => damaged[at] ^= 1 << random.u8(..8),
-                false => damaged.truncate(at),
-            }
-            std::fs::write(&path, damaged).unwrap();
-            let copy = Archive::empty();
-            let error = source.mirror_to(&copy).await.unwrap_err();
-            let name = path.file_name().unwrap().to_str().unwrap();
-            assert!(error.to_string().contains(name) && !error.is_transient(), "{error}");
-            assert_eq!(copy.bucket.points_after(0).await, Ok(Vec::new()));
-        }
-        std::fs::write(&path, original).unwrap();
+    let copy = Archive::empty();
+    source.commit(None, 1_000).await;
+    source.mirror_to(&copy).await.unwrap();
+    for _ in 0..4 {
+        source.commit(None, 1_000).await;
     }
+    source.bucket.delete(&Key::point(2)).await.unwrap();
+    source.mirror_to(&copy).await.unwrap();
+    assert_eq!(copy.bucket.points_after(0).await, Ok(vec![1, 3, 4, 5]));
+}
+
+#[tokio::test]
+async fn rejects_a_source_that_has_resumed_from_an_older_state() {
+    let mut source = Archive::new().await;
+    let copy = Archive::empty();
+    for _ in 0..3 {
+        source.commit(None, 0).await;
+    }
+    source.mirror_to(&copy).await.unwrap();
+    // The source has taken the numbers from 2 on again, and has since expired point 3.
+    source.newest.resumed_at = 2;
+    for _ in 0..3 {
+        source.commit(None, 0).await;
+    }
+    let error = source.mirror_to(&copy).await.unwrap_err();
+    assert!(matches!(error, MirrorError::OtherHistory { sequence: 3, .. }), "{error}");
+}
+
+#[tokio::test]
+async fn rejects_the_archive_of_a_standby() {
+    let mut source = Archive::new().await;
+    let copy = Archive::empty();
+    source.commit(None, 1_000).await;
+    let mut standby = source.mirror_to(&copy).await.unwrap();
+    standby.set_followed(Some(source.newest.id));
+    source.commit(None, 1_000).await;
+    standby.advance().await.unwrap();
+    let error = source.mirror_to(&copy).await.unwrap_err();
+    assert!(matches!(error, MirrorError::UsedByStandby { .. }), "{error}");
 }
 
 #[tokio::test]

@@ -213,7 +213,9 @@ impl FollowedTopic {
     fn add_to(&self, draft: &mut Draft) -> Result<(), StandbyError> {
         let existing = draft.image.topic_by_id(&self.id).cloned();
         let partitions = existing.as_ref().map_or(&[][..], |topic| &topic.partitions);
-        if let Some(topic) = existing.as_ref().filter(|_| partitions.len() > self.partitions) {
+        if partitions.len() > self.partitions
+            && let Some(topic) = &existing
+        {
             // The point is an earlier one, or of another history.
             draft.add(replace(topic, &partitions[..self.partitions]));
             return Ok(());

@@ -88,17 +88,29 @@ enum ControllerError {
     OtherController,
     #[error(transparent)]
     Standby(#[from] StandbyError),
-    #[error(
-        "waiting for {expected} brokers, of which {live} are live; archive.recovery.brokers sets the number"
-    )]
-    TooFewBrokers { live: usize, expected: usize },
+    #[error(transparent)]
+    TooFewBrokers(#[from] TooFewBrokers),
     #[error(
         "this cluster is fenced, and has not saved its last records: set archive.url back to {0} until it \
-         is a standby. If that archive is lost, `vltava standby demote` discards them"
+         is a standby. If that archive is lost, replace the cluster with a new standby"
     )]
     Unsaved(String),
+    #[error(
+        "{url} ends at restore point {sequence}, but the replicas have point {followed}: the store has \
+         lost objects, or is an older copy. The replicas keep their records until it has caught up"
+    )]
+    BehindReplicas { url: String, sequence: u64, followed: u64 },
     #[error("the promotion cannot continue, because the archive has changed: {0}")]
     Promotion(String),
+}
+
+#[derive(Debug, thiserror::Error)]
+#[error(
+    "waiting for {expected} brokers, of which {live} are live; archive.recovery.brokers sets the number"
+)]
+struct TooFewBrokers {
+    live: usize,
+    expected: usize,
 }
 
 impl ControllerError {
@@ -107,7 +119,7 @@ impl ControllerError {
         match self {
             Self::Archive(error) => error.is_transient(),
             Self::Standby(error) => !matches!(error, StandbyError::Feature(_)),
-            Self::Metadata(_) | Self::OtherController | Self::TooFewBrokers { .. } => true,
+            Self::Metadata(_) | Self::OtherController | Self::TooFewBrokers(_) => true,
             _ => false,
         }
     }
@@ -296,7 +308,10 @@ impl<'a> Term<'a> {
         if super::admin::awaits_recovery(&cluster.configs, &cluster.image()) {
             return Ok(());
         }
-        let image = self.current_image().await?;
+        let mut image = cluster.image();
+        if self.archiver.stores.peer.is_some() || image.is_read_only() {
+            image = self.current_image().await?;
+        }
         // An earlier controller has finished a demotion or a promotion, and this term ends.
         if image.is_standby() {
             return Ok(());

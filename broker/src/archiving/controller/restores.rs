@@ -50,7 +50,7 @@ use tokio::time::Instant;
 use self::caveats::Caveats;
 use self::recreated::Predecessor;
 use super::steps::{self, Step};
-use super::{Term, live_brokers};
+use super::{Term, TooFewBrokers, live_brokers};
 use crate::archiving::admin::awaits_recovery;
 use crate::archiving::messages::{CallError, Request, Unrestored};
 use crate::archiving::restorer::{LostRecords, bytes_to_copy};
@@ -111,10 +111,8 @@ enum StartError {
          one by naming a backup or a time"
     )]
     Recreated(Predecessor),
-    #[error(
-        "waiting for {expected} brokers, of which {live} are live; archive.recovery.brokers sets the number"
-    )]
-    TooFewBrokers { live: usize, expected: usize },
+    #[error(transparent)]
+    TooFewBrokers(#[from] TooFewBrokers),
     #[error(
         "the selected restore point has no topic {0}; `vltava backup list` shows the deleted topics"
     )]
@@ -188,7 +186,7 @@ impl StartError {
             Self::Select(error) => error.read_error().is_some_and(ArchiveError::is_transient),
             Self::PeerUnreadable(error) => error.is_transient(),
             Self::Metadata(_)
-            | Self::TooFewBrokers { .. }
+            | Self::TooFewBrokers(_)
             | Self::UnknownSpace { .. }
             | Self::UnreadableSource { .. }
             | Self::Rejected(RestoreError::Changed) => true,
@@ -276,8 +274,9 @@ impl Term<'_> {
         let archiver = self.archiver;
         let is_cluster = name == RECOVERY;
         // A copy of a recovered primary's configs must not start a second primary.
-        if let Some(peer) =
-            archiver.stores.peer.as_ref().filter(|_| is_cluster && status.point.is_none())
+        if is_cluster
+            && status.point.is_none()
+            && let Some(peer) = &archiver.stores.peer
             && peer.has_reached(0).await.map_err(StartError::PeerUnreadable)?
         {
             return Err(StartError::PeerHasData(peer.url().to_owned()));
@@ -403,7 +402,7 @@ impl Term<'_> {
         let expected = settings.recovery_brokers.unwrap_or(point.brokers);
         let expected = if is_cluster { expected.max(1) } else { 1 };
         if live.len() < expected {
-            return Err(StartError::TooFewBrokers { live: live.len(), expected });
+            return Err(TooFewBrokers { live: live.len(), expected }.into());
         }
         if is_cluster {
             let request = Request::CheckSource { point: point.id };

@@ -108,6 +108,7 @@ impl Term<'_> {
         point.is_final = participants.is_final
             && point.partial_reason.is_none()
             && rows::topics(&image).next().is_none();
+        point.is_fenced = standby::rows::is_fenced(&image);
         point.scrubbed_ms = self.scrubber.scrubbed_ms(&previous);
         point.inherit_damage(bucket, &previous, damage).await?;
         if let Some(backups) = self.former_backups(&image).await? {

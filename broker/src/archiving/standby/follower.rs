@@ -413,9 +413,10 @@ impl Archiver {
         partition: &Partition,
         followed: &Followed,
     ) -> Result<Option<Provenance>, CopyError> {
-        let Some(sequence) = followed.kept.filter(|_| partition.end_offset() > 0) else {
+        let Some(sequence) = followed.kept else { return Ok(None) };
+        if partition.end_offset() == 0 {
             return Ok(None);
-        };
+        }
         let mut kept = self.followers.kept.lock().await;
         if kept.as_ref().is_none_or(|(copy_id, _)| *copy_id != followed.copy_id) {
             let point = match self.stores.get(Source::Own)?.point(sequence).await {
@@ -442,11 +443,14 @@ fn describe(partition: &Partition, followed: Option<&Followed>, error: &CopyErro
         error,
         CopyError::Archive(error) if error.is_damage() || matches!(error, ArchiveError::Gap { .. })
     );
-    let damaged = followed.filter(|_| is_damage).map(|followed| DamagedRecords {
-        point: followed.point.sequence,
-        partition: (TopicId(partition.topic_id), partition.index),
-        offset: partition.end_offset(),
-    });
+    let damaged = match followed {
+        Some(followed) if is_damage => Some(DamagedRecords {
+            point: followed.point.sequence,
+            partition: (TopicId(partition.topic_id), partition.index),
+            offset: partition.end_offset(),
+        }),
+        _ => None,
+    };
     Failure {
         message: format!("cannot copy {partition}: {error}"),
         is_stalled: error.is_permanent(false),

@@ -76,6 +76,12 @@ pub(in crate::archiving) fn demotion(image: &MetadataImage) -> Option<DemotionRo
     rows::get(image, DEMOTION_KEY)
 }
 
+/// Returns whether the cluster has found its peer's promotion, and has not followed the peer since.
+pub(in crate::archiving) fn is_fenced(image: &MetadataImage) -> bool {
+    demotion(image).is_some_and(|row| row.is_fenced)
+        || standby(image).is_some_and(|row| row.is_fenced)
+}
+
 pub(in crate::archiving) fn promotion(image: &MetadataImage) -> Option<PromotionRow> {
     rows::get(image, PROMOTION_KEY)
 }

@@ -197,14 +197,14 @@ async fn failover_aborts_open_transactions_and_the_former_primary_follows() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn former_primary_that_has_lost_its_archive_follows_in_a_new_one() {
+async fn fenced_primary_keeps_its_unsaved_records_until_its_archive_returns() {
     let mut regions = pair(1, &[]).await;
     let [former, promoted] = &mut regions;
     create(&former.client, "tiered", &TIERED).await.unwrap();
     write(&former.client, "tiered", 0..100, now_ms()).await;
     promoted.catch_up_with(former).await;
     former.cluster.kill(0).await;
-    former.store = TempDir::new().unwrap();
+    let old_store = std::mem::replace(&mut former.store, TempDir::new().unwrap());
     promoted.change(FAILOVER, Role::Primary).await;
     write(&promoted.client, "tiered", 100..110, now_ms()).await;
 
@@ -215,9 +215,45 @@ async fn former_primary_that_has_lost_its_archive_follows_in_a_new_one() {
         status.waiting_for.as_ref().is_some_and(|it| it.contains("has not saved its last records"))
     };
     former.until("it keeps its records", is_waiting).await;
-    former.change(RoleChange::Demote, Role::Standby).await;
+    // The operator sends this request to every cluster that has `promote: false`.
+    former.request(RoleChange::Demote).await;
+    former.restart_with("archive.url", old_store.path()).await;
+    former.until("it saves its records", |status| status.role == Role::Standby).await;
+    assert!(newest_point(old_store.path()).await.is_final);
+
+    former.restart_with("archive.url", &url).await;
     former.take_over_from(promoted).await;
     assert_eq!(read(&former.cluster, "tiered").await, numbered(0..110));
+    end(regions).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn standby_keeps_its_replicas_when_its_archive_is_an_older_copy() {
+    let mut regions = pair(1, &[]).await;
+    let [primary, standby] = &mut regions;
+    standby.catch_up_with(primary).await;
+    let older = newest_point(standby.store.path()).await.id.sequence;
+    create(&primary.client, "later", &[]).await.unwrap();
+    write(&primary.client, "later", 0..10, now_ms()).await;
+    standby.catch_up_with(primary).await;
+    standby.cluster.stop(0).await;
+    for entry in std::fs::read_dir(standby.store.path().join("points")).unwrap() {
+        let entry = entry.unwrap();
+        if entry.file_name().to_string_lossy().parse().is_ok_and(|it: u64| it > older) {
+            std::fs::remove_file(entry.path()).unwrap();
+        }
+    }
+    let unavailable = TempDir::new().unwrap();
+    standby.restart_with("archive.peer.url", unavailable.path()).await;
+    let is_reported = |status: &StandbyStatus| {
+        status.is_stalled && status.error.as_ref().is_some_and(|it| it.contains("older copy"))
+    };
+    standby.until("it reports the older copy", is_reported).await;
+    assert!(standby.cluster.data_dir(0).join("later-0").exists());
+
+    standby.restart_with("archive.peer.url", primary.store.path()).await;
+    standby.take_over_from(primary).await;
+    assert_eq!(read(&standby.cluster, "later").await, numbered(0..10));
     end(regions).await;
 }
 

@@ -77,7 +77,8 @@ pub(super) async fn request(
     let observe = |status: Status| {
         let status = status.standby.unwrap_or_default();
         // A primary reports the points in its peer's region instead.
-        if let Some(copied) = copied.borrow_mut().as_mut().filter(|_| status.role == Role::Standby)
+        if status.role == Role::Standby
+            && let Some(copied) = copied.borrow_mut().as_mut()
         {
             copied.clone_from(&status.copied);
         }
@@ -112,7 +113,7 @@ pub(super) async fn request(
     Ok(Outcome {
         role: role_name(after.role),
         copied: copied.into_inner().map(Into::into),
-        promotion: after.promotion.filter(|_| after.role == Role::Primary).map(Into::into),
+        promotion: if after.role == Role::Primary { after.promotion.map(Into::into) } else { None },
     })
 }
 

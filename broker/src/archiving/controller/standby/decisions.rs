@@ -38,6 +38,11 @@ pub(super) enum Wait {
          or, if it is certain not to be promoted, force a failover"
     )]
     OwnFinalPoint,
+    #[error(
+        "the peer's archive is that of a fenced primary, and lacks everything since the failover. Follow \
+         the present primary's archive or, if that is lost, force a failover"
+    )]
+    FencedPeer,
     #[error("the standby has no restore point to promote")]
     NoPoint,
     #[error(
@@ -103,7 +108,7 @@ pub(super) fn may_promote(
             _ => Err(Wait::NoPoint),
         };
     }
-    let is_lossless = newest.is_final && peer == PeerState::Copied;
+    let is_lossless = newest.is_final && !newest.is_fenced && peer == PeerState::Copied;
     planted!(PromotedBeforeFinalPoint, is_lossless => true);
     match change {
         RoleChange::Failover { allows_partial } => {
@@ -113,6 +118,7 @@ pub(super) fn may_promote(
             return Err(Wait::OwnFinalPoint);
         }
         _ if is_lossless => {}
+        _ if newest.is_fenced => return Err(Wait::FencedPeer),
         _ if newest.is_final => return Err(Wait::PeerUnread),
         _ => return Err(Wait::NotDemoted),
     }
@@ -175,7 +181,10 @@ pub(super) fn next_writer(
 /// Describes the data that the promotion with this point may have lost.
 pub(super) fn describe_loss(promoted: &Point) -> Option<String> {
     let writer = promoted.writer();
-    let continued = writer.continued.filter(|_| writer.last_failover == writer.promotions)?;
+    if writer.last_failover != writer.promotions {
+        return None;
+    }
+    let continued = writer.continued?;
     let time = |time_ms: i64| Timestamp::from_millisecond(time_ms).unwrap_or_default();
     let age_s = (writer.promoted_ms - continued.time_ms).max(0) / 1_000;
     let mut text = format!(
@@ -195,7 +204,9 @@ pub(super) fn describe_loss(promoted: &Point) -> Option<String> {
     }
     let newest = promoted.id.sequence - 1;
     let mut later = promoted.backups.iter().filter(|(_, id)| id.sequence == newest);
-    if let Some((name, _)) = later.next().filter(|_| continued.sequence != newest) {
+    if continued.sequence != newest
+        && let Some((name, _)) = later.next()
+    {
         write!(text, "; the backup {name} has later, partial data").ok();
     }
     Some(text)
@@ -236,6 +247,8 @@ mod tests {
         assert_eq!(promote(&running, "b", PeerState::Copied), Err(Wait::NotDemoted));
         assert_eq!(promote(&last, "b", PeerState::Unavailable), Err(Wait::PeerUnread));
         assert_eq!(promote(&last, "a", PeerState::Copied), Err(Wait::OwnFinalPoint));
+        let fenced = Point { is_fenced: true, ..last.clone() };
+        assert_eq!(promote(&fenced, "b", PeerState::Copied), Err(Wait::FencedPeer));
         let promoting = Promoting { after: 5, is_lossless: true };
         assert_eq!(promote(&last, "b", PeerState::Copied), Ok(Start::From(promoting)));
     }

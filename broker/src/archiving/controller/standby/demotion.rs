@@ -10,7 +10,7 @@ use archive_api::admin::ROLE_CHANGE_KEY;
 use archive_api::{Phase, RoleChange};
 use quorum::MetadataImage;
 use quorum::controller::ArchiveRowEdit;
-use quorum::image::{DEMOTION_KEY, STANDBY_KEY};
+use quorum::image::DEMOTION_KEY;
 use tokio::time::Instant;
 
 use super::Problem;
@@ -21,7 +21,7 @@ use crate::archiving::controller::{ControllerError, Term};
 use crate::archiving::standby::rows::{self, DemotionRow, Followed, StandbyRow};
 use crate::archiving::{backups, rows as archive_rows};
 
-/// What a round does for a demotion.
+/// A round's part in a demotion.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::archiving::controller) enum Demotion {
     None,
@@ -84,10 +84,7 @@ impl Term<'_> {
             ];
             match self.edit_role(edits).await {
                 Ok(()) => tracing::info!("demoting the primary, which accepts no more writes"),
-                Err(error) => {
-                    let is_stalled = !error.is_transient();
-                    self.role.problem = Some(Problem { message: error.to_string(), is_stalled });
-                }
+                Err(error) => self.role.problem = Some(Problem::from(&error)),
             }
         }
     }
@@ -121,8 +118,8 @@ impl Term<'_> {
     }
 
     /// Returns whether the cluster may use its `archive.url` as a primary. A fenced cluster must not write
-    /// its final point to a new, empty location, which would then have another history. Without that
-    /// point, it becomes a standby only on request.
+    /// its final point to a new, empty location, which would then have another history. Nor may it
+    /// follow its peer without that point, which would discard the only copy of its last records.
     pub(in crate::archiving::controller) async fn may_use_location(
         &self,
         bucket: &Bucket,
@@ -133,21 +130,15 @@ impl Term<'_> {
         let Some((watch, last_url)) = self.role.watch.as_ref().zip(last_url) else {
             return Ok(true);
         };
-        if !rows::demotion(&image).is_some_and(|row| row.is_fenced) {
+        if !rows::is_fenced(&image) {
             let view = watch.view();
             let is_overdue = watch.started_at.elapsed() >= self.archiver.settings.stall_timeout();
             return Ok(!view.is_superseded && (view.read_at.is_some() || is_overdue));
         }
-        if bucket.has_reached(0).await? {
-            return Ok(true);
-        }
-        if rows::requested(&image) != Some(RoleChange::Demote) {
+        if !bucket.has_reached(0).await? {
             return Err(ControllerError::Unsaved(last_url));
         }
-        tracing::warn!("discarding the records that only this fenced cluster has");
-        let standby = StandbyRow { is_fenced: true, ..StandbyRow::default() };
-        self.end_demotion(&image, vec![archive_rows::set(&image, STANDBY_KEY, &standby)]).await?;
-        Ok(false)
+        Ok(true)
     }
 
     /// Applies `edits`, which add the standby's row, and drops the requests of the primary.

@@ -19,7 +19,7 @@ use tokio::time::Instant;
 use super::Problem;
 use super::decisions::{self, PeerState};
 use super::mirroring::{Mirroring, Work};
-use crate::archiving::controller::{ControllerError, Term, live_brokers};
+use crate::archiving::controller::{ControllerError, Term, TooFewBrokers, live_brokers};
 use crate::archiving::messages::Request;
 use crate::archiving::rows::{self as archive_rows, IDENTITY_KEY, Identity};
 use crate::archiving::standby::follower::FollowReport;
@@ -119,9 +119,21 @@ impl Term<'_> {
 
     async fn follow_newest(&mut self, bucket: &Bucket) -> Result<(), ControllerError> {
         let max_wait_ms = (self.archiver.settings.interval * MAX_WAIT_INTERVALS).as_millis() as i64;
-        let Some(id) = decisions::point_to_follow(&self.newest, max_wait_ms) else { return Ok(()) };
         let image = self.archiver.cluster.image();
         let row = rows::standby(&image).ok_or(StandbyError::Changed)?;
+        let sequence = self.newest.id.sequence;
+        if let Some(Followed { url, point, .. }) = &row.followed
+            && url == bucket.url()
+            && point.sequence > sequence
+        {
+            let url = url.clone();
+            return Err(ControllerError::BehindReplicas {
+                url,
+                sequence,
+                followed: point.sequence,
+            });
+        }
+        let Some(id) = decisions::point_to_follow(&self.newest, max_wait_ms) else { return Ok(()) };
         let is_followed =
             row.followed.as_ref().is_some_and(|it| it.point == id && it.url == bucket.url());
         if is_followed && self.role.applied.is_some() {
@@ -134,7 +146,7 @@ impl Term<'_> {
         let live = live_brokers(&image).len();
         let expected = self.archiver.settings.recovery_brokers.unwrap_or(point.brokers);
         if image.topics().is_empty() && !point.topics.is_empty() && live < expected {
-            return Err(ControllerError::TooFewBrokers { live, expected });
+            return Err(TooFewBrokers { live, expected }.into());
         }
         self.apply_point(bucket, &point, 0).await?;
         if is_followed {
@@ -239,7 +251,7 @@ impl Term<'_> {
         let has_all = !reports.is_empty() && reports.len() == brokers.len();
 
         let oldest: Option<Vec<_>> = reports.values().map(|report| report.oldest).collect();
-        if let Some(points) = oldest.filter(|_| has_all) {
+        if has_all && let Some(points) = oldest {
             self.role.applied_point = points.into_iter().min_by_key(|point| point.sequence);
         }
         let failures =
@@ -275,7 +287,7 @@ pub(super) fn raw_row(image: &MetadataImage) -> Result<Value, StandbyError> {
 }
 
 /// Returns the users as which the nodes may log in with SCRAM. The primary's passwords could otherwise
-/// lock them out of their own cluster.
+/// prevent them from connecting to each other.
 fn local_users(configs: &Configs) -> Vec<String> {
     let mechanisms =
         [keys::SASL_MECHANISM_INTER_BROKER_PROTOCOL, keys::SASL_MECHANISM_CONTROLLER_PROTOCOL];

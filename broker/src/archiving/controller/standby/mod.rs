@@ -50,6 +50,12 @@ struct Problem {
     is_stalled: bool,
 }
 
+impl From<&ControllerError> for Problem {
+    fn from(error: &ControllerError) -> Self {
+        Self { message: error.to_string(), is_stalled: !error.is_transient() }
+    }
+}
+
 /// A background task that is aborted on drop.
 struct Task(JoinHandle<()>);
 
@@ -77,8 +83,7 @@ impl Term<'_> {
         self.note_request(&self.archiver.cluster.image());
         if let Err(error) = self.follow_or_promote().await {
             self.archiver.record_error(&error);
-            self.role.problem =
-                Some(Problem { message: error.to_string(), is_stalled: !error.is_transient() });
+            self.role.problem = Some(Problem::from(&error));
         }
         if self.archive_id.is_some() {
             self.location_check = LocationCheck::Passed;
@@ -153,20 +158,26 @@ impl Term<'_> {
             (archive_api::Copied::default(), None, state.problem.clone())
         };
         let requested = rows::requested(image);
-        let archive_error = self.error.clone().filter(|_| role == Role::Demoting);
-        let is_changing = requested.is_some() || matches!(role, Role::Demoting | Role::Promoting);
+        let waiting_for = match role {
+            Role::Demoting => self.error.clone().or(state.waiting_for.clone()),
+            Role::Primary | Role::Standby if requested.is_none() => None,
+            _ => state.waiting_for.clone(),
+        };
         Some(StandbyStatus {
             role,
             peer,
             requested,
-            waiting_for: archive_error.or(state.waiting_for.clone()).filter(|_| is_changing),
+            waiting_for,
             is_stalled: problem.as_ref().is_some_and(|problem| problem.is_stalled),
             error: problem.map(|problem| problem.message),
-            is_fenced: rows::demotion(image).is_some_and(|row| row.is_fenced)
-                || rows::standby(image).is_some_and(|row| row.is_fenced),
+            is_fenced: rows::is_fenced(image),
             copied,
             applied_point,
-            demotion_blocker: state.demotion_blocker.clone().filter(|_| role == Role::Primary),
+            demotion_blocker: if role == Role::Primary {
+                state.demotion_blocker.clone()
+            } else {
+                None
+            },
             promotion,
         })
     }

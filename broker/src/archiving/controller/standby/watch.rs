@@ -75,6 +75,8 @@ impl Shared {
                     *self.view.lock() = PeerView { read_at: Some(began), ..view };
                 }
                 Err(error) => {
+                    // An earlier attempt to fence this cluster may have failed.
+                    self.compare(&archiver, &peer, newest.as_ref()).await;
                     let message =
                         format!("a promotion of the standby would not be noticed: {error}");
                     self.view.lock().problem =
@@ -99,7 +101,7 @@ impl Shared {
         let own = Arc::clone(&self.own.lock());
         let image = archiver.cluster.image();
         if is_superseded(&image, &own, newest) {
-            if !image.is_standby() && !rows::demotion(&image).is_some_and(|row| row.is_fenced) {
+            if !image.is_standby() && !rows::is_fenced(&image) {
                 tracing::error!(
                     peer = peer.url(),
                     "the standby has been promoted, so this cluster accepts no more writes"
@@ -114,7 +116,7 @@ impl Shared {
             return PeerView { is_superseded: true, ..PeerView::default() };
         }
         // The mirror may be ahead of this controller's state.
-        let is_copy = own.descends_from(newest) || newest.writer() == own.writer();
+        let is_copy = own.descends_from(newest) || newest.descends_from(&own);
         if is_copy && newest.archive_id != own.archive_id {
             return PeerView { copy: Some(Arc::clone(newest)), ..PeerView::default() };
         }
