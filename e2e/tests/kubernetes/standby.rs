@@ -158,7 +158,8 @@ fn copy_secret(from: &Namespace, to: &Namespace, name: &str) -> Result<()> {
     if let Some(namespace) = labels.get_mut("vltava.dev/authority-namespace") {
         *namespace = json!(to.name());
     }
-    secret["metadata"] = json!({"name": name, "labels": labels});
+    let annotations = secret["metadata"]["annotations"].take();
+    secret["metadata"] = json!({"name": name, "labels": labels, "annotations": annotations});
     to.apply(&secret.to_string()).map(drop)
 }
 
@@ -211,22 +212,25 @@ struct History {
     transactions: usize,
     produced_jobs: usize,
     done_jobs: BTreeSet<usize>,
-    /// The lines of both regions' sinks.
-    written: BTreeSet<String>,
+    /// The lines of the sinks, each with the namespace that wrote it.
+    written: BTreeMap<String, String>,
     /// The lines that the sinks had to write up to the previous switchover.
     due: BTreeSet<String>,
 }
 
 impl History {
     fn switch_over(&mut self, from: &Namespace, to: &Namespace) -> Result<()> {
+        println!("switching over to {}", to.name());
         let brokers = [from.pods("broker")?, to.pods("broker")?];
         let before = records(from, "lines")?;
-        let (demoted, commits) = while_committing(from, || plugin(from, "standby demote demo"));
-        demoted?;
-        let output = plugin(to, "standby promote demo")?;
-        ensure!(!output.contains("Possible loss"), "{output}");
-        to.wait_until_ready()?;
-        wait_for_standby(from)?;
+        let (switched, commits) = while_committing(from, || {
+            plugin(from, "standby demote demo")?;
+            let output = plugin(to, "standby promote demo")?;
+            ensure!(!output.contains("Possible loss"), "{output}");
+            to.wait_until_ready()?;
+            wait_for_standby(from)
+        });
+        switched?;
         ensure!(brokers == [from.pods("broker")?, to.pods("broker")?], "a broker has restarted");
 
         let after = records(to, "lines")?;
@@ -258,8 +262,12 @@ impl History {
         let file = primary.exec("connect", &["file", "cat", COUNTS], "")?;
         let lines: BTreeSet<_> = file.lines().map(str::to_owned).collect();
         ensure!(lines.len() == file.lines().count(), "the sink has repeated a record");
-        self.written.extend(lines);
-        let missing: Vec<_> = self.due.difference(&self.written).collect();
+        for line in lines {
+            let writer = self.written.entry(line.clone()).or_insert(primary.name().to_owned());
+            ensure!(writer == primary.name(), "both sinks have written {line}");
+        }
+        let missing: Vec<_> =
+            self.due.iter().filter(|it| !self.written.contains_key(*it)).collect();
         ensure!(missing.is_empty(), "the sinks lack {missing:?}");
         let counts = consume(primary, "word-counts --value-format=long")?;
         self.due = counts.lines().map(str::to_owned).collect();

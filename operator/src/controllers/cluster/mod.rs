@@ -61,7 +61,6 @@ use self::validate::Desired;
 use crate::clients::access;
 use crate::clients::safety::Brokers;
 use crate::cluster_info::members::broker_id;
-use crate::cluster_info::standby::is_newly_promoted;
 use crate::controllers::user;
 use crate::kubernetes::{Health, KubeError, api};
 use crate::names::cluster as names;
@@ -105,7 +104,11 @@ async fn reconcile(cached: &Cluster, ctx: &Context) -> Result<Outcome<ClusterSta
         let outcome = Box::pin(hibernation::reconcile(&object, ctx, &live)).await?;
         return Ok(Box::pin(archive::report(&object, ctx, outcome)).await);
     }
-    let outcome = Box::pin(reconcile_brokers(&object, ctx, live)).await?;
+    let outcome = Box::pin(reconcile_brokers(&object, ctx, live)).await;
+    if outcome.is_err() {
+        Box::pin(request_failover(&object, ctx)).await;
+    }
+    let outcome = outcome?;
     let outcome = Box::pin(archive::report(&object, ctx, outcome)).await;
     let mut outcome = Box::pin(damage::report(&object, ctx, outcome)).await;
     if object.spec.hibernate {
@@ -122,6 +125,16 @@ async fn reconcile(cached: &Cluster, ctx: &Context) -> Result<Outcome<ClusterSta
         return Ok(outcome);
     }
     Ok(Box::pin(sql_endpoint::reconcile(&object, ctx, &definitions, outcome)).await)
+}
+
+/// Requests a forced promotion on the basis of the last status, so that no unrelated error delays it.
+async fn request_failover(object: &Cluster, ctx: &Context) {
+    let is_forced = object.spec.standby.as_ref().is_some_and(|spec| spec.force.is_some());
+    if is_forced && let Some(status) = object.status.clone() {
+        let health = Health::reconciling(Reason::Applying, "requesting a failover");
+        let outcome = Outcome::Reconciled { health, status, requeue: POLL_INTERVAL };
+        archive::report(object, ctx, outcome).await;
+    }
 }
 
 /// Gives restarted brokers their zone, for which they would otherwise wait, and releases the claims
@@ -294,9 +307,7 @@ async fn revoke_deleted_users(
     let is_ready = matches!(health, Health::Ready(..));
     let is_stable =
         is_ready || (matches!(health, Health::Stalled(..)) && desired.recorded.bootstrapped);
-    let is_held = desired.archive.is_recovering
-        || desired.archive.is_standby
-        || is_newly_promoted(object, Timestamp::now());
+    let is_held = desired.archive.is_recovering || desired.archive.is_standby;
     if !is_stable || is_held || !desired.security.stage.is_tls() {
         return health;
     }

@@ -196,9 +196,11 @@ async fn delete(object: &Connector, ctx: &Context) -> Result<Outcome<ConnectorSt
     if !finalizer::has(object) {
         return Ok(Outcome::Deleted);
     }
-    let found = dereference::dereference(object, ctx).await?;
+    let mut found = dereference::dereference(object, ctx).await?;
     let has_lost_name = dereference::name_conflict(object, ctx).await?.is_some();
-    let mut found = found.filter(|_| object.spec.workers.is_none() && !has_lost_name);
+    if object.spec.workers.is_some() || has_lost_name {
+        found = None;
+    }
     if let Some(connect) = &found
         && is_standby(dereference::cluster(connect, ctx).await?.as_ref())
     {

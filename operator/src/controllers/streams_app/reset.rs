@@ -83,7 +83,9 @@ pub(super) async fn skip_on_standby(
         return Ok(());
     }
     // An edit that came with the reset must not be checked against this version.
-    if let Some(config) = live.config.as_ref().filter(|_| request == Request::Due) {
+    if request == Request::Due
+        && let Some(config) = &live.config
+    {
         api::delete(&ctx.client, config).await?;
     }
     record(ctx, &resets, live).await?;

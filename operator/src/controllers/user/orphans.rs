@@ -8,14 +8,16 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use crds::cluster::resource::Cluster;
 use crds::user::resource::User;
+use k8s_openapi::jiff::Timestamp;
 use kube::ResourceExt as _;
 use kube::api::DynamicObject;
 use security::Principal;
 use security::acl::{Acl, AclFilter, Operation, Permission, ResourceType};
 
 use super::brokers::Brokers;
-use super::{revoke, validate};
+use super::{revoke, validate, worker};
 use crate::clients::kafka::{KafkaError, with_timeout};
+use crate::cluster_info::standby::is_newly_promoted;
 use crate::kubernetes::api;
 use crate::reconciler::Context;
 
@@ -31,7 +33,11 @@ pub(super) fn marker(principal: &Principal) -> Acl {
 /// Removes the passwords, ACLs and quotas of marked principals that have no User.
 pub(crate) async fn revoke_orphans(cluster: &Cluster, ctx: &Context) -> Result<(), KafkaError> {
     let home = cluster.namespace().unwrap_or_default();
+    let awaits_workers = is_newly_promoted(cluster, Timestamp::now());
     for principal in find(cluster, ctx).await? {
+        if awaits_workers && worker::Kind::may_own(principal.name()) {
+            continue;
+        }
         ctx.check_namespace_managed(&home)
             .await?
             .map_err(|e| KafkaError::Retriable(e.to_string()))?;

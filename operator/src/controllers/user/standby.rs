@@ -119,7 +119,7 @@ async fn check_password(
         Err(failure) => return Check::Unavailable(failure.to_string()),
     };
     let conflict = live.secret.as_ref().and_then(|found| secret::ownership_conflict(object, found));
-    let copy = "copy it from the other region, with its labels and without ownerReferences";
+    let copy = "copy it from the other region, with its labels and annotations, and without ownerReferences";
     if !observed.has(Slot::Newest) {
         Check::NoPassword
     } else if password.is_none() {

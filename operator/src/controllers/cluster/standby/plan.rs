@@ -54,6 +54,7 @@ pub(super) fn intent(spec: Option<&Standby>, status: &StandbyStatus) -> Intent {
             Intent::Change(RoleChange::Failover { allows_partial: spec.allow_partial })
         }
         (ClusterRole::Standby, true) if spec.force.is_some() => Intent::UnconfirmedFailover,
+        (ClusterRole::Standby, _) if status.fenced => Intent::Keep,
         (ClusterRole::Demoting | ClusterRole::Standby, true) => Intent::Change(RoleChange::Promote),
         _ => Intent::Keep,
     }
@@ -141,6 +142,7 @@ mod tests {
         assert_eq!(passes.run(Demoting, 0, "promote force"), PROMOTE);
         passes.0.fenced = true;
         assert_eq!(passes.run(Demoting, 0, "promote force"), Intent::Keep);
+        assert_eq!(passes.run(Following, 0, "promote"), Intent::Keep);
     }
 
     #[test]

@@ -54,9 +54,11 @@ pub(super) fn observe(cluster: &Cluster, before: &StandbyStatus, report: &Report
     status.change_requested = report.requested.is_some();
     status.may_demote = plan::may_demote(&status, before, cluster.spec.standby.as_ref());
     let is_same_term = status.last_promotion == before.last_promotion;
-    let known = before.next_promotion.filter(|_| is_same_term);
-    status.next_promotion =
-        next_promotion(report).or(known).filter(|_| report.role == Role::Standby);
+    let known = if is_same_term { before.next_promotion } else { None };
+    status.next_promotion = match report.role {
+        Role::Standby => next_promotion(report).or(known),
+        _ => None,
+    };
     // A value that was there before the number was published is from another history.
     let force = cluster.spec.standby.as_ref().and_then(|spec| spec.force);
     status.next_promotion.take_if(|number| force == Some(*number) && known != force);
@@ -174,7 +176,7 @@ pub(super) fn health(report: &Report, intent: Intent, currency: &ConditionState)
         };
         Health::reconciling(Reason::Applying, text)
     };
-    let stalled = report.error.as_ref().filter(|_| report.is_stalled);
+    let stalled = if report.is_stalled { report.error.as_ref() } else { None };
     match (intent, report.role, stalled) {
         (Intent::UnconfirmedDemotion, ..) => Health::invalid_spec(
             "this cluster is the primary, and stays so: set spec.standby.promote to true. To demote \
