@@ -172,7 +172,7 @@ impl Term<'_> {
     }
 
     /// Notes the archive's highest number, and returns whether any other writer has stopped.
-    fn is_quiet(&mut self, sequence: u64) -> bool {
+    pub(super) fn is_quiet(&mut self, sequence: u64) -> bool {
         self.observed_head.take_if(|(observed, _)| *observed != sequence);
         let (_, since) = self.observed_head.get_or_insert((sequence, Instant::now()));
         since.elapsed() >= self.archiver.settings.interval * QUIET_INTERVALS

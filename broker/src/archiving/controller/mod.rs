@@ -100,6 +100,11 @@ enum ControllerError {
          lost objects, or is an older copy. The replicas keep their records until it has caught up"
     )]
     BehindReplicas { url: String, sequence: u64, followed: u64 },
+    #[error(
+        "{0} is the archive of another standby, and is taken over only after three intervals in which \
+         that one adds no restore point. A second standby needs another archive.url"
+    )]
+    OtherStandby(String),
     #[error("the promotion cannot continue, because the archive has changed: {0}")]
     Promotion(String),
 }
@@ -119,7 +124,10 @@ impl ControllerError {
         match self {
             Self::Archive(error) => error.is_transient(),
             Self::Standby(error) => !matches!(error, StandbyError::Feature(_)),
-            Self::Metadata(_) | Self::OtherController | Self::TooFewBrokers(_) => true,
+            Self::Metadata(_)
+            | Self::OtherController
+            | Self::OtherStandby(_)
+            | Self::TooFewBrokers(_) => true,
             _ => false,
         }
     }

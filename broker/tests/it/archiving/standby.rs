@@ -258,6 +258,28 @@ async fn standby_keeps_its_replicas_when_its_archive_is_an_older_copy() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn new_standby_takes_over_an_archive_only_after_its_mirror_has_stopped() {
+    let [primary, first] = pair(1, &[]).await;
+    create(&primary.client, "t", &[]).await.unwrap();
+    write(&primary.client, "t", 0..10, now_ms()).await;
+    for _ in 0..2 {
+        first.catch_up_with(&primary).await;
+    }
+    let peer = primary.store.path().to_str().unwrap();
+    let configs = [("archive.peer.url", peer), ("archive.interval.ms", "2000")];
+    let cluster = start(1, first.store.path(), &configs).await;
+    let second = Region { client: cluster.client(), cluster, store: first.store };
+    let is_waiting = |status: &StandbyStatus| {
+        status.error.as_ref().is_some_and(|it| it.contains("another standby"))
+    };
+    second.until("it waits for the other standby", is_waiting).await;
+    first.cluster.end().await;
+    second.take_over_from(&primary).await;
+    assert_eq!(read(&second.cluster, "t").await, numbered(0..10));
+    end([primary, second]).await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn promoted_cluster_repairs_a_tiered_topic_from_its_peer() {
     let regions = pair(1, &[]).await;
     let [primary, standby] = &regions;

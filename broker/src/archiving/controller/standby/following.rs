@@ -67,7 +67,7 @@ impl Term<'_> {
     }
 
     /// Confirms that the archive is this cluster's, and reads its newest point. A new standby takes over
-    /// the copy of an earlier one.
+    /// the copy of an earlier one that has stopped.
     pub(super) async fn claim_as_standby(
         &mut self,
         bucket: &Bucket,
@@ -79,6 +79,10 @@ impl Term<'_> {
         let image = self.current_image().await?;
         let has_points = archive_rows::identity(&image).is_some_and(|it| it.url.is_some());
         if !has_points && let Some(archive_id) = bucket.reusable_id().await? {
+            let head = bucket.head_near(0).await?.filter(|head| head.point.followed.is_some());
+            if head.is_some_and(|head| !self.is_quiet(head.sequence())) {
+                return Err(ControllerError::OtherStandby(bucket.url().to_owned()));
+            }
             let edit = archive_rows::set(&image, IDENTITY_KEY, &Identity { archive_id, url: None });
             cluster.controller.submit(EditArchiveRows(vec![edit])).await?;
         }
