@@ -187,15 +187,18 @@ impl Partition {
         self.inner.lock().archive.on_truncation(end);
         let mut is_reset = false;
         while !is_reset {
-            // A crash during the reset must not find the log short of its recovery point.
+            // A crash during the reset must not find the log short of its checkpoints.
             self.write_restored(|replica| {
                 replica.log_mut().prepare_truncation(end);
+                // The log caps this.
+                replica.log().note_high_watermark(replica.high_watermark().offset);
                 Ok(())
             })?;
             let directory = self.directory();
             let drain_journal = self.inner.lock().replica.log().journal_drain();
             drain_journal()?;
             directory.log_dir.checkpoint()?;
+            directory.log_dir.checkpoint_high_watermarks()?;
             self.write_restored(|replica| {
                 let has_moved = !Arc::ptr_eq(&directory, &self.directory());
                 if has_moved || replica.log().needs_truncation_prepared() {

@@ -87,6 +87,8 @@ impl Segment {
         let file = disk.open_kept(&path, OpenMode::Create)?;
         if !file.is_empty()? {
             file.truncate(0)?;
+            // A power failure would otherwise bring the old records back.
+            file.sync()?;
         }
         // Index files are created on their first write or on seal.
         Ok(Self::new(disk, path, file, base_offset, 0, None))

@@ -124,7 +124,7 @@ impl Term<'_> {
     async fn follow_newest(&mut self, bucket: &Bucket) -> Result<(), ControllerError> {
         let max_wait_ms = (self.archiver.settings.interval * MAX_WAIT_INTERVALS).as_millis() as i64;
         let image = self.archiver.cluster.image();
-        let row = rows::standby(&image).ok_or(StandbyError::Changed)?;
+        let row = following_row(&image)?;
         let sequence = self.newest.id.sequence;
         if let Some(Followed { url, point, .. }) = &row.followed
             && url == bucket.url()
@@ -156,7 +156,6 @@ impl Term<'_> {
         if is_followed {
             return Ok(());
         }
-        let image = self.archiver.cluster.image();
         let followed = Some(followed(&row, bucket, &point));
         let is_fenced = row.is_fenced && point.is_final;
         let row = StandbyRow { followed, is_fenced, ..row };
@@ -284,6 +283,12 @@ pub(super) fn followed(row: &StandbyRow, bucket: &Bucket, point: &Point) -> Foll
         token: point.token,
         is_promoted: false,
     }
+}
+
+/// Returns the row of a standby whose promotion has not begun. Replicas that followed the promotion's point
+/// as an ordinary one would count as ready without its tiered records.
+pub(super) fn following_row(image: &MetadataImage) -> Result<StandbyRow, StandbyError> {
+    rows::standby(image).filter(|row| row.promoting.is_none()).ok_or(StandbyError::Changed)
 }
 
 pub(super) fn raw_row(image: &MetadataImage) -> Result<Value, StandbyError> {

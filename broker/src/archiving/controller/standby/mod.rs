@@ -91,7 +91,12 @@ impl Term<'_> {
     }
 
     async fn follow_or_promote(&mut self) -> Result<(), ControllerError> {
-        let Some(row) = rows::standby(&self.archiver.cluster.image()) else { return Ok(()) };
+        // A new controller may not have applied its predecessor's decision yet.
+        let image = match self.archive_id {
+            Some(_) => self.archiver.cluster.image(),
+            None => self.current_image().await?,
+        };
+        let Some(row) = rows::standby(&image) else { return Ok(()) };
         let Some(promoting) = row.promoting else { return self.follow_peer().await };
         self.role.mirroring.take_if(|mirroring| mirroring.work == Work::Copy);
         self.promote(promoting).await

@@ -18,7 +18,7 @@ use quorum::image::{FIRST_PRODUCER_ID_KEY, STANDBY_KEY};
 use tokio::time::Instant;
 
 use super::decisions::{self, PeerState, Start, Wait};
-use super::following::{followed, raw_row};
+use super::following::{followed, following_row, raw_row};
 use super::mirroring::{Mirroring, Work};
 use crate::archiving::controller::restores::RECOVERY_EPOCH_GAP;
 use crate::archiving::controller::{ControllerError, Term};
@@ -41,7 +41,7 @@ impl Term<'_> {
         peer: PeerState,
     ) -> Result<bool, ControllerError> {
         let image = self.archiver.cluster.image();
-        let row = rows::standby(&image).ok_or(StandbyError::Changed)?;
+        let row = following_row(&image)?;
         let has_topics = !image.topics().is_empty();
         // The request must not have been cancelled meanwhile.
         let request = ArchiveRowEdit {
