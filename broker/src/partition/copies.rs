@@ -5,8 +5,8 @@
 //! - The newest copy is served. Among equals, as after an interrupted move, it is the recorded one.
 //! - A stray replaces only a log that it continues, since that log may have been served meanwhile.
 //!   If they have no batch left to compare, the later records win, and the other copy is reported.
-//! - A replica that a reassignment or a restore fills supersedes its strays permanently. They may have
-//!   records that were discarded on purpose, or lack tombstones that the source has removed.
+//! - A replica that a reassignment, a restore or a standby fills supersedes its strays permanently. They
+//!   may have records that were discarded on purpose, or lack tombstones that the source has removed.
 //! - No records are deleted. A copy that may have records that the served log lacks is reported.
 //!
 //! A crash at any step leaves the same copies, so the next start selects the same one.
@@ -20,6 +20,7 @@ use storage::log_dir::{LogCopy, Stray};
 use storage::{DiskError, Folder, LogDir};
 
 use super::directories::{Key, Placement};
+use super::followed::ORIGIN_FILE;
 use super::registry::Partitions;
 
 /// An empty file in a stray that is never adopted or reported.
@@ -72,7 +73,7 @@ impl Partitions {
         Ok(selected)
     }
 
-    /// Marks the strays of the new replicas of `topics` that a reassignment or a restore fills.
+    /// Marks the strays of the new replicas of `topics` that a reassignment or an archive fills.
     pub(super) fn supersede_strays<'a>(
         &self,
         image: &MetadataImage,
@@ -110,8 +111,9 @@ impl Partitions {
         topic_id: &Uuid,
         partition: &PartitionImage,
     ) -> bool {
+        let copies_archive = image.is_restoring(topic_id) || image.is_followed(partition);
         partition.adding_replicas.contains(&self.node_id)
-            || (image.is_restoring(topic_id) && partition.replicas.contains(&self.node_id))
+            || (copies_archive && partition.replicas.contains(&self.node_id))
     }
 
     fn select_log(
@@ -196,7 +198,9 @@ impl Partitions {
             let strays = directory.log_dir.strays();
             let strays = strays.inspect_err(|error| directory.gate.report_error(error));
             for stray in strays.unwrap_or_default() {
-                let is_superseded = directory.log_dir.disk().exists(&stray.path.join(SUPERSEDED));
+                let has = |name: &str| directory.log_dir.disk().exists(&stray.path.join(name));
+                // A standby's log may have records that a failover has discarded since.
+                let is_superseded = has(SUPERSEDED).and_then(|it| Ok(it || has(ORIGIN_FILE)?));
                 if let (Ok(topic_id), Ok(false)) = (stray.topic_id.parse(), is_superseded) {
                     by_replica.entry((topic_id, stray.partition)).or_default().push((at, stray));
                 }

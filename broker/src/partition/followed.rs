@@ -17,7 +17,7 @@ use super::hosted::Partition;
 use super::restore::RestoreError;
 use super::settings::TopicSettings;
 
-const ORIGIN_FILE: &str = "followed";
+pub(super) const ORIGIN_FILE: &str = "followed";
 /// The number of producer ids that a cluster can assign after its promotion.
 const OWN_PRODUCER_IDS: i64 = 1 << 31;
 

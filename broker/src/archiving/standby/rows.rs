@@ -153,11 +153,23 @@ pub(in crate::archiving) fn request(
         return Ok(Vec::new());
     }
     // The role must be the same when the request is stored.
-    let unchanged = |key: &str| {
-        let edit = rows::remove(image, key);
-        ArchiveRowEdit { new: edit.old.clone(), ..edit }
-    };
-    Ok(vec![edit, unchanged(STANDBY_KEY), unchanged(DEMOTION_KEY)])
+    Ok(vec![edit, unchanged(image, STANDBY_KEY), unchanged(image, DEMOTION_KEY)])
+}
+
+/// Returns the edits that fence a primary. They fail if `image` is from an earlier role.
+pub(in crate::archiving) fn fence(image: &MetadataImage) -> Vec<ArchiveRowEdit> {
+    vec![
+        rows::set(image, DEMOTION_KEY, &DemotionRow { is_fenced: true }),
+        rows::remove(image, ROLE_CHANGE_KEY),
+        unchanged(image, STANDBY_KEY),
+        unchanged(image, PROMOTION_KEY),
+    ]
+}
+
+/// Returns an edit that only checks that a row is as in `image`.
+fn unchanged(image: &MetadataImage, key: &str) -> ArchiveRowEdit {
+    let edit = rows::remove(image, key);
+    ArchiveRowEdit { new: edit.old.clone(), ..edit }
 }
 
 fn has_peer(configs: &Configs) -> bool {

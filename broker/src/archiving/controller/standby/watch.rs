@@ -6,16 +6,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use archive::{ArchiveError, Bucket, Point};
-use archive_api::admin::ROLE_CHANGE_KEY;
 use parking_lot::Mutex;
 use quorum::controller::EditRoleRows;
-use quorum::image::DEMOTION_KEY;
 use tokio::time::{Instant, sleep};
 
 use super::{Problem, Task};
+use crate::archiving::Archiver;
 use crate::archiving::standby::fencing::is_superseded;
-use crate::archiving::standby::rows::{self, DemotionRow};
-use crate::archiving::{Archiver, rows as archive_rows};
+use crate::archiving::standby::rows;
 
 /// The number of times per interval that the peer's archive is listed, unless a demotion waits.
 const POLLS_PER_INTERVAL: u32 = 4;
@@ -106,12 +104,8 @@ impl Shared {
                     peer = peer.url(),
                     "the standby has been promoted, so this cluster accepts no more writes"
                 );
-                let edits = vec![
-                    archive_rows::set(&image, DEMOTION_KEY, &DemotionRow { is_fenced: true }),
-                    archive_rows::remove(&image, ROLE_CHANGE_KEY),
-                ];
                 // The next look tries again.
-                archiver.cluster.controller.submit(EditRoleRows(edits)).await.ok();
+                archiver.cluster.controller.submit(EditRoleRows(rows::fence(&image))).await.ok();
             }
             return PeerView { is_superseded: true, ..PeerView::default() };
         }
