@@ -97,7 +97,8 @@ enum ControllerError {
     Unsaved(String),
     #[error(
         "{url} ends at restore point {sequence}, but the replicas have point {followed}: the store has \
-         lost objects, or is an older copy. The replicas keep their records until it has caught up"
+         lost objects, or is an older copy. The replicas keep their records until it has caught up. A \
+         failover with allowPartial (--allow-partial) discards them"
     )]
     BehindReplicas { url: String, sequence: u64, followed: u64 },
     #[error(
@@ -170,8 +171,14 @@ struct Term<'a> {
 /// Does the work whenever this node is the active controller.
 pub(super) async fn run(archiver: &Arc<Archiver>) {
     let mut term = None;
+    let mut last_leader = archiver.cluster.quorum.leader();
     loop {
         tokio::time::sleep(archiver.settings.tick()).await;
+        // Another controller may have been active during a slow step.
+        let leader = archiver.cluster.quorum.leader();
+        if std::mem::replace(&mut last_leader, leader) != leader {
+            term = None;
+        }
         if archiver.cluster.quorum.leads() {
             let is_standby = archiver.cluster.image().is_standby();
             term.take_if(|term: &mut Term| term.is_standby != is_standby);

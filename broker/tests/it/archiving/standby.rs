@@ -217,6 +217,7 @@ async fn fenced_primary_keeps_its_unsaved_records_until_its_archive_returns() {
     former.until("it keeps its records", is_waiting).await;
     // The operator sends this request to every cluster that has `promote: false`.
     former.request(RoleChange::Demote).await;
+    former.until("it has the request", |it| it.requested.is_some() && is_waiting(it)).await;
     former.restart_with("archive.url", old_store.path()).await;
     former.until("it saves its records", |status| status.role == Role::Standby).await;
     assert!(newest_point(old_store.path()).await.is_final);
@@ -262,18 +263,19 @@ async fn new_standby_takes_over_an_archive_only_after_its_mirror_has_stopped() {
     let [primary, first] = pair(1, &[]).await;
     create(&primary.client, "t", &[]).await.unwrap();
     write(&primary.client, "t", 0..10, now_ms()).await;
-    for _ in 0..2 {
-        first.catch_up_with(&primary).await;
-    }
+    first.catch_up_with(&primary).await;
     let peer = primary.store.path().to_str().unwrap();
     let configs = [("archive.peer.url", peer), ("archive.interval.ms", "2000")];
     let cluster = start(1, first.store.path(), &configs).await;
-    let second = Region { client: cluster.client(), cluster, store: first.store };
+    let mut second = Region { client: cluster.client(), cluster, store: first.store };
     let is_waiting = |status: &StandbyStatus| {
         status.error.as_ref().is_some_and(|it| it.contains("another standby"))
     };
     second.until("it waits for the other standby", is_waiting).await;
     first.cluster.end().await;
+    second.cluster.stop(0).await;
+    second.cluster.properties.retain(|(_, value)| value != "2000");
+    second.cluster.restart(0).await;
     second.take_over_from(&primary).await;
     assert_eq!(read(&second.cluster, "t").await, numbered(0..10));
     end([primary, second]).await;

@@ -124,7 +124,10 @@ impl Term<'_> {
         &self,
         bucket: &Bucket,
     ) -> Result<bool, ControllerError> {
-        let image = self.archiver.cluster.image();
+        let mut image = self.archiver.cluster.image();
+        if self.role.watch.is_some() && self.archive_id.is_none() {
+            image = self.current_image().await?;
+        }
         let last_url = archive_rows::identity(&image).and_then(|identity| identity.url);
         let last_url = last_url.filter(|url| url != bucket.url());
         let Some((watch, last_url)) = self.role.watch.as_ref().zip(last_url) else {

@@ -79,8 +79,12 @@ impl Term<'_> {
         let image = self.current_image().await?;
         let has_points = archive_rows::identity(&image).is_some_and(|it| it.url.is_some());
         if !has_points && let Some(archive_id) = bucket.reusable_id().await? {
-            let head = bucket.head_near(0).await?.filter(|head| head.point.followed.is_some());
-            if head.is_some_and(|head| !self.is_quiet(head.sequence())) {
+            let is_own =
+                archive_rows::identity(&image).is_some_and(|it| it.archive_id == archive_id);
+            if !is_own
+                && let Some(head) = bucket.head_near(0).await?
+                && !self.is_quiet(head.sequence())
+            {
                 return Err(ControllerError::OtherStandby(bucket.url().to_owned()));
             }
             let edit = archive_rows::set(&image, IDENTITY_KEY, &Identity { archive_id, url: None });
@@ -125,18 +129,7 @@ impl Term<'_> {
         let max_wait_ms = (self.archiver.settings.interval * MAX_WAIT_INTERVALS).as_millis() as i64;
         let image = self.archiver.cluster.image();
         let row = following_row(&image)?;
-        let sequence = self.newest.id.sequence;
-        if let Some(Followed { url, point, .. }) = &row.followed
-            && url == bucket.url()
-            && point.sequence > sequence
-        {
-            let url = url.clone();
-            return Err(ControllerError::BehindReplicas {
-                url,
-                sequence,
-                followed: point.sequence,
-            });
-        }
+        self.check_not_behind(&row)?;
         let Some(id) = decisions::point_to_follow(&self.newest, max_wait_ms) else { return Ok(()) };
         let is_followed =
             row.followed.as_ref().is_some_and(|it| it.point == id && it.url == bucket.url());
@@ -160,6 +153,18 @@ impl Term<'_> {
         let is_fenced = row.is_fenced && point.is_final;
         let row = StandbyRow { followed, is_fenced, ..row };
         self.edit_role(self.with_location(&image, bucket, &row)).await
+    }
+
+    /// Checks that the archive has the point that the replicas follow. They may be its last copy.
+    pub(super) fn check_not_behind(&self, row: &StandbyRow) -> Result<(), ControllerError> {
+        let url = self.archiver.stores.get(Source::Own)?.url().to_owned();
+        let sequence = self.newest.id.sequence;
+        match &row.followed {
+            Some(it) if it.url == url && it.point.sequence > sequence => {
+                Err(ControllerError::BehindReplicas { url, sequence, followed: it.point.sequence })
+            }
+            _ => Ok(()),
+        }
     }
 
     /// Returns the edits that store `row`, and record that the archive has points.

@@ -42,6 +42,9 @@ impl Term<'_> {
     ) -> Result<bool, ControllerError> {
         let image = self.archiver.cluster.image();
         let row = following_row(&image)?;
+        if change != (RoleChange::Failover { allows_partial: true }) {
+            self.check_not_behind(&row)?;
+        }
         let has_topics = !image.topics().is_empty();
         // The request must not have been cancelled meanwhile.
         let request = ArchiveRowEdit {

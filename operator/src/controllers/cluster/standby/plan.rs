@@ -53,8 +53,8 @@ pub(super) fn intent(spec: Option<&Standby>, status: &StandbyStatus) -> Intent {
         {
             Intent::Change(RoleChange::Failover { allows_partial: spec.allow_partial })
         }
-        (ClusterRole::Standby, true) if spec.force.is_some() => Intent::UnconfirmedFailover,
         (ClusterRole::Standby, _) if status.fenced => Intent::Keep,
+        (ClusterRole::Standby, true) if spec.force.is_some() => Intent::UnconfirmedFailover,
         (ClusterRole::Demoting | ClusterRole::Standby, true) => Intent::Change(RoleChange::Promote),
         _ => Intent::Keep,
     }
