@@ -52,7 +52,7 @@ pub(super) fn estimate(stage: Stage, recorded: Option<Duration>) -> Duration {
         Stage::Archive => (7, 14),
         Stage::Security => (12, 20),
         Stage::Rollouts => (60, 100),
-        Stage::Mutations => (6, 14),
+        Stage::Mutations => (9, 20),
         // These run regardless of the budget.
         Stage::Build
         | Stage::Unit

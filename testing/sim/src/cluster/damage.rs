@@ -19,7 +19,7 @@ use storage::{Disk, LogDir, OpenMode};
 use super::checks::is_compacted;
 use super::machine::{Crash, Machine};
 use super::world::World;
-use super::{Key, one_in, pick, trace};
+use super::{DATA_TOPIC, Key, one_in, pick, trace};
 
 /// The unit of lost and misdirected writes, scaled down like the records of a run.
 const BLOCK_BYTES: usize = 128;
@@ -104,10 +104,19 @@ impl World {
             let crash = pick(&[Crash::Process, Crash::Power]);
             self.stop(id, crash, fastrand::u64(1..1_000), |machine| {
                 for _ in 0..fastrand::usize(1..=4) {
-                    self.damage(machine);
+                    self.damage(machine, None);
                 }
             });
         }
+    }
+
+    /// Restarts a machine quickly, with damage in one partition of the data topic.
+    pub(super) fn damage_replica(&self, id: usize, index: i32) {
+        self.stop(id, Crash::Process, fastrand::u64(1..100), |machine| {
+            for _ in 0..2 {
+                self.damage(machine, Some(index));
+            }
+        });
     }
 
     /// Notes that a crashed machine's journal is about to be damaged. The holes that the crash left in
@@ -215,13 +224,16 @@ impl World {
         Some(format!("{} on {machine} stays damaged at {offsets:?}", path.display()))
     }
 
-    /// Damages a random segment, if that leaves a good copy of each record.
-    fn damage(&self, machine: &Machine) -> Option<()> {
+    /// Damages a random segment, if that leaves a good copy of each record. `data_partition` limits the choice.
+    fn damage(&self, machine: &Machine, data_partition: Option<i32>) -> Option<()> {
         self.unhealed_damage();
         let disk = machine.disk.borrow();
         let checkpoints = data_dir().join("recovery-point-offset-checkpoint");
-        let ((topic, index), flushed) =
-            fastrand::choice(checkpoint::read(&*disk, &checkpoints).ok()?)?;
+        let mut partitions = Vec::from_iter(checkpoint::read(&*disk, &checkpoints).ok()?);
+        if let Some(only) = data_partition {
+            partitions.retain(|((topic, index), _)| topic == DATA_TOPIC && *index == only);
+        }
+        let ((topic, index), flushed) = fastrand::choice(partitions)?;
         let key = (self.image().topic(&topic)?.id, index);
         if self.resizes.is_active(key) {
             return None;

@@ -165,17 +165,11 @@ const RARE: &[Bug] = &[
     TruncationIgnoredByShareGroup,
     RemovedReplicaDeleted,
     DamagedChunkEvicted,
-];
-
-/// The bugs of standbys that the first seeds detect. A run of two clusters is too long to search for the
-/// others in the test stage.
-const COMMON_IN_STANDBY: &[Bug] = &[
-    PointMirroredBeforeObjects,
-    MirroredObjectNotVerified,
-    TopicChangesNotFollowed,
-    PromotionNotRecorded,
-    PromotionIgnoredByPrimary,
-    PromotedEpochNotRaised,
+    LogsOfOtherHistoryKept,
+    CommitAcceptedWhileDemoting,
+    FinalPointNotChecked,
+    ProducerIdBlockKept,
+    OrphanedTransactionLeftOpen,
 ];
 
 /// Returns every bug that the cluster simulation must detect.
@@ -197,8 +191,7 @@ pub fn detections() -> Vec<Detection> {
     let detection = |default, bug: Bug| {
         let listed = SCENARIOS.iter().find(|(_, bugs)| bugs.contains(&bug));
         let scenario = listed.map_or(default, |(scenario, _)| *scenario);
-        let is_slow = scenario == Standby && !COMMON_IN_STANDBY.contains(&bug);
-        Detection { bug, scenario, is_rare: is_slow || RARE.contains(&bug) }
+        Detection { bug, scenario, is_rare: RARE.contains(&bug) }
     };
     let all = components
         .into_iter()

@@ -241,12 +241,14 @@ impl World {
         };
         // A standby copies its records from the archive, until a promotion is requested.
         let is_copy = image.is_standby() && checker.roles.requested.is_none();
-        let has_copies = image.topics().iter().filter(|_| !is_copy).all(|topic| {
-            topic.iter().all(|(index, partition)| {
-                let mut others = partition.isr.iter().map(|id| *id as usize).filter(|o| *o != id);
-                others.any(|other| checker.replicas.contains_key(&(other, (topic.id, index))))
-            })
-        });
+        let has_copies = is_copy
+            || image.topics().iter().all(|topic| {
+                topic.iter().all(|(index, partition)| {
+                    let mut others =
+                        partition.isr.iter().map(|id| *id as usize).filter(|o| *o != id);
+                    others.any(|other| checker.replicas.contains_key(&(other, (topic.id, index))))
+                })
+            });
         has_copies && self.machines.iter().all(is_intact) && voters_are_healthy(self)
     }
 

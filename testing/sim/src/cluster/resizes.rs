@@ -13,7 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use quorum::image::PartitionImage;
 
 use super::world::World;
-use super::{DATA_TOPIC, Key, admin, one_in, sleep_ms, trace};
+use super::{DATA_TOPIC, Key, admin, one_in, pick, sleep_ms, trace};
 
 const POLL_MS: u64 = 100;
 /// The longest wait for a partition to become safe to shrink.
@@ -46,7 +46,12 @@ impl World {
     /// Removes intact replicas of a partition, and adds them again after `duration_ms`.
     pub(super) fn lower_replication_factor(&self, duration_ms: u64) {
         let Some((key, partition)) = self.partition_to_resize() else { return };
-        self.resizes.active.borrow_mut().insert(key);
+        if self.damaged_replicas(key).is_empty() {
+            self.damage_replica(pick(&partition.replicas) as usize, key.1);
+        }
+        if !self.resizes.active.borrow_mut().insert(key) {
+            return;
+        }
         if let Some(kept) = self.wait_for_replicas_to_keep(key, &partition.replicas) {
             trace!("{DATA_TOPIC}-{} keeps only {kept:?}", key.1);
             self.stop_reading_damage(key);

@@ -38,6 +38,8 @@ pub(super) enum Phase {
     Starting,
     Calm,
     Faults,
+    /// The faults have ended, and the clients still run.
+    Settling,
     Healed,
     /// All machines are gone, and another cluster may have their addresses.
     Destroyed,

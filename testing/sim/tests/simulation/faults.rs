@@ -67,6 +67,23 @@ fn first_record_is_durable_after_flush_of_empty_log() {
     }
 }
 
+/// The new segment has the same file as the old one.
+#[test]
+fn reset_log_stays_empty_after_a_power_failure() {
+    for seed in 0..50 {
+        let disk = SimDisk::new(seed);
+        let (dir, mut log) = open(&disk);
+        log.append(&batch(0), 0, None, 0).unwrap();
+        log.flush().unwrap();
+        log.prepare_truncation(0);
+        dir.checkpoint().unwrap();
+        log.reset_to(0, 0).unwrap();
+        drop((dir, log));
+        disk.crash();
+        assert_eq!(open(&disk).1.end_offset(), 0, "seed {seed}");
+    }
+}
+
 #[test]
 fn a_failed_sync_is_final_until_the_restart() {
     let disk = SimDisk::new(1);

@@ -227,6 +227,8 @@ pub(in crate::cluster) struct Service {
     outages: RefCell<Vec<Outage>>,
     /// Whether the other cluster's archive rejects all requests.
     pub(in crate::cluster) is_source_offline: Cell<bool>,
+    /// Whether an object of the peer has been corrupted in transit.
+    pub(in crate::cluster) has_corrupted_copy: Cell<bool>,
     /// The time by which all delayed requests have taken effect.
     delayed_until_ms: Cell<u64>,
 }
@@ -239,6 +241,7 @@ impl Default for Service {
             receiver: RefCell::new(Some(receiver)),
             outages: RefCell::default(),
             is_source_offline: Cell::default(),
+            has_corrupted_copy: Cell::default(),
             delayed_until_ms: Cell::default(),
         }
     }
@@ -258,6 +261,10 @@ impl Service {
     pub(in crate::cluster) fn interrupt(&self, machine: Option<usize>, until_ms: u64) {
         let fate = pick(&[Fate::Rejected, Fate::Lost]);
         self.outages.borrow_mut().push(Outage { machine, fate, until_ms });
+    }
+
+    pub(in crate::cluster) fn end_outages(&self) {
+        self.outages.take();
     }
 
     /// Describes a delayed request that may still change the store.
@@ -357,6 +364,7 @@ impl World {
             && (peer.is_some() && self.phase.get() == Phase::Faults && one_in(CORRUPTION_ODDS))
         {
             self.count("corrupt copies");
+            self.archives.service.has_corrupted_copy.set(true);
             response.corrupt(range.as_ref());
         }
         Ok(response)

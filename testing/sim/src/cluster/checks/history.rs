@@ -198,9 +198,12 @@ impl History {
         {
             let base = batch.header().base_offset;
             let crc = batch.header().crc;
+            // A late replica can have these. `standby::check_leader` rejects them in a leader.
+            let is_deleted = self.promotion.is_some()
+                && Some(batch.header().next_offset()) <= self.restored_start;
             if log.is_compacted {
                 self.keyed.check_unchanged(batch, name);
-            } else {
+            } else if !is_deleted {
                 assert!(self.contains(base, crc), "{name} has an uncommitted batch at {base}");
             }
         }

@@ -112,8 +112,10 @@ impl Points {
         let newest = &self.newest()?.point;
         let pinned = newest.backups.values().chain(&newest.last_complete).map(|id| id.sequence);
         let pinned = pinned.chain(newest.restore_sources.keys().copied());
-        let mut retained = (newest.oldest.sequence..=newest.id.sequence).chain(pinned);
-        retained.find(|sequence| self.find(*sequence).is_some_and(|it| it.named.contains(key)))
+        // `check_written` permits a gap only where a mirror had a reason to skip points.
+        let written = self.snapshots.range(newest.oldest.sequence..).map(|(sequence, _)| *sequence);
+        let mut retained = written.chain([newest.oldest.sequence]).chain(pinned);
+        retained.find(|sequence| self.get(*sequence).named.contains(key))
     }
 
     async fn read(&mut self, bucket: &Bucket, sequence: u64) -> Result<Snapshot, ArchiveError> {
@@ -202,6 +204,16 @@ pub(in crate::cluster) fn check_written(world: &World, key: &str) {
         return;
     }
     let snapshot = complete(points.read(&bucket, sequence));
+    let is_swept = match &snapshot {
+        Ok(snapshot) => snapshot.named.iter().any(|key| !archive.objects.contains(key)),
+        Err(error) => matches!(error, ArchiveError::Missing { .. }),
+    };
+    let is_expired =
+        points.newest().is_some_and(|it| sequence < next && !it.point.retains(sequence));
+    if is_expired && is_swept {
+        // A delayed request has written a point that the mirror has skipped, and no longer retains.
+        return;
+    }
     let mut snapshot =
         snapshot.unwrap_or_else(|error| panic!("point {sequence} is unreadable: {error}"));
     let missing = snapshot.named.iter().find(|key| !archive.objects.contains(key));
@@ -221,7 +233,7 @@ pub(in crate::cluster) fn check_written(world: &World, key: &str) {
     points.snapshots.insert(sequence, Rc::new(snapshot));
 }
 
-/// Checks a point that the cluster has taken of its own partitions.
+/// Checks a point that the cluster has taken, and not copied.
 fn check_taken(world: &World, checker: &mut Checker, points: &Points, snapshot: &Snapshot) {
     let point = &snapshot.point;
     let sequence = point.id.sequence;
@@ -307,11 +319,15 @@ fn check_retention(world: &World, points: &Points, point: &Point) {
     let age_ms = point.id.time_ms - point.oldest.time_ms;
     let is_misdated = world.plan.scenario == Scenario::DamagedArchive;
     let is_retained = age_ms >= retention_ms || is_misdated;
-    // The first point of an archive, or of a mirror's copy.
-    let is_first = points.find(point.oldest.sequence - 1).is_none();
+    // The oldest point may be the first of a mirror's copy.
+    let expires_nothing = world.peer.get().is_some()
+        && points.newest().is_some_and(|it| it.point.oldest == point.oldest);
+    let is_first = point.oldest.sequence == 1 || expires_nothing;
     assert!(is_retained || is_first, "point {sequence} retains {age_ms} ms");
     // The oldest point was cut after the commit of its predecessor. Clocks drift by less than 1%.
-    if let Some(expired) = points.snapshots.get(&(point.oldest.sequence - 1)) {
+    if !is_first
+        && let Some((_, expired)) = points.snapshots.range(..point.oldest.sequence).next_back()
+    {
         let age_ms = (elapsed_ms() - expired.written_ms) as i64;
         assert!(age_ms * 101 >= retention_ms * 100, "point {sequence} expires one of {age_ms} ms");
     }
@@ -361,6 +377,7 @@ fn offset_commit(record: &Record) -> Option<(protocol::Str, i64)> {
 fn check_positions(checker: &Checker, point: &Point) {
     let Some((id, topic)) = point.topic_named(QUEUE_TOPIC) else { return };
     let records = visible_at(checker, point, OFFSETS_TOPIC).into_iter().flat_map(Parsed::records);
+    let records = records.filter(|record| record.offset >= checker.roles.partial_commits_end);
     // A commit that has timed out may arrive after a later one.
     let commits = records.filter_map(offset_commit).filter(|(group, _)| &**group == QUEUE_GROUP);
     let position = commits.map(|(_, offset)| offset).max().unwrap_or(0);

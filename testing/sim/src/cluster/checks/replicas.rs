@@ -53,7 +53,7 @@ pub(super) fn check(
 ) {
     let log = replica.log();
     // Such a log is checked in full when it takes a role.
-    if standby::is_followed(world, machine, key, log) {
+    if !replica.is_leader() && standby::is_followed(world, machine, key, log) {
         world.checker.borrow_mut().replicas.remove(&(machine, key));
         return;
     }

@@ -1,6 +1,6 @@
 //! Checks a standby and its promotion:
 //!
-//! - A mirrored point has the content of the peer's, and continues the history of its own archive.
+//! - A mirrored point has the content of the peer's, and continues the destination's history.
 //! - A switchover keeps every committed record, transaction and setting, and reuses no offset.
 //! - A failover continues the newest complete point that the standby has.
 //! - A partition's first leader has exactly the records of that point.
@@ -23,7 +23,7 @@ use super::points::{Points, Snapshot};
 use super::{Checker, is_compacted};
 use crate::cluster::clients::Payload;
 use crate::cluster::world::World;
-use crate::cluster::{DATA_TOPIC, Key};
+use crate::cluster::{DATA_TOPIC, Key, OFFSETS_TOPIC};
 
 #[derive(Debug, Default)]
 pub(in crate::cluster) struct RoleChecker {
@@ -31,6 +31,8 @@ pub(in crate::cluster) struct RoleChecker {
     pub(in crate::cluster) requested: Option<RoleChange>,
     /// The point that the last promotion has continued.
     continued: Option<Rc<Snapshot>>,
+    /// The offset commits below this offset are from a partial point, so they may be ahead of their records.
+    pub(super) partial_commits_end: i64,
     /// The first and the last image of the cluster's latest time as the primary.
     primary_images: Option<(Arc<MetadataImage>, Arc<MetadataImage>)>,
 }
@@ -43,14 +45,19 @@ pub(super) fn check_image(
 ) {
     let roles = &mut checker.roles;
     if !image.is_standby() {
-        let first = roles.primary_images.take().filter(|_| !previous.is_standby());
-        let first = first.map_or_else(|| Arc::clone(image), |(first, _)| first);
+        let first = match roles.primary_images.take() {
+            Some((first, _)) if !previous.is_standby() => first,
+            _ => Arc::clone(image),
+        };
         roles.primary_images = Some((first, Arc::clone(image)));
     } else if !previous.is_standby() {
         roles.requested = None;
         roles.continued = None;
     }
-    for topic in image.topics().iter().filter(|_| roles.continued.is_none()) {
+    if roles.continued.is_some() {
+        return;
+    }
+    for topic in image.topics().iter() {
         for (index, partition) in topic.iter() {
             let before = previous.topic_by_id(&topic.id).and_then(|old| old.partition(index));
             let was_followed =
@@ -95,13 +102,21 @@ pub(super) fn check_mirrored(world: &World, points: &Points, copy: &Snapshot) ->
         let theirs = peer_points.find(newest.id.sequence);
         let is_continued = theirs.is_none_or(|theirs| theirs.point.token == newest.token);
         assert!(is_continued, "point {sequence} continues another history");
+        let next = newest.id.sequence + 1;
+        let is_expired = peer_points.newest().is_some_and(|it| it.point.oldest.sequence > next);
+        // A first copy begins with pinned points, which no replica has followed.
+        let is_first_copy = newest.followed.is_none();
+        let is_unreadable = world.archives.service.has_corrupted_copy.get();
+        let may_skip = is_expired || is_first_copy || is_unreadable;
+        assert!(sequence == next || may_skip, "point {sequence} is copied without point {next}");
     }
     let point = &copy.point;
     let retained = point.backups.values().chain(&point.last_complete).chain([&point.oldest]);
-    for id in retained.filter(|id| **id != point.id) {
-        let named = points.find(id.sequence).map(|it| &it.named);
+    let retained = retained.map(|id| id.sequence).chain(point.restore_sources.keys().copied());
+    for earlier in retained.filter(|earlier| *earlier != sequence) {
+        let named = points.find(earlier).map(|it| &it.named);
         let is_held = named.is_some_and(|keys| keys.iter().all(|it| world.has_object(it)));
-        assert!(is_held, "point {sequence} retains point {}, which is missing", id.sequence);
+        assert!(is_held, "point {sequence} retains point {earlier}, which is missing");
     }
     original.written_ms
 }
@@ -130,7 +145,7 @@ pub(super) fn begin_promotion(
     promoted: &Snapshot,
 ) {
     let newest = &points.newest().expect("a promotion follows a mirrored point").point;
-    let continued = match checker.roles.requested.expect("nobody has requested a promotion") {
+    let continued = match checker.roles.requested.expect("no promotion was requested") {
         RoleChange::Failover { allows_partial: true } => newest.id,
         RoleChange::Failover { .. } => newest.last_complete.expect("no point is complete"),
         _ if newest.is_final => newest.id,
@@ -166,6 +181,12 @@ pub(super) fn begin_promotion(
             });
         }
     }
+    let offsets = snapshot.point.topic_named(OFFSETS_TOPIC);
+    let offsets_end = offsets.map_or(0, |(_, topic)| topic.partitions[0].end);
+    checker.roles.partial_commits_end = match snapshot.point.partial_reason {
+        Some(_) => offsets_end,
+        None => offsets_end.min(former.roles.partial_commits_end),
+    };
     checker.transactions = former.transactions.after_promotion(&visible_transactions(&snapshot));
     checker.producer_ids.extend(&former.producer_ids);
     checker.roles.continued = Some(snapshot);

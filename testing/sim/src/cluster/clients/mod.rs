@@ -29,6 +29,7 @@ pub(super) use auditor::{check_restored_offsets, read_all};
 pub(super) use connection::Client;
 pub(super) use offsets::fetch_all_offsets;
 pub(super) use payload::Payload;
+pub(super) use producer::request_producer_ids;
 
 /// The prefix of the names of clients that write to the workload's topics.
 const WRITER: &str = "writer";

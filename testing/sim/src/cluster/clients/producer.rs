@@ -30,10 +30,22 @@ pub(super) fn run(world: &World, topic: &str, index: i32) {
 
 fn init_producer_id(world: &World) -> Option<Producer> {
     sleep_ms(fastrand::u64(..100));
-    let machine = fastrand::usize(..world.machines.len());
+    request_id(world, fastrand::usize(..world.machines.len()))
+}
+
+/// Checks the next producer id of every broker.
+pub(in crate::cluster) fn request_producer_ids(world: &World) {
+    for machine in 0..world.machines.len() {
+        request_id(world, machine);
+    }
+}
+
+fn request_id(world: &World, machine: usize) -> Option<Producer> {
     let request = InitProducerIdRequest { transactional_id: None, ..Default::default() };
+    let first = world.image().first_producer_id().unwrap_or(0);
     let response = Client::default().call(machine, 4, &request).filter(|r| r.error_code == 0)?;
     let id = response.producer_id;
+    assert!(id >= first, "producer id {id} is from before the promotion, which begins at {first}");
     assert!(world.checker.borrow_mut().producer_ids.insert(id), "producer id {id} is given twice");
     Some((id, response.producer_epoch))
 }

@@ -4,6 +4,7 @@ use std::rc::Rc;
 
 use archive_api::{Role, RoleChange, StandbyStatus, admin};
 use quorum::image::STANDBY_KEY;
+use sim_runtime::time::elapsed_ms;
 
 use crate::cluster::admin::send;
 use crate::cluster::checks::{progress, standby as checks};
@@ -14,6 +15,8 @@ use crate::cluster::{one_in, pick, sleep_ms, trace};
 
 /// The time for which a fenced primary sees later points of another history.
 const FENCED_MS: u64 = 800;
+/// Exceeds the time for which a promotion waits for all replicas.
+const LATE_REPLICA_MS: u64 = 3_500;
 
 /// Returns a switchover, a failover and sometimes a third change, in any order.
 pub(super) fn choose(plan: &Plan) -> Vec<RoleChange> {
@@ -43,6 +46,9 @@ pub(super) fn run(primary: &Rc<World>, standby: &Rc<World>, change: RoleChange) 
     standby.checker.borrow_mut().roles.requested = Some(change);
     primary.spawn(|world| crash_at_steps(world, true));
     standby.spawn(|world| crash_at_steps(world, false));
+    if one_in(3) {
+        standby.spawn(|world| delay_replicas(world));
+    }
     let promotion = standby.start_call(move |world| request(world, Some(change)));
     if change == RoleChange::Promote {
         primary.call(|world| {
@@ -78,6 +84,8 @@ pub(super) fn finish(former: &Rc<World>, promoted: &Rc<World>, change: RoleChang
     }
     former.call(|world| world.converge(|world| unmet_role(world, Role::Standby)));
     former.stop_clients();
+    let producer_ids = former.checker.borrow().producer_ids.clone();
+    promoted.checker.borrow_mut().producer_ids.extend(producer_ids);
     let has_diverged = checks::check_change(former, promoted);
     if has_diverged {
         let last = former.archives.own.newest_number();
@@ -111,6 +119,24 @@ fn relocate(former: &Rc<World>, promoted: &Rc<World>) {
             }
         });
     }
+}
+
+/// Keeps one broker from copying the promotion's point.
+fn delay_replicas(standby: &World) {
+    let is_following = || {
+        standby
+            .image()
+            .archive_rows()
+            .get(STANDBY_KEY)
+            .is_some_and(|row| row["promoting"].is_null())
+    };
+    while is_following() {
+        sleep_ms(2);
+    }
+    standby.count("late replicas");
+    let others = (0..standby.machines.len()).filter(|id| Some(*id) != standby.controller());
+    let machine = pick(&others.collect::<Vec<_>>());
+    standby.archives.service.interrupt(Some(machine), elapsed_ms() + LATE_REPLICA_MS);
 }
 
 /// Sometimes crashes the controller or all machines after a step, until the cluster has its new role.
