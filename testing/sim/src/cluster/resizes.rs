@@ -113,7 +113,9 @@ impl World {
     }
 
     /// Repeats a reassignment until it is complete. A request that fails may still take effect.
+    /// It returns promptly, because the remaining replica repairs its damage within milliseconds.
     fn resize(&self, key: Key, replicas: &[i32]) {
+        admin::set_replicas(self, DATA_TOPIC, key.1, Some(replicas.to_vec()));
         while let Some((_, partition)) = self.partition(DATA_TOPIC, key.1) {
             let is_target = |id: &&i32| !partition.removing_replicas.contains(id);
             if partition.replicas.iter().filter(is_target).count() != replicas.len() {
