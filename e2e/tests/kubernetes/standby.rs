@@ -220,7 +220,6 @@ struct History {
 
 impl History {
     fn switch_over(&mut self, from: &Namespace, to: &Namespace) -> Result<()> {
-        println!("switching over to {}", to.name());
         let brokers = [from.pods("broker")?, to.pods("broker")?];
         let before = records(from, "lines")?;
         let (switched, commits) = while_committing(from, || {
