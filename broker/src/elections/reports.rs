@@ -137,7 +137,7 @@ async fn send_all(
 }
 
 async fn send(cluster: &Cluster, partitions: &Partitions, keys: &[Key]) -> Result<(), SendError> {
-    let replicas = keys.iter().filter_map(|key| describe(partitions, *key)).collect();
+    let replicas = keys.iter().filter_map(|key| describe(cluster, partitions, *key)).collect();
     let reports = Message { broker_epoch: cluster.broker_epoch.load(), replicas };
     let mut message = vec![FIRST_BYTE];
     // Serializing plain structs to memory cannot fail.
@@ -156,13 +156,22 @@ async fn send(cluster: &Cluster, partitions: &Partitions, keys: &[Key]) -> Resul
 }
 
 /// Returns `None` if the broker has not applied the assignment yet.
-fn describe(partitions: &Partitions, (topic_id, index): Key) -> Option<Replica> {
+fn describe(cluster: &Cluster, partitions: &Partitions, key: Key) -> Option<Replica> {
+    let (topic_id, index) = key;
     let log = match partitions.view().by_id(&topic_id)?.partition(index) {
+        // Its log may still have records that a failover has discarded.
+        Ok(partition) if partition.was_followed() && has_missed_promotion(cluster, key) => None,
         Ok(partition) => Some(partitions.log_report(partition)),
         Err(ErrorCode::KAFKA_STORAGE_ERROR) => None,
         Err(_) => return None,
     };
     Some(Replica { topic_id: topic_id.to_string(), partition: index, log })
+}
+
+fn has_missed_promotion(cluster: &Cluster, (topic_id, index): Key) -> bool {
+    let image = cluster.image();
+    let state = image.topic_by_id(&topic_id).and_then(|topic| topic.partition(index));
+    state.is_none_or(|it| image.is_followed(it) || it.emptied_replicas.contains(&cluster.node_id))
 }
 
 /// The recent reports that this node has received, by partition and broker.
